@@ -1,11 +1,11 @@
 /** Recording rules for shared ratios and quantiles. Their names are the same on every system. */
+import { getBucketBound } from "@quorumkit/schema/internal/slo.ts";
 import { burnWindows, type BurnWindow } from "./blocks.ts";
 import type { RuleContext } from "./input.ts";
 import { type Matchers, quantile, clusterRate } from "./promql.ts";
 import {
   balancedRequests,
   bucketMatcher,
-  getBucketBound,
   clientRequests,
   serverErrorStatus,
   timedBalancedRequests,
@@ -111,6 +111,7 @@ function balancerRatios({ service, metrics, input, window }: RuleContext, burn: 
 const slowRatio = (fast: string, all: string) => `1 - ${fast} / (${all} > 0)`;
 
 function requestRules({ node, metrics, input, window }: RuleContext): RecordingRule[] {
+  const hourly = (metric: string) => `sum by (cluster) (increase(${node(metric, {}, window("1h"))}))`;
   const range = window("5m");
   const buckets = node(`${metrics.node.requestDuration}_bucket`, timedRequests(input.system), range);
   return [
@@ -118,14 +119,8 @@ function requestRules({ node, metrics, input, window }: RuleContext): RecordingR
     rule(records.requestSeconds("p50"), quantile(0.5, "cluster", buckets)),
     rule(records.requestSeconds("p95"), quantile(0.95, "cluster", buckets)),
     rule(records.requestSeconds("p99"), quantile(0.99, "cluster", buckets)),
-    rule(records.healingSuccess, healingSuccess({ node, metrics, window })),
+    rule(records.healingSuccess, ratio(hourly(metrics.node.healingSuccesses), hourly(metrics.node.healingAttempts))),
   ];
-}
-
-function healingSuccess({ node, metrics, window }: Pick<RuleContext, "node" | "metrics" | "window">): string {
-  const range = window("1h");
-  const sum = (metric: string) => `sum by (cluster) (increase(${node(metric, {}, range)}))`;
-  return ratio(sum(metrics.node.healingSuccesses), sum(metrics.node.healingAttempts));
 }
 
 function balancerRules({ service, metrics, window }: RuleContext): RecordingRule[] {
@@ -162,13 +157,14 @@ function storeRules({ node, metrics, input, window }: RuleContext): RecordingRul
 function hostRules({ service, metrics, input, window }: RuleContext): RecordingRule[] {
   if (!input.parts.nodeExporter) return [];
   const { machineCpu, machineMemory, machineMemoryFree } = metrics.exporter;
-  const host = (metric: string, matchers?: Matchers, range?: string) =>
-    service("nodeExporter", metric, matchers, range);
   return [
     rule(
       records.machineCpuUsed,
-      `1 - avg by (cluster, instance) (rate(${host(machineCpu, { mode: "idle" }, window("5m"))}))`,
+      `1 - avg by (cluster, instance) (rate(${service("nodeExporter", machineCpu, { mode: "idle" }, window("5m"))}))`,
     ),
-    rule(records.machineMemoryUsed, `1 - ${host(machineMemoryFree)} / ${host(machineMemory)}`),
+    rule(
+      records.machineMemoryUsed,
+      `1 - ${service("nodeExporter", machineMemoryFree)} / ${service("nodeExporter", machineMemory)}`,
+    ),
   ];
 }

@@ -2,7 +2,8 @@ import assert from "node:assert/strict";
 import { readFileSync } from "node:fs";
 import { join } from "node:path";
 import { describe, test } from "node:test";
-import { bucketMatcher, getBucketBound, clientRequests, serverErrorStatus, timedRequests } from "./requests.ts";
+import { getBucketBound } from "@quorumkit/schema/internal/slo.ts";
+import { bucketMatcher, clientRequests, serverErrorStatus, timedRequests } from "./requests.ts";
 import type { Matcher } from "./promql.ts";
 
 const openapi = JSON.parse(readFileSync(join(import.meta.dirname, "..", "docs", "openapi.json"), "utf8")) as {

@@ -1,8 +1,8 @@
 /** Client-facing alerts: latency and SLO error budgets. */
+import { getBucketBound } from "@quorumkit/schema/internal/slo.ts";
 import { burnRateAlerts } from "../blocks.ts";
 import { toPromDuration, seconds } from "../promql.ts";
 import { records } from "../recordings.ts";
-import { getBucketBound } from "../requests.ts";
 import type { RuleContext } from "../input.ts";
 import type { AlertDefinitions } from "../rule.ts";
 

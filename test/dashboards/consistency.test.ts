@@ -6,13 +6,8 @@ import { describe, it } from "node:test";
 import { alertInputOf, alertRules, runbookBase, select } from "@quorumkit/alerts";
 import { dashboardsFor } from "@quorumkit/dashboards";
 import { readClusterSpec, systemNames, type ClusterSpec } from "@quorumkit/schema";
-import {
-  bucketMatcher,
-  getBucketBound,
-  clientRequests,
-  serverErrorStatus,
-  timedRequests,
-} from "../../alerts/requests.ts";
+import { getBucketBound } from "@quorumkit/schema/internal/slo.ts";
+import { bucketMatcher, clientRequests, serverErrorStatus, timedRequests } from "../../alerts/requests.ts";
 import { select as ownSelect, type Matchers } from "../../dashboards/kit/query.ts";
 import * as own from "../../dashboards/kit/requests.ts";
 

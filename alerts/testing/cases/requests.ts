@@ -1,4 +1,4 @@
-import { getBucketBound } from "../../requests.ts";
+import { getBucketBound } from "@quorumkit/schema/internal/slo.ts";
 import { burnCases, type EventSeries } from "../burn-cases.ts";
 import type { CasesOf } from "../case.ts";
 import { histogram, type Series, type SeriesValues } from "../sample.ts";
