@@ -1,6 +1,6 @@
 /** Alertmanager inhibition rules: an alert is muted while the alert for its cause is firing. */
 import type { AlertName } from "./alert-rules.ts";
-import { matchAlerts } from "./rule.ts";
+import { inhibit, matchAlerts } from "./rule.ts";
 import { workloadAlerts } from "./workloads/index.ts";
 
 /** While a source alert fires, target alerts with the same values for the `equal` labels are muted. */
@@ -77,32 +77,23 @@ export const inhibitions: readonly Inhibition[] = [
     targets: ['severity=~"warning|info"'],
     equal: ["cluster", "alertname", "instance", "use"],
   },
-  {
-    sources: [matchAlerts("QuorumLost", "NoLeader")],
-    targets: [matchAlerts(...inhibitedByLostQuorum)],
-    equal: ["cluster"],
-  },
+  inhibit(["QuorumLost", "NoLeader"], inhibitedByLostQuorum),
   // Both fire if the majority is lost.
-  { sources: [matchAlerts("QuorumLost")], targets: [matchAlerts("NoLeader")], equal: ["cluster"] },
+  inhibit(["QuorumLost"], ["NoLeader"]),
   {
     sources: [matchAlerts("NodeDown")],
     targets: ['alertname!="NodeDown"', 'instance=~".+"'],
     equal: ["cluster", "instance"],
   },
-  {
-    sources: [matchAlerts("LoadBalancerDown")],
-    targets: [matchAlerts("NginxDown", "LoadBalancerNoBackend", "LoadBalancerNoLeader", "LoadBalancerBackendOut")],
-    equal: ["cluster"],
-  },
+  inhibit(
+    ["LoadBalancerDown"],
+    ["NginxDown", "LoadBalancerNoBackend", "LoadBalancerNoLeader", "LoadBalancerBackendOut"],
+  ),
   ...Object.values(workloadAlerts).flatMap((workload) => workload.inhibitions ?? []),
   // A failed drill is more informative than the lack of a recent successful one.
-  {
-    sources: [matchAlerts("DrillFailed")],
-    targets: [matchAlerts("BackupUnverified", "DrillOverTarget")],
-    equal: ["cluster"],
-  },
+  inhibit(["DrillFailed"], ["BackupUnverified", "DrillOverTarget"]),
   // The conflict is the reason why every attempt fails.
-  { sources: [matchAlerts("BackupTimelineConflict")], targets: [matchAlerts("BackupFailing")], equal: ["cluster"] },
+  inhibit(["BackupTimelineConflict"], ["BackupFailing"]),
   // If a backup is overdue, the alert about its failed attempts is redundant.
   {
     sources: [matchAlerts("BackupChangesLate")],
@@ -115,17 +106,9 @@ export const inhibitions: readonly Inhibition[] = [
     equal: ["cluster"],
   },
   // If self-healing does not help a component, the more specific alert is sent.
-  { sources: [matchAlerts("FaultToleranceFailure")], targets: [matchAlerts("HealingRepeating")], equal: ["cluster"] },
-  {
-    sources: [matchAlerts("EngineRestarting", "NodeRestarting")],
-    targets: [matchAlerts("HealingRepeating")],
-    equal: ["cluster", "instance"],
-  },
-  {
-    sources: [matchAlerts("ClusterSizeReduced", "LearnerStuck")],
-    targets: [matchAlerts("RedundancyReduced")],
-    equal: ["cluster"],
-  },
+  inhibit(["FaultToleranceFailure"], ["HealingRepeating"]),
+  inhibit(["EngineRestarting", "NodeRestarting"], ["HealingRepeating"], ["cluster", "instance"]),
+  inhibit(["ClusterSizeReduced", "LearnerStuck"], ["RedundancyReduced"]),
   {
     sources: [matchAlerts("RecoveryConditionFound"), 'condition="network-partition"'],
     targets: [matchAlerts("NodeSuspected")],

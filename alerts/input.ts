@@ -12,7 +12,7 @@ import {
   systems,
 } from "@quorumkit/schema";
 import type { WorkloadName } from "@quorumkit/schema/internal/workloads.ts";
-import { type Matchers, promDuration, select } from "./promql.ts";
+import { increaseFromZero, type Matchers, promDuration, select } from "./promql.ts";
 
 type Alerts = ClusterSpec["observability"]["alerts"];
 
@@ -157,6 +157,8 @@ export interface RuleContext {
   cluster: Matchers;
   /** Selects a series exported by the nodes; with a window, a range vector. */
   node: (metric: string, matchers?: Matchers, window?: string) => string;
+  /** Returns the increase of a counter exported by the nodes. A series that started within the window counts from 0. */
+  nodeIncrease: (metric: string, matchers: Matchers, window: string) => string;
   /** Selects a series exported by a supporting service. */
   service: (job: keyof typeof jobs, metric: string, matchers?: Matchers, window?: string) => string;
   /** Selects a recorded series. */
@@ -167,14 +169,15 @@ export interface RuleContext {
 
 export function createRuleContext(input: AlertInput): RuleContext {
   const cluster: Matchers = { cluster: input.cluster };
+  const nodes: Matchers = { ...cluster, job: nodeJobs[input.system] };
   const minWindow = 4 * parseDuration(input.scrapeInterval);
   return {
     input: withDefaultTargets(input),
     metrics: metricsOf(input.system),
     workload: systems[input.system].workload,
     cluster,
-    node: (metric, matchers, window) =>
-      select(metric, { ...cluster, job: nodeJobs[input.system], ...matchers }, window),
+    node: (metric, matchers, window) => select(metric, { ...nodes, ...matchers }, window),
+    nodeIncrease: (metric, matchers, window) => increaseFromZero(metric, { ...nodes, ...matchers }, window),
     service: (job, metric, matchers, window) => select(metric, { ...cluster, job: jobs[job], ...matchers }, window),
     recorded: (name) => select(name, cluster),
     window: (atLeast) => promDuration(Math.max(parseDuration(atLeast), minWindow)),

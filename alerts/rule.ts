@@ -1,6 +1,7 @@
 /** Types for alert definitions and rules, and their conversion to the Prometheus format. */
 import { writeYaml } from "@quorumkit/schema";
 import type { AlertName } from "./alert-rules.ts";
+import type { Inhibition } from "./inhibitions.ts";
 
 /**
  * `critical` pages the on-call engineer, `warning` can wait for working hours, `info` is for the record, and `none` is for
@@ -73,6 +74,11 @@ export function parseAlertKey(key: string): { name: string; severity: Severity }
 /** Returns an Alertmanager matcher for the alerts of these names. */
 export function matchAlerts(...names: readonly AlertName[]): string {
   return `alertname=~"${names.join("|")}"`;
+}
+
+/** Mutes the target alerts while a source alert with the same values for the `equal` labels is firing. */
+export function inhibit(sources: readonly AlertName[], targets: readonly AlertName[], equal = ["cluster"]): Inhibition {
+  return { sources: [matchAlerts(...sources)], targets: [matchAlerts(...targets)], equal };
 }
 
 /** Labels and links that are added to every alert. */

@@ -1,7 +1,7 @@
 /** Alerts for missing, old or unverified backups. They fire only if backups are enabled. */
-import { nodeJobs, parseDuration } from "@quorumkit/schema";
+import { parseDuration } from "@quorumkit/schema";
 import type { RuleContext } from "../input.ts";
-import { decimal, increaseFromZero, toPromDuration, seconds } from "../promql.ts";
+import { decimal, toPromDuration, seconds } from "../promql.ts";
 import type { AlertDefinitions } from "../rule.ts";
 
 /** A backup has shrunk if it is below this fraction of the largest size in the last two days. */
@@ -12,7 +12,7 @@ const repeatedFailures = 3;
 /** Seconds by which a backup may be dated ahead of the Prometheus clock. */
 const clockTolerance = 300;
 
-export function backupAlerts({ node, metrics, input, cluster, window }: RuleContext) {
+export function backupAlerts({ node, nodeIncrease, metrics, input, window }: RuleContext) {
   const { backupAge, verificationAge } = input.thresholds;
   const { changesAge } = input.backups;
   const { backupEnabled, backupLastSuccess, backupLastVerified, backupCoveredUntil, backupFailures, backupSize } =
@@ -29,14 +29,9 @@ export function backupAlerts({ node, metrics, input, cluster, window }: RuleCont
     description: `The latest backup of {{ $labels.cluster }} began {{ $value | humanizeDuration }} ago (limit ${toPromDuration(backupAge)}).`,
   };
   const failing = (operations: string, times: number, reason: string) => ({
-    expression: `sum by (cluster, operation) (${increaseFromZero(backupFailures, matchers(operations), window("1h"))}) >= ${times}`,
+    expression: `sum by (cluster, operation) (${nodeIncrease(backupFailures, { operation: { matches: operations } }, window("1h"))}) >= ${times}`,
     keepFiringFor: "10m",
     labels: { reason },
-  });
-  const matchers = (operations: string) => ({
-    ...cluster,
-    job: nodeJobs[input.system],
-    operation: { matches: operations },
   });
   const size = `max by (cluster) (${node(backupSize, { kind: "full" })})`;
   const largest = `max by (cluster) (max_over_time(${node(backupSize, { kind: "full" }, "2d")}))`;
@@ -118,9 +113,7 @@ export function backupAlerts({ node, metrics, input, cluster, window }: RuleCont
   } satisfies AlertDefinitions;
 }
 
-// Restore drills: whether backups can be restored, and how fast.
-
-/** An overdue drill is reported by BackupUnverified. */
+/** Alerts for restore drills that fail or miss their targets. An overdue drill is reported by BackupUnverified. */
 export function drillAlerts({ node, metrics, input }: RuleContext) {
   const { backupEnabled, drillSucceeded, drillRecoveryPoint, drillRecoveryTime } = metrics.node;
   const { recoveryPoint, recoveryTime } = input.backups;

@@ -1,7 +1,6 @@
 /** Alerts for fault predictions, and for self-healing that is blocked by its limits. */
-import { nodeJobs } from "@quorumkit/schema";
 import type { RuleContext } from "../input.ts";
-import { decimal, increaseFromZero, percent } from "../promql.ts";
+import { decimal, percent } from "../promql.ts";
 import { records } from "../recordings.ts";
 import type { AlertDefinitions } from "../rule.ts";
 
@@ -12,12 +11,11 @@ const repeatedHealingAttempts = 6;
 /** A suspicion level (phi) of 8 is wrong once in a hundred million times. */
 const phiThreshold = 8;
 
-export function faultToleranceAlerts({ node, metrics, input, cluster, window }: RuleContext) {
+export function faultToleranceAlerts({ node, nodeIncrease, metrics, input, window }: RuleContext) {
   const nodeMetrics = metrics.node;
   const { features, confidence } = input.faultTolerance;
-  const nodeMatchers = { ...cluster, job: nodeJobs[input.system] };
   const outcomes = (outcome: string) =>
-    `sum by (cluster) (${increaseFromZero(nodeMetrics.predictionOutcomes, { ...nodeMatchers, outcome: { matches: outcome } }, "1d")})`;
+    `sum by (cluster) (${nodeIncrease(nodeMetrics.predictionOutcomes, { outcome: { matches: outcome } }, "1d")})`;
   const copies = (metric: string) => `max by (cluster, component) (${node(metric)})`;
   // Excludes nodes that are down, which are expected to be suspected.
   const down = `label_replace(${node(metrics.exporter.up)} == 0, "peer", "$1", "instance", "(.+)")`;
@@ -47,7 +45,7 @@ export function faultToleranceAlerts({ node, metrics, input, cluster, window }: 
         "For half an hour something in {{ $labels.cluster }} has been due to be healed, and was left alone by its limits: {{ $labels.reason }}.",
     },
     "HealingRepeating/warning": {
-      expression: `sum by (cluster, instance, target) (${increaseFromZero(nodeMetrics.healingAttempts, nodeMatchers, window("1h"))}) >= ${repeatedHealingAttempts}`,
+      expression: `sum by (cluster, instance, target) (${nodeIncrease(nodeMetrics.healingAttempts, {}, window("1h"))}) >= ${repeatedHealingAttempts}`,
       keepFiringFor: "10m",
       summary: "Node {{ $labels.instance }} heals {{ $labels.target }} over and over",
       description:
@@ -81,8 +79,7 @@ export function faultToleranceAlerts({ node, metrics, input, cluster, window }: 
   } satisfies AlertDefinitions;
 }
 
-// Alerts for circuit breakers and failed self-healing.
-
+/** Alerts for circuit breakers and failed self-healing. */
 export function faultAlerts({ node, recorded, metrics, input }: RuleContext) {
   const { healingSuccess } = input.thresholds;
   // A target is a transport and a node: `api/orders-2`. An open breaker is expected if that node is down.

@@ -1,5 +1,5 @@
 import type { AlertName } from "../../alert-rules.ts";
-import { matchAlerts } from "../../rule.ts";
+import { inhibit } from "../../rule.ts";
 import type { WorkloadAlerts } from "../definition.ts";
 import { modelServerAlerts } from "./model-servers.ts";
 import { inferenceAlerts } from "./requests.ts";
@@ -25,27 +25,11 @@ export const inference: WorkloadAlerts<typeof groups, never> = {
   groups,
   inhibitedByQuorumLoss: ["InferenceModelCopiesMissing"],
   inhibitions: [
-    {
-      sources: [matchAlerts("InferenceAllBackendsDown")],
-      targets: [matchAlerts(...causedByOutage)],
-      equal: ["cluster"],
-    },
-    {
-      sources: [matchAlerts("InferenceBackendDown")],
-      targets: [matchAlerts("InferenceBreakerOpen", "InferenceBreakerFlapping")],
-      equal: ["cluster", "backend"],
-    },
+    inhibit(["InferenceAllBackendsDown"], causedByOutage),
+    inhibit(["InferenceBackendDown"], ["InferenceBreakerOpen", "InferenceBreakerFlapping"], ["cluster", "backend"]),
     // Copies stay missing while their transfer fails.
-    {
-      sources: [matchAlerts("ModelTransferFailing")],
-      targets: [matchAlerts("InferenceModelCopiesMissing")],
-      equal: ["cluster"],
-    },
+    inhibit(["ModelTransferFailing"], ["InferenceModelCopiesMissing"]),
     // Rejected requests are the result of a full queue.
-    {
-      sources: [matchAlerts("InferenceRequestsRefused")],
-      targets: [matchAlerts("InferenceQueueFilling")],
-      equal: ["cluster"],
-    },
+    inhibit(["InferenceRequestsRefused"], ["InferenceQueueFilling"]),
   ],
 };

@@ -1,6 +1,4 @@
 /** Alerts for model servers and model replicas. */
-import { nodeJobs } from "@quorumkit/schema";
-import { increaseFromZero, type Matchers } from "../../promql.ts";
 import type { RuleContext } from "../../input.ts";
 import type { AlertDefinitions } from "../../rule.ts";
 
@@ -13,14 +11,12 @@ const thrashingThreshold = 12;
 /** Failed model transfers in 30 minutes. */
 const failedTransfers = 3;
 
-export function modelServerAlerts({ node, metrics, input, cluster, window }: RuleContext) {
+export function modelServerAlerts({ node, nodeIncrease, metrics, window }: RuleContext) {
   const names = metrics.inference;
   const healthy = node(names.backendHealthy);
   const maxBy = (metric: string, by: string) => `max by (cluster, ${by}) (${node(metric)})`;
   // A backend is `<node>/<name>`. Setting `instance` to its node lets NodeDown inhibit the alert.
   const withNodeInstance = (vector: string) => `label_replace(${vector}, "instance", "$1", "backend", "(.+)/.*")`;
-  const increase = (metric: string, matchers: Matchers, atLeast: string) =>
-    increaseFromZero(metric, { ...cluster, job: nodeJobs[input.system], ...matchers }, window(atLeast));
   const missing = `${maxBy(names.modelCopiesWanted, "model")} - ${maxBy(names.modelCopies, "model")}`;
   return {
     "InferenceBackendDown/warning": {
@@ -73,7 +69,7 @@ export function modelServerAlerts({ node, metrics, input, cluster, window }: Rul
       description: "Model {{ $labels.model }} is on {{ $value }} model servers fewer than it should be.",
     },
     "InferenceModelThrashing/warning": {
-      expression: `sum by (cluster, instance, model) (${increase(names.modelLoads, {}, "15m")}) >= ${thrashingThreshold}`,
+      expression: `sum by (cluster, instance, model) (${nodeIncrease(names.modelLoads, {}, window("15m"))}) >= ${thrashingThreshold}`,
       for: "5m",
       keepFiringFor: "15m",
       summary: "Node {{ $labels.instance }} loads {{ $labels.model }} again and again",
@@ -86,7 +82,7 @@ export function modelServerAlerts({ node, metrics, input, cluster, window }: Rul
       description: `Node {{ $labels.instance }} has started its model server {{ $value }} times within ${window("30m")}.`,
     },
     "ModelTransferFailing/warning": {
-      expression: `sum by (cluster, instance, way) (${increase(names.transfers, { outcome: "failed" }, "30m")}) >= ${failedTransfers}`,
+      expression: `sum by (cluster, instance, way) (${nodeIncrease(names.transfers, { outcome: "failed" }, window("30m"))}) >= ${failedTransfers}`,
       keepFiringFor: "15m",
       summary: "Node {{ $labels.instance }} can't fetch models",
       description: `Node {{ $labels.instance }} failed {{ $value | humanize }} times within ${window("30m")} to fetch a copy of a model ({{ $labels.way }}).`,
