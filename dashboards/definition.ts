@@ -53,9 +53,9 @@ interface PanelBase {
   /** Why a healthy cluster under load may have no data here. Displayed in the empty panel. */
   mayBeEmpty?: string;
   /** In grid columns, out of 24. */
-  width?: number;
+  width: number;
   /** In grid rows of 30 pixels. */
-  height?: number;
+  height: number;
 }
 
 export interface TimeSeriesPanel extends PanelBase {
@@ -75,8 +75,6 @@ export interface StatPanel extends PanelBase {
 
 export interface GaugePanel extends PanelBase {
   kind: "gauge";
-  minimum: number;
-  maximum: number;
 }
 
 /** One bar per series. */
@@ -102,7 +100,8 @@ export interface TablePanel extends Omit<PanelBase, "queries" | "unit"> {
 export interface TableColumn {
   title: string;
   expression: string;
-  unit: Unit;
+  /** Default: a plain number. */
+  unit?: Unit;
   decimals?: number;
   thresholds?: readonly Threshold[];
   meanings?: Readonly<Record<string, ValueMapping>>;

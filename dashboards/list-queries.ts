@@ -1,5 +1,11 @@
 /** Lists a dashboard's queries as Prometheus would receive them. */
-import type { Dashboard, Panel, RowPanel, VariableModel } from "@grafana/grafana-foundation-sdk/dashboard";
+import type {
+  AnnotationQuery,
+  Dashboard,
+  Panel,
+  RowPanel,
+  VariableModel,
+} from "@grafana/grafana-foundation-sdk/dashboard";
 import type { dataquery } from "@grafana/grafana-foundation-sdk/prometheus";
 import { alertSeries } from "./kit/annotations.ts";
 
@@ -39,19 +45,7 @@ export function listQueries(dashboard: Dashboard, values: VariableValues): Liste
   const queries = [
     ...panels.flatMap(panelQueries),
     ...(dashboard.templating.list ?? []).flatMap(variableQuery),
-    ...(dashboard.annotations.list ?? []).flatMap(({ name, expr }): PanelQuery[] =>
-      expr === undefined
-        ? []
-        : [
-            {
-              from: "annotation",
-              title: name,
-              expression: expr,
-              instant: false,
-              ...(expr.startsWith(`${alertSeries.name}{`) ? { mayBeEmpty: "no alert fires" } : {}),
-            },
-          ],
-    ),
+    ...(dashboard.annotations.list ?? []).flatMap(annotationQuery),
   ];
   return queries.map((query) => ({ ...query, dashboard: uid, expression: substitute(query.expression, values) }));
 }
@@ -79,6 +73,12 @@ function variableQuery({ name, query }: VariableModel): PanelQuery[] {
   const [, expression, label] = typeof query === "string" ? (/^label_values\((.+), (\w+)\)$/.exec(query) ?? []) : [];
   if (expression === undefined || label === undefined) return [];
   return [{ from: "variable", title: name, expression, instant: true, label }];
+}
+
+function annotationQuery({ name, expr }: AnnotationQuery): PanelQuery[] {
+  if (expr === undefined) return [];
+  const query: PanelQuery = { from: "annotation", title: name, expression: expr, instant: false };
+  return [expr.startsWith(`${alertSeries.name}{`) ? { ...query, mayBeEmpty: "no alert fires" } : query];
 }
 
 function substitute(expression: string, { cluster, node = ".+", rateInterval = "1m" }: VariableValues): string {

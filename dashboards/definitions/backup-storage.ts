@@ -1,5 +1,6 @@
 /** The rows of the `backups` dashboard for storage and restore drills. */
 import { units, type DashboardContext, type Row } from "../definition.ts";
+import { stat, timeSeries } from "../kit/panel-kinds.ts";
 import { increase, maximum, minimum, orZero, sum } from "../kit/query.ts";
 import { badFrom, neutral, yesOrNo } from "../kit/thresholds.ts";
 
@@ -12,37 +13,29 @@ export function storageRow({ metrics: { node }, select: { nodes, chosen } }: Das
   return {
     title: "Storage",
     panels: [
-      {
-        kind: "time-series",
-        title: "Size of the latest backup",
+      timeSeries("Size of the latest backup", {
         description: "As it is stored, compressed and encrypted. One that is suddenly small has lost something.",
         unit: units.bytes,
         queries: byKind(node.backupSize),
         minimum: 0,
         mayBeEmpty: noBackup,
         alerts: ["BackupShrunk"],
-      },
-      {
-        kind: "time-series",
-        title: "Duration of the latest backup",
+      }),
+      timeSeries("Duration of the latest backup", {
         description: "From its beginning until its record was stored.",
         unit: units.seconds,
         queries: byKind(node.backupDuration),
         minimum: 0,
         mayBeEmpty: noBackup,
-      },
-      {
-        kind: "time-series",
-        title: "Backups in the storage",
+      }),
+      timeSeries("Backups in the storage", {
         description: "Full ones and those of changes, when they were last listed. Retention keeps the lines level.",
         unit: units.count,
         queries: byKind(node.backupCount),
         minimum: 0,
         mayBeEmpty: noBackup,
-      },
-      {
-        kind: "time-series",
-        title: "Failures within an hour",
+      }),
+      timeSeries("Failures within an hour", {
         description: "By operation. The log of the leader has the reason of each.",
         unit: units.count,
         queries: ["full", "delta", "retention", "drill", "checkpoint"].map((operation) => ({
@@ -54,16 +47,14 @@ export function storageRow({ metrics: { node }, select: { nodes, chosen } }: Das
         })),
         thresholds: badFrom(1),
         alerts: ["BackupFailing"],
-      },
-      {
-        kind: "time-series",
-        title: "Checkpoints",
+      }),
+      timeSeries("Checkpoints", {
         description: "Full backups that each node keeps for itself, beside those in the storage.",
         unit: units.count,
         queries: [{ expression: minimum(chosen(node.checkpoints), "instance"), legend: "{{instance}}" }],
         minimum: 0,
         mayBeEmpty: "recovery.enabled is off",
-      },
+      }),
     ],
   };
 }
@@ -73,20 +64,15 @@ export function drillRow({ metrics: { node }, select: { nodes } }: DashboardCont
   return {
     title: "Restore drills",
     panels: [
-      {
-        kind: "stat",
-        title: "Latest drill",
+      stat("Latest drill", {
         description: "Whether it gave back the state that was backed up.",
-        unit: units.number,
         width: 6,
         queries: [{ expression: maximum(nodes(node.drillSucceeded)), legend: "drill" }],
         meanings: yesOrNo({ text: "failed", color: "red" }, { text: "succeeded", color: "green" }),
         mayBeEmpty: noDrill,
         alerts: ["DrillFailed"],
-      },
-      {
-        kind: "stat",
-        title: "Since the latest drill",
+      }),
+      stat("Since the latest drill", {
         description: "Whatever came of it.",
         unit: units.seconds,
         width: 6,
@@ -94,10 +80,8 @@ export function drillRow({ metrics: { node }, select: { nodes } }: DashboardCont
         thresholds: neutral(),
         mayBeEmpty: noDrill,
         alerts: ["BackupUnverified"],
-      },
-      {
-        kind: "time-series",
-        title: "Recovery point (RPO)",
+      }),
+      timeSeries("Recovery point (RPO)", {
         description: "How old the state was that a drill gave back.",
         unit: units.seconds,
         width: 6,
@@ -105,10 +89,8 @@ export function drillRow({ metrics: { node }, select: { nodes } }: DashboardCont
         minimum: 0,
         mayBeEmpty: noDrill,
         alerts: ["DrillOverTarget"],
-      },
-      {
-        kind: "time-series",
-        title: "Recovery time (RTO)",
+      }),
+      timeSeries("Recovery time (RTO)", {
         description: "From the start of a drill until the restored node was ready.",
         unit: units.seconds,
         width: 6,
@@ -116,7 +98,7 @@ export function drillRow({ metrics: { node }, select: { nodes } }: DashboardCont
         minimum: 0,
         mayBeEmpty: noDrill,
         alerts: ["DrillOverTarget"],
-      },
+      }),
     ],
   };
 }

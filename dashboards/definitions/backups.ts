@@ -1,7 +1,8 @@
 /** The backups dashboard: whether backups exist, their age, and whether they can be restored. */
 import { units, type DashboardDefinition, type DashboardContext, type Row, type Threshold } from "../definition.ts";
+import { stat, table, timeSeries } from "../kit/panel-kinds.ts";
 import { maximum, minimum } from "../kit/query.ts";
-import { neutral, toSeconds, yesOrNo } from "../kit/thresholds.ts";
+import { badFrom, neutral, toSeconds, yesOrNo } from "../kit/thresholds.ts";
 import { drillRow, storageRow } from "./backup-storage.ts";
 
 /** Sentinel age for a backup that was never taken. */
@@ -43,11 +44,8 @@ function stateRow({ metrics: { node }, select: { nodes }, alerts: { thresholds }
   return {
     title: "Now",
     panels: [
-      {
-        kind: "stat",
-        title: "Backups",
+      stat("Backups", {
         description: "Whether the config asks for backups, and whether another timeline at their location blocks them.",
-        unit: units.number,
         width: 5,
         queries: [{ expression: `${enabled} * (1 + ${conflict}) or ${enabled}`, legend: "backups" }],
         meanings: {
@@ -55,10 +53,8 @@ function stateRow({ metrics: { node }, select: { nodes }, alerts: { thresholds }
           2: { text: "blocked", color: "red" },
         },
         alerts: ["BackupMissing", "BackupTimelineConflict"],
-      },
-      {
-        kind: "stat",
-        title: "Age of the latest backup",
+      }),
+      stat("Age of the latest backup", {
         description: "Changes since its beginning would be lost with the cluster.",
         unit: units.seconds,
         width: 5,
@@ -66,10 +62,8 @@ function stateRow({ metrics: { node }, select: { nodes }, alerts: { thresholds }
         meanings: neverMapping,
         thresholds: ageThresholds(limit),
         alerts: ["BackupTooOld"],
-      },
-      {
-        kind: "stat",
-        title: "Latest verified restore",
+      }),
+      stat("Latest verified restore", {
         description: "Since a backup was restored to check it. A backup that was never restored is a hope.",
         unit: units.seconds,
         width: 5,
@@ -77,10 +71,8 @@ function stateRow({ metrics: { node }, select: { nodes }, alerts: { thresholds }
         meanings: neverMapping,
         thresholds: ageThresholds(toSeconds(thresholds.verificationAge)),
         alerts: ["BackupUnverified"],
-      },
-      {
-        kind: "stat",
-        title: "Changes backed up",
+      }),
+      stat("Changes backed up", {
         description: "How far behind the backed-up changes are: what would be lost with the cluster now.",
         unit: units.seconds,
         width: 5,
@@ -88,16 +80,13 @@ function stateRow({ metrics: { node }, select: { nodes }, alerts: { thresholds }
         meanings: neverMapping,
         thresholds: ageThresholds(limit),
         alerts: ["BackupChangesLate", "BackupClockAhead"],
-      },
-      {
-        kind: "stat",
-        title: "Data to back up",
+      }),
+      stat("Data to back up", {
         description: "Size of the largest node's database.",
         unit: units.bytes,
-        width: 4,
         queries: [{ expression: maximum(nodes(node.storeSize, { file: "=database" })), legend: "database" }],
         thresholds: neutral(),
-      },
+      }),
     ],
   };
 }
@@ -108,34 +97,25 @@ function ageRow({ metrics: { node }, select: { nodes, chosen }, alerts: { thresh
   return {
     title: "Over time",
     panels: [
-      {
-        kind: "time-series",
-        title: "Age of the latest backup",
+      timeSeries("Age of the latest backup", {
         description: "Rises by a second a second and falls with each backup; 0 before the first.",
         unit: units.seconds,
         queries: [{ expression: age(node.backupLastSuccess), legend: "age" }],
-        thresholds: [
-          { from: null, color: "green" },
-          { from: toSeconds(thresholds.backupAge), color: "red" },
-        ],
+        thresholds: badFrom(toSeconds(thresholds.backupAge)),
         alerts: ["BackupTooOld"],
-      },
-      {
-        kind: "time-series",
-        title: "Room on the nodes' disks",
+      }),
+      timeSeries("Room on the nodes' disks", {
         description: "The least free space of a node: a backup is made there before it goes to its store.",
         unit: units.bytes,
         queries: [{ expression: minimum(chosen(node.diskFree), "instance"), legend: "{{instance}}" }],
         alerts: ["DiskSpace"],
-      },
-      {
-        kind: "table",
-        title: "Backups by node",
+      }),
+      table("Backups by node", {
         description: "Whether a node is to make backups, and how old its latest are.",
         width: 8,
         labels: [{ name: "instance", title: "Node" }],
         columns: [
-          { title: "Enabled", expression: maximum(chosen(node.backupEnabled), "instance"), unit: units.number },
+          { title: "Enabled", expression: maximum(chosen(node.backupEnabled), "instance") },
           {
             title: "Latest",
             expression: perNode(node.backupLastSuccess),
@@ -151,7 +131,7 @@ function ageRow({ metrics: { node }, select: { nodes, chosen }, alerts: { thresh
             thresholds: ageThresholds(toSeconds(thresholds.verificationAge)),
           },
         ],
-      },
+      }),
     ],
   };
 }

@@ -6,8 +6,9 @@ import {
   type PanelDefinition,
   type Row,
 } from "../definition.ts";
-import { alertSeries } from "../kit/annotations.ts";
-import { maximum, median, minimum, orZero, quantile, rate, select, sum } from "../kit/query.ts";
+import { firingAlerts } from "../kit/annotations.ts";
+import { bars, stat, states, table, timeSeries } from "../kit/panel-kinds.ts";
+import { maximum, median, minimum, orZero, percentiles, quantile, rate, sum } from "../kit/query.ts";
 import { badAbove, badBelow, badFrom, neutral, toSeconds, yesOrNo } from "../kit/thresholds.ts";
 
 export function clusterDashboard(context: DashboardContext): DashboardDefinition {
@@ -25,68 +26,47 @@ function stateRow({ metrics: { node, engine, exporter }, select: { nodes, chosen
   return {
     title: "State",
     panels: [
-      {
-        kind: "stat",
-        title: "Quorum",
+      stat("Quorum", {
         description:
           "Whether every node knows of a leader and of a majority of healthy voters. Lost: no write is taken.",
-        unit: units.number,
         queries: [{ expression: minimum(nodes(node.quorumOk)), legend: "quorum" }],
         meanings: yesOrNo({ text: "lost", color: "red" }, { text: "held", color: "green" }),
         alerts: ["QuorumLost"],
-      },
-      {
-        kind: "stat",
-        title: "Leader",
+      }),
+      stat("Leader", {
         description: "The node that decides about writes.",
-        unit: units.number,
         shows: "name",
         queries: [{ expression: `${maximum(nodes(node.leaderStatus), "instance")} == 1`, legend: "{{instance}}" }],
         alerts: ["NoLeader"],
-      },
-      {
-        kind: "stat",
-        title: "Nodes ready",
+      }),
+      stat("Nodes ready", {
         description: "Nodes that serve requests, of those that belong to the cluster.",
-        unit: units.number,
         queries: [
           { expression: sum(nodes(node.nodeStatus)), legend: "ready" },
           { expression: sum(maximum(nodes(node.clusterMembers), "role")), legend: "members" },
         ],
         thresholds: neutral("text"),
         alerts: ["NodeDown", "NodeNotReady"],
-      },
-      {
-        kind: "stat",
-        title: "Failures it can take",
+      }),
+      stat("Failures it can take", {
         description: "So many voters more may fail before the quorum is lost.",
-        unit: units.number,
         queries: [{ expression: `${votersUp} - floor(${voters} / 2) - 1`, legend: "failures" }],
         thresholds: badBelow(1, 0),
         alerts: ["QuorumAtRisk"],
-      },
-      {
-        kind: "stat",
-        title: "Copies agree",
+      }),
+      stat("Copies agree", {
         description: "Whether the last comparison found the same state on all members.",
-        unit: units.number,
         queries: [{ expression: minimum(nodes(node.integrityOk)), legend: "copies" }],
         meanings: yesOrNo({ text: "differ", color: "red" }, { text: "agree", color: "green" }),
         alerts: ["StateDiffers"],
-      },
-      {
-        kind: "stat",
-        title: "Alerts firing",
+      }),
+      stat("Alerts firing", {
         description: "Alerts of this cluster that fire now; the table below names them.",
-        unit: units.number,
-        queries: [{ expression: `count(${firing}) or vector(0)`, legend: "alerts" }],
+        queries: [{ expression: `count(${firingAlerts}) or vector(0)`, legend: "alerts" }],
         thresholds: badFrom(1),
-      },
-      {
-        kind: "states",
-        title: "Status of the nodes",
+      }),
+      states("Status of the nodes", {
         description: "Ready: it serves. Not ready: it runs, and says why at /api/v1/ready. Gone: it gives no metrics.",
-        unit: units.number,
         queries: [
           {
             expression:
@@ -101,38 +81,30 @@ function stateRow({ metrics: { node, engine, exporter }, select: { nodes, chosen
           "2": { text: "ready", color: "green" },
         },
         alerts: ["NodeDown", "NodeNotReady"],
-      },
-      {
-        kind: "states",
-        title: "Role of the nodes",
+      }),
+      states("Role of the nodes", {
         description: "Which node leads; many changes are a sign of a slow disk or network.",
-        unit: units.number,
         queries: [{ expression: maximum(chosen(node.leaderStatus), "instance"), legend: "{{instance}}" }],
         meanings: yesOrNo({ text: "follower", color: "blue" }, { text: "leader", color: "purple" }),
         alerts: ["LeaderFlapping"],
-      },
+      }),
     ],
   };
 }
 
-const firing = select(alertSeries.name, { cluster: "=$cluster", alertstate: "=firing", severity: "!=none" });
-
 function requestRow({ metrics: { node }, select: { nodes, chosen }, alerts: { thresholds } }: DashboardContext): Row {
-  const duration = (share: number, ...by: string[]): string => quantile(share, node.requestDuration, nodes, ...by);
   const limit = toSeconds(thresholds.requestLatency);
+  const byRoute = sum(rate(nodes(node.requests)), "method", "route");
+  const errorsByRoute = sum(rate(nodes(node.requests, { status: "=~5.." })), "method", "route");
   return {
     title: "Requests",
     panels: [
-      {
-        kind: "time-series",
-        title: "Requests by node",
+      timeSeries("Requests by node", {
         description: "Answered requests per second.",
         unit: units.requestsPerSecond,
         queries: [{ expression: sum(rate(chosen(node.requests)), "instance"), legend: "{{instance}}" }],
-      },
-      {
-        kind: "time-series",
-        title: "Answers by status",
+      }),
+      timeSeries("Answers by status", {
         description: "2xx: done. 4xx: the client's mistake, or a limit. 5xx: the cluster's fault.",
         unit: units.requestsPerSecond,
         stacked: true,
@@ -144,20 +116,16 @@ function requestRow({ metrics: { node }, select: { nodes, chosen }, alerts: { th
           legend: `${digit}xx`,
         })),
         alerts: ["AvailabilityBudgetBurn"],
-      },
-      {
-        kind: "time-series",
-        title: "Time of a request",
+      }),
+      timeSeries("Time of a request", {
         description:
           "From a request's headers to the end of its answer; streams and requests that wait by intent apart.",
         unit: units.seconds,
-        queries: [0.5, 0.95, 0.99].map((share) => ({ expression: duration(share), legend: `p${share * 100}` })),
+        queries: percentiles(node.requestDuration, nodes),
         thresholds: badFrom(limit),
         alerts: ["HighLatency"],
-      },
-      {
-        kind: "table",
-        title: "Routes",
+      }),
+      table("Routes", {
         description: "What is asked for most: requests per second, 95th percentile of their time, share of 5xx.",
         width: 16,
         labels: [
@@ -167,39 +135,33 @@ function requestRow({ metrics: { node }, select: { nodes, chosen }, alerts: { th
         columns: [
           {
             title: "Requests",
-            expression: `topk(12, ${sum(rate(nodes(node.requests)), "method", "route")})`,
+            expression: `topk(12, ${byRoute})`,
             unit: units.requestsPerSecond,
             decimals: 2,
           },
           {
             title: "p95",
-            expression: `${duration(0.95, "method", "route")} >= 0`,
+            expression: `${quantile(0.95, node.requestDuration, nodes, "method", "route")} >= 0`,
             unit: units.seconds,
             thresholds: badFrom(limit),
           },
           {
             title: "Errors",
-            expression: `${orZero(
-              sum(rate(nodes(node.requests, { status: "=~5.." })), "method", "route"),
-              sum(rate(nodes(node.requests)), "method", "route"),
-            )} / ${sum(rate(nodes(node.requests)), "method", "route")}`,
+            expression: `${orZero(errorsByRoute, byRoute)} / ${byRoute}`,
             unit: units.share,
             decimals: 2,
             thresholds: badAbove(0.05, 0.001),
           },
         ],
         sortBy: "Requests",
-      },
-      {
-        kind: "bars",
-        title: "Data by node",
+      }),
+      bars("Data by node", {
         description: "Where the data lies: the size of each node's database.",
         unit: units.bytes,
-        minimum: 0,
         queries: [
           { expression: maximum(chosen(node.storeSize, { file: "=database" }), "instance"), legend: "{{instance}}" },
         ],
-      },
+      }),
     ],
   };
 }
@@ -213,24 +175,17 @@ function resourceRow({
   return {
     title: "Data and resources",
     panels: [
-      {
-        kind: "time-series",
-        title: "Changes of the data",
+      timeSeries("Changes of the data", {
         description: "Revisions per second: each is a transaction that changed something.",
         unit: units.perSecond,
         queries: [{ expression: median(rate(nodes(node.revision))), legend: "revisions" }],
-      },
-      {
-        kind: "time-series",
-        title: "Processor",
+      }),
+      timeSeries("Processor", {
         description: "Cores that a node uses together with its consensus engine.",
-        unit: units.number,
         decimals: 2,
         queries: [{ expression: `${used(process.cpuSeconds)} + ${used(engine.cpuSeconds)}`, legend: "{{instance}}" }],
-      },
-      {
-        kind: "time-series",
-        title: "Memory",
+      }),
+      timeSeries("Memory", {
         description: "Share of the memory that the node may have, its consensus engine included.",
         unit: units.share,
         maximum: 1,
@@ -242,7 +197,7 @@ function resourceRow({
         ],
         thresholds: badFrom(thresholds.memoryUsage),
         alerts: ["MemoryUsage", "MemoryFillingUp"],
-      },
+      }),
     ],
   };
 }
@@ -251,33 +206,22 @@ function alertRow(context: DashboardContext): Row {
   return { title: "Alerts and health", panels: [alertTable, ...healthPanels(context)] };
 }
 
-const alertTable: PanelDefinition = {
-  kind: "table",
-  title: "Alerts",
+const alertTable = table("Alerts", {
   description: "Alerts that fire now, and what is concerned.",
   mayBeEmpty: "no alert fires",
-  width: 12,
   height: 6,
   labels: [
     { name: "alertname", title: "Alert" },
     { name: "severity", title: "Severity" },
     { name: "instance", title: "Concerned" },
   ],
-  columns: [
-    {
-      title: "Firing",
-      expression: `sum by (alertname, severity, instance) (${firing})`,
-      unit: units.number,
-    },
-  ],
-};
+  columns: [{ title: "Firing", expression: `sum by (alertname, severity, instance) (${firingAlerts})` }],
+});
 
 function healthPanels({ metrics: { node }, select: { nodes, chosen }, alerts }: DashboardContext): PanelDefinition[] {
   const expiry = toSeconds(alerts.thresholds.certificateExpiry);
   return [
-    {
-      kind: "stat",
-      title: "Certificates end in",
+    stat("Certificates end in", {
       description: "Time until the first certificate of a node ends.",
       unit: units.seconds,
       decimals: 0,
@@ -286,13 +230,10 @@ function healthPanels({ metrics: { node }, select: { nodes, chosen }, alerts }: 
       queries: [{ expression: `${minimum(nodes(node.certificateExpiry))} - time()`, legend: "certificate" }],
       thresholds: badBelow(expiry, expiry / 3),
       alerts: ["CertificateExpiry"],
-    },
-    {
-      kind: "bars",
-      title: "Disk in use",
+    }),
+    bars("Disk in use", {
       description: "Used share of the disk of the data directory.",
       unit: units.share,
-      minimum: 0,
       maximum: 1,
       height: 6,
       queries: [
@@ -303,6 +244,6 @@ function healthPanels({ metrics: { node }, select: { nodes, chosen }, alerts }: 
       ],
       thresholds: badFrom(alerts.thresholds.diskUsage),
       alerts: ["DiskSpace"],
-    },
+    }),
   ];
 }

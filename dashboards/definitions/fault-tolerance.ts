@@ -1,5 +1,6 @@
 /** The fault tolerance dashboard: predictions, self-healing, and actions blocked by its limits. */
 import { units, type DashboardDefinition, type DashboardContext, type Row } from "../definition.ts";
+import { stat, states, timeSeries } from "../kit/panel-kinds.ts";
 import { increase, maximum, minimum, orZero, quantile, sum } from "../kit/query.ts";
 import { badAbove, badBelow, badFrom, neutral, yesOrNo } from "../kit/thresholds.ts";
 import { predictionRow } from "./prediction.ts";
@@ -26,19 +27,15 @@ function stateRow({ metrics: { node }, select: { nodes, chosen }, alerts: { thre
   return {
     title: "Now",
     panels: [
-      {
-        kind: "stat",
-        title: "Health score",
+      stat("Health score", {
         description: "Of the node that is worst off. Below healing_threshold it is healed.",
         unit: units.share,
         width: 5,
         queries: [{ expression: minimum(nodes(node.healthScore)), legend: "health" }],
         thresholds: badBelow(0.9, 0.7),
         mayBeEmpty: "self-healing is switched off",
-      },
-      {
-        kind: "stat",
-        title: "Healing that succeeded",
+      }),
+      stat("Healing that succeeded", {
         description: "Share of the attempts within the performance tracking window, of all nodes.",
         unit: units.share,
         width: 5,
@@ -46,10 +43,8 @@ function stateRow({ metrics: { node }, select: { nodes, chosen }, alerts: { thre
         thresholds: badBelow(thresholds.healingSuccess),
         mayBeEmpty: notHealed,
         alerts: ["FaultToleranceFailure"],
-      },
-      {
-        kind: "stat",
-        title: "Predictions that came true",
+      }),
+      stat("Predictions that came true", {
         description: "Share of those that were judged within the performance tracking window, of all nodes.",
         unit: units.share,
         width: 5,
@@ -57,22 +52,15 @@ function stateRow({ metrics: { node }, select: { nodes, chosen }, alerts: { thre
         thresholds: badBelow(0.8, 0.5),
         mayBeEmpty: "no prediction was judged",
         alerts: ["PredictionsUnreliable"],
-      },
-      {
-        kind: "stat",
-        title: "Conditions found",
+      }),
+      stat("Conditions found", {
         description: "Conditions to recover from, as a node finds them on the cluster.",
-        unit: units.number,
-        width: 4,
         queries: [{ expression: `sum(max by (condition) (${nodes(node.recoveryConditions)}))`, legend: "conditions" }],
         thresholds: badFrom(1),
         alerts: ["RecoveryConditionFound"],
-      },
-      {
-        kind: "stat",
-        title: "Copies of the state",
+      }),
+      stat("Copies of the state", {
         description: "Of the component that has the fewest beyond what is wanted; below 0 some are missing.",
-        unit: units.number,
         width: 5,
         queries: [
           {
@@ -83,17 +71,14 @@ function stateRow({ metrics: { node }, select: { nodes, chosen }, alerts: { thre
         thresholds: badBelow(0),
         mayBeEmpty: "redundancy management is switched off",
         alerts: ["RedundancyReduced"],
-      },
-      {
-        kind: "states",
-        title: "Switches",
+      }),
+      states("Switches", {
         description: "Which parts of fault tolerance are on; the node that has the fewest on counts.",
-        unit: units.number,
         width: 24,
         queries: [{ expression: minimum(chosen(node.faultToleranceEnabled), "feature"), legend: "{{feature}}" }],
         meanings: yesOrNo({ text: "off", color: "orange" }, { text: "on", color: "green" }),
         alerts: ["FaultToleranceOff"],
-      },
+      }),
     ],
   };
 }
@@ -102,45 +87,37 @@ function healingRow({ metrics: { node }, select: { nodes, chosen } }: DashboardC
   const hourly = (metric: string, ...by: string[]) => sum(increase(nodes(metric), "1h"), ...by);
   const blockReasons = ["budget", "cooldown", "quorum", "attempts", "switched-off"];
   const latency = (share: number, metric: string, legend: string) => ({
-    expression: quantile(share, metric, (name) => nodes(name), "target"),
+    expression: quantile(share, metric, nodes, "target"),
     legend: `{{target}} ${legend}`,
   });
   return {
     title: "Healing",
     panels: [
-      {
-        kind: "time-series",
-        title: "Health score by node",
+      timeSeries("Health score by node", {
         description: "From 0 to 1; 1 is well.",
         unit: units.share,
         queries: [{ expression: minimum(chosen(node.healthScore), "instance"), legend: "{{instance}}" }],
         minimum: 0,
         maximum: 1,
         mayBeEmpty: "self-healing is switched off",
-      },
-      {
-        kind: "time-series",
-        title: "Attempts within an hour",
+      }),
+      timeSeries("Attempts within an hour", {
         description: "By the part that was healed. One that comes again and again has a cause that is still there.",
         unit: units.count,
         queries: [{ expression: hourly(node.healingAttempts, "target"), legend: "{{target}}" }],
         minimum: 0,
         mayBeEmpty: notHealed,
         alerts: ["HealingRepeating"],
-      },
-      {
-        kind: "time-series",
-        title: "Successes within an hour",
+      }),
+      timeSeries("Successes within an hour", {
         description: "Attempts after which the part was well again.",
         unit: units.count,
         queries: [{ expression: hourly(node.healingSuccesses, "target"), legend: "{{target}}" }],
         minimum: 0,
         mayBeEmpty: notHealed,
         alerts: ["FaultToleranceFailure"],
-      },
-      {
-        kind: "time-series",
-        title: "Refused within an hour",
+      }),
+      timeSeries("Refused within an hour", {
         description: "Attempts that were due and not made, by the limit that refused them.",
         unit: units.count,
         queries: blockReasons.map((reason) => ({
@@ -152,23 +129,19 @@ function healingRow({ metrics: { node }, select: { nodes, chosen } }: DashboardC
         })),
         minimum: 0,
         alerts: ["HealingRefused"],
-      },
-      {
-        kind: "time-series",
-        title: "Time of an attempt",
+      }),
+      timeSeries("Time of an attempt", {
         description: "95 of 100 attempts were over by then, by part.",
         unit: units.seconds,
         queries: [latency(0.95, node.healingLatency, "p95")],
         mayBeEmpty: notHealed,
-      },
-      {
-        kind: "time-series",
-        title: "Time until well again",
+      }),
+      timeSeries("Time until well again", {
         description: "From the failure of a part on; median and 95th percentile.",
         unit: units.seconds,
         queries: [latency(0.5, node.recoveryTime, "p50"), latency(0.95, node.recoveryTime, "p95")],
         mayBeEmpty: notHealed,
-      },
+      }),
     ],
   };
 }
@@ -177,21 +150,15 @@ function recoveryRow({ metrics: { node }, select: { nodes, chosen } }: Dashboard
   return {
     title: "Failures",
     panels: [
-      {
-        kind: "states",
-        title: "Conditions",
+      states("Conditions", {
         description:
           "The ten conditions that recovery knows, and a lost quorum. `quorumkit-node recover` says what to do.",
-        unit: units.number,
-        width: 12,
         height: 10,
         queries: [{ expression: maximum(nodes(node.recoveryConditions), "condition"), legend: "{{condition}}" }],
         meanings: yesOrNo({ text: "no", color: "green" }, { text: "found", color: "red" }),
         alerts: ["RecoveryConditionFound"],
-      },
-      {
-        kind: "time-series",
-        title: "Failures of nodes within an hour",
+      }),
+      timeSeries("Failures of nodes within an hour", {
         description: "Times that another node was gone or started anew without having left, as each node saw it.",
         unit: units.count,
         width: 6,
@@ -201,10 +168,8 @@ function recoveryRow({ metrics: { node }, select: { nodes, chosen } }: Dashboard
         ],
         minimum: 0,
         thresholds: badFrom(1),
-      },
-      {
-        kind: "time-series",
-        title: "Copies",
+      }),
+      timeSeries("Copies", {
         description: "There, and wanted, by component.",
         unit: units.count,
         width: 6,
@@ -216,7 +181,7 @@ function recoveryRow({ metrics: { node }, select: { nodes, chosen } }: Dashboard
         minimum: 0,
         mayBeEmpty: "redundancy management is switched off",
         alerts: ["RedundancyReduced"],
-      },
+      }),
     ],
   };
 }
@@ -226,9 +191,7 @@ function adaptationRow({ metrics: { node }, select: { nodes } }: DashboardContex
   return {
     title: "Retries and adaptation",
     panels: [
-      {
-        kind: "time-series",
-        title: "Retries within an hour",
+      timeSeries("Retries within an hour", {
         description: "Of calls to other nodes and storages. Those over the budget were not made.",
         unit: units.count,
         queries: ["succeeded", "failed", "over-budget"].map((outcome) => ({
@@ -236,32 +199,26 @@ function adaptationRow({ metrics: { node }, select: { nodes } }: DashboardContex
           legend: outcome,
         })),
         minimum: 0,
-      },
-      {
-        kind: "time-series",
-        title: "Adapted options",
+      }),
+      timeSeries("Adapted options", {
         description: "Values in effect of what config adaptation may change.",
         unit: units.seconds,
         queries: [{ expression: maximum(nodes(node.adaptedValue), "option"), legend: "{{option}}" }],
         mayBeEmpty: "config adaptation is switched off",
-      },
-      {
-        kind: "time-series",
-        title: "Adaptations within a day",
+      }),
+      timeSeries("Adaptations within a day", {
         description: "Times that an option was changed, of all nodes.",
         unit: units.count,
         queries: [{ expression: sum(increase(nodes(node.adaptations), "1d"), "option"), legend: "{{option}}" }],
         minimum: 0,
         mayBeEmpty: "nothing was adapted",
-      },
-      {
-        kind: "time-series",
-        title: "Gateways asked for",
+      }),
+      timeSeries("Gateways asked for", {
         description: "How many the load asks for, for whatever scales them; 0 where scaling is off.",
         unit: units.count,
         queries: [{ expression: maximum(nodes(node.wantedGateways)), legend: "wanted" }],
         minimum: 0,
-      },
+      }),
     ],
   };
 }
@@ -270,9 +227,7 @@ function costRow({ metrics: { node }, select: { chosen } }: DashboardContext): R
   return {
     title: "Cost",
     panels: [
-      {
-        kind: "time-series",
-        title: "Processor time",
+      timeSeries("Processor time", {
         description: "Of the node and its engine; 100 % is one core used in full.",
         unit: units.share,
         queries: [
@@ -281,30 +236,26 @@ function costRow({ metrics: { node }, select: { chosen } }: DashboardContext): R
         minimum: 0,
         thresholds: neutral(),
         mayBeEmpty: "performance tracking is switched off",
-      },
-      {
-        kind: "time-series",
-        title: "Memory",
+      }),
+      timeSeries("Memory", {
         description: "Of the node and its engine.",
         unit: units.bytes,
         queries: [{ expression: maximum(chosen(node.faultToleranceMemory), "instance"), legend: "{{instance}}" }],
         minimum: 0,
         mayBeEmpty: "performance tracking is switched off",
-      },
-      {
-        kind: "time-series",
-        title: "Time of a round of predictions",
+      }),
+      timeSeries("Time of a round of predictions", {
         description: "99 of 100 rounds were over by then.",
         unit: units.seconds,
         queries: [
           {
-            expression: quantile(0.99, node.predictionLatency, (name) => chosen(name), "instance"),
+            expression: quantile(0.99, node.predictionLatency, chosen, "instance"),
             legend: "{{instance}}",
           },
         ],
         thresholds: badAbove(0.1),
         mayBeEmpty: "predictive detection is switched off",
-      },
+      }),
     ],
   };
 }

@@ -1,5 +1,6 @@
 /** The row for host metrics from the node exporter. */
 import { units, type DashboardContext, type Row } from "../definition.ts";
+import { timeSeries } from "../kit/panel-kinds.ts";
 import { maximum, rate, sum, type Matchers } from "../kit/query.ts";
 import { badFrom } from "../kit/thresholds.ts";
 
@@ -15,9 +16,7 @@ export function hostRow({ metrics: { exporter }, select: { host }, alerts: { thr
   return {
     title: "Machine",
     panels: [
-      {
-        kind: "time-series",
-        title: "Processor of the machine",
+      timeSeries("Processor of the machine", {
         description: "Share of the time of all cores in which they worked.",
         unit: units.share,
         maximum: 1,
@@ -25,10 +24,8 @@ export function hostRow({ metrics: { exporter }, select: { host }, alerts: { thr
         queries: [{ expression: `1 - ${idle} / ${all}`, legend: "{{instance}}" }],
         thresholds: badFrom(thresholds.cpuUsage),
         alerts: ["HighCpuUsage"],
-      },
-      {
-        kind: "time-series",
-        title: "Memory of the machine",
+      }),
+      timeSeries("Memory of the machine", {
         description: "Used share; what can be had at once counts as free.",
         unit: units.share,
         maximum: 1,
@@ -41,10 +38,8 @@ export function hostRow({ metrics: { exporter }, select: { host }, alerts: { thr
         ],
         thresholds: badFrom(thresholds.memoryUsage),
         alerts: ["MachineMemory"],
-      },
-      {
-        kind: "time-series",
-        title: "Disks of the machine",
+      }),
+      timeSeries("Disks of the machine", {
         description: "Used share of each file system.",
         unit: units.share,
         maximum: 1,
@@ -57,10 +52,8 @@ export function hostRow({ metrics: { exporter }, select: { host }, alerts: { thr
         ],
         thresholds: badFrom(thresholds.diskUsage),
         alerts: ["MachineDiskSpace"],
-      },
-      {
-        kind: "time-series",
-        title: "Network of the machine",
+      }),
+      timeSeries("Network of the machine", {
         description: "Bytes per second of its network cards.",
         unit: units.bytesPerSecond,
         width: 6,
@@ -68,7 +61,7 @@ export function hostRow({ metrics: { exporter }, select: { host }, alerts: { thr
           { expression: traffic(exporter.machineNetworkReceived), legend: "{{instance}} received" },
           { expression: traffic(exporter.machineNetworkSent), legend: "{{instance}} sent" },
         ],
-      },
+      }),
     ],
   };
 }

@@ -1,5 +1,6 @@
 /** The load balancer dashboard: backends, client requests and nginx. */
 import { units, type DashboardDefinition, type DashboardContext, type Row } from "../definition.ts";
+import { stat, states, timeSeries } from "../kit/panel-kinds.ts";
 import { increase, maximum, minimum, orZero, quantile, rate, sum } from "../kit/query.ts";
 import { badAbove, badBelow, badFrom, neutral, toSeconds, yesOrNo } from "../kit/thresholds.ts";
 import { serverErrorStatus } from "../kit/requests.ts";
@@ -29,47 +30,34 @@ function backendRow({
   return {
     title: "Nodes behind it",
     panels: [
-      {
-        kind: "stat",
-        title: "Load balancer",
+      stat("Load balancer", {
         description: "Whether Prometheus reaches it.",
-        unit: units.number,
         queries: [{ expression: minimum(loadBalancer(exporter.up)), legend: "load balancer" }],
         meanings: yesOrNo({ text: "gone", color: "red" }, { text: "up", color: "green" }),
         alerts: ["LoadBalancerDown"],
-      },
-      {
-        kind: "stat",
-        title: "Nodes that get requests",
+      }),
+      stat("Nodes that get requests", {
         description: "Nodes that say of themselves that they are ready.",
-        unit: units.number,
         queries: [{ expression: sum(loadBalancer(names.backendReady)), legend: "nodes" }],
         thresholds: badBelow(2, 1),
         alerts: ["LoadBalancerNoBackend"],
-      },
-      {
-        kind: "stat",
-        title: "Writes go to",
+      }),
+      stat("Writes go to", {
         description: "The node that leads, as the load balancer knows it.",
-        unit: units.number,
         shows: "name",
         queries: [
           { expression: `${maximum(loadBalancer(names.backendLeads), "node_id")} == 1`, legend: "{{node_id}}" },
         ],
         alerts: ["LoadBalancerNoLeader"],
-      },
-      {
-        kind: "stat",
-        title: "Requests",
+      }),
+      stat("Requests", {
         description: "Answered requests per second.",
         unit: units.requestsPerSecond,
         trend: true,
         queries: [{ expression: all, legend: "requests" }],
         thresholds: neutral(),
-      },
-      {
-        kind: "stat",
-        title: "Failed",
+      }),
+      stat("Failed", {
         description: "Share of requests answered by 5xx.",
         unit: units.share,
         decimals: 2,
@@ -77,10 +65,8 @@ function backendRow({
         queries: [{ expression: `${failures} / ${all}`, legend: "failed" }],
         thresholds: badAbove(0.05, 0.001),
         alerts: ["BalancerAvailabilityBudgetBurn"],
-      },
-      {
-        kind: "stat",
-        title: "Certificate ends in",
+      }),
+      stat("Certificate ends in", {
         description: "Time until the certificate ends that clients are shown.",
         unit: units.seconds,
         decimals: 0,
@@ -88,24 +74,18 @@ function backendRow({
         queries: [{ expression: `${minimum(loadBalancer(names.certificateExpiry))} - time()`, legend: "certificate" }],
         thresholds: badBelow(expiry, expiry / 3),
         alerts: ["LoadBalancerCertificateExpiry"],
-      },
-      {
-        kind: "states",
-        title: "Ready nodes",
+      }),
+      states("Ready nodes", {
         description: "Nodes that are left out get no requests until they are ready again.",
-        unit: units.number,
         queries: [{ expression: maximum(loadBalancer(names.backendReady), "node_id"), legend: "{{node_id}}" }],
         meanings: yesOrNo({ text: "left out", color: "red" }, { text: "gets requests", color: "green" }),
         alerts: ["LoadBalancerBackendOut"],
-      },
-      {
-        kind: "states",
-        title: "Where writes go",
+      }),
+      states("Where writes go", {
         description: "Follows the leader of the cluster.",
-        unit: units.number,
         queries: [{ expression: maximum(loadBalancer(names.backendLeads), "node_id"), legend: "{{node_id}}" }],
         meanings: yesOrNo({ text: "no writes", color: "blue" }, { text: "writes", color: "purple" }),
-      },
+      }),
     ],
   };
 }
@@ -115,16 +95,12 @@ function requestRow({ metrics: { loadBalancer: names }, select: { loadBalancer }
   return {
     title: "Requests",
     panels: [
-      {
-        kind: "time-series",
-        title: "Requests by kind",
+      timeSeries("Requests by kind", {
         description: "Reads go to all nodes, writes and administration to the leader.",
         unit: units.requestsPerSecond,
         queries: [{ expression: sum(rate(loadBalancer(names.requests)), "kind"), legend: "{{kind}}" }],
-      },
-      {
-        kind: "time-series",
-        title: "Answers by status",
+      }),
+      timeSeries("Answers by status", {
         description: "Answers per second.",
         unit: units.requestsPerSecond,
         stacked: true,
@@ -133,16 +109,14 @@ function requestRow({ metrics: { loadBalancer: names }, select: { loadBalancer }
           legend: `${digit}xx`,
         })),
         alerts: ["BalancerAvailabilityBudgetBurn"],
-      },
-      {
-        kind: "time-series",
-        title: "Time of a request (p95)",
+      }),
+      timeSeries("Time of a request (p95)", {
         description: "From the first byte of a request to the last of its answer, by kind, streams apart.",
         unit: units.seconds,
         queries: [{ expression: quantile(0.95, names.requestDuration, loadBalancer, "kind"), legend: "{{kind}}" }],
         thresholds: badFrom(toSeconds(alerts.thresholds.requestLatency)),
         alerts: ["BalancerLatencyBudgetBurn"],
-      },
+      }),
     ],
   };
 }
@@ -151,9 +125,7 @@ function activityRow({ metrics: { loadBalancer: names }, select: { loadBalancer 
   return {
     title: "What it does about it",
     panels: [
-      {
-        kind: "time-series",
-        title: "Further tries and refusals",
+      timeSeries("Further tries and refusals", {
         description: "Requests given to a further node because the one before failed, and those refused by a limit.",
         unit: units.perSecond,
         queries: [
@@ -161,23 +133,19 @@ function activityRow({ metrics: { loadBalancer: names }, select: { loadBalancer 
           { expression: sum(rate(loadBalancer(names.limited))), legend: "refused by a limit" },
         ],
         alerts: ["LoadBalancerRetries"],
-      },
-      {
-        kind: "time-series",
-        title: "Health checks",
+      }),
+      timeSeries("Health checks", {
         description: "Checks per second, by outcome.",
         unit: units.perSecond,
         queries: [{ expression: sum(rate(loadBalancer(names.checks)), "outcome"), legend: "{{outcome}}" }],
-      },
-      {
-        kind: "time-series",
-        title: "New settings",
+      }),
+      timeSeries("New settings", {
         description: "How often nginx took over new settings within five minutes, by outcome.",
         unit: units.count,
         decimals: 0,
         queries: [{ expression: sum(increase(loadBalancer(names.reloads), "5m"), "outcome"), legend: "{{outcome}}" }],
         alerts: ["LoadBalancerReloadRefused"],
-      },
+      }),
     ],
   };
 }
@@ -187,27 +155,20 @@ function nginxRow({ metrics: { exporter }, select: { nginx } }: DashboardContext
   return {
     title: "nginx",
     panels: [
-      {
-        kind: "stat",
-        title: "nginx",
+      stat("nginx", {
         description: "Whether nginx answers its exporter.",
-        unit: units.number,
         height: 8,
         queries: [{ expression: minimum(nginx(exporter.nginxUp)), legend: "nginx" }],
         meanings: yesOrNo({ text: "silent", color: "red" }, { text: "answers", color: "green" }),
         alerts: ["NginxDown"],
-      },
-      {
-        kind: "time-series",
-        title: "Open connections",
+      }),
+      timeSeries("Open connections", {
         description: "Of clients and of the exporter.",
         unit: units.count,
         width: 6,
         queries: [{ expression: sum(nginx(exporter.nginxConnections)), legend: "connections" }],
-      },
-      {
-        kind: "time-series",
-        title: "Connections taken and dropped",
+      }),
+      timeSeries("Connections taken and dropped", {
         description: "Dropped: a limit of nginx was reached.",
         unit: units.perSecond,
         width: 7,
@@ -216,15 +177,13 @@ function nginxRow({ metrics: { exporter }, select: { nginx } }: DashboardContext
           { expression: `clamp_min(${accepted} - ${sum(rate(nginx(exporter.nginxHandled)))}, 0)`, legend: "dropped" },
         ],
         alerts: ["LoadBalancerConnectionsDropped"],
-      },
-      {
-        kind: "time-series",
-        title: "Requests of nginx",
+      }),
+      timeSeries("Requests of nginx", {
         description: "With those of health checks and of the exporter.",
         unit: units.requestsPerSecond,
         width: 7,
         queries: [{ expression: sum(rate(nginx(exporter.nginxRequests))), legend: "requests" }],
-      },
+      }),
     ],
   };
 }

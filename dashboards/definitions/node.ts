@@ -6,6 +6,7 @@ import {
   type PanelDefinition,
   type Row,
 } from "../definition.ts";
+import { bars, stat, table, timeSeries } from "../kit/panel-kinds.ts";
 import { increase, maximum, mean, orZero, quantile, rate, sum } from "../kit/query.ts";
 import { badAbove, badBelow, badFrom, neutral, toSeconds } from "../kit/thresholds.ts";
 import { hostRow } from "./host.ts";
@@ -31,9 +32,7 @@ function overviewRow({ metrics: { node, process }, select: { chosen } }: Dashboa
   return {
     title: "Overview",
     panels: [
-      {
-        kind: "table",
-        title: "Nodes",
+      table("Nodes", {
         description: "What runs, for how long, and which config it has.",
         width: 16,
         height: 6,
@@ -46,7 +45,6 @@ function overviewRow({ metrics: { node, process }, select: { chosen } }: Dashboa
           {
             title: "Ready",
             expression: withBuild(perNode(chosen(node.nodeStatus))),
-            unit: units.number,
             thresholds: badBelow(1),
           },
           {
@@ -55,42 +53,31 @@ function overviewRow({ metrics: { node, process }, select: { chosen } }: Dashboa
             unit: units.seconds,
             decimals: 1,
           },
-          {
-            title: "Config generation",
-            expression: withBuild(perNode(chosen(node.configGeneration))),
-            unit: units.number,
-          },
+          { title: "Config generation", expression: withBuild(perNode(chosen(node.configGeneration))) },
           {
             title: "Reload refused",
             expression: withBuild(perNode(chosen(node.configReloadFailed))),
-            unit: units.number,
             thresholds: badFrom(1, "orange"),
           },
         ],
         alerts: ["ConfigReloadRefused", "NodeRestarting", "VersionsDiffer"],
-      },
-      {
-        kind: "stat",
-        title: "Requests in flight",
+      }),
+      stat("Requests in flight", {
         description: "Requests being answered now, event streams apart.",
-        unit: units.number,
         height: 6,
         trend: true,
         queries: [{ expression: sum(chosen(node.requestsInFlight)), legend: "requests" }],
         thresholds: neutral(),
-      },
-      {
-        kind: "stat",
-        title: "Breakers open",
+      }),
+      stat("Breakers open", {
         description: "Circuit breakers that keep requests away from something that fails.",
-        unit: units.number,
         height: 6,
         queries: [
           { expression: orZero(sum(chosen(node.breakerOpen)), `sum(${chosen(node.nodeStatus)})`), legend: "breakers" },
         ],
         thresholds: badFrom(1),
         alerts: ["BreakerOpen"],
-      },
+      }),
     ],
   };
 
@@ -106,59 +93,46 @@ function processRow({ metrics: { node, engine, process }, select: { chosen }, al
   return {
     title: "Process",
     panels: [
-      {
-        kind: "time-series",
-        title: "Processor",
+      timeSeries("Processor", {
         description: "Cores in use by the node and by its consensus engine.",
-        unit: units.number,
         decimals: 2,
         queries: [
           { expression: cores(process.cpuSeconds), legend: "{{instance}}" },
           { expression: cores(engine.cpuSeconds), legend: "{{instance}} etcd" },
         ],
-      },
-      {
-        kind: "time-series",
-        title: "Memory",
+      }),
+      timeSeries("Memory", {
         description: "Resident memory of the node and of its consensus engine.",
         unit: units.bytes,
         queries: [
           { expression: memory(process.residentMemory), legend: "{{instance}}" },
           { expression: memory(engine.residentMemory), legend: "{{instance}} etcd" },
         ],
-      },
-      {
-        kind: "time-series",
-        title: "Memory of the limit",
+      }),
+      timeSeries("Memory of the limit", {
         description: "Used share of the memory that the node may have, its consensus engine included.",
         unit: units.share,
         maximum: 1,
         queries: [{ expression: `${memory(node.memoryUsage)} / ${memory(node.memoryLimit)}`, legend: "{{instance}}" }],
         thresholds: badFrom(alerts.thresholds.memoryUsage),
         alerts: ["MemoryUsage", "MemoryFillingUp"],
-      },
-      {
-        kind: "time-series",
-        title: "Delay of the event loop (p99)",
+      }),
+      timeSeries("Delay of the event loop (p99)", {
         description: "How long work waits for the one thread that answers requests.",
         unit: units.seconds,
         queries: [{ expression: memory(process.eventLoopLag), legend: "{{instance}}" }],
         thresholds: badFrom(0.1, "orange"),
-      },
-      {
-        kind: "time-series",
-        title: "Heap and garbage collection",
+      }),
+      timeSeries("Heap and garbage collection", {
         description: "Heap in use; it falls with each collection.",
         unit: units.bytes,
         queries: [{ expression: memory(process.heapUsed), legend: "{{instance}}" }],
-      },
-      {
-        kind: "time-series",
-        title: "Time of a garbage collection",
+      }),
+      timeSeries("Time of a garbage collection", {
         description: "Mean time; work waits meanwhile.",
         unit: units.seconds,
         queries: [{ expression: mean(process.garbageCollection, chosen, "instance"), legend: "{{instance}}" }],
-      },
+      }),
     ],
   };
 }
@@ -169,22 +143,17 @@ function diskRow({ metrics: { node, process }, select: { chosen }, alerts }: Das
   return {
     title: "Disk and files",
     panels: [
-      {
-        kind: "time-series",
-        title: "Disk in use",
+      timeSeries("Disk in use", {
         description: "Used share of the disk of the data directory.",
         unit: units.share,
         maximum: 1,
         queries: [{ expression: used, legend: "{{instance}}" }],
         thresholds: badFrom(alerts.thresholds.diskUsage),
         alerts: ["DiskSpace"],
-      },
-      {
-        kind: "bars",
-        title: "Room in four hours",
+      }),
+      bars("Room in four hours", {
         description: "Free space that the disk will have in four hours if it goes on as in the last one.",
         unit: units.bytes,
-        minimum: 0,
         queries: [
           {
             expression: `clamp_min(${maximum(`predict_linear(${chosen(node.diskFree)}[1h], 4 * 3600)`, "instance")}, 0)`,
@@ -192,16 +161,14 @@ function diskRow({ metrics: { node, process }, select: { chosen }, alerts }: Das
           },
         ],
         alerts: ["DiskFillingUp"],
-      },
-      {
-        kind: "time-series",
-        title: "Open files",
+      }),
+      timeSeries("Open files", {
         description: "Share of the files and connections that the process may have open.",
         unit: units.share,
         queries: [{ expression: files, legend: "{{instance}}" }],
         thresholds: badFrom(0.8),
         alerts: ["OpenFiles"],
-      },
+      }),
     ],
   };
 }
@@ -215,34 +182,27 @@ function peerRow(context: DashboardContext): Row {
   return {
     title: "Neighbours",
     panels: [
-      {
-        kind: "time-series",
-        title: "Connections to other nodes",
+      timeSeries("Connections to other nodes", {
         description: `Nodes of the cluster that the node is connected to${peerToPeer ? ", and its connections of libp2p" : ""}.`,
-        unit: units.number,
         queries: [
           { expression: maximum(chosen(node.nodesConnected), "instance"), legend: "{{instance}} nodes" },
           ...(peerToPeer ? [peers] : []),
         ],
         alerts: ["ClusterSizeReduced"],
-      },
+      }),
       ...(peerToPeer ? peerPanels(context) : []),
-      {
-        kind: "time-series",
-        title: "Clocks",
+      timeSeries("Clocks", {
         description: "How far the other nodes' clocks are ahead of a node's (behind: below 0).",
         unit: units.seconds,
         queries: [{ expression: chosen(node.clockSkew), legend: "{{instance}} to {{peer}}" }],
         thresholds: badFrom(toSeconds(alerts.thresholds.clockSkew)),
         alerts: ["ClockSkew"],
-      },
-      {
-        kind: "time-series",
-        title: "Failures of other nodes",
+      }),
+      timeSeries("Failures of other nodes", {
         description: "How often a node saw another one go, per minute.",
         unit: units.count,
         queries: [{ expression: `60 * ${perNode(node.nodeFailures)}`, legend: "{{instance}}" }],
-      },
+      }),
     ],
   };
 }
@@ -251,23 +211,17 @@ function peerRow(context: DashboardContext): Row {
 function peerPanels({ metrics: { p2p }, select: { chosen } }: DashboardContext): PanelDefinition[] {
   const perNode = (name: string): string => sum(rate(chosen(name)), "instance");
   return [
-    {
-      kind: "time-series",
-      title: "Load records",
+    timeSeries("Load records", {
       description: "What nodes tell each other of their load, by direction.",
       unit: units.perSecond,
       queries: [{ expression: sum(rate(chosen(p2p.gossipMessages)), "direction"), legend: "{{direction}}" }],
-    },
-    {
-      kind: "time-series",
-      title: "Blocks",
+    }),
+    timeSeries("Blocks", {
       description: "Bytes of blocks between nodes, by direction.",
       unit: units.bytesPerSecond,
       queries: [{ expression: sum(rate(chosen(p2p.blockBytes)), "direction"), legend: "{{direction}}" }],
-    },
-    {
-      kind: "time-series",
-      title: "Refused and failed connections",
+    }),
+    timeSeries("Refused and failed connections", {
       description: "Peers that did not answer, that were not let in, and workers of libp2p that were started again.",
       unit: units.perSecond,
       queries: [
@@ -275,7 +229,7 @@ function peerPanels({ metrics: { p2p }, select: { chosen } }: DashboardContext):
         { expression: perNode(p2p.refusedPeers), legend: "{{instance}} not let in" },
         { expression: perNode(p2p.workerRestarts), legend: "{{instance}} restarts" },
       ],
-    },
+    }),
   ];
 }
 
@@ -286,9 +240,7 @@ function healingRow({ metrics: { node }, select: { chosen }, alerts }: Dashboard
   return {
     title: "Self-healing",
     panels: [
-      {
-        kind: "time-series",
-        title: "Attempts to heal",
+      timeSeries("Attempts to heal", {
         description: "How often a node began to heal a part of itself within an hour, and how often it was well again.",
         unit: units.count,
         decimals: 0,
@@ -297,10 +249,8 @@ function healingRow({ metrics: { node }, select: { chosen }, alerts }: Dashboard
           { expression: count(node.healingSuccesses), legend: "{{instance}} successes" },
         ],
         alerts: ["FaultToleranceFailure"],
-      },
-      {
-        kind: "stat",
-        title: "Attempts that succeeded",
+      }),
+      stat("Attempts that succeeded", {
         description: "Within an hour, of all nodes that are shown; all of none.",
         unit: units.share,
         height: 8,
@@ -313,16 +263,14 @@ function healingRow({ metrics: { node }, select: { chosen }, alerts }: Dashboard
         ],
         thresholds: badBelow(alerts.thresholds.healingSuccess),
         alerts: ["FaultToleranceFailure"],
-      },
-      {
-        kind: "time-series",
-        title: "Time to recover (p95)",
+      }),
+      timeSeries("Time to recover (p95)", {
         description: "From the failure of a part until it was well again.",
         unit: units.seconds,
         mayBeEmpty: "nothing has failed in this time",
         queries: [{ expression: quantile(0.95, node.recoveryTime, chosen, "target"), legend: "{{target}}" }],
         thresholds: badAbove(60),
-      },
+      }),
     ],
   };
 }

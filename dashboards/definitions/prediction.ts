@@ -1,5 +1,6 @@
 /** The row of the `fault-tolerance` dashboard for fault predictions and suspected nodes. */
 import { units, type DashboardContext, type Row } from "../definition.ts";
+import { timeSeries } from "../kit/panel-kinds.ts";
 import { increase, maximum, orZero, sum } from "../kit/query.ts";
 import { badAbove, badFrom } from "../kit/thresholds.ts";
 
@@ -12,9 +13,7 @@ export function predictionRow({ metrics: { node }, select: { nodes, chosen } }: 
   return {
     title: "Foresight",
     panels: [
-      {
-        kind: "time-series",
-        title: "Confidence by signal",
+      timeSeries("Confidence by signal", {
         description: "How sure the surest node is that a signal is in trouble or will be.",
         unit: units.share,
         width: 12,
@@ -24,23 +23,18 @@ export function predictionRow({ metrics: { node }, select: { nodes, chosen } }: 
         thresholds: badAbove(defaultConfidence),
         mayBeEmpty: detectionOff,
         alerts: ["TroublePredicted"],
-      },
-      {
-        kind: "time-series",
-        title: "Suspicion by node",
+      }),
+      timeSeries("Suspicion by node", {
         description:
           "Highest suspicion (phi) of another node that this one is gone: 8 is wrong once in a hundred million.",
-        unit: units.number,
         width: 12,
         queries: [{ expression: maximum(nodes(node.suspicion), "peer"), legend: "{{peer}}" }],
         minimum: 0,
         thresholds: badFrom(phiThreshold),
         mayBeEmpty: "there is one node alone",
         alerts: ["NodeSuspected"],
-      },
-      {
-        kind: "time-series",
-        title: "Predictions within an hour",
+      }),
+      timeSeries("Predictions within an hour", {
         description: "By signal and detector: an unusual value, a trend, or a pattern.",
         unit: units.count,
         queries: [
@@ -51,10 +45,8 @@ export function predictionRow({ metrics: { node }, select: { nodes, chosen } }: 
         ],
         minimum: 0,
         mayBeEmpty: "nothing was predicted",
-      },
-      {
-        kind: "time-series",
-        title: "What became of predictions",
+      }),
+      timeSeries("What became of predictions", {
         description: "Within a day: confirmed, false alarms, and trouble that nobody had predicted.",
         unit: units.count,
         queries: ["confirmed", "false-alarm", "missed"].map((outcome) => ({
@@ -66,17 +58,15 @@ export function predictionRow({ metrics: { node }, select: { nodes, chosen } }: 
         })),
         minimum: 0,
         alerts: ["PredictionsUnreliable"],
-      },
-      {
-        kind: "time-series",
-        title: "Accuracy by node",
+      }),
+      timeSeries("Accuracy by node", {
         description: "Share of the predictions judged in the performance tracking window that came true.",
         unit: units.share,
         queries: [{ expression: maximum(chosen(node.predictionAccuracy), "instance"), legend: "{{instance}}" }],
         minimum: 0,
         maximum: 1,
         mayBeEmpty: "no prediction was judged",
-      },
+      }),
     ],
   };
 }

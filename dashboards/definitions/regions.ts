@@ -6,6 +6,7 @@ import {
   type PanelDefinition,
   type Row,
 } from "../definition.ts";
+import { stat, timeSeries } from "../kit/panel-kinds.ts";
 import { maximum, minimum } from "../kit/query.ts";
 import { badFrom, neutral, yesOrNo } from "../kit/thresholds.ts";
 
@@ -21,61 +22,51 @@ export function regionsDashboard(context: DashboardContext): DashboardDefinition
 }
 
 function roleRow({ metrics: { node }, select: { nodes } }: DashboardContext): Row {
-  const stat = (metric: string, legend: string) =>
-    ({
-      kind: "stat",
-      unit: units.number,
-      width: 6,
-      queries: [{ expression: maximum(nodes(metric)), legend }],
-    }) as const;
   return {
     title: "Who takes writes",
     panels: [
-      {
-        ...stat(node.regionPrimary, "role"),
-        title: "This region",
+      stat("This region", {
         description: "The primary takes writes; a standby answers reads from its copy.",
+        width: 6,
+        queries: [{ expression: maximum(nodes(node.regionPrimary)), legend: "role" }],
         meanings: yesOrNo({ text: "standby", color: "blue" }, { text: "primary", color: "green" }),
-      },
-      {
-        ...stat(node.regionPrimaryAlive, "lease"),
-        title: "Lease of the primary",
+      }),
+      stat("Lease of the primary", {
         description: "Whether some region renews it. Where none does, none takes writes.",
+        width: 6,
+        queries: [{ expression: maximum(nodes(node.regionPrimaryAlive)), legend: "lease" }],
         meanings: yesOrNo({ text: "not renewed", color: "red" }, { text: "renewed", color: "green" }),
         alerts: ["RegionNoPrimary"],
-      },
-      {
-        ...stat(node.regionWitnessed, "witnesses"),
-        title: "Witnesses",
+      }),
+      stat("Witnesses", {
         description: "Whether the majority that keeps who the primary is answers this region.",
+        width: 6,
+        queries: [{ expression: maximum(nodes(node.regionWitnessed)), legend: "witnesses" }],
         meanings: yesOrNo({ text: "silent", color: "red" }, { text: "answer", color: "green" }),
         alerts: ["RegionWitnessesUnreachable"],
-      },
-      {
-        ...stat(node.regionEpoch, "epoch"),
-        title: "Epoch",
+      }),
+      stat("Epoch", {
         description: "Each switch and each failover adds one.",
+        width: 6,
+        queries: [{ expression: maximum(nodes(node.regionEpoch)), legend: "epoch" }],
         thresholds: neutral(),
         trend: true,
-      },
-      {
-        kind: "time-series",
-        title: "Witness availability",
+      }),
+      timeSeries("Witness availability", {
         description: "1 if a node of this region can read the lease through the witness. Writes need two of three.",
-        unit: units.number,
         width: 18,
         minimum: 0,
         queries: [{ expression: `max by (witness) (${nodes(node.regionWitnessUp)})`, legend: "{{witness}}" }],
         alerts: ["RegionWitnessDown"],
-      },
-      {
-        ...stat(node.regionPrimaries, "primaries"),
-        title: "Primaries",
+      }),
+      stat("Primaries", {
         description:
           "Regions that accept writes, among those that this region reaches. More than one is a split brain.",
+        width: 6,
+        queries: [{ expression: maximum(nodes(node.regionPrimaries)), legend: "primaries" }],
         thresholds: badFrom(2, "red"),
         alerts: ["RegionMultiplePrimaries"],
-      },
+      }),
     ],
   };
 }
@@ -84,9 +75,7 @@ function replicationRow({ metrics: { node }, select: { nodes } }: DashboardConte
   return {
     title: "The copy",
     panels: [
-      {
-        kind: "time-series",
-        title: "Lag",
+      timeSeries("Lag", {
         description: "What a failover to this region would lose; 0 in the primary. A gap: there was no whole copy.",
         unit: units.seconds,
         width: 18,
@@ -96,53 +85,50 @@ function replicationRow({ metrics: { node }, select: { nodes } }: DashboardConte
           { expression: maximum(nodes(node.regionLagThreshold)), legend: "threshold" },
         ],
         alerts: ["RegionLagging", "RegionLagUnknown"],
-      },
-      {
-        kind: "stat",
-        title: "Writes set aside",
+      }),
+      stat("Writes set aside", {
         description: "Unreplicated writes that this region has listed after a failover, including uncertain ones.",
         unit: units.count,
         width: 6,
         queries: [{ expression: maximum(nodes(node.regionSetAside)), legend: "writes" }],
         thresholds: badFrom(1, "orange"),
         alerts: ["RegionWritesSetAside"],
-      },
+      }),
     ],
   };
 }
 
 function drillRow({ metrics: { node }, select: { nodes } }: DashboardContext): Row {
   const common = { width: 6, mayBeEmpty: noDrill };
-  const targetPanel = (title: string, description: string, measured: string, target: string): PanelDefinition => ({
-    ...{ kind: "time-series", title, description, unit: units.seconds, minimum: 0, ...common },
-    queries: [
-      { expression: maximum(nodes(measured)), legend: "measured" },
-      { expression: maximum(nodes(target)), legend: "target" },
-    ],
-    alerts: ["RegionDrillOverTarget"],
-  });
+  const targetPanel = (title: string, description: string, measured: string, target: string): PanelDefinition =>
+    timeSeries(title, {
+      ...common,
+      description,
+      unit: units.seconds,
+      minimum: 0,
+      queries: [
+        { expression: maximum(nodes(measured)), legend: "measured" },
+        { expression: maximum(nodes(target)), legend: "target" },
+      ],
+      alerts: ["RegionDrillOverTarget"],
+    });
   return {
     title: "Drills",
     panels: [
-      {
+      stat("Latest drill", {
         ...common,
-        kind: "stat",
-        title: "Latest drill",
         description: "Whether another region took over and gave the primary back.",
-        unit: units.number,
         queries: [{ expression: maximum(nodes(node.regionDrillSucceeded)), legend: "drill" }],
         meanings: yesOrNo({ text: "failed", color: "red" }, { text: "succeeded", color: "green" }),
         alerts: ["RegionDrillFailed"],
-      },
-      {
+      }),
+      stat("Since the latest drill", {
         ...common,
-        kind: "stat",
-        title: "Since the latest drill",
         description: "Whatever came of it.",
         unit: units.seconds,
         queries: [{ expression: `time() - ${maximum(nodes(node.regionDrillLastRun))}`, legend: "age" }],
         thresholds: neutral(),
-      },
+      }),
       targetPanel(
         "Recovery point (RPO)",
         "What the drill would have lost.",

@@ -1,12 +1,6 @@
 /** The SLO dashboard: targets, attainment and error budget burn rates. */
-import {
-  units,
-  type DashboardDefinition,
-  type DashboardContext,
-  type PanelDefinition,
-  type Row,
-  type Threshold,
-} from "../definition.ts";
+import { units, type DashboardDefinition, type DashboardContext, type Row, type Threshold } from "../definition.ts";
+import { bars, gauge, stat, table, timeSeries } from "../kit/panel-kinds.ts";
 import { orZero, rate, sum } from "../kit/query.ts";
 import { bucketMatcher, clientRequests, serverErrorStatus, timedRequests } from "../kit/requests.ts";
 import { badBelow, badFrom } from "../kit/thresholds.ts";
@@ -69,44 +63,39 @@ function sloRow({ title, target, good, errorRatio, alerts }: Slo): Row {
   return {
     title: `${title}: ${percent(target)} of requests ${good}`,
     panels: [
-      attainmentPanel(title, good, target, `1 - (${errorRatio(period)})`),
-      {
-        kind: "gauge",
-        title: `${title}: budget left`,
-        description: `Share of the error budget of 30 days that is left. At 0 the objective of ${percent(target)} is broken.`,
+      stat(`${title}: kept`, {
+        description: `Share of requests of 30 days that were ${good}; or of as long as there is data.`,
         unit: units.share,
-        minimum: 0,
-        maximum: 1,
+        decimals: 3,
+        height: 8,
+        queries: [{ expression: `1 - (${errorRatio(period)})`, legend: "kept" }],
+        thresholds: badBelow(target),
+      }),
+      gauge(`${title}: budget left`, {
+        description: `Share of the error budget of 30 days that is left. At 0 the objective of ${percent(target)} is broken.`,
         height: 8,
         queries: [{ expression: `clamp_min(${remaining}, 0)`, legend: "left" }],
         thresholds: badBelow(0.5, 0.2),
         alerts,
-      },
-      {
-        kind: "bars",
-        title: `${title}: burn rates`,
+      }),
+      bars(`${title}: burn rates`, {
         description:
           "1: the budget lasts exactly 30 days. Alerts fire from 14.4 (1h, 5m), 6 (6h, 30m), 3 (1d), 1 (3d) on.",
-        unit: units.number,
         decimals: 2,
-        minimum: 0,
         maximum: 15,
         width: 7,
         queries: burnWindows.map((window) => ({ expression: burn(window), legend: window })),
         thresholds: burnThresholds,
         alerts,
-      },
-      {
-        kind: "time-series",
-        title: `${title}: burn rates over time`,
+      }),
+      timeSeries(`${title}: burn rates over time`, {
         description: "How many times faster than planned the budget is used up.",
-        unit: units.number,
         decimals: 2,
         width: 9,
         queries: ["5m", "1h", "6h"].map((window) => ({ expression: burn(window), legend: window })),
         thresholds: burnThresholds,
         alerts,
-      },
+      }),
     ],
   };
 
@@ -122,19 +111,6 @@ const burnThresholds: readonly Threshold[] = [
   { from: 14.4, color: "red" },
 ];
 
-function attainmentPanel(title: string, good: string, target: number, expression: string): PanelDefinition {
-  return {
-    kind: "stat",
-    title: `${title}: kept`,
-    description: `Share of requests of 30 days that were ${good}; or of as long as there is data.`,
-    unit: units.share,
-    decimals: 3,
-    height: 8,
-    queries: [{ expression, legend: "kept" }],
-    thresholds: badBelow(target),
-  };
-}
-
 function detailRow({ metrics: { node }, select: { nodes }, alerts: { objectives } }: DashboardContext): Row {
   const byRoute = ["method", "route"] as const;
   const all = sum(rate(nodes(node.requests, clientRequests), "1h"), ...byRoute);
@@ -144,25 +120,19 @@ function detailRow({ metrics: { node }, select: { nodes }, alerts: { objectives 
   return {
     title: "Where the budget goes",
     panels: [
-      {
-        kind: "time-series",
-        title: "Requests of clients",
+      timeSeries("Requests of clients", {
         description: "Requests per second that count for the objectives: probes are left out.",
         unit: units.requestsPerSecond,
         queries: [{ expression: requests, legend: "requests" }],
-      },
-      {
-        kind: "time-series",
-        title: "Share of failed requests",
+      }),
+      timeSeries("Share of failed requests", {
         description: "The line is what the objective allows.",
         unit: units.share,
         decimals: 3,
         queries: [{ expression: `${orZero(errors, requests)} / ${requests}`, legend: "failed" }],
         thresholds: badFrom(round(1 - objectives.availability)),
-      },
-      {
-        kind: "table",
-        title: "Failures by route",
+      }),
+      table("Failures by route", {
         description: "Share of the requests of the last hour that failed.",
         width: 8,
         labels: [
@@ -179,7 +149,7 @@ function detailRow({ metrics: { node }, select: { nodes }, alerts: { objectives 
           },
         ],
         sortBy: "Failed",
-      },
+      }),
     ],
   };
 }

@@ -9,6 +9,12 @@ import { source } from "./source.ts";
 /** The series in which Prometheus records its alerts, with the labels that quorumkit's alerts have. */
 export const alertSeries = { name: "ALERTS", labels: ["alertname", "alertstate", "severity"] } as const;
 
+export const firingAlerts = select(alertSeries.name, {
+  cluster: "=$cluster",
+  alertstate: "=firing",
+  severity: "!=none",
+});
+
 interface AnnotationDefinition {
   name: string;
   color: Color;
@@ -51,7 +57,7 @@ export function annotations({ metrics, select: { nodes } }: DashboardContext): B
     annotation({
       name: "Alerts",
       color: "red",
-      expression: select(alertSeries.name, { cluster: "=$cluster", alertstate: "=firing", severity: "!=none" }),
+      expression: firingAlerts,
       title: "{{alertname}}",
       text: "{{instance}}",
       tags: "severity",

@@ -4,15 +4,6 @@ import type { PanelDefinition, Row } from "../definition.ts";
 
 const columns = 24;
 
-const defaults: Readonly<Record<PanelDefinition["kind"], { width: number; height: number }>> = {
-  "time-series": { width: 8, height: 8 },
-  stat: { width: 4, height: 4 },
-  gauge: { width: 4, height: 4 },
-  bars: { width: 8, height: 8 },
-  states: { width: 12, height: 6 },
-  table: { width: 12, height: 8 },
-};
-
 interface PlacedRow {
   heading: RowBuilder;
   panels: { definition: PanelDefinition; id: number; grid: GridPos }[];
@@ -31,7 +22,7 @@ export function layoutRows(rows: readonly Row[]): PlacedRow[] {
     let x = 0;
     let height = 0;
     const placed = panels.map((definition) => {
-      const { width: w = defaults[definition.kind].width, height: h = defaults[definition.kind].height } = definition;
+      const { width: w, height: h } = definition;
       if (x + w > columns) {
         x = 0;
         y += height;

@@ -1,5 +1,6 @@
 /** Builds PromQL expressions from parts, so that no metric, label or window is repeated. */
 import { jobs, nodeJobs, type SystemName } from "@quorumkit/schema";
+import type { Query } from "../definition.ts";
 
 /** A PromQL operator followed by its value: `=ready`, `=~5..`, `!=idle`. */
 export type Matcher = `=${string}` | `!=${string}` | `!~${string}`;
@@ -55,11 +56,7 @@ export function increase(series: string, window: string): string {
 }
 
 /** Aggregates by the given labels, or over all series if there are none. */
-function aggregate(
-  operator: "sum" | "min" | "max" | "avg" | "count",
-  expression: string,
-  by: readonly string[] = [],
-): string {
+function aggregate(operator: "sum" | "min" | "max", expression: string, by: readonly string[]): string {
   return by.length === 0 ? `${operator}(${expression})` : `${operator} by (${by.join(", ")}) (${expression})`;
 }
 
@@ -84,17 +81,17 @@ export function median(expression: string): string {
  * Returns a quantile of a histogram.
  * @param series returns the selector for the bucket metric's name
  */
-export function quantile(
-  fraction: number,
-  metric: string,
-  series: (metric: string) => string,
-  ...by: readonly string[]
-): string {
-  const buckets = aggregate("sum", rate(series(`${metric}_bucket`)), ["le", ...by]);
+export function quantile(fraction: number, metric: string, series: Selector, ...by: readonly string[]): string {
+  const buckets = sum(rate(series(`${metric}_bucket`)), "le", ...by);
   return `histogram_quantile(${fraction}, ${buckets})`;
 }
 
-export function mean(metric: string, series: (metric: string) => string, ...by: readonly string[]): string {
+/** Returns the p50, p95 and p99 of a histogram. */
+export function percentiles(metric: string, series: Selector): Query[] {
+  return [0.5, 0.95, 0.99].map((share) => ({ expression: quantile(share, metric, series), legend: `p${share * 100}` }));
+}
+
+export function mean(metric: string, series: Selector, ...by: readonly string[]): string {
   const part = (suffix: string): string => sum(rate(series(`${metric}_${suffix}`)), ...by);
   return `${part("sum")} / ${part("count")}`;
 }

@@ -178,7 +178,7 @@ function table({ columns, labels, sortBy }: TablePanel): TableBuilder {
   return builder;
 }
 
-function columnProperties({ unit, decimals, thresholds, meanings }: TableColumn): DynamicConfigValue[] {
+function columnProperties({ unit = units.number, decimals, thresholds, meanings }: TableColumn): DynamicConfigValue[] {
   return [
     { id: "unit", value: unit },
     ...(decimals === undefined ? [] : [{ id: "decimals", value: decimals }]),

@@ -1,6 +1,7 @@
 /** The dashboard of the `inference` workload: requests, latency and model servers. */
 import { units, type DashboardDefinition, type DashboardContext, type Row } from "../../definition.ts";
-import { maximum, mean, orZero, quantile, rate, sum } from "../../kit/query.ts";
+import { gauge, stat, table, timeSeries } from "../../kit/panel-kinds.ts";
+import { maximum, mean, orZero, percentiles, quantile, rate, sum } from "../../kit/query.ts";
 import { badAbove, badBelow, badFrom, neutral, toSeconds } from "../../kit/thresholds.ts";
 import { rejectionRow } from "./rejections.ts";
 import { replicasRow, serversRow } from "./model-servers.ts";
@@ -35,30 +36,23 @@ function stateRow({ metrics: { inference }, select: { nodes }, alerts: { thresho
   return {
     title: "State",
     panels: [
-      {
-        kind: "stat",
-        title: "Model servers healthy",
+      stat("Model servers healthy", {
         description: "Model servers that answer, of those that the nodes know.",
-        unit: units.number,
         queries: [
           { expression: sum(maximum(nodes(inference.backendHealthy), "backend")), legend: "healthy" },
           { expression: `count(${maximum(nodes(inference.backendHealthy), "backend")})`, legend: "known" },
         ],
         thresholds: badBelow(1),
         alerts: ["InferenceAllBackendsDown", "InferenceBackendDown"],
-      },
-      {
-        kind: "stat",
-        title: "Requests",
+      }),
+      stat("Requests", {
         description: "Requests to models answered per second.",
         unit: units.requestsPerSecond,
         trend: true,
         queries: [{ expression: all, legend: "requests" }],
         thresholds: neutral(),
-      },
-      {
-        kind: "stat",
-        title: "Failed",
+      }),
+      stat("Failed", {
         description: "Share of the requests to models that were answered with 5xx.",
         unit: units.share,
         decimals: 2,
@@ -66,37 +60,28 @@ function stateRow({ metrics: { inference }, select: { nodes }, alerts: { thresho
         queries: [{ expression: `${orZero(failures, all)} / ${all}`, legend: "failed" }],
         thresholds: badAbove(maxErrorRatio, maxErrorRatio / 5),
         alerts: ["InferenceErrors", "AvailabilityBudgetBurn"],
-      },
-      {
-        kind: "stat",
-        title: "First token (p95)",
+      }),
+      stat("First token (p95)", {
         description: "From a request to the first part of its answer, the queue included.",
         unit: units.seconds,
         trend: true,
         queries: [{ expression: quantile(0.95, inference.firstTokenSeconds, nodes), legend: "p95" }],
         thresholds: badFrom(toSeconds(thresholds.requestLatency)),
         alerts: ["InferenceFirstTokenSlow"],
-      },
-      {
-        kind: "stat",
-        title: "Tokens written",
+      }),
+      stat("Tokens written", {
         description: "Tokens per second that models wrote.",
         unit: units.perSecond,
         trend: true,
         queries: [{ expression: sum(rate(nodes(inference.outputTokens))), legend: "tokens" }],
         thresholds: neutral("green"),
-      },
-      {
-        kind: "gauge",
-        title: "Queue",
+      }),
+      gauge("Queue", {
         description: "Used share of the fullest node's queue (inference.queue.max_length); at 100 % requests get 503.",
-        unit: units.share,
-        minimum: 0,
-        maximum: 1,
         queries: [{ expression: maximum(queue), legend: "queue" }],
         thresholds: badAbove(maxQueueUsage, maxQueueUsage / 2),
         alerts: ["InferenceQueueFilling"],
-      },
+      }),
     ],
   };
 }
@@ -106,34 +91,26 @@ function requestRow({ metrics: { inference }, select: { nodes } }: DashboardCont
   return {
     title: "Requests",
     panels: [
-      {
-        kind: "time-series",
-        title: "Requests by model",
+      timeSeries("Requests by model", {
         description: "Requests per second. A model that the cluster hasn't got is (unknown).",
         unit: units.requestsPerSecond,
         stacked: true,
         queries: [{ expression: by("model"), legend: "{{model}}" }],
-      },
-      {
-        kind: "time-series",
-        title: "Requests by code",
+      }),
+      timeSeries("Requests by code", {
         description:
           "200: answered. 404: no such model. 499: the client left. 503: no room. 502, 504: a model server failed.",
         unit: units.requestsPerSecond,
         stacked: true,
         queries: [{ expression: by("code"), legend: "{{code}}" }],
         alerts: ["InferenceErrors"],
-      },
-      {
-        kind: "time-series",
-        title: "Requests by working node",
+      }),
+      timeSeries("Requests by working node", {
         description: "Requests per second that the model servers of a node worked on, whichever node took them.",
         unit: units.requestsPerSecond,
         queries: [{ expression: sum(rate(nodes(inference.requests, { node: "!=" })), "node"), legend: "{{node}}" }],
-      },
-      {
-        kind: "table",
-        title: "Models",
+      }),
+      table("Models", {
         description: "What is asked for most: requests per second, how soon answers begin, share of 5xx.",
         width: 16,
         labels: [{ name: "model", title: "Model" }],
@@ -158,14 +135,12 @@ function requestRow({ metrics: { inference }, select: { nodes } }: DashboardCont
           },
         ],
         sortBy: "Requests",
-      },
-      {
-        kind: "time-series",
-        title: "Requests by operation",
+      }),
+      timeSeries("Requests by operation", {
         description: "Requests per second: generate, chat, embed, by either API.",
         unit: units.requestsPerSecond,
         queries: [{ expression: by("operation"), legend: "{{operation}}" }],
-      },
+      }),
     ],
   };
 }
@@ -175,53 +150,39 @@ function latencyRow({
   select: { nodes, chosen },
   alerts: { thresholds },
 }: DashboardContext): Row {
-  const percentiles = (name: string) =>
-    [0.5, 0.95, 0.99].map((share) => ({ expression: quantile(share, name, nodes), legend: `p${share * 100}` }));
   return {
     title: "Time",
     panels: [
-      {
-        kind: "time-series",
-        title: "Time to first token (p95)",
+      timeSeries("Time to first token (p95)", {
         description: "From a request to the first part of its answer, by model. The line is where the alert fires.",
         unit: units.seconds,
         queries: [{ expression: quantile(0.95, inference.firstTokenSeconds, nodes, "model"), legend: "{{model}}" }],
         thresholds: badFrom(toSeconds(thresholds.requestLatency)),
         alerts: ["InferenceFirstTokenSlow"],
-      },
-      {
-        kind: "time-series",
-        title: "Time for each token (p95)",
+      }),
+      timeSeries("Time for each token (p95)", {
         description: "Between two tokens of an answer after the first, by model.",
         unit: units.seconds,
         queries: [{ expression: quantile(0.95, inference.tokenSeconds, nodes, "model"), legend: "{{model}}" }],
-      },
-      {
-        kind: "time-series",
-        title: "Time of a whole answer",
+      }),
+      timeSeries("Time of a whole answer", {
         description: "From a request to the end of its answer; long answers take long.",
         unit: units.seconds,
-        queries: percentiles(inference.requestSeconds),
-      },
-      {
-        kind: "time-series",
-        title: "Waiting in the queue (p95)",
+        queries: percentiles(inference.requestSeconds, nodes),
+      }),
+      timeSeries("Waiting in the queue (p95)", {
         description: "Time that requests waited for a model server, by priority.",
         unit: units.seconds,
         queries: [{ expression: quantile(0.95, inference.queueSeconds, nodes, "priority"), legend: "{{priority}}" }],
         alerts: ["InferenceQueueFilling"],
-      },
-      {
-        kind: "time-series",
-        title: "Waiting requests",
+      }),
+      timeSeries("Waiting requests", {
         description: "Requests that wait for a model server, by the node that took them.",
         unit: units.count,
         queries: [{ expression: maximum(chosen(inference.queued), "instance"), legend: "{{instance}}" }],
         alerts: ["InferenceQueueFilling", "InferenceRequestsRefused"],
-      },
-      {
-        kind: "time-series",
-        title: "Overhead of the gateway (p99)",
+      }),
+      timeSeries("Overhead of the gateway (p99)", {
         description: "Time that a node itself adds before a request goes out, the queue apart. Below 5 ms is usual.",
         unit: units.seconds,
         queries: [
@@ -229,7 +190,7 @@ function latencyRow({
         ],
         thresholds: badFrom(maxOverheadSeconds),
         alerts: ["InferenceOverheadHigh"],
-      },
+      }),
     ],
   };
 }
@@ -238,29 +199,23 @@ function tokenRow({ metrics: { inference }, select: { nodes } }: DashboardContex
   return {
     title: "Tokens",
     panels: [
-      {
-        kind: "time-series",
-        title: "Tokens written",
+      timeSeries("Tokens written", {
         description: "Tokens per second that models wrote, as model servers counted them.",
         unit: units.perSecond,
         stacked: true,
         queries: [{ expression: sum(rate(nodes(inference.outputTokens)), "model"), legend: "{{model}}" }],
-      },
-      {
-        kind: "time-series",
-        title: "Tokens read",
+      }),
+      timeSeries("Tokens read", {
         description: "Tokens per second of prompts, as model servers counted them.",
         unit: units.perSecond,
         stacked: true,
         queries: [{ expression: sum(rate(nodes(inference.inputTokens)), "model"), legend: "{{model}}" }],
-      },
-      {
-        kind: "time-series",
-        title: "Mean time for each token",
+      }),
+      timeSeries("Mean time for each token", {
         description: "Between two tokens of an answer after the first, all models together.",
         unit: units.seconds,
         queries: [{ expression: mean(inference.tokenSeconds, nodes), legend: "mean" }],
-      },
+      }),
     ],
   };
 }

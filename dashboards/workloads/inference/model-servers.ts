@@ -1,5 +1,6 @@
 /** The rows of the `inference` dashboard for model servers and model replicas. */
 import { units, type DashboardContext, type Row } from "../../definition.ts";
+import { bars, states, table, timeSeries } from "../../kit/panel-kinds.ts";
 import { maximum, orZero, rate, sum } from "../../kit/query.ts";
 import { badFrom, yesOrNo } from "../../kit/thresholds.ts";
 
@@ -9,11 +10,8 @@ export function serversRow({ metrics: { inference }, select: { nodes, chosen } }
   return {
     title: "Model servers",
     panels: [
-      {
-        kind: "states",
-        title: "Health of model servers",
+      states("Health of model servers", {
         description: "As the nodes see them. Drained: it is well, and gets no requests because somebody wants it so.",
-        unit: units.number,
         queries: [
           {
             expression: `${healthy} + ${drained}`,
@@ -26,33 +24,25 @@ export function serversRow({ metrics: { inference }, select: { nodes, chosen } }
           "2": { text: "drained", color: "blue" },
         },
         alerts: ["InferenceBackendDown", "InferenceDrainForgotten"],
-      },
-      {
-        kind: "states",
-        title: "Breakers",
+      }),
+      states("Breakers", {
         description: "The worst that any of the chosen nodes makes of a model server.",
-        unit: units.number,
         queries: [{ expression: maximum(chosen(inference.breakerOpen), "backend"), legend: "{{backend}}" }],
         meanings: {
           ...yesOrNo({ text: "closed", color: "green" }, { text: "open", color: "red" }),
           "0.5": { text: "probing", color: "orange" },
         },
         alerts: ["InferenceBreakerOpen", "InferenceBreakerFlapping"],
-      },
-      {
-        kind: "time-series",
-        title: "Requests in flight",
+      }),
+      timeSeries("Requests in flight", {
         description: "Requests that a model server works on, of all nodes together.",
         unit: units.count,
         stacked: true,
         queries: [{ expression: sum(nodes(inference.inFlight), "backend"), legend: "{{backend}}" }],
-      },
-      {
-        kind: "bars",
-        title: "Models loaded",
+      }),
+      bars("Models loaded", {
         description: "Models in the memory of each model server.",
         unit: units.count,
-        minimum: 0,
         mayBeEmpty: "no model is loaded",
         queries: [
           {
@@ -60,15 +50,13 @@ export function serversRow({ metrics: { inference }, select: { nodes, chosen } }
             legend: "{{backend}}",
           },
         ],
-      },
-      {
-        kind: "time-series",
-        title: "Restarts of model servers",
+      }),
+      timeSeries("Restarts of model servers", {
         description: "Restarts per second of the model server that a node runs itself.",
         unit: units.perSecond,
         queries: [{ expression: sum(rate(chosen(inference.modelServerRestarts)), "instance"), legend: "{{instance}}" }],
         alerts: ["ModelServerRestarting"],
-      },
+      }),
     ],
   };
 }
@@ -81,42 +69,34 @@ export function replicasRow({ metrics: { inference }, select: { nodes, chosen } 
   return {
     title: "Models",
     panels: [
-      {
-        kind: "table",
-        title: "Copies",
+      table("Copies", {
         description: "Model servers that have a model, those that should, and those that have it loaded.",
         width: 8,
         labels: [{ name: "model", title: "Model" }],
         columns: [
-          { title: "Copies", expression: copies, unit: units.number },
-          { title: "Wanted", expression: wanted, unit: units.number },
+          { title: "Copies", expression: copies },
+          { title: "Wanted", expression: wanted },
           {
             title: "Missing",
             expression: `clamp_min(${wanted} - ${copies}, 0)`,
-            unit: units.number,
             thresholds: badFrom(1),
           },
           {
             title: "Loaded",
             expression: `(${sum(maximum(nodes(inference.modelLoaded), "backend", "model"), "model")} or 0 * ${copies})`,
-            unit: units.number,
           },
         ],
         sortBy: "Missing",
         alerts: ["InferenceModelWithoutCopy", "InferenceModelCopiesMissing"],
-      },
-      {
-        kind: "time-series",
-        title: "Loads of models",
+      }),
+      timeSeries("Loads of models", {
         description: "Loads per second, by model. A model that is loaded all the time is pushed out all the time.",
         unit: units.perSecond,
         mayBeEmpty: "no model was loaded",
         queries: [{ expression: sum(rate(nodes(inference.modelLoads)), "model"), legend: "{{model}}" }],
         alerts: ["InferenceModelThrashing"],
-      },
-      {
-        kind: "time-series",
-        title: "Copies fetched",
+      }),
+      timeSeries("Copies fetched", {
         description: "Copies of models per second that nodes fetched from each other or from a registry.",
         unit: units.perSecond,
         queries: [
@@ -124,14 +104,12 @@ export function replicasRow({ metrics: { inference }, select: { nodes, chosen } 
           { expression: transfers("failed"), legend: "failed" },
         ],
         alerts: ["ModelTransferFailing"],
-      },
-      {
-        kind: "time-series",
-        title: "Bytes fetched",
+      }),
+      timeSeries("Bytes fetched", {
         description: "Bytes of models per second that a node fetched from other nodes.",
         unit: units.bytesPerSecond,
         queries: [{ expression: sum(rate(chosen(inference.transferBytes)), "instance"), legend: "{{instance}}" }],
-      },
+      }),
     ],
   };
 }

@@ -1,5 +1,6 @@
 /** The row of the `inference` dashboard for rejected, retried and aborted requests. */
 import { units, type DashboardContext, type Row } from "../../definition.ts";
+import { timeSeries } from "../../kit/panel-kinds.ts";
 import { orZero, rate, sum } from "../../kit/query.ts";
 import { badAbove, badFrom } from "../../kit/thresholds.ts";
 
@@ -17,24 +18,18 @@ export function rejectionRow({ metrics: { inference }, select: { nodes } }: Dash
   return {
     title: "Trouble",
     panels: [
-      {
-        kind: "time-series",
-        title: "Refused for lack of room",
+      timeSeries("Refused for lack of room", {
         description: "Per second: the queue was full, the wait too long, or no model server was there.",
         unit: units.perSecond,
         queries: byReason(inference.refused, ["queue-full", "queue-timeout", "no-backend"]),
         alerts: ["InferenceRequestsRefused"],
-      },
-      {
-        kind: "time-series",
-        title: "Refused for what was asked",
+      }),
+      timeSeries("Refused for what was asked", {
         description: "Per second: faults of requests, and limits of who sent them.",
         unit: units.perSecond,
         queries: byReason(inference.refused, ["unknown-model", "quota", "not-allowed", "too-large", "invalid"]),
-      },
-      {
-        kind: "time-series",
-        title: "Refused share",
+      }),
+      timeSeries("Refused share", {
         description: "Share of requests that no model server had room for.",
         unit: units.share,
         decimals: 2,
@@ -46,10 +41,8 @@ export function rejectionRow({ metrics: { inference }, select: { nodes } }: Dash
         ],
         thresholds: badAbove(maxRejectedRatio * 10, maxRejectedRatio),
         alerts: ["InferenceRequestsRefused"],
-      },
-      {
-        kind: "time-series",
-        title: "Further tries",
+      }),
+      timeSeries("Further tries", {
         description: "Requests per second sent to another model server; denied where the budget was used up.",
         unit: units.perSecond,
         queries: [
@@ -57,10 +50,8 @@ export function rejectionRow({ metrics: { inference }, select: { nodes } }: Dash
           { expression: orZero(sum(rate(nodes(inference.retriesDenied))), all), legend: "denied" },
         ],
         alerts: ["InferenceRetryBudgetSpent"],
-      },
-      {
-        kind: "time-series",
-        title: "Answers cut",
+      }),
+      timeSeries("Answers cut", {
         description: "Share of answers that a model server broke off after they had begun, by the node it belongs to.",
         unit: units.share,
         decimals: 2,
@@ -73,14 +64,12 @@ export function rejectionRow({ metrics: { inference }, select: { nodes } }: Dash
         ],
         thresholds: badFrom(maxAbortedRatio),
         alerts: ["InferenceStreamsCut"],
-      },
-      {
-        kind: "time-series",
-        title: "Hedged embeddings",
+      }),
+      timeSeries("Hedged embeddings", {
         description: "Second requests for embeddings per second, by which of the two answered first.",
         unit: units.perSecond,
         queries: byReason(inference.hedges, ["first", "second"], "won"),
-      },
+      }),
     ],
   };
 }

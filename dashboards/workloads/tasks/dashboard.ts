@@ -1,6 +1,7 @@
 /** The dashboard of the `tasks` workload: the queue, task outcomes and durations. */
 import { units, type DashboardDefinition, type DashboardContext, type Row } from "../../definition.ts";
-import { maximum, orZero, quantile, rate, sum } from "../../kit/query.ts";
+import { gauge, stat, timeSeries } from "../../kit/panel-kinds.ts";
+import { maximum, orZero, percentiles, quantile, rate, sum } from "../../kit/query.ts";
 import { badAbove, badFrom, neutral, toSeconds, yesOrNo } from "../../kit/thresholds.ts";
 
 export function tasksDashboard(context: DashboardContext): DashboardDefinition {
@@ -19,63 +20,47 @@ function queueRow({ metrics: { tasks }, select: { nodes } }: DashboardContext): 
   return {
     title: "Queue",
     panels: [
-      {
-        kind: "stat",
-        title: "Waiting",
+      stat("Waiting", {
         description: "Tasks that wait to be claimed.",
         unit: units.count,
         trend: true,
         queries: [{ expression: inStatus("pending"), legend: "pending" }],
         thresholds: neutral(),
         alerts: ["TasksNotClaimed"],
-      },
-      {
-        kind: "stat",
-        title: "Running",
+      }),
+      stat("Running", {
         description: "Tasks that a worker has claimed.",
         unit: units.count,
         trend: true,
         queries: [{ expression: inStatus("running"), legend: "running" }],
         thresholds: neutral(),
-      },
-      {
-        kind: "gauge",
-        title: "Queue",
+      }),
+      gauge("Queue", {
         description: "Used share of the room for waiting tasks (tasks.queue_limit); at 100 % submissions are refused.",
-        unit: units.share,
-        minimum: 0,
-        maximum: 1,
         queries: [{ expression: queueUsage, legend: "queue" }],
         thresholds: badAbove(0.9, 0.7),
         alerts: ["QueueFull"],
-      },
-      {
-        kind: "stat",
-        title: "Completed",
+      }),
+      stat("Completed", {
         description: "Tasks completed per second.",
         unit: units.perSecond,
         trend: true,
         queries: [{ expression: sum(rate(nodes(tasks.completed))), legend: "completed" }],
         thresholds: neutral("green"),
-      },
-      {
-        kind: "stat",
-        title: "Workers waiting",
+      }),
+      stat("Workers waiting", {
         description: "Claims that wait for a task: workers with nothing to do.",
         unit: units.count,
         trend: true,
         queries: [{ expression: sum(nodes(tasks.claimsWaiting)), legend: "claims" }],
         thresholds: neutral(),
-      },
-      {
-        kind: "stat",
-        title: "Maintenance",
+      }),
+      stat("Maintenance", {
         description: "In maintenance mode new tasks and claims are refused, and running tasks come to an end.",
-        unit: units.number,
         queries: [{ expression: maximum(nodes(tasks.maintenance)), legend: "maintenance" }],
         meanings: yesOrNo({ text: "off", color: "green" }, { text: "on", color: "orange" }),
         alerts: ["MaintenanceForgotten"],
-      },
+      }),
     ],
   };
 }
@@ -84,17 +69,13 @@ function flowRow({ metrics: { tasks }, select: { nodes, chosen } }: DashboardCon
   return {
     title: "Flow",
     panels: [
-      {
-        kind: "time-series",
-        title: "Tasks by status",
+      timeSeries("Tasks by status", {
         description: "All tasks that the cluster knows; finished ones are kept for a while.",
         unit: units.count,
         stacked: true,
         queries: [{ expression: maximum(nodes(tasks.tasks), "status"), legend: "{{status}}" }],
-      },
-      {
-        kind: "time-series",
-        title: "Flow",
+      }),
+      timeSeries("Flow", {
         description: "Tasks per second. The lines lie upon each other where workers keep up.",
         unit: units.perSecond,
         queries: [
@@ -102,14 +83,12 @@ function flowRow({ metrics: { tasks }, select: { nodes, chosen } }: DashboardCon
           { expression: sum(rate(nodes(tasks.claimed))), legend: "claimed" },
           { expression: sum(rate(nodes(tasks.completed))), legend: "completed" },
         ],
-      },
-      {
-        kind: "time-series",
-        title: "Claims by node",
+      }),
+      timeSeries("Claims by node", {
         description: "Claims per second that a node gave out.",
         unit: units.perSecond,
         queries: [{ expression: sum(rate(chosen(tasks.claimed)), "instance"), legend: "{{instance}}" }],
-      },
+      }),
     ],
   };
 }
@@ -118,32 +97,23 @@ function latencyRow({ metrics: { tasks }, select: { nodes }, alerts: { threshold
   return {
     title: "Time",
     panels: [
-      {
-        kind: "time-series",
-        title: "Waiting in the queue",
+      timeSeries("Waiting in the queue", {
         description: "From being queued to being claimed.",
         unit: units.seconds,
-        queries: [0.5, 0.95, 0.99].map((share) => ({
-          expression: quantile(share, tasks.queueSeconds, nodes),
-          legend: `p${share * 100}`,
-        })),
+        queries: percentiles(tasks.queueSeconds, nodes),
         thresholds: badFrom(toSeconds(thresholds.queueWait)),
         alerts: ["QueueTimeHigh"],
-      },
-      {
-        kind: "time-series",
-        title: "Running (p95)",
+      }),
+      timeSeries("Running (p95)", {
         description: "From a claim to its end, by what became of it.",
         unit: units.seconds,
         queries: [{ expression: quantile(0.95, tasks.runSeconds, nodes, "outcome"), legend: "{{outcome}}" }],
-      },
-      {
-        kind: "time-series",
-        title: "Outcome of claims",
+      }),
+      timeSeries("Outcome of claims", {
         description: "Claims per second that ended so.",
         unit: units.perSecond,
         queries: [{ expression: sum(rate(nodes(`${tasks.runSeconds}_count`)), "outcome"), legend: "{{outcome}}" }],
-      },
+      }),
     ],
   };
 }
@@ -158,25 +128,19 @@ function failureRow({ metrics: { tasks }, select: { nodes, chosen } }: Dashboard
   return {
     title: "Trouble",
     panels: [
-      {
-        kind: "time-series",
-        title: "Tasks failed for good",
+      timeSeries("Tasks failed for good", {
         description: "Per second, by reason.",
         unit: units.perSecond,
         queries: reasons(tasks.failed, ["error", "claim-expired", "deadline-exceeded"]),
         alerts: ["TasksFailing"],
-      },
-      {
-        kind: "time-series",
-        title: "Submissions refused",
+      }),
+      timeSeries("Submissions refused", {
         description: "Per second, by reason.",
         unit: units.perSecond,
         queries: reasons(tasks.rejected, ["queue-full", "maintenance"]),
         alerts: ["QueueFull"],
-      },
-      {
-        kind: "time-series",
-        title: "Attempts and claims lost",
+      }),
+      timeSeries("Attempts and claims lost", {
         description: "Attempts that failed, claims without a heartbeat, and claims that another node won, per second.",
         unit: units.perSecond,
         queries: [
@@ -184,31 +148,25 @@ function failureRow({ metrics: { tasks }, select: { nodes, chosen } }: Dashboard
           { expression: sum(rate(nodes(tasks.expired))), legend: "claims expired" },
           { expression: sum(rate(nodes(tasks.claimConflicts))), legend: "conflicts" },
         ],
-      },
-      {
-        kind: "time-series",
-        title: "By hand",
+      }),
+      timeSeries("By hand", {
         description: "Tasks that people cancelled or queued again, per second.",
         unit: units.perSecond,
         queries: [
           { expression: sum(rate(nodes(tasks.cancelled))), legend: "cancelled" },
           { expression: sum(rate(nodes(tasks.retried))), legend: "queued again" },
         ],
-      },
-      {
-        kind: "time-series",
-        title: "Operations log",
+      }),
+      timeSeries("Operations log", {
         description: "Records that the log of all changes of tasks keeps.",
         unit: units.count,
         queries: [{ expression: maximum(nodes(tasks.logEntries)), legend: "records" }],
-      },
-      {
-        kind: "time-series",
-        title: "Workers waiting by node",
+      }),
+      timeSeries("Workers waiting by node", {
         description: "Claims that wait for a task.",
         unit: units.count,
         queries: [{ expression: maximum(chosen(tasks.claimsWaiting), "instance"), legend: "{{instance}}" }],
-      },
+      }),
     ],
   };
 }
