@@ -3,7 +3,7 @@ import { isSystemName, mapAt } from "@quorumkit/schema";
 import { type KubernetesObject, listKubernetesObjects, describeObject } from "../kubernetes/object.ts";
 import { type Resource, stringAt, stringMapAt, type Values } from "../resource.ts";
 import { type DiscoveredConfig, secretOptions, withoutUnknown } from "./node-configs.ts";
-import { type InvalidConfigFile, findPodConfigs, readConfigText } from "./pods.ts";
+import { type InvalidConfigFile, findPodConfigs, readConfigFile } from "./pods.ts";
 
 interface KubernetesConfigs {
   configs: DiscoveredConfig[];
@@ -27,7 +27,7 @@ export function findKubernetesConfigs(resources: readonly Resource[]): Kubernete
 /** Only a node config names both a system and a node id. Its secrets are stored elsewhere. */
 function findCompleteConfigs(object: KubernetesObject): DiscoveredConfig[] {
   return Object.entries(stringMapAt(object.manifest, "data")).flatMap(([key, text]) => {
-    const values = /\.(?:ya?ml|json)$/.test(key) ? readConfigText(text) : undefined;
+    const values = readConfigFile(key, text);
     return values !== undefined && isCompleteConfig(values) ? [toFoundConfig(object, key, values)] : [];
   });
 }

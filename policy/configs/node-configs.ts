@@ -11,7 +11,7 @@ import {
   type Problem,
   readNodeConfig,
 } from "@quorumkit/schema";
-import { at, containsUnknown, type Resource, stringAt, unknownValue, type Values } from "../resource.ts";
+import { containsUnknown, type Resource, stringAt, unknownValue, type Values } from "../resource.ts";
 import { isPresetWarning } from "./presets.ts";
 
 /** An entire config, or one of several layered files. */
@@ -104,26 +104,29 @@ function hasPath(values: unknown, [key, ...rest]: readonly string[]): boolean {
   return isMap(values) && key in values && hasPath(values[key], rest);
 }
 
-// Node configs in the kit's own resources: NodeProcess, NodeConfigFile, NodeUnit and any other that carries one. Pure.
+/** The paths of the options that are secret. `[]` stands for any list item and `*` for any map key. */
+export const secretPaths = listOptions(nodeConfigSchema)
+  .filter(({ details }) => details.secret === true)
+  .map(({ path }) => path);
 
 /** Dotted TypeScript names of the options that are secret. */
-export const secretOptions: readonly string[] = listOptions(nodeConfigSchema)
-  .filter(({ details }) => details.secret === true)
-  .map(({ path }) => path.join(".").replace(/\.(?:\[\]|\*).*$/, ""));
+export const secretOptions: readonly string[] = secretPaths.map((path) =>
+  path.join(".").replace(/\.(?:\[\]|\*).*$/, ""),
+);
 
-/** Returns a resource's config, or undefined if it has none or the config is entirely unknown. */
+/** Returns the config of a kit resource such as NodeProcess. Undefined if it has none or it is entirely unknown. */
 export function getResourceConfig({ type, urn, name, parent, props }: Resource): DiscoveredConfig | undefined {
   const { config, secretConfig } = props;
   if (!type.startsWith("quorumkit:") || !isMap(config) || !("system" in config)) return undefined;
-  const { wire, unknown } = withoutUnknown(isMap(secretConfig) ? layer(config, secretConfig) : config);
+  const values = isMap(secretConfig) ? layer(config, secretConfig) : config;
+  const { wire, unknown } = withoutUnknown(values);
   // On Kubernetes this resource has no secrets, although a multi-region node requires them.
   const secretsAreSeparate = type.startsWith("quorumkit:kubernetes:") && "multi_region" in config;
   return {
     node: stringAt(config, "node", "id") ?? name,
     cluster: `${parent ?? type}/${stringAt(config, "cluster", "name") ?? name}`,
-    parts: [{ urn, title: "", file: "", values: isMap(secretConfig) ? layer(config, secretConfig) : config }],
+    parts: [{ urn, title: "", file: "", values }],
     wire,
-    unknown:
-      secretsAreSeparate || at(props, "secretConfig") === unknownValue ? [...unknown, ...secretOptions] : unknown,
+    unknown: secretsAreSeparate || secretConfig === unknownValue ? [...unknown, ...secretOptions] : unknown,
   };
 }

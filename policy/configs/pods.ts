@@ -128,13 +128,11 @@ function resolveFileSource(
   const object = objects.find(
     (candidate) => candidate.kind === kind && candidate.name === name && candidate.namespace === workload.namespace,
   );
-  const hasKey =
-    object !== undefined &&
-    (key in stringMapAt(object.manifest, "data") || key in stringMapAt(object.manifest, "stringData"));
+  const unseen = kind === "Secret" ? "secret" : "other";
+  if (object === undefined) return { unseen };
+  const hasKey = key in stringMapAt(object.manifest, "data") || key in stringMapAt(object.manifest, "stringData");
   // A name with `*` matches all keys of that form.
-  return hasKey || (object !== undefined && key.includes("*"))
-    ? { object, key }
-    : { unseen: kind === "Secret" ? "secret" : "other" };
+  return hasKey || key.includes("*") ? { object, key } : { unseen };
 }
 
 function isInDirectory(directory: string | undefined, file: string): boolean {
@@ -146,19 +144,12 @@ function resolveVolumeSource(
   entry: unknown,
   path: string,
 ): { kind: string; name: string | undefined; key: string } | undefined {
-  const configMap = mapAt(entry, "configMap");
-  const secret = mapAt(entry, "secret");
-  const isSecret = isMap(entry) && "secret" in entry;
-  if (!isSecret && !(isMap(entry) && "configMap" in entry)) return undefined;
-  const source = isSecret ? secret : configMap;
+  if (!isMap(entry) || !("secret" in entry || "configMap" in entry)) return undefined;
+  const isSecret = "secret" in entry;
+  const source = mapAt(entry, isSecret ? "secret" : "configMap");
   const items = listAt(source, "items");
-  const key =
-    items.length === 0
-      ? path
-      : stringAt(
-          items.find((item) => stringAt(item, "path") === path),
-          "key",
-        );
+  const item = items.find((candidate) => stringAt(candidate, "path") === path);
+  const key = items.length === 0 ? path : stringAt(item, "key");
   if (key === undefined) return undefined;
   const name = stringAt(source, "name") ?? stringAt(source, "secretName");
   return { kind: isSecret ? "Secret" : "ConfigMap", name, key };
@@ -181,7 +172,7 @@ function mergeConfigFiles(
   bad: Map<string, InvalidConfigFile>,
 ): DiscoveredConfig | undefined {
   const parts: ConfigPart[] = [];
-  const unseen: string[] = [...listOptionsSetByEnv(container)];
+  const unseen: string[] = listOptionsSetByEnv(container);
   for (const source of sources) {
     if ("unseen" in source) {
       if (source.unseen === "other") return undefined;
@@ -203,10 +194,15 @@ function mergeConfigFiles(
   return { node, cluster, parts, wire, unknown: [...new Set([...unknown, ...unseen])] };
 }
 
+/** Parses a file if its name marks it as YAML or JSON. */
+export function readConfigFile(name: string, text: string): Values | undefined {
+  return /\.(?:ya?ml|json)$/.test(name) ? readConfigText(text) : undefined;
+}
+
 const parseCache = new Map<string, Values | undefined>();
 
 /** Parses a config file, or returns undefined if it is invalid. An empty file has no options. Cached across policies. */
-export function readConfigText(text: string): Values | undefined {
+function readConfigText(text: string): Values | undefined {
   if (!parseCache.has(text)) parseCache.set(text, parseConfig(text));
   return parseCache.get(text);
 }

@@ -94,24 +94,16 @@ const rollingUpdate: Policy = {
     const unavailable = at(strategy, "rollingUpdate", "maxUnavailable") ?? 1;
     const rollout = at(object.manifest, "metadata", "annotations", managedRollout.key);
     const managed = type === "OnDelete" && (rollout === managedRollout.value || rollout === unknownValue);
-    return [
-      ...(type === "RollingUpdate" || type === unknownValue || managed
-        ? []
-        : [
-            {
-              urn: resource.urn,
-              message: `spec.updateStrategy.type of ${describeObject(object)} is ${show(type)}: no controller would update its pods; set RollingUpdate`,
-            },
-          ]),
-      ...(unavailable === 1 || unavailable === unknownValue
-        ? []
-        : [
-            {
-              urn: resource.urn,
-              message: `spec.updateStrategy.rollingUpdate.maxUnavailable of ${describeObject(object)} is ${show(unavailable)}: several members would be away at once; set 1, or leave it out`,
-            },
-          ]),
-    ];
+    const findings: Finding[] = [];
+    if (type !== "RollingUpdate" && type !== unknownValue && !managed) {
+      const message = `spec.updateStrategy.type of ${describeObject(object)} is ${show(type)}: no controller would update its pods; set RollingUpdate`;
+      findings.push({ urn: resource.urn, message });
+    }
+    if (unavailable !== 1 && unavailable !== unknownValue) {
+      const message = `spec.updateStrategy.rollingUpdate.maxUnavailable of ${describeObject(object)} is ${show(unavailable)}: several members would be away at once; set 1, or leave it out`;
+      findings.push({ urn: resource.urn, message });
+    }
+    return findings;
   },
 };
 

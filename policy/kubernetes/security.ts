@@ -1,9 +1,10 @@
 /** Policies for a cluster's objects: restricted pod security, secrets only in Secrets, and a default-deny network. Pure. */
-import { isMap, listOptions, mapAt, nodeConfigSchema, snakeCase } from "@quorumkit/schema";
+import { isMap, mapAt, snakeCase } from "@quorumkit/schema";
 import { matchesSelector } from "@quorumkit/components/internal/plan/label-selector.ts";
-import { getKeyContent, readConfigText } from "../configs/pods.ts";
+import { secretPaths } from "../configs/node-configs.ts";
+import { getKeyContent, readConfigFile } from "../configs/pods.ts";
 import type { Finding, Policy } from "../policy.ts";
-import { at, containsUnknown, listAt, stringMapAt, unknownValue, type Values } from "../resource.ts";
+import { at, containsUnknown, listAt, stringAt, stringMapAt, unknownValue, type Values } from "../resource.ts";
 import {
   getClusterName,
   hasUnknownPodLabels,
@@ -98,22 +99,18 @@ function checkContainer(container: unknown, pod: unknown): string[] {
       "securityContext.seccompProfile.type is neither RuntimeDefault nor Localhost; set RuntimeDefault",
     ],
     [
-      [undefined, "Default"].includes(asString(at(containerSecurity, "procMount"))),
+      [undefined, "Default"].includes(stringAt(containerSecurity, "procMount")),
       "securityContext.procMount isn't Default; leave it out",
     ],
     [!hostPorts, "a port has a hostPort; use a Service"],
   ];
-  const name = asString(at(container, "name")) ?? "";
+  const name = stringAt(container, "name") ?? "";
   return checks.filter(([passes]) => !passes).map(([, message]) => `container ${name}: ${message}`);
 }
 
 /** An unknown value passes, and is checked once it is known. */
 function equalsOrUnknown(value: unknown, expected: boolean): boolean {
   return value === expected || value === unknownValue;
-}
-
-function asString(value: unknown): string | undefined {
-  return typeof value === "string" ? value : undefined;
 }
 
 /** Shorter strings could occur elsewhere by chance. */
@@ -157,29 +154,25 @@ function findExposedSecrets(object: KubernetesObject, key: string): Finding[] {
   const location = `${describeObject(object)}, ${key}`;
   const fix = "put it into a Secret that the pod mounts";
   const { urn } = object.resource;
-  const values = /\.(?:ya?ml|json)$/.test(key) ? readConfigText(text) : undefined;
+  const values = readConfigFile(key, text);
   return [
     ...(/-----BEGIN [A-Z ]*PRIVATE KEY-----/.test(text)
       ? [{ urn, message: `${location} has a private key; ${fix}` }]
       : []),
     ...secretPaths
-      .filter((path) => values !== undefined && hasValueAt(values, path))
+      .filter((path) => collectValuesAt(values, path).length > 0)
       .map((path) => ({ urn, message: `${location} has ${path.map(snakeCase).join(".")}, which is secret; ${fix}` })),
   ];
 }
 
-const secretPaths = listOptions(nodeConfigSchema)
-  .filter(({ details }) => details.secret === true)
-  .map(({ path }) => path);
-
-/** Returns whether a path has a value. `[]` matches any list item and `*` any map key. */
-function hasValueAt(value: unknown, [name, ...rest]: readonly string[]): boolean {
-  if (name === undefined) return value !== undefined && value !== null && value !== "";
-  if (name === "[]") return Array.isArray(value) && value.some((item) => hasValueAt(item, rest));
-  if (!isMap(value)) return false;
+/** Returns the values at a path. `[]` matches any list item and `*` any map key. */
+function collectValuesAt(value: unknown, [name, ...rest]: readonly string[]): unknown[] {
+  if (name === undefined) return value === undefined || value === null || value === "" ? [] : [value];
+  if (name === "[]") return Array.isArray(value) ? value.flatMap((item) => collectValuesAt(item, rest)) : [];
+  if (!isMap(value)) return [];
   return name === "*"
-    ? Object.values(value).some((item) => hasValueAt(item, rest))
-    : hasValueAt(value[snakeCase(name)], rest);
+    ? Object.values(value).flatMap((item) => collectValuesAt(item, rest))
+    : collectValuesAt(value[snakeCase(name)], rest);
 }
 
 /** Lists a Secret's sensitive values: secret options in config files, otherwise single-line strings. Certificates are public. */
@@ -187,22 +180,13 @@ function listSecretValues(secret: KubernetesObject): { key: string; value: strin
   const keys = new Set(["data", "stringData"].flatMap((field) => Object.keys(mapAt(secret.manifest, field))));
   return [...keys].flatMap((key) => {
     const text = getKeyContent(secret, key)?.trim() ?? "";
-    const values = /\.(?:ya?ml|json)$/.test(key) ? readConfigText(text) : undefined;
-    const found = values === undefined ? [text] : secretPaths.flatMap((path) => collectStringsAt(values, path));
+    const values = readConfigFile(key, text);
+    const found = values === undefined ? [text] : secretPaths.flatMap((path) => collectValuesAt(values, path));
     return found
+      .filter((value) => typeof value === "string")
       .filter((value) => value.length >= minSecretLength && !value.includes("\n"))
       .map((value) => ({ key, value }));
   });
-}
-
-function collectStringsAt(value: unknown, [name, ...rest]: readonly string[]): string[] {
-  if (name === undefined) return typeof value === "string" ? [value] : [];
-  if (name === "[]") return Array.isArray(value) ? value.flatMap((item) => collectStringsAt(item, rest)) : [];
-  if (!isMap(value)) return [];
-  const below: Values = value;
-  return name === "*"
-    ? Object.values(below).flatMap((item) => collectStringsAt(item, rest))
-    : collectStringsAt(below[snakeCase(name)], rest);
 }
 
 export const deniedByDefault: Policy = {
@@ -233,13 +217,12 @@ function isDefaultDenyFor(policy: KubernetesObject, workload: KubernetesObject):
   const spec = at(policy.manifest, "spec");
   const types = listAt(spec, "policyTypes");
   const labels = stringMapAt(getPodTemplate(workload), "metadata", "labels");
-  if (containsUnknown(spec) && listAt(spec, "ingress").length + listAt(spec, "egress").length === 0) return true;
+  if (listAt(spec, "ingress").length > 0 || listAt(spec, "egress").length > 0) return false;
+  if (containsUnknown(spec)) return true;
   return (
     policy.namespace === workload.namespace &&
     types.includes("Ingress") &&
     types.includes("Egress") &&
-    listAt(spec, "ingress").length === 0 &&
-    listAt(spec, "egress").length === 0 &&
     matchesSelector(mapAt(spec, "podSelector"), labels)
   );
 }

@@ -110,10 +110,8 @@ function findKubernetesClusters(resources: readonly Resource[]): DiscoveredClust
 
 /** Finds clusters whose nodes are kit resources: nodes with the same parent and cluster name, plus their listed peers. */
 function findKitResourceClusters(resources: readonly Resource[]): DiscoveredCluster[] {
-  const groups = new Map<string, DiscoveredConfig[]>();
-  for (const config of resources.map(getResourceConfig).filter((found) => found !== undefined)) {
-    groups.set(config.cluster, [...(groups.get(config.cluster) ?? []), config]);
-  }
+  const nodes = resources.map(getResourceConfig).filter((found) => found !== undefined);
+  const groups = Map.groupBy(nodes, ({ cluster }) => cluster);
   return [...groups.values()].flatMap((configs) => {
     const values = configs.map((config) => validateConfig(config).value).filter((value) => value !== undefined);
     // A node with a join address belongs to a cluster of which this stack has only a part.
