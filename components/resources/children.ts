@@ -1,7 +1,7 @@
 /** Helpers for creating the child resources of components. */
 import * as pulumi from "@pulumi/pulumi";
 import type { ClusterSpec } from "@quorumkit/schema";
-import { applyOverride, type Override } from "../plan/args/overrides.ts";
+import { applyOverride, type Override, overrideProblem } from "../plan/args/overrides.ts";
 import { problemsError } from "../plan/args/problems.ts";
 import { generatesBackupPassword } from "../plan/backups.ts";
 import { generatesAdminToken } from "../plan/credentials.ts";
@@ -43,13 +43,8 @@ export function override<Args extends object, ChildName extends string>(
     void pulumi.log.warn(`${path}.${key}: ${warning}`, component);
   }
   if (result.problems.length === 0) return result.args;
-  const problems = result.problems.map((message) => ({
-    severity: "error" as const,
-    path,
-    message,
-    want: "an override that fits the arguments",
-    rule: "override",
-  }));
+  const want = "an override that fits the arguments";
+  const problems = result.problems.map((message) => ({ ...overrideProblem(path, message), want }));
   throw problemsError(name, problems, () => path);
 }
 

@@ -1,11 +1,12 @@
 /** Builds @pulumi/docker args for the containers of services. */
 import { availableParallelism } from "node:os";
-import type * as docker from "@pulumi/docker";
+import * as docker from "@pulumi/docker";
 import * as pulumi from "@pulumi/pulumi";
 import { checksumOf, coresOf, parseDuration, parseSize } from "@quorumkit/schema";
 import { containsHidden, reveal } from "../../plan/args/secrets.ts";
 import { dnsOptions, dockerName } from "../../plan/docker-host.ts";
 import type { PlannedService, ServiceGpus } from "../../plan/service.ts";
+import { override } from "../children.ts";
 import { confinement, dockerSettings } from "../containers.ts";
 import type { ServiceFiles } from "../host/docker.ts";
 import { getCopiedFiles, hostDirectory, hostMounts } from "./files.ts";
@@ -115,8 +116,8 @@ interface ContainerSpec {
   service: pulumi.Output<PlannedService>;
   image: docker.RemoteImage;
   volumes: readonly docker.Volume[];
-  /** Host directories that are mounted read-only. */
-  directories: { source: pulumi.Input<string>; target: string }[];
+  /** Mount paths of the service's file directories, which are read-only. */
+  paths: readonly string[];
   /** Variables in addition to those in the plan. */
   environment?: Readonly<Record<string, string>>;
   /** Value of the label `quorumkit.checksum`. A change replaces the container. */
@@ -125,8 +126,30 @@ interface ContainerSpec {
   position: number;
 }
 
-export function containerArgs(job: ClusterContext, spec: ContainerSpec): docker.ContainerArgs {
-  const { name, service, image, volumes, directories, environment = {}, checksum, position } = spec;
+export function createImage(
+  job: ClusterContext,
+  name: string,
+  service: pulumi.Output<PlannedService>,
+): docker.RemoteImage {
+  const args = override(job, "image", { name: service.image.name, keepLocally: true }, ["name"]);
+  const options = { parent: job.component, provider: job.host.provider, dependsOn: [job.host.check] };
+  return new docker.RemoteImage(`${job.name}-${name}-image`, args, options);
+}
+
+export function createContainer(
+  job: ClusterContext,
+  child: DockerChildName,
+  spec: ContainerSpec,
+  order: Pick<pulumi.CustomResourceOptions, "dependsOn" | "replaceWith">,
+): docker.Container {
+  const args = override(job, child, containerArgs(job, spec), ownedKeys);
+  const options = { parent: job.component, provider: job.host.provider, deleteBeforeReplace: true, ...order };
+  return new docker.Container(`${job.name}-${spec.name}`, args, options);
+}
+
+function containerArgs(job: ClusterContext, spec: ContainerSpec): docker.ContainerArgs {
+  const { name, service, image, volumes, paths, environment = {}, checksum, position } = spec;
+  const directories = paths.map((path) => ({ source: hostDirectory(job, name, path), target: path }));
   const security = service.apply(({ user, temporary }) => hardening(user, temporary));
   return {
     user: security.user,
@@ -179,10 +202,7 @@ export function containerArgs(job: ClusterContext, spec: ContainerSpec): docker.
         "quorumkit.checksum": sum,
       }).map(([label, value]) => ({ label, value })),
     ),
-    ...healthArgs(
-      service.apply(({ healthCheck }) => healthCheck),
-      service.stopTimeout,
-    ),
+    ...healthArgs(service.healthCheck, service.stopTimeout),
   };
 }
 
@@ -225,22 +245,18 @@ export function containerChecksum(
         ? [[path, sums[index] ?? ""]]
         : [],
     );
-    const override = overrides[child] ?? null;
+    const given = overrides[child] ?? null;
     const copies = getCopiedFiles(planned);
     const sum = checksumOf({
       checksum: planned.checksum,
       imageId,
-      override: reveal(override),
+      override: reveal(given),
       files: cold,
       ...(copies === undefined ? {} : { copies: Object.keys(copies).sort() }),
     });
     // An attacker with the other inputs could brute-force a weak secret from the checksum.
-    return containsHidden(override) ? pulumi.secret(sum) : pulumi.output(sum);
+    return containsHidden(given) ? pulumi.secret(sum) : pulumi.output(sum);
   });
-}
-
-export function mountedDirectories(job: ClusterContext, service: string, paths: readonly string[]) {
-  return paths.map((path) => ({ source: hostDirectory(job, service, path), target: path }));
 }
 
 /** The entire list is secret if any variable is. */

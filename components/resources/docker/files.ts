@@ -36,22 +36,13 @@ export function hostMounts({ hostPaths }: Pick<PlannedService, "hostPaths">, dir
   }));
 }
 
-/** Creates the files of one service directory. The copies are stored next to the first directory. */
+/** Creates the files that service `name` mounts at `path`. The copies are stored next to its first directory. */
 export function createFiles(
   job: ClusterContext,
-  {
-    name,
-    path,
-    service,
-    provided,
-  }: {
-    /** Name of the service. */
-    name: string;
-    /** Mount path of the directory. */
-    path: string;
-    service: pulumi.Output<PlannedService>;
-    provided: ProvidedContents;
-  },
+  name: string,
+  path: string,
+  service: pulumi.Output<PlannedService>,
+  provided: ProvidedContents,
 ): ServiceFiles {
   const planned = service.apply(({ files }) => {
     const found = files.find(({ directory }) => directory === path);
@@ -73,14 +64,9 @@ export function createFiles(
     reload: planned.apply(({ reload }) => reload),
   };
   const owned = ["directory", "files", "secretFiles", "container", "dockerHost"] as const;
-  return new ServiceFiles(
-    `${job.name}-${name}-files-${path
-      .split("/")
-      .filter((part) => part !== "")
-      .join("-")}`,
-    override(job, "files", args, owned),
-    { parent: job.component, dependsOn: [job.host.check] },
-  );
+  const suffix = path.split("/").filter(Boolean).join("-");
+  const options = { parent: job.component, dependsOn: [job.host.check] };
+  return new ServiceFiles(`${job.name}-${name}-files-${suffix}`, override(job, "files", args, owned), options);
 }
 
 /** Only root can change a file's owner to the service's user. */

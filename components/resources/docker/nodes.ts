@@ -1,5 +1,5 @@
 /** Runs a cluster's nodes as Docker containers and replaces them one at a time. */
-import * as docker from "@pulumi/docker";
+import type * as docker from "@pulumi/docker";
 import * as pulumi from "@pulumi/pulumi";
 import { camelCase } from "@quorumkit/schema";
 import type { EngineKind } from "@quorumkit/schema/internal/workloads.ts";
@@ -10,7 +10,7 @@ import type { ServiceFiles } from "../host/docker.ts";
 import type { PlannedNode } from "../../plan/plan.ts";
 import type { PlannedService } from "../../plan/service.ts";
 import { configDirectory } from "../containers.ts";
-import { containerArgs, containerChecksum, mountedDirectories, ownedKeys } from "./container.ts";
+import { containerChecksum, createContainer, createImage } from "./container.ts";
 import {
   resolveContents,
   getCopiedFiles,
@@ -77,11 +77,7 @@ export function createNodes(context: NodesContext): NodesChildren {
   const { name, component, host, nodes, cluster, joinToken, dependsOn = [] } = context;
   const [first] = nodes;
   if (first === undefined) throw new Error("a cluster has at least one node");
-  const image = new docker.RemoteImage(
-    `${name}-node-image`,
-    override(context, "image", { name: first.service.image.name, keepLocally: true }, ["name"]),
-    { parent: component, provider: host.provider, dependsOn: [host.check] },
-  );
+  const image = createImage(context, "node", first.service);
   const prepared = nodes.map((node) => prepareNode(context, node, image));
   const leaderArgs: LeaderLastArgs = {
     cluster,
@@ -136,7 +132,7 @@ function prepareNode(context: NodesContext, node: NodeArgs, image: docker.Remote
   const { shape, service, provided = {} } = node;
   const mounted = shape.directories
     .filter((path) => path !== configDirectory)
-    .map((path) => ({ path, resource: createFiles(context, { name: shape.name, path, service, provided }) }));
+    .map((path) => ({ path, resource: createFiles(context, shape.name, path, service, provided) }));
   const checksum = containerChecksum(context, "node", { service, image, files: mounted });
   return { node, volumes: createVolumes(context, shape, context.dependsOn), mounted, checksum };
 }
@@ -158,43 +154,19 @@ function createNode(
   const { shape, service, address } = node;
   const name = `${component}-${shape.name}`;
   const files = mounted.map(({ resource }) => resource);
+  const owned = ["path", "config", "secretConfig", "files", "container", "dockerHost"] as const;
   const config = new NodeConfigFile(
     `${name}-config`,
-    override(context, "config", configFileArgs(context, node), [
-      "path",
-      "config",
-      "secretConfig",
-      "files",
-      "container",
-      "dockerHost",
-    ]),
+    override(context, "config", configFileArgs(context, node), owned),
     { parent: context.component, dependsOn: [host.check, ...after] },
   );
-  const container = new docker.Container(
-    name,
-    override(
-      context,
-      "node",
-      containerArgs(context, {
-        name: shape.name,
-        service,
-        image,
-        volumes,
-        directories: mountedDirectories(context, shape.name, [configDirectory, ...mounted.map(({ path }) => path)]),
-        environment: { QUORUMKIT_ADMISSION_FILE: `${configDirectory}/admission` },
-        checksum,
-        position,
-      }),
-      ownedKeys,
-    ),
-    {
-      parent: context.component,
-      provider: host.provider,
-      dependsOn: [config, ...files, ...after],
-      deleteBeforeReplace: true,
-      replaceWith: getReplaceTriggers(context, shape, volumes),
-    },
-  );
+  const paths = [configDirectory, ...mounted.map(({ path }) => path)];
+  const environment = { QUORUMKIT_ADMISSION_FILE: `${configDirectory}/admission` };
+  const spec = { name: shape.name, service, image, volumes, paths, environment, checksum, position };
+  const container = createContainer(context, "node", spec, {
+    dependsOn: [config, ...files, ...after],
+    replaceWith: getReplaceTriggers(context, shape, volumes),
+  });
   const readyArgs: NodeReadyArgs = {
     container: getDockerName(context.place, shape.name),
     containerId: container.id,

@@ -1,10 +1,10 @@
 /** Runs a service as a Docker container, with its image, volumes and files. */
-import * as docker from "@pulumi/docker";
+import type * as docker from "@pulumi/docker";
 import type * as pulumi from "@pulumi/pulumi";
 import { override } from "../children.ts";
 import { type ServiceFiles, ServiceReady, type ServiceReadyArgs } from "../host/docker.ts";
 import type { PlannedService } from "../../plan/service.ts";
-import { containerArgs, containerChecksum, mountedDirectories, ownedKeys } from "./container.ts";
+import { containerChecksum, createContainer, createImage } from "./container.ts";
 import { createFiles, createVolumes, getReplaceTriggers } from "./files.ts";
 import { getDockerName } from "./host.ts";
 import type { ClusterContext, ProvidedContents, ServiceShape } from "./context.ts";
@@ -38,62 +38,26 @@ export interface ServiceChildren {
  * if the plan specifies how. A changed checksum replaces the container.
  */
 export function createService(context: ServiceContext): ServiceChildren {
-  const {
-    name: component,
-    host,
-    shape,
-    service,
-    provided = {},
-    dependsOn = [],
-    position = 0,
-    startTimeout,
-    replaceWith = [],
-  } = context;
-  const name = `${component}-${shape.name}`;
-  const options = { parent: context.component, provider: host.provider };
-  const image = new docker.RemoteImage(
-    `${name}-image`,
-    override(context, "image", { name: service.image.name, keepLocally: true }, ["name"]),
-    { ...options, dependsOn: [host.check] },
-  );
+  const { host, shape, service, provided = {}, dependsOn = [], position = 0, startTimeout, replaceWith = [] } = context;
+  const { name, directories: paths } = shape;
+  const image = createImage(context, name, service);
   const volumes = createVolumes(context, shape);
-  const mounted = shape.directories.map((path) => ({
-    path,
-    resource: createFiles(context, { name: shape.name, path, service, provided }),
-  }));
+  const mounted = paths.map((path) => ({ path, resource: createFiles(context, name, path, service, provided) }));
   const files = mounted.map(({ resource }) => resource);
   const checksum = containerChecksum(context, shape.kind, { service, image, files: mounted });
-  const container = new docker.Container(
-    name,
-    override(
-      context,
-      shape.kind,
-      containerArgs(context, {
-        name: shape.name,
-        service,
-        image,
-        volumes,
-        directories: mountedDirectories(context, shape.name, shape.directories),
-        checksum,
-        position,
-      }),
-      ownedKeys,
-    ),
-    {
-      ...options,
-      dependsOn: [...files, ...dependsOn],
-      deleteBeforeReplace: true,
-      replaceWith: [...getReplaceTriggers(context, shape, volumes), ...replaceWith],
-    },
-  );
+  const spec = { name, service, image, volumes, paths, checksum, position };
+  const container = createContainer(context, shape.kind, spec, {
+    dependsOn: [...files, ...dependsOn],
+    replaceWith: [...getReplaceTriggers(context, shape, volumes), ...replaceWith],
+  });
   const readyArgs: ServiceReadyArgs = {
-    container: getDockerName(context.place, shape.name),
+    container: getDockerName(context.place, name),
     containerId: container.id,
     dockerHost: host.dockerHost,
     startTimeout,
   };
   const ready = new ServiceReady(
-    `${name}-ready`,
+    `${context.name}-${name}-ready`,
     override(context, "ready", readyArgs, ["container", "containerId", "dockerHost"]),
     { parent: context.component, dependsOn: [container] },
   );

@@ -1,5 +1,5 @@
 /** Cluster-level resources: membership, file location, and leadership during a rollout. */
-import * as pulumi from "@pulumi/pulumi";
+import type * as pulumi from "@pulumi/pulumi";
 import { type Get, createGetter, createInstanceCheck, KitResource } from "./resource-class.ts";
 
 /** Arguments of {@link ClusterMembers}. */
@@ -28,12 +28,7 @@ export class ClusterMembers extends KitResource {
   declare readonly clusterId: pulumi.Output<string>;
 
   constructor(name: string, args: ClusterMembersArgs, opts?: pulumi.CustomResourceOptions) {
-    super(
-      ClusterMembers.__pulumiType,
-      name,
-      { clusterId: undefined, ...args },
-      pulumi.mergeOptions(opts, { additionalSecretOutputs: ["joinToken"] }),
-    );
+    super(ClusterMembers.__pulumiType, name, { clusterId: undefined, ...args }, opts, ["joinToken"]);
   }
 }
 
@@ -98,11 +93,6 @@ export class LeaderLast extends KitResource {
   static override readonly isInstance = createInstanceCheck<LeaderLast>(LeaderLast.__pulumiType);
 
   constructor(name: string, args: LeaderLastArgs, opts?: pulumi.CustomResourceOptions) {
-    super(
-      LeaderLast.__pulumiType,
-      name,
-      { ...args },
-      pulumi.mergeOptions(opts, { additionalSecretOutputs: ["joinToken"] }),
-    );
+    super(LeaderLast.__pulumiType, name, { ...args }, opts, ["joinToken"]);
   }
 }

@@ -1,5 +1,5 @@
 /** Docker resources: the host preflight check, and the files and readiness of service containers. */
-import * as pulumi from "@pulumi/pulumi";
+import type * as pulumi from "@pulumi/pulumi";
 import type { ServiceReload } from "../../plan/service.ts";
 import { type Get, createGetter, createInstanceCheck, KitResource } from "./resource-class.ts";
 
@@ -88,12 +88,8 @@ export class ServiceFiles extends KitResource {
   declare readonly checksum: pulumi.Output<string>;
 
   constructor(name: string, args: ServiceFilesArgs, opts?: pulumi.CustomResourceOptions) {
-    super(
-      ServiceFiles.__pulumiType,
-      name,
-      { checksum: undefined, salt: undefined, ...args },
-      pulumi.mergeOptions(opts, { additionalSecretOutputs: ["secretFiles", "salt"] }),
-    );
+    const outputs = { checksum: undefined, salt: undefined };
+    super(ServiceFiles.__pulumiType, name, { ...outputs, ...args }, opts, ["secretFiles", "salt"]);
   }
 }
 

@@ -1,5 +1,5 @@
 /** Credentials that are generated once and kept in the state: node-to-node TLS certificates and tokens. */
-import * as pulumi from "@pulumi/pulumi";
+import type * as pulumi from "@pulumi/pulumi";
 import { type Get, createGetter, createInstanceCheck, KitResource } from "./resource-class.ts";
 
 /** Arguments of {@link ClusterCertificates}. */
@@ -51,12 +51,8 @@ export class ClusterCertificates extends KitResource {
   declare readonly issued: pulumi.Output<Record<string, IssuedCertificate>>;
 
   constructor(name: string, args: ClusterCertificatesArgs, opts?: pulumi.CustomResourceOptions) {
-    super(
-      ClusterCertificates.__pulumiType,
-      name,
-      { caCertificate: undefined, caKey: undefined, certificates: undefined, issued: undefined, ...args },
-      pulumi.mergeOptions(opts, { additionalSecretOutputs: ["caKey", "certificates"] }),
-    );
+    const outputs = { caCertificate: undefined, caKey: undefined, certificates: undefined, issued: undefined };
+    super(ClusterCertificates.__pulumiType, name, { ...outputs, ...args }, opts, ["caKey", "certificates"]);
   }
 }
 
@@ -80,11 +76,6 @@ export class RandomToken extends KitResource {
   declare readonly token: pulumi.Output<string>;
 
   constructor(name: string, args: RandomTokenArgs = {}, opts?: pulumi.CustomResourceOptions) {
-    super(
-      RandomToken.__pulumiType,
-      name,
-      { token: undefined, ...args },
-      pulumi.mergeOptions(opts, { additionalSecretOutputs: ["token"] }),
-    );
+    super(RandomToken.__pulumiType, name, { token: undefined, ...args }, opts, ["token"]);
   }
 }

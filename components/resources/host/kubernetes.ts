@@ -1,5 +1,5 @@
 /** Kubernetes lifecycle resources: the preflight check, and the steps before and after members change. */
-import * as pulumi from "@pulumi/pulumi";
+import type * as pulumi from "@pulumi/pulumi";
 import { type Get, createGetter, createInstanceCheck, KitResource } from "./resource-class.ts";
 
 /** As in `target.kubernetes`. */
@@ -123,12 +123,8 @@ export class KubernetesPreflight extends KitResource {
   declare readonly operator: pulumi.Output<boolean>;
 
   constructor(name: string, args: KubernetesPreflightArgs, opts?: pulumi.CustomResourceOptions) {
-    super(
-      KubernetesPreflight.__pulumiType,
-      name,
-      { kubernetesVersion: undefined, certManager: undefined, operator: undefined, ...args },
-      opts,
-    );
+    const outputs = { kubernetesVersion: undefined, certManager: undefined, operator: undefined };
+    super(KubernetesPreflight.__pulumiType, name, { ...outputs, ...args }, opts);
   }
 }
 
@@ -171,12 +167,7 @@ export class KubernetesMembersBefore extends KitResource {
   declare readonly admissions: pulumi.Output<Record<string, string>>;
 
   constructor(name: string, args: KubernetesMembersBeforeArgs, opts?: pulumi.CustomResourceOptions) {
-    super(
-      KubernetesMembersBefore.__pulumiType,
-      name,
-      { admissions: undefined, ...args },
-      pulumi.mergeOptions(opts, { additionalSecretOutputs: ["joinToken"] }),
-    );
+    super(KubernetesMembersBefore.__pulumiType, name, { admissions: undefined, ...args }, opts, ["joinToken"]);
   }
 }
 
@@ -200,12 +191,8 @@ export class KubernetesDriftRepair extends KitResource {
   declare readonly baselines: pulumi.Output<string[]>;
 
   constructor(name: string, args: KubernetesDriftRepairArgs, opts?: pulumi.CustomResourceOptions) {
-    super(
-      KubernetesDriftRepair.__pulumiType,
-      name,
-      { baselines: undefined, ...args },
-      pulumi.mergeOptions(opts, { additionalSecretOutputs: ["objects", "baselines"] }),
-    );
+    const outputs = { baselines: undefined };
+    super(KubernetesDriftRepair.__pulumiType, name, { ...outputs, ...args }, opts, ["objects", "baselines"]);
   }
 }
 
@@ -261,12 +248,7 @@ export class KubernetesMembersReady extends KitResource {
   declare readonly clusterId: pulumi.Output<string>;
 
   constructor(name: string, args: KubernetesMembersReadyArgs, opts?: pulumi.CustomResourceOptions) {
-    super(
-      KubernetesMembersReady.__pulumiType,
-      name,
-      { clusterId: undefined, ...args },
-      pulumi.mergeOptions(opts, { additionalSecretOutputs: ["joinToken"] }),
-    );
+    super(KubernetesMembersReady.__pulumiType, name, { clusterId: undefined, ...args }, opts, ["joinToken"]);
   }
 }
 

@@ -1,5 +1,5 @@
 /** Node resources: a local process, a systemd unit on a remote host, and a container's config file and readiness. */
-import * as pulumi from "@pulumi/pulumi";
+import type * as pulumi from "@pulumi/pulumi";
 import { type Get, createGetter, createInstanceCheck, KitResource } from "./resource-class.ts";
 
 /** Arguments of {@link NodeProcess}. */
@@ -63,12 +63,7 @@ export class NodeProcess extends KitResource {
       runtimeVersion: undefined,
       owner: undefined,
     };
-    super(
-      NodeProcess.__pulumiType,
-      name,
-      { ...outputs, ...args },
-      pulumi.mergeOptions(opts, { additionalSecretOutputs: ["secretConfig", "files"] }),
-    );
+    super(NodeProcess.__pulumiType, name, { ...outputs, ...args }, opts, ["secretConfig", "files"]);
   }
 }
 
@@ -143,12 +138,7 @@ export class NodeUnit extends KitResource {
       configChecksum: undefined,
       owner: undefined,
     };
-    super(
-      NodeUnit.__pulumiType,
-      name,
-      { ...outputs, ...args },
-      pulumi.mergeOptions(opts, { additionalSecretOutputs: ["secretConfig", "files"] }),
-    );
+    super(NodeUnit.__pulumiType, name, { ...outputs, ...args }, opts, ["secretConfig", "files"]);
   }
 }
 
@@ -197,12 +187,7 @@ export class NodeConfigFile extends KitResource {
   declare readonly configChecksum: pulumi.Output<string>;
 
   constructor(name: string, args: NodeConfigFileArgs, opts?: pulumi.CustomResourceOptions) {
-    super(
-      NodeConfigFile.__pulumiType,
-      name,
-      { configChecksum: undefined, ...args },
-      pulumi.mergeOptions(opts, { additionalSecretOutputs: ["secretConfig", "files"] }),
-    );
+    super(NodeConfigFile.__pulumiType, name, { configChecksum: undefined, ...args }, opts, ["secretConfig", "files"]);
   }
 }
 

@@ -3,10 +3,17 @@ import * as pulumi from "@pulumi/pulumi";
 import { ensureProviderInstalled } from "./provider-plugin.ts";
 
 export class KitResource extends pulumi.CustomResource {
-  constructor(type: string, name: string, props: pulumi.Inputs, opts?: pulumi.CustomResourceOptions) {
+  /** @param secrets the outputs that are always secret */
+  constructor(
+    type: string,
+    name: string,
+    props: pulumi.Inputs,
+    opts?: pulumi.CustomResourceOptions,
+    secrets?: string[],
+  ) {
     // Without an engine, as in unit tests, no provider is needed.
     if (pulumi.runtime.getEngine() !== undefined) ensureProviderInstalled();
-    super(type, name, props, opts);
+    super(type, name, props, secrets ? pulumi.mergeOptions(opts, { additionalSecretOutputs: secrets }) : opts);
   }
 }
 
