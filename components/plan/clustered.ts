@@ -65,28 +65,16 @@ export function getClusterCredentialFiles(
 /** Rejects options that these targets do not support yet. */
 export function clusterProblems({ gateways, consensus, target: { kind } }: ClusterSpec): Problem[] {
   const problems: Problem[] = [];
+  const reject = (rule: string, path: string, got: string | number, want: string, because: string) => {
+    const message = `${path} must be ${want} where target.kind is ${kind}, got ${got}: ${because}`;
+    problems.push({ severity: "error", path, message, got, want, rule: `${kind}-${rule}` });
+  };
   if (gateways > 0) {
-    const message = `gateways must be 0 where target.kind is ${kind}, got ${gateways}: this release has no node without a vote beside an etcd that it manages`;
-    problems.push({
-      severity: "error",
-      path: "gateways",
-      message,
-      got: gateways,
-      want: "0",
-      rule: `${kind}-has-members`,
-    });
+    const because = "this release has no node without a vote beside an etcd that it manages";
+    reject("has-members", "gateways", gateways, "0", because);
   }
   if (consensus.mode !== "managed") {
-    const message = `consensus.mode must be managed where target.kind is ${kind}, got external: its nodes start their own etcd`;
-    const rule = `${kind}-manages-etcd`;
-    problems.push({
-      severity: "error",
-      path: "consensus.mode",
-      message,
-      got: consensus.mode,
-      want: "managed",
-      rule,
-    });
+    reject("manages-etcd", "consensus.mode", consensus.mode, "managed", "its nodes start their own etcd");
   }
   return problems;
 }

@@ -1,6 +1,6 @@
 /** Credentials that the kit generates, so that users can secure a cluster without creating keys. Pure. */
 import { type ClusterSpec, clientTlsOf, hasCredential, isLoopback, type NodeConfig } from "@quorumkit/schema";
-import { formatTryItCommand } from "./endpoints.ts";
+import { formatTryItCommand, wildcardAddresses } from "./endpoints.ts";
 import type { PlannedNode } from "./plan.ts";
 import { balancerName } from "./service.ts";
 
@@ -33,15 +33,13 @@ export interface CertificateSubject {
   use?: "server";
 }
 
-const loopbackNames = ["localhost", "127.0.0.1", "::1"];
-
-const wildcards = new Set(["0.0.0.0", "::", "[::]"]);
+export const loopbackNames = ["localhost", "127.0.0.1", "::1"];
 
 /** Returns the non-loopback names that clients use to reach a cluster published on an address. */
 export function clientNames({ loadBalancer, security }: ClusterSpec, published?: string): string[] {
   const named = [published, loadBalancer.serverName, ...security.tls.names];
   return [...new Set(named.filter((name) => name !== undefined))].filter(
-    (name) => !wildcards.has(name) && !loopbackNames.includes(name),
+    (name) => !wildcardAddresses.has(name) && !loopbackNames.includes(name),
   );
 }
 

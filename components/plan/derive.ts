@@ -97,7 +97,7 @@ export function deriveNodeConfig(
   placement: Placement = {},
 ): NodeConfig {
   const position = all.findIndex(({ id }) => id === identity.id);
-  const own = getNodePlacement(placement, identity, position);
+  const own = placement.of?.(identity, position) ?? {};
   const names = Object.keys(nodeConfigSchema.shape).filter((name) => !nodeSpecificSections.has(name));
   const shared = Object.fromEntries(Object.entries(spec).filter(([name]) => names.includes(name))) as unknown as Omit<
     NodeConfig,
@@ -121,16 +121,11 @@ export function deriveNodeConfig(
       ? {}
       : { multiRegion: structuredClone(placement.region.multiRegion) }),
   };
-  const secured = withAdminToken(
-    withFiles(
-      withEngine(spec, config, own.sidecar ?? toSidecarPlacement(own), own.portShift ?? 0),
-      own,
-      isClustered(spec),
-    ),
-    own.adminTokenFile,
-    placement.listenAddress ?? config.api.host,
-  );
-  const placed = shiftPorts(withBackups(secured, own.backups), own.portShift ?? 0, all.length > 1);
+  const { portShift = 0 } = own;
+  const configured = withEngine(spec, config, own.sidecar ?? toSidecarPlacement(own), portShift);
+  const listenAddress = placement.listenAddress ?? config.api.host;
+  const secured = withAdminToken(withFiles(configured, own, isClustered(spec)), own.adminTokenFile, listenAddress);
+  const placed = shiftPorts(withBackups(secured, own.backups), portShift, all.length > 1);
   const reached = withProxiesAndHosts(placed, placement);
   return placement.listenAddress === undefined ? reached : listenOn(reached, placement.listenAddress);
 }
@@ -143,17 +138,13 @@ function withProxiesAndHosts(config: NodeConfig, { loadBalancer, names }: Placem
   return { ...config, api: { ...api, trustedProxies, allowedHosts } };
 }
 
-function getNodePlacement(placement: Placement, identity: NodeIdentity, position: number): NodePlacement {
-  return placement.of?.(identity, position) ?? {};
-}
-
 function toPeer(
   spec: ClusterSpec,
   identity: NodeIdentity,
   position: number,
   placement: Placement,
 ): NodeConfig["cluster"]["peers"][number] {
-  const { address = identity.id, portShift = 0 } = getNodePlacement(placement, identity, position);
+  const { address = identity.id, portShift = 0 } = placement.of?.(identity, position) ?? {};
   const { api, consensus, p2p } = spec;
   const port = (api.plainHttp === "serve" ? undefined : tlsPortOf(api)) ?? api.port;
   return {

@@ -13,16 +13,8 @@ export function dockerName(stack: string, service: string): string {
 export function dockerHostProblems(option: string, dockerHost: string, alternative = ""): Problem[] {
   if (dockerHost.startsWith("unix://")) return [];
   const want = `a unix:// endpoint of this machine${alternative}`;
-  return [
-    {
-      severity: "error",
-      path: option,
-      message: `docker_host must be ${want}, got ${show(dockerHost)}`,
-      got: dockerHost,
-      want,
-      rule: "docker-host-is-this-machine",
-    },
-  ];
+  const message = `docker_host must be ${want}, got ${show(dockerHost)}`;
+  return [{ severity: "error", path: option, message, got: dockerHost, want, rule: "docker-host-is-this-machine" }];
 }
 
 /**

@@ -22,46 +22,30 @@ export interface Endpoint {
   port: number;
 }
 
-const wildcardAddresses = new Set(["0.0.0.0", "::", "[::]"]);
+export const wildcardAddresses = new Set(["0.0.0.0", "::", "[::]"]);
 
 /** Returns a node's ports in schema order. */
 export function listEndpoints(config: NodeConfig): Endpoint[] {
   const { api, monitoring, p2p } = config;
   const endpoints: Endpoint[] = [];
-  if (!api.tls.enabled || api.plainHttp !== "off") {
-    endpoints.push({ option: "api.port", purpose: "api", host: api.host, port: api.port });
-  }
-  const tlsPort = tlsPortOf(api);
-  if (tlsPort !== undefined) {
-    endpoints.push({ option: "api.tls_port", purpose: "api-tls", host: api.host, port: tlsPort });
-  }
-  if (monitoring.enabled) {
-    const host = monitoring.metricsHost ?? api.host;
-    endpoints.push({ option: "monitoring.metrics_port", purpose: "metrics", host, port: monitoring.metricsPort });
-  }
+  const add = (option: string, purpose: Endpoint["purpose"], port: number | undefined, host = api.host) => {
+    if (port !== undefined) endpoints.push({ option, purpose, host, port });
+  };
+  if (!api.tls.enabled || api.plainHttp !== "off") add("api.port", "api", api.port);
+  add("api.tls_port", "api-tls", tlsPortOf(api));
+  if (monitoring.enabled) add("monitoring.metrics_port", "metrics", monitoring.metricsPort, monitoring.metricsHost);
   if (p2pRuns(config)) {
     const [, , host = "127.0.0.1"] = p2p.listenAddr.split("/");
-    const port = listenPort(p2p.listenAddr);
-    endpoints.push({ option: "p2p.listen_addr", purpose: "p2p", host, port });
-    if (p2p.discovery.port !== undefined) {
-      endpoints.push({ option: "p2p.discovery.port", purpose: "p2p-discovery", host, port: p2p.discovery.port });
-    }
+    add("p2p.listen_addr", "p2p", listenPort(p2p.listenAddr), host);
+    add("p2p.discovery.port", "p2p-discovery", p2p.discovery.port, host);
   }
   if (engineOfNode(config) === "etcd" && config.consensus.mode === "managed" && config.node.role === "member") {
-    const { clientPort = defaultEnginePorts.client, peerPort = defaultEnginePorts.peer } = config.consensus;
-    endpoints.push({
-      option: "consensus.client_port",
-      purpose: "consensus-client",
-      host: api.host,
-      port: clientPort,
-    });
-    endpoints.push({ option: "consensus.peer_port", purpose: "consensus-peer", host: api.host, port: peerPort });
+    add("consensus.client_port", "consensus-client", config.consensus.clientPort ?? defaultEnginePorts.client);
+    add("consensus.peer_port", "consensus-peer", config.consensus.peerPort ?? defaultEnginePorts.peer);
   }
   const engine = findManagedEngine(config);
-  if (engine !== undefined) {
-    const { port } = engine.settings(config);
-    endpoints.push({ option: `${engine.options.settings}.port`, purpose: engine.kind, host: "127.0.0.1", port });
-  }
+  if (engine !== undefined)
+    add(`${engine.options.settings}.port`, engine.kind, engine.settings(config).port, "127.0.0.1");
   return endpoints;
 }
 

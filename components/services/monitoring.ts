@@ -1,5 +1,6 @@
 /** Defaults shared by the monitoring services, and which of them a spec enables. Pure. */
 import type { ClusterSpec } from "@quorumkit/schema";
+import { bracketIpv6, wildcardAddresses } from "../plan/endpoints.ts";
 import { computeServiceChecksum, type PlannedService, type ServicePort } from "../plan/service.ts";
 
 /** The host address and port at which a service's web UI is published. */
@@ -45,8 +46,7 @@ export function httpHealthCheck(port: number, path: string, startPeriod: string)
 
 /** Returns the URL of a published web UI. A wildcard address becomes localhost. */
 export function publishedUrl({ address, port }: Pick<Published, "address" | "port">): string {
-  const host = ["0.0.0.0", "::", "[::]"].includes(address) ? "localhost" : address;
-  return `http://${host.includes(":") && !host.startsWith("[") ? `[${host}]` : host}:${port}/`;
+  return `http://${wildcardAddresses.has(address) ? "localhost" : bracketIpv6(address)}:${port}/`;
 }
 
 /**

@@ -41,17 +41,16 @@ export function checkOverrides(overrides: unknown, children: readonly string[]):
     }
     if (!isPlainMap(override)) return [{ path, message: "an override is a map with merge, patch or both" }];
     return Object.entries(override).flatMap(([key, value]) => {
-      const isValid =
-        key === "merge" ? isPlainMap(value) : key === "patch" && Array.isArray(value) && value.every(isPlainMap);
-      const want =
-        key === "merge"
-          ? "merge must be a map"
-          : key === "patch"
-            ? "patch must be a list of operations"
-            : `${key} is neither merge nor patch`;
-      return isValid || value === undefined ? [] : [{ path: `${path}.${key}`, message: want }];
+      const message = value === undefined ? undefined : checkOverrideKey(key, value);
+      return message === undefined ? [] : [{ path: `${path}.${key}`, message }];
     });
   });
+}
+
+function checkOverrideKey(key: string, value: unknown): string | undefined {
+  if (key === "merge") return isPlainMap(value) ? undefined : "merge must be a map";
+  if (key !== "patch") return `${key} is neither merge nor patch`;
+  return Array.isArray(value) && value.every(isPlainMap) ? undefined : "patch must be a list of operations";
 }
 
 export function overrideProblem(path: string, message: string): Problem {

@@ -1,35 +1,22 @@
 /** Validates that a region can be deployed on Kubernetes. Pure. */
-import { type ClusterSpec, type Problem, show } from "@quorumkit/schema";
+import type { ClusterSpec, Problem } from "@quorumkit/schema";
 import { backsUpToFolder } from "../backups.ts";
 import { getMaxGateways } from "../clustered.ts";
+import { mustBe } from "../invalid-option.ts";
 import { getCurrentRegion } from "./hosts.ts";
-
-function problem(rule: string, path: string, got: unknown, want: string, because: string): Problem {
-  const message = `${path} must be ${want}, got ${show(got)}: ${because}`;
-  return { severity: "error", path, message, ...(got === undefined ? {} : { got }), want, rule };
-}
 
 /** These checks are not schema rules, because those also run on the global stack and on specs without secrets. */
 export function regionProblems(spec: ClusterSpec): Problem[] {
   const { mode, here, list, secret } = spec.regions;
   if (mode === undefined) return [];
   if (getCurrentRegion(spec.regions) === undefined) {
-    const want = `one of ${list.map(({ name }) => name).join(", ")}`;
-    return [problem("kubernetes-makes-one-region", "regions.here", here, want, "a KubernetesCluster is one region")];
+    const names = `one of ${list.map(({ name }) => name).join(", ")}`;
+    return [mustBe("kubernetes-makes-one-region", "regions.here", here, names, "a KubernetesCluster is one region")];
   }
-  const secretReason = "tokens and the authority are derived from it; draw it with openssl rand -hex 32";
+  const want = "the same in the stack of each region";
+  const because = "tokens and the authority are derived from it; draw it with openssl rand -hex 32";
   return [
-    ...(secret === undefined
-      ? [
-          problem(
-            "regions-share-a-secret",
-            "regions.secret",
-            secret,
-            "the same in the stack of each region",
-            secretReason,
-          ),
-        ]
-      : []),
+    ...(secret === undefined ? [mustBe("regions-share-a-secret", "regions.secret", secret, want, because)] : []),
     ...caProblems(spec),
     ...networkProblems(spec),
     ...(mode === "stretched" ? stretchedProblems(spec) : standbyProblems(spec)),
@@ -41,9 +28,9 @@ function caProblems({ consensus, p2p, target }: ClusterSpec): Problem[] {
   const rule = "regions-share-an-authority";
   const because = "regions trust each other by the authority that is derived from regions.secret";
   return [
-    ...(from === "cert-manager" ? [problem(rule, "target.kubernetes.certificates.from", from, "kit", because)] : []),
-    ...(p2p.tls.enabled ? [problem(rule, "p2p.tls.enabled", true, "left out", because)] : []),
-    ...(consensus.engine === "embedded" ? [problem(rule, "consensus.engine", "embedded", "etcd", because)] : []),
+    ...(from === "cert-manager" ? [mustBe(rule, "target.kubernetes.certificates.from", from, "kit", because)] : []),
+    ...(p2p.tls.enabled ? [mustBe(rule, "p2p.tls.enabled", true, "left out", because)] : []),
+    ...(consensus.engine === "embedded" ? [mustBe(rule, "consensus.engine", "embedded", "etcd", because)] : []),
   ];
 }
 
@@ -53,7 +40,7 @@ function networkProblems({ regions, target }: ClusterSpec): Problem[] {
   return regions.list.flatMap(({ name, networks }, index) =>
     networks.length > 0
       ? []
-      : [problem("policies-know-regions", `regions.list.${index}.networks`, networks, `those of ${name}`, because)],
+      : [mustBe("policies-know-regions", `regions.list.${index}.networks`, networks, `those of ${name}`, because)],
   );
 }
 
@@ -61,7 +48,7 @@ function standbyProblems({ loadBalancer }: ClusterSpec): Problem[] {
   const because = "other regions and health checks reach a region through it";
   return loadBalancer.enabled
     ? []
-    : [problem("standby-has-a-load-balancer", "load_balancer.enabled", false, "true in mode standby", because)];
+    : [mustBe("standby-has-a-load-balancer", "load_balancer.enabled", false, "true in mode standby", because)];
 }
 
 function stretchedProblems(spec: ClusterSpec): Problem[] {
@@ -71,10 +58,10 @@ function stretchedProblems(spec: ClusterSpec): Problem[] {
   const anywhere = "a member of any region may lead and make backups";
   return [
     ...(getMaxGateways(spec) > 0
-      ? [problem("stretched-has-members", path, got, `${want} in mode stretched`, unknown)]
+      ? [mustBe("stretched-has-members", path, got, `${want} in mode stretched`, unknown)]
       : []),
     ...(backsUpToFolder(spec)
-      ? [problem("kubernetes-backups-go-to-a-bucket", "backup.storage.type", backup.storage.type, "s3", anywhere)]
+      ? [mustBe("kubernetes-backups-go-to-a-bucket", "backup.storage.type", backup.storage.type, "s3", anywhere)]
       : []),
   ];
 }

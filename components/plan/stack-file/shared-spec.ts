@@ -76,13 +76,10 @@ export function mergeWithShared(
   const file = shared.path;
   const document = readLocated(shared.text);
   const { value } = document;
-  const problems = [
-    ...document.syntaxErrors.map(syntaxProblem),
-    ...(document.syntaxErrors.length > 0 ? [] : sharedSpecProblems(value)).map((problem) => ({
-      ...problem,
-      ...document.locate(problem.path),
-    })),
-  ];
+  const problems =
+    document.syntaxErrors.length > 0
+      ? document.syntaxErrors.map(syntaxProblem)
+      : sharedSpecProblems(value).map((problem) => ({ ...problem, ...document.locate(problem.path) }));
   if (problems.length > 0 || !isMap(value)) return withoutShared(problems.map((problem) => ({ ...problem, file })));
   return {
     wire: own === undefined ? value : isMap(own) ? layer(value, own) : own,

@@ -44,10 +44,10 @@ export interface StackFile {
  * locations.
  */
 export function readStackFile(stack: StackFile): { args: StackArgs } {
-  return readParsedStack(stack, parseStackText(stack.text, stack.project));
+  return { args: readParsedStack(stack, parseStackText(stack.text, stack.project)) };
 }
 
-function readParsedStack({ path, config, secretKeys = [], shared }: StackFile, file: ParsedStack): { args: StackArgs } {
+function readParsedStack({ path, config, secretKeys = [], shared }: StackFile, file: ParsedStack): StackArgs {
   const runtime = { config, secretKeys };
   const isSource = isSourceOf(file, runtime);
   const shown = isSource ? path : "the config of the stack";
@@ -57,11 +57,9 @@ function readParsedStack({ path, config, secretKeys = [], shared }: StackFile, f
   }
   const overrides = cluster.overrides as StackArgs["overrides"];
   return {
-    args: {
-      // The schema has just accepted the value, so it has the shape of the args.
-      ...(argsFromWire(hideInCluster(cluster.wire, file, runtime)) as StackArgs),
-      ...(overrides === undefined ? {} : { overrides: hideInOverrides(overrides, file, runtime) }),
-    },
+    // The schema has just accepted the value, so it has the shape of the args.
+    ...(argsFromWire(hideInCluster(cluster.wire, file, runtime)) as StackArgs),
+    ...(overrides === undefined ? {} : { overrides: hideInOverrides(overrides, file, runtime) }),
   };
 }
 
@@ -110,7 +108,7 @@ export function loadStack(): StackArgs {
   const { file, text, parsed } = findSource(own, directory, project, runtime);
   const path = relative(directory, file);
   const shared = readSharedSpec(path, runtime.config[specKey], directory);
-  return readParsedStack({ path, text, ...runtime, project, shared }, parsed ?? parseStackText(text, project)).args;
+  return readParsedStack({ path, text, ...runtime, project, shared }, parsed ?? parseStackText(text, project));
 }
 
 /** The SDK has this function but omits it from its types. If it is removed, every key counts as secret. */
@@ -129,12 +127,8 @@ function findSource(
     const text = readIfSmall(file);
     if (!text.includes("config")) return { file, text, isSource: false };
     const parsed = parseStackText(text, project);
-    return {
-      file,
-      text,
-      parsed,
-      isSource: isSourceOf(parsed, runtime) && parsed.config[specKey] === runtime.config[specKey],
-    };
+    const isSource = isSourceOf(parsed, runtime) && parsed.config[specKey] === runtime.config[specKey];
+    return { file, text, parsed, isSource };
   };
   const first = read(own);
   if (runtime.config[clusterKey] === undefined || first.isSource) return first;

@@ -55,7 +55,7 @@ export function limitLines({ loadBalancer }: Spec, route: string): string[] {
 const hashDigits = ["a", "b", "c", "d", "e", "f", "g", "h"];
 
 /** Returns the nginx variables of the credential headers. The nodes read the same headers. */
-export function credentialVariables({ security }: Pick<ClusterSpec, "security">): string[] {
+function credentialVariables({ security }: Pick<ClusterSpec, "security">): string[] {
   const named = security.auth.providers.flatMap((provider) => (provider.type === "api_key" ? [provider.header] : []));
   const names = ["authorization", "x-api-key", ...named].map((name) => name.toLowerCase().replaceAll("-", "_"));
   return [...new Set(names)].map((name) => `$http_${name}`);
@@ -93,10 +93,7 @@ export function cacheZone({ loadBalancer: { cache } }: Spec): string[] {
     `proxy_cache_path ${quotePath("load_balancer.cache.path", path)} levels=1:2 keys_zone=searches:${bytes(zoneSize)} ` +
       `max_size=${bytes(maxSize)} inactive=${seconds(inactive)} use_temp_path=off;`,
     // $request_body is empty if the body exceeds the buffer. Different searches would then share a key.
-    "map $request_body $search_uncached {",
-    '    "" 1;',
-    "    default 0;",
-    "}",
+    ...block("map $request_body $search_uncached", [`"" 1;`, "default 0;"]),
   ];
 }
 

@@ -1,16 +1,24 @@
 /** Plans a cluster's load balancer as a service: nginx and the balancer process in one container. Pure. */
 import { checksumOf, type ClusterSpec, parseDuration, parseSize, writeYaml } from "@quorumkit/schema";
 import { getRouteClasses } from "@quorumkit/schema/internal/workloads.ts";
+import { apiEndpoint } from "../../plan/endpoints.ts";
+import type { PlannedNode } from "../../plan/plan.ts";
 import { balancerName, type PlannedService, type ServicePort, type ServiceReload } from "../../plan/service.ts";
 import { configDirectory, nodeAccount } from "../../resources/containers.ts";
 import { nginxConfig, workers } from "./nginx-config.ts";
-import { type WebUi, webUiPorts, webUiUsers } from "./web-uis.ts";
+import { type WebUi, webUiUsers } from "./web-uis.ts";
 import { type BalancedNode, type BalancerLayout, resolveLayout } from "./topology.ts";
 
 type Spec = Pick<ClusterSpec, "loadBalancer">;
 
 export function getRoleWeight({ loadBalancer }: Spec, role: BalancedNode["role"]): number {
   return role === "member" ? loadBalancer.memberWeight : loadBalancer.gatewayWeight;
+}
+
+export function toBalancedNode(spec: Spec, node: PlannedNode, host: string): BalancedNode {
+  const { id, role } = node;
+  const { port, purpose } = apiEndpoint(node);
+  return { id, host, port, secure: purpose === "api-tls", role, weight: getRoleWeight(spec, role) };
 }
 
 type ConfigSpec = Pick<ClusterSpec, "name" | "system" | "loadBalancer" | "monitoring" | "api">;
@@ -87,23 +95,18 @@ export function planLoadBalancer(
   nodes: readonly BalancedNode[],
   placement: LoadBalancerPlace = {},
 ): PlannedService {
-  const pages = placement.pages ?? [];
+  const { pages = [], watches = false } = placement;
   const issued = needsIssuedCertificate(inputSpec, pages);
   const layout = resolveLayout(placement);
   const spec = issued ? withIssuedCertificate(inputSpec, layout) : inputSpec;
   const { loadBalancer } = spec;
-  const reload: ServiceReload = placement.watches === true ? { kind: "watches" } : { kind: "signal", signal: "SIGHUP" };
+  const reload: ServiceReload = watches ? { kind: "watches" } : { kind: "signal", signal: "SIGHUP" };
   const temporary = temporaryDirectories(spec, layout);
   const service = {
     name: balancerName,
     kind: "load-balancer",
     image: { name: loadBalancer.image, option: "load_balancer.image" },
-    command: [
-      "balance",
-      "--config",
-      `${configDirectory}/balancer.yaml`,
-      ...(placement.watches === true ? ["--watch"] : []),
-    ],
+    command: ["balance", "--config", `${configDirectory}/balancer.yaml`, ...(watches ? ["--watch"] : [])],
     environment: {},
     user: nodeAccount,
     hostPaths: userFiles(inputSpec).map((path) => ({ host: path, path })),
@@ -152,10 +155,7 @@ export function planLoadBalancer(
 }
 
 /** Whether quorumkit issues the client-facing certificate. */
-function needsIssuedCertificate(
-  { loadBalancer: { tls } }: Pick<ClusterSpec, "loadBalancer">,
-  pages: readonly WebUi[],
-): boolean {
+function needsIssuedCertificate({ loadBalancer: { tls } }: Spec, pages: readonly WebUi[]): boolean {
   return (tls.enabled || pages.length > 0) && tls.certFile === undefined;
 }
 
@@ -199,7 +199,7 @@ function ports({ loadBalancer }: ClusterSpec, layout: BalancerLayout, address: s
     ...(loadBalancer.tls.enabled ? [published("https", loadBalancer.httpsPort)] : []),
     { name: "status", port: layout.status.port },
     { name: "metrics", port: layout.metrics.port },
-    ...webUiPorts(layout.pages),
+    ...layout.pages.map(({ name, listen, publish }) => ({ name, port: listen, publish })),
   ];
 }
 

@@ -6,26 +6,25 @@ import type { BalancedNode, BalancerLayout } from "./topology.ts";
 import { errorPages, problemLocations } from "./problems.ts";
 import {
   responseHeaders,
-  hiddenHeaders,
+  proxiedHeaders,
   neverRetry,
   proxyPass,
   retryReads,
   retryUnsent,
   retryWrites,
   requestHeaders,
-  withoutBasicAuth,
 } from "./proxying.ts";
 import { isStandby } from "./regions.ts";
 import { block, bytes, milliseconds, quotePath } from "./syntax.ts";
 
 const streamIdleTimeout = "1h";
 
+/** The balancer sets this variable in the upstreams file. */
+const requireReadyNode = block("if ($ready_nodes = 0)", ["return 503;"]);
+
 /** Forwards the request to its route's named location. */
 const toRoute = [
-  // The balancer sets this variable in the upstreams file.
-  "if ($ready_nodes = 0) {",
-  "    return 503;",
-  "}",
+  ...requireReadyNode,
   // The file does not exist, so nginx falls through to the named location.
   "root /var/empty;",
   "try_files /nothing @$request_route;",
@@ -35,6 +34,7 @@ const toRoute = [
 export function locations(spec: ClusterSpec, nodes: readonly BalancedNode[], layout: BalancerLayout): string[] {
   const readers = proxyPass("readers", nodes);
   const leader = proxyPass("leader", nodes);
+  const searchTimeout = spec.loadBalancer.timeouts.search;
   return [
     ...block("location /", toRoute),
     ...bodyLimitLocations(spec),
@@ -47,7 +47,7 @@ export function locations(spec: ClusterSpec, nodes: readonly BalancedNode[], lay
       `proxy_read_timeout ${milliseconds(streamIdleTimeout)};`,
       readers,
     ]),
-    ...route(spec, "search", searchLines(spec, readers)),
+    ...route(spec, "search", [...retryWrites(spec), ...idleTimeouts(searchTimeout), ...cacheLines(spec), readers]),
     ...[...getRouteClasses(spec.system)].flatMap(([name, routeClass]) =>
       route(spec, name, [...classLines(spec, routeClass), routeClass.upstream === "leader" ? leader : readers]),
     ),
@@ -63,24 +63,11 @@ export function locations(spec: ClusterSpec, nodes: readonly BalancedNode[], lay
 
 /** Proxies to a node if one is ready (ruling ollamamax.lb_health_static). Not rate-limited, because monitors poll often. */
 export function healthLocation(spec: ClusterSpec, readers: string): string[] {
-  return block("location = /health", [
-    "if ($ready_nodes = 0) {",
-    "    return 503;",
-    "}",
-    ...retryReads(spec),
-    ...hiddenHeaders(spec),
-    ...responseHeaders(spec),
-    readers,
-  ]);
+  return block("location = /health", [...requireReadyNode, ...retryReads(spec), ...proxiedHeaders(spec), readers]);
 }
 
 function route(spec: ClusterSpec, name: string, lines: readonly string[]): string[] {
-  return block(`location @${name}`, [
-    ...limitLines(spec, name),
-    ...hiddenHeaders(spec),
-    ...responseHeaders(spec),
-    ...lines,
-  ]);
+  return block(`location @${name}`, [...limitLines(spec, name), ...proxiedHeaders(spec), ...lines]);
 }
 
 /**
@@ -89,30 +76,16 @@ function route(spec: ClusterSpec, name: string, lines: readonly string[]): strin
  */
 function regionLocations(spec: ClusterSpec, readers: string, leader: string): string[] {
   if (!isStandby(spec)) return [];
-  const idleTimeout = milliseconds(streamIdleTimeout);
   return [
     // Not rate-limited, like /health. Here a healthy node may respond with 503.
-    ...block("location @check", [...hiddenHeaders(spec), ...responseHeaders(spec), ...retryUnsent(spec), readers]),
+    ...block("location @check", [...proxiedHeaders(spec), ...retryUnsent(spec), readers]),
     // A switchover must not be retried and streams its progress for minutes. The replication stream never ends.
-    ...route(spec, "regions", [
-      ...neverRetry(),
-      "proxy_buffering off;",
-      `proxy_send_timeout ${idleTimeout};`,
-      `proxy_read_timeout ${idleTimeout};`,
-      leader,
-    ]),
+    ...route(spec, "regions", [neverRetry, "proxy_buffering off;", ...idleTimeouts(streamIdleTimeout), leader]),
   ];
 }
 
-function searchLines(spec: ClusterSpec, readers: string): string[] {
-  const timeout = milliseconds(spec.loadBalancer.timeouts.search);
-  return [
-    ...retryWrites(spec),
-    `proxy_send_timeout ${timeout};`,
-    `proxy_read_timeout ${timeout};`,
-    ...cacheLines(spec),
-    readers,
-  ];
+function idleTimeouts(duration: string): string[] {
+  return [`proxy_send_timeout ${milliseconds(duration)};`, `proxy_read_timeout ${milliseconds(duration)};`];
 }
 
 /** nginx checks Content-Length before it has chosen a route, so a class with its own body limit needs a location by path. */
@@ -124,12 +97,11 @@ function bodyLimitLocations(spec: ClusterSpec): string[] {
 }
 
 function classLines(spec: ClusterSpec, { retry, maxBody, streaming, timeout }: RouteClass): string[] {
-  const idleTimeout = timeout && milliseconds(timeout(spec));
   return [
     ...(retry === "unsent" ? retryUnsent(spec) : retryWrites(spec)),
     ...(maxBody === undefined ? [] : [bodyLimit(maxBody.size(spec))]),
     ...(streaming === "both" ? ["proxy_request_buffering off;"] : []),
-    ...(idleTimeout === undefined ? [] : [`proxy_send_timeout ${idleTimeout};`, `proxy_read_timeout ${idleTimeout};`]),
+    ...(timeout === undefined ? [] : idleTimeouts(timeout(spec))),
     ...(streaming === undefined ? [] : ["proxy_buffering off;"]),
   ];
 }
@@ -140,7 +112,7 @@ function bodyLimit(size: string): string {
 }
 
 function onceLines(): string[] {
-  return [...neverRetry(), ...errorPages([502, 504]), "error_page 502 504 = @unsent;"];
+  return [neverRetry, ...errorPages([502, 504]), "error_page 502 504 = @unsent;"];
 }
 
 /** Requires an allowed network and the password. The node then checks its own credential. */
@@ -153,7 +125,9 @@ function adminLines(spec: ClusterSpec): string[] {
       : [
           `auth_basic "admin";`,
           `auth_basic_user_file ${quotePath("load_balancer.access.admin_password_file", adminPasswordFile)};`,
-          ...requestHeaders(withoutBasicAuth(spec)),
+          ...requestHeaders(),
+          // The password is the load balancer's own, so the node must not receive it.
+          `proxy_set_header Authorization "";`,
         ]),
   ];
 }
@@ -161,12 +135,9 @@ function adminLines(spec: ClusterSpec): string[] {
 /** Handles a non-retryable write of which no node has received any bytes. */
 function unsentLocation(spec: ClusterSpec, nodes: readonly BalancedNode[]): string[] {
   return block("location @unsent", [
-    "if ($outcome = unknown) {",
-    "    return 502;",
-    "}",
-    ...neverRetry(),
-    ...hiddenHeaders(spec),
-    ...responseHeaders(spec),
+    ...block("if ($outcome = unknown)", ["return 502;"]),
+    neverRetry,
+    ...proxiedHeaders(spec),
     proxyPass("followers", nodes),
   ]);
 }

@@ -10,8 +10,6 @@ import { routeMaps } from "./routes.ts";
 import { servers } from "./servers.ts";
 import { block, bytes, milliseconds, quotePath } from "./syntax.ts";
 
-// There are two logs: the access log, and one for the balancer's metrics. Neither contains credentials or query strings.
-
 /** Numbers are unquoted. */
 const accessLogFields: Readonly<Record<string, string>> = {
   time: `"$time_iso8601"`,
@@ -42,7 +40,7 @@ const requestsFormat = "$request_kind $request_route $status $request_time $limi
 
 const requestsTag = "quorumkit_request";
 
-/** Returns directives for the http block. */
+/** Returns the directives of the access log and of the log for the balancer's metrics. Neither contains credentials. */
 function logLines({ loadBalancer }: Pick<ClusterSpec, "loadBalancer">, layout: BalancerLayout): string[] {
   const line = Object.entries(accessLogFields).map(([name, value]) => `"${name}":${value}`);
   return [

@@ -1,10 +1,9 @@
 /** Directives for proxying a request to a node. */
 import { parseDuration, type ClusterSpec } from "@quorumkit/schema";
-import { credentialVariables } from "./limits.ts";
 import type { BalancedNode, BalancerLayout } from "./topology.ts";
 import { milliseconds, quotePath } from "./syntax.ts";
 
-type Spec = Pick<ClusterSpec, "loadBalancer" | "security">;
+type Spec = Pick<ClusterSpec, "loadBalancer">;
 
 /** The upstream groups, which the balancer rewrites at runtime. */
 type Upstream = "readers" | "leader" | "followers";
@@ -38,7 +37,7 @@ export function proxyDefaults(spec: Spec, nodes: readonly BalancedNode[], layout
  * Returns the headers sent to the node. The load balancer is the outermost proxy, so it overwrites a client's forwarding
  * headers to prevent address spoofing. A location that sets its own headers must repeat these.
  */
-export function requestHeaders(extra: readonly string[] = []): string[] {
+export function requestHeaders(): string[] {
   return [
     "proxy_set_header Host $host;",
     "proxy_set_header X-Real-IP $remote_addr;",
@@ -50,12 +49,11 @@ export function requestHeaders(extra: readonly string[] = []): string[] {
     "proxy_set_header X-Request-Id $answer_request_id;",
     // Keeps the upstream connection alive.
     `proxy_set_header Connection "";`,
-    ...extra,
   ];
 }
 
 /** Returns the headers added to every response. They replace the node's headers of the same name. */
-export function responseHeaders({ loadBalancer }: Pick<Spec, "loadBalancer">): string[] {
+export function responseHeaders({ loadBalancer }: Spec): string[] {
   return [
     "add_header X-Request-Id $answer_request_id always;",
     ...(loadBalancer.securityHeaders
@@ -64,18 +62,18 @@ export function responseHeaders({ loadBalancer }: Pick<Spec, "loadBalancer">): s
   ];
 }
 
-/** Hides the node's response headers that {@link responseHeaders} sets. */
-export function hiddenHeaders({ loadBalancer }: Pick<Spec, "loadBalancer">): string[] {
+/** Like {@link responseHeaders} for a proxied response: it also hides the node's headers of the same names. */
+export function proxiedHeaders(spec: Spec): string[] {
+  const security = ["proxy_hide_header X-Frame-Options;", "proxy_hide_header X-Content-Type-Options;"];
   return [
     "proxy_hide_header X-Request-Id;",
-    ...(loadBalancer.securityHeaders
-      ? ["proxy_hide_header X-Frame-Options;", "proxy_hide_header X-Content-Type-Options;"]
-      : []),
+    ...(spec.loadBalancer.securityHeaders ? security : []),
+    ...responseHeaders(spec),
   ];
 }
 
 /** Retries a read on another node after any failure, including a 502, 503 or 504 response. */
-export function retryReads({ loadBalancer: { timeouts } }: Pick<Spec, "loadBalancer">): string[] {
+export function retryReads({ loadBalancer: { timeouts } }: Spec): string[] {
   const limit = parseDuration(timeouts.connect) + parseDuration(timeouts.read);
   return [
     "proxy_next_upstream error timeout http_502 http_503 http_504;",
@@ -95,11 +93,11 @@ export function retryReads({ loadBalancer: { timeouts } }: Pick<Spec, "loadBalan
  *
  * The time limit allows a second wait for a connection, but not for a response.
  */
-export function retryWrites(spec: Pick<Spec, "loadBalancer">): string[] {
+export function retryWrites(spec: Spec): string[] {
   return ["proxy_next_upstream error timeout http_502 http_503 http_504;", connectRetryTimeout(spec)];
 }
 
-function connectRetryTimeout({ loadBalancer: { timeouts } }: Pick<Spec, "loadBalancer">): string {
+function connectRetryTimeout({ loadBalancer: { timeouts } }: Spec): string {
   const { connect, read, send } = timeouts;
   const limit = Math.min(parseDuration(connect) + 1_000, parseDuration(read), parseDuration(send));
   return `proxy_next_upstream_timeout ${Math.max(1, Math.round(limit))}ms;`;
@@ -109,7 +107,7 @@ function connectRetryTimeout({ loadBalancer: { timeouts } }: Pick<Spec, "loadBal
  * Retries on another node only if the connection failed; every response is passed through. nginx also retries an idempotent
  * request if its connection broke, which is harmless.
  */
-export function retryUnsent(spec: Pick<Spec, "loadBalancer">): string[] {
+export function retryUnsent(spec: Spec): string[] {
   return ["proxy_next_upstream error timeout;", connectRetryTimeout(spec)];
 }
 
@@ -117,15 +115,7 @@ export function retryUnsent(spec: Pick<Spec, "loadBalancer">): string[] {
  * A conditional write must not be retried: its own first change would fail the condition, and the client would see a false
  * conflict. nginx would retry PUT and DELETE, so retries are off. `@unsent` tries another node only if no bytes were sent.
  */
-export function neverRetry(): string[] {
-  return ["proxy_next_upstream off;"];
-}
-
-/** Strips the load balancer's own credentials from the request to the node. */
-export function withoutBasicAuth(spec: Spec): string[] {
-  const others = credentialVariables(spec).length;
-  return others > 0 ? [`proxy_set_header Authorization "";`] : [];
-}
+export const neverRetry = "proxy_next_upstream off;";
 
 function nodeTls(layout: BalancerLayout): string[] {
   const { nodeAuthority } = layout;

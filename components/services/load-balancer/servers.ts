@@ -21,11 +21,8 @@ const modernCiphers = [
 const systemCaBundle = "/etc/ssl/certs/ca-certificates.crt";
 
 /** Returns the TLS directives. The rule load-balancer-tls-needs-certificate ensures that `tls` has a certificate and key. */
-export function tlsLines({
-  loadBalancer: { tls },
-  security,
-}: Pick<ClusterSpec, "loadBalancer" | "security">): string[] {
-  const { certFile, keyFile, caFile, verifyPeer, minVersion } = tls;
+export function tlsLines({ loadBalancer, security }: Pick<ClusterSpec, "loadBalancer" | "security">): string[] {
+  const { certFile, keyFile, caFile, verifyPeer, minVersion } = loadBalancer.tls;
   if (certFile === undefined || keyFile === undefined) {
     throw new Error("load_balancer.tls: HTTPS needs cert_file and key_file");
   }
@@ -54,14 +51,14 @@ export function tlsLines({
 }
 
 export function servers(spec: ClusterSpec, nodes: readonly BalancedNode[], layout: BalancerLayout): string[] {
-  const { tls, redirectHttp } = spec.loadBalancer;
+  const { tls, redirectHttp, httpPort, httpsPort, http2 } = spec.loadBalancer;
   const apiLocations = locations(spec, nodes, layout);
   const http = tls.enabled && redirectHttp ? redirectLocations(spec, nodes) : apiLocations;
+  // nginx 1.22 supports `http2` only as a listen parameter. Since 1.25 that logs a deprecation warning.
+  const listen = `${layout.listenAddress}:${httpsPort} ssl${http2 ? " http2" : ""}`;
   return [
-    ...hostServers(spec, nodes, { listen: listenHttp(spec, layout), tls: [], locations: http }),
-    ...(tls.enabled
-      ? hostServers(spec, nodes, { listen: listenHttps(spec, layout), tls: tlsLines(spec), locations: apiLocations })
-      : []),
+    ...hostServers(spec, nodes, { listen: `${layout.listenAddress}:${httpPort}`, tls: [], locations: http }),
+    ...(tls.enabled ? hostServers(spec, nodes, { listen, tls: tlsLines(spec), locations: apiLocations }) : []),
     ...statusServer(layout),
   ];
 }
@@ -79,25 +76,12 @@ function hostServers(
   { listen, tls, locations }: Listener,
 ): string[] {
   const { serverName } = spec.loadBalancer;
-  if (serverName === undefined) {
-    return block("server", [`listen ${listen} default_server;`, ...tls, "server_name _;", ...locations]);
-  }
-  const names = new Set([serverName, ...regionHosts(spec.regions)]);
+  const defaultServer = [`listen ${listen} default_server;`, ...tls, "server_name _;"];
+  if (serverName === undefined) return block("server", [...defaultServer, ...locations]);
+  const names = [...new Set([serverName, ...regionHosts(spec.regions)])].map(formatHost);
   return [
-    ...block("server", [
-      `listen ${listen} default_server;`,
-      ...tls,
-      "server_name _;",
-      ...block("location /", ["return 421;"]),
-      ...healthLocation(spec, proxyPass("readers", nodes)),
-      ...problemLocations(responseHeaders(spec), spec),
-    ]),
-    ...block("server", [
-      `listen ${listen};`,
-      ...tls,
-      `server_name ${[...names].map(formatHost).join(" ")};`,
-      ...locations,
-    ]),
+    ...block("server", [...defaultServer, ...healthOnlyLocations(spec, nodes, ["return 421;"])]),
+    ...block("server", [`listen ${listen};`, ...tls, `server_name ${names.join(" ")};`, ...locations]),
   ];
 }
 
@@ -106,8 +90,13 @@ function redirectLocations(spec: ClusterSpec, nodes: readonly BalancedNode[]): s
   const { serverName, httpsPort } = spec.loadBalancer;
   const host = serverName === undefined ? "$host" : formatHost(serverName);
   const port = httpsPort === 443 ? "" : `:${httpsPort}`;
+  return healthOnlyLocations(spec, nodes, [...responseHeaders(spec), `return 308 https://${host}${port}$request_uri;`]);
+}
+
+/** Proxies only /health. `otherwise` handles all other paths. */
+function healthOnlyLocations(spec: ClusterSpec, nodes: readonly BalancedNode[], otherwise: string[]): string[] {
   return [
-    ...block("location /", [...responseHeaders(spec), `return 308 https://${host}${port}$request_uri;`]),
+    ...block("location /", otherwise),
     ...healthLocation(spec, proxyPass("readers", nodes)),
     ...problemLocations(responseHeaders(spec), spec),
   ];
@@ -124,15 +113,6 @@ function statusServer({ status }: BalancerLayout): string[] {
     ...block("location /", ["return 404;"]),
     ...problemLocations([]),
   ]);
-}
-
-function listenHttp({ loadBalancer }: ClusterSpec, layout: BalancerLayout): string {
-  return `${layout.listenAddress}:${loadBalancer.httpPort}`;
-}
-
-/** nginx 1.22 supports `http2` only as a listen parameter. Since 1.25 that logs a deprecation warning. */
-function listenHttps({ loadBalancer }: ClusterSpec, layout: BalancerLayout): string {
-  return `${layout.listenAddress}:${loadBalancer.httpsPort} ssl${loadBalancer.http2 ? " http2" : ""}`;
 }
 
 function formatHost(host: string): string {

@@ -5,11 +5,6 @@ export function block(head: string, lines: readonly string[]): string[] {
   return [`${head} {`, ...lines.map((line) => (line === "" ? "" : `    ${line}`)), "}"];
 }
 
-/** Quotes a string. nginx still expands variables in it. */
-function quote(text: string): string {
-  return `"${text.replace(/[\\"]/g, "\\$&")}"`;
-}
-
 /**
  * Quotes a user-supplied path.
  * @param option the option that contains it, named as in files
@@ -19,7 +14,7 @@ export function quotePath(option: string, path: string): string {
   if (/[$\p{Cc}]/u.test(path)) {
     throw new Error(`${option}: nginx can't use the path ${JSON.stringify(path)}; rename it without $ and line breaks`);
   }
-  return quote(path);
+  return `"${path.replace(/[\\"]/g, "\\$&")}"`;
 }
 
 export function milliseconds(duration: string): string {

@@ -34,10 +34,6 @@ export function formatWebUiUsers({ observability }: Pick<ClusterSpec, "observabi
   return `${adminUser}:${encoded}\n`;
 }
 
-export function webUiPorts(pages: readonly WebUi[]): ServicePort[] {
-  return pages.map(({ name, listen, publish }) => ({ name, port: listen, publish }));
-}
-
 type Spec = Pick<ClusterSpec, "loadBalancer" | "security">;
 
 /** Returns their server blocks. `usersFile` is the basic auth file; `spec` must have a certificate. */

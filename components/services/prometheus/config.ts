@@ -205,25 +205,21 @@ export function prometheusConfig(config: PrometheusConfig): string {
 
 function scrapeConfig(job: ScrapeJob): Record<string, unknown> {
   const { name, targets, discovery, path, scheme, tls, interval, timeout } = job;
+  const staticConfigs = targets.map(({ address, labels }) => ({ targets: [address], labels }));
+  // The YAML writer omits undefined values.
   return {
     job_name: name,
-    ...(interval === undefined ? {} : { scrape_interval: prometheusDuration(interval) }),
-    ...(timeout !== undefined
-      ? { scrape_timeout: prometheusDuration(timeout) }
-      : interval === undefined
-        ? {}
-        : { scrape_timeout: defaultTimeout(interval) }),
-    ...(path === undefined ? {} : { metrics_path: path }),
-    ...(scheme === undefined ? {} : { scheme }),
-    ...(tls === undefined ? {} : { tls_config: tlsConfig(tls) }),
-    ...(discovery !== undefined && targets.length === 0
-      ? {}
-      : {
-          static_configs: targets.map(({ address, labels }) => ({
-            targets: [address],
-            ...(labels === undefined ? {} : { labels }),
-          })),
-        }),
+    scrape_interval: interval && prometheusDuration(interval),
+    scrape_timeout: timeout === undefined ? interval && defaultTimeout(interval) : prometheusDuration(timeout),
+    metrics_path: path,
+    scheme,
+    tls_config: tls && {
+      ca_file: tls.caFile,
+      server_name: tls.serverName,
+      cert_file: tls.certFile,
+      key_file: tls.keyFile,
+    },
+    static_configs: discovery !== undefined && targets.length === 0 ? undefined : staticConfigs,
     ...(discovery === undefined ? {} : discoveryConfig(discovery)),
   };
 }
@@ -254,15 +250,6 @@ function discoveryConfig({ name, hosts, labels = {}, instancePrefix = "" }: Scra
 /** Prometheus expands `$1` to a capture group. */
 function escapeReplacement(text: string): string {
   return text.replaceAll("$", "$$$$");
-}
-
-function tlsConfig({ caFile, serverName, certFile, keyFile }: ScrapeTls): Record<string, string> {
-  return {
-    ...(caFile === undefined ? {} : { ca_file: caFile }),
-    ...(serverName === undefined ? {} : { server_name: serverName }),
-    ...(certFile === undefined ? {} : { cert_file: certFile }),
-    ...(keyFile === undefined ? {} : { key_file: keyFile }),
-  };
 }
 
 function defaultTimeout(interval: string): string {

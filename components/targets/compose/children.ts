@@ -21,7 +21,7 @@ import type { ClusterCertificates, ClusterCertificatesArgs, RandomToken } from "
 import type { ClusterMembers, ClusterPlace } from "../../resources/host/cluster.ts";
 import { backupPassword, defaultBackupFolder } from "../../plan/backups.ts";
 import { dockerName } from "../../plan/docker-host.ts";
-import { adminToken, balancerSubject, clientNames } from "../../plan/credentials.ts";
+import { adminToken as adminTokenKey, balancerSubject, clientNames } from "../../plan/credentials.ts";
 import type { PlannedNode } from "../../plan/plan.ts";
 import { balancerName, type PlannedService } from "../../plan/service.ts";
 import { findSidecarService, isEngineKind } from "../../plan/sidecar.ts";
@@ -93,16 +93,18 @@ export function createChildren(context: ComposeContext): Children {
     addresses: planned.nodes.map((node, position) => publishedAddress(spec, node, position)),
   }));
   const paths = { except: defaultBackupFolder(dataDirectory) };
+  const getProvided = (id: string): ProvidedContents => ({
+    "join-token": token.token,
+    [adminTokenKey]: adminToken.token,
+    [backupPassword]: backups.token,
+    ...(ownCertificates
+      ? {}
+      : { ...getCertificateContents(id, certificates), "certificate-authority": certificates.caCertificate }),
+  });
   const created = createNodes({
     ...cluster,
     dependsOn: checkBootstrap(context, { members: storage, paths, password: backups }),
-    nodes: nodeShapes.map((shape) =>
-      getNodeArgs(
-        context,
-        shape,
-        getProvidedContents(shape.name, { token, adminToken, backups, certificates }, ownCertificates),
-      ),
-    ),
+    nodes: nodeShapes.map((shape) => getNodeArgs(context, shape, getProvided(shape.name))),
     joinToken: token.token,
   });
   const members = joinMembers(
@@ -146,17 +148,11 @@ function createServices(
   members: ClusterMembers,
   { password, certificates }: { password: RandomToken | undefined; certificates: ClusterCertificates },
 ): Record<string, ServiceChildren> {
-  const provided = {
-    ...getCertificateContents(balancerName, certificates),
-    ...(password === undefined
-      ? {}
-      : {
-          "grafana-password": password.token,
-          [webUiUsers]: pulumi
-            .all([plan, password.token])
-            .apply(([{ spec }, generated]) => formatWebUiUsers(spec, generated)),
-        }),
-  };
+  const provided = { ...getCertificateContents(balancerName, certificates) };
+  if (password !== undefined) {
+    provided["grafana-password"] = password.token;
+    provided[webUiUsers] = pulumi.all([plan, password.token]).apply(([{ spec }, text]) => formatWebUiUsers(spec, text));
+  }
   const services: Record<string, ServiceChildren> = {};
   for (const [position, shape] of shapes.entries()) {
     if (shape.kind === "node" || isEngineKind(shape.kind)) continue;
@@ -213,23 +209,6 @@ function certificatesArgs({ place, plan, ownCertificates }: ComposeContext): Clu
       ...(ownCertificates ? [] : nodes).map(({ id }) => ({ id, hosts: [id, "127.0.0.1", "::1", "localhost"] })),
       balancerSubject(clientNames(spec, spec.target.compose.publishAddress)),
     ]),
-  };
-}
-
-/** Returns the generated contents of a node's files. */
-function getProvidedContents(
-  id: string,
-  generated: { token: RandomToken; adminToken: RandomToken; backups: RandomToken; certificates: ClusterCertificates },
-  ownCertificates: boolean,
-): ProvidedContents {
-  const { token, backups, certificates } = generated;
-  return {
-    "join-token": token.token,
-    [adminToken]: generated.adminToken.token,
-    [backupPassword]: backups.token,
-    ...(ownCertificates
-      ? {}
-      : { ...getCertificateContents(id, certificates), "certificate-authority": certificates.caCertificate }),
   };
 }
 

@@ -130,17 +130,10 @@ function nodeFiles(spec: ClusterSpec, id: string, ownCertificates: boolean): Ser
 
 function nodePorts(spec: ClusterSpec, node: PlannedNode, position: number): ServicePort[] {
   const api = apiEndpoint(node);
+  const publish = { address: "127.0.0.1", port: publishedPort(spec, position), option: "target.compose.node_port" };
   return node.endpoints.map((endpoint) => ({
     name: endpoint.purpose,
     port: endpoint.port,
-    ...(endpoint === api
-      ? {
-          publish: {
-            address: "127.0.0.1",
-            port: publishedPort(spec, position),
-            option: "target.compose.node_port",
-          },
-        }
-      : {}),
+    ...(endpoint === api ? { publish } : {}),
   }));
 }

@@ -10,10 +10,10 @@ import {
 } from "../../services/prometheus/service.ts";
 import { planNginxExporter, planNodeExporter } from "../../services/exporters.ts";
 import { grafanaPassword, grafanaPort, planGrafana } from "../../services/grafana.ts";
-import { planLoadBalancer, getRoleWeight } from "../../services/load-balancer/load-balancer.ts";
+import { planLoadBalancer, toBalancedNode } from "../../services/load-balancer/load-balancer.ts";
 import type { WebUi } from "../../services/load-balancer/web-uis.ts";
 import { clientNames } from "../../plan/credentials.ts";
-import { apiEndpoint, bracketIpv6 } from "../../plan/endpoints.ts";
+import { bracketIpv6 } from "../../plan/endpoints.ts";
 import { planCluster, type Plan } from "../../plan/plan.ts";
 import type { PlannedService, ServicePlan } from "../../plan/service.ts";
 import { getEnabledServices } from "../../services/monitoring.ts";
@@ -40,11 +40,7 @@ export function planServices(spec: ClusterSpec, ownCertificates = spec.p2p.tls.e
 function planBalancer(spec: ClusterSpec, { nodes }: Plan): PlannedService[] {
   if (!spec.loadBalancer.enabled) return [];
   const { publishAddress, subnet } = spec.target.compose;
-  const balanced = nodes.map((node) => {
-    const { port, purpose } = apiEndpoint(node);
-    const { id, role } = node;
-    return { id, host: id, port, secure: purpose === "api-tls", role, weight: getRoleWeight(spec, role) };
-  });
+  const balanced = nodes.map((node) => toBalancedNode(spec, node, node.id));
   const status = { address: "0.0.0.0", port: 8088 };
   // With an IPv6 subnet, Docker also assigns IPv4 addresses, and nginx's status is scraped over those.
   const isIpv4 = subnet?.includes(":") === false;

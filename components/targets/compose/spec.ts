@@ -14,6 +14,7 @@ import type { Override } from "../../plan/args/overrides.ts";
 import { clusterProblems, configProblems } from "../../plan/clustered.ts";
 import { dockerHostProblems } from "../../plan/docker-host.ts";
 import { apiEndpoint, portsConflict } from "../../plan/endpoints.ts";
+import { mustBe } from "../../plan/invalid-option.ts";
 import { sidecarProblems } from "../../plan/sidecar-problems.ts";
 import type { PlannedNode } from "../../plan/plan.ts";
 import type { PlannedService } from "../../plan/service.ts";
@@ -79,10 +80,8 @@ function pageProblems(spec: ClusterSpec): Problem[] {
   const address = pagesAddress(spec);
   if (isLoopback(address)) return [];
   if (spec.loadBalancer.enabled) return pageUserProblems(spec);
-  const path = "target.compose.pages_address";
   const want = "a loopback address where load_balancer.enabled is false";
-  const message = `${path} must be ${want}, got ${show(address)}`;
-  return [{ severity: "error", path, message, got: address, want, rule: "pages-need-the-load-balancer" }];
+  return [mustBe("pages-need-the-load-balancer", "target.compose.pages_address", address, want)];
 }
 
 /** The load balancer uses Grafana's account for basic auth, and reads it from a file that allows comments. */
@@ -100,10 +99,9 @@ function pathProblems(spec: ClusterSpec): Problem[] {
   return listPaths(clusterSpecSchema, spec, "writes").flatMap(({ option: path, path: got }): Problem[] => {
     if (got.startsWith(`${dataDirectory}/`)) return [];
     const want = `a path below ${dataDirectory}, where a container has its volume, or no value`;
-    const message = `${path} must be ${want}, got ${show(got)}`;
     // Nodes still run without the recovery data.
     const severity = path === "recovery.dir" ? "warning" : "error";
-    return [{ severity, path, message, got, want, rule: "compose-writes-to-its-volume" }];
+    return [{ ...mustBe("compose-writes-to-its-volume", path, got, want), severity }];
   });
 }
 

@@ -30,7 +30,6 @@ import {
 } from "./plan.ts";
 import {
   certificateSubjects,
-  getConnection,
   getRemoteMembers,
   getMemberArgs,
   getPreflightInputs,
@@ -108,13 +107,8 @@ interface KubernetesContext extends Parent<OtherChild>, Pick<BackupsParent, "use
 
 export function createChildren(context: KubernetesContext): Children {
   const { component, name, plan, shape, known, overrides } = context;
-  const preflight = new KubernetesPreflight(
-    `${name}-preflight`,
-    override(context, "preflight", preflightArgs(plan), []),
-    {
-      parent: component,
-    },
-  );
+  const args = override(context, "preflight", preflightArgs(plan), []);
+  const preflight = new KubernetesPreflight(`${name}-preflight`, args, { parent: component });
   const children = createPart(context, preflight, []);
   if (shape.witness === undefined) return children;
   const own = Object.entries(overrides).filter(([key]) => key.startsWith(witnessPrefix));
@@ -239,62 +233,37 @@ function createPart(
   // The namespace is deleted last, because deleting it with terminating pods takes minutes.
   const isNamespace = ({ key }: PlannedObject) => key === "namespace";
   for (const planned of shape.objects.filter(isNamespace)) declare(planned, [preflight]);
+  const beforeArgs = { ...members, rolls: rolloutChecksum, config };
   const before = new KubernetesMembersBefore(
     `${name}-before`,
-    override(context, "before", { ...members, rolls: rolloutChecksum, config }, [
-      "cluster",
-      "nodes",
-      "joinToken",
-      "rolls",
-    ]),
+    override(context, "before", beforeArgs, ["cluster", "nodes", "joinToken", "rolls"]),
     { ...parent, dependsOn: [preflight, ...first, ...Object.values(objects)] },
   );
   for (const planned of shape.objects.filter((planned) => !isNamespace(planned))) {
     declare(planned, planned.key === "nodes" ? [preflight, before] : [preflight]);
   }
-  const drift = new KubernetesDriftRepair(
-    `${name}-drift`,
-    {
-      connection: members.connection,
-      objects: pulumi.secret(
-        shape.objects.map((planned) => outputsAsJson(planned, required(objects[planned.key], planned.key))),
-      ),
-    },
-    parent,
-  );
+  const applied = shape.objects.map((planned) => outputsAsJson(planned, required(objects[planned.key], planned.key)));
+  const driftArgs = { connection: members.connection, objects: pulumi.secret(applied) };
+  const drift = new KubernetesDriftRepair(`${name}-drift`, driftArgs, parent);
+  const readyArgs = {
+    ...members,
+    rolls: rolloutChecksum,
+    volumes: plan.apply(getMemberVolumes),
+    statefulSetUid: (objects["nodes"] as kubernetes.apps.v1.StatefulSet).metadata.uid,
+    readyTimeout: plan.apply((planned) => planned.spec.target.kubernetes.startTimeout),
+  };
   const ready = new KubernetesMembersReady(
     `${name}-ready`,
-    override(
-      context,
-      "ready",
-      {
-        ...members,
-        rolls: rolloutChecksum,
-        volumes: plan.apply(getMemberVolumes),
-        statefulSetUid: (objects["nodes"] as kubernetes.apps.v1.StatefulSet).metadata.uid,
-        readyTimeout: plan.apply((planned) => planned.spec.target.kubernetes.startTimeout),
-      },
-      ["cluster", "nodes", "joinToken"],
-    ),
+    override(context, "ready", readyArgs, ["cluster", "nodes", "joinToken"]),
     { ...parent, dependsOn: [...Object.values(objects), drift] },
   );
-  const address =
-    shape.spec.loadBalancer.serviceType === "LoadBalancer"
-      ? new KubernetesAddress(
-          `${name}-address`,
-          override(
-            context,
-            "address",
-            {
-              connection: plan.apply(getConnection),
-              namespace: identity.namespace,
-              service: (objects["public"] as kubernetes.core.v1.Service).metadata.name,
-            },
-            ["namespace", "service"],
-          ),
-          { ...parent, dependsOn: [drift] },
-        )
-      : undefined;
+  let address: KubernetesAddress | undefined;
+  if (shape.spec.loadBalancer.serviceType === "LoadBalancer") {
+    const service = (objects["public"] as kubernetes.core.v1.Service).metadata.name;
+    const addressArgs = { connection: members.connection, namespace: identity.namespace, service };
+    const args = override(context, "address", addressArgs, ["namespace", "service"]);
+    address = new KubernetesAddress(`${name}-address`, args, { ...parent, dependsOn: [drift] });
+  }
   return {
     preflight,
     adminToken,
@@ -415,10 +384,8 @@ function secretFields(fields: Readonly<Record<string, unknown>>): Record<string,
 }
 
 function getManifest({ objects }: KubernetesPlan, key: string): PlannedObject["manifest"] {
-  return required(
-    objects.find((object) => object.key === key),
-    key,
-  ).manifest;
+  const found = objects.find((object) => object.key === key);
+  return required(found, key).manifest;
 }
 
 /** Reads the token from the Secret that the spec refers to, using the same provider as all other objects. */

@@ -159,6 +159,11 @@ export function portName({ purpose }: Pick<Endpoint, "purpose">): string {
   return portNames[purpose] ?? purpose;
 }
 
+/** Returns a Service port that targets a container port by name. */
+export function servicePort(name: string, port: number, targetPort = name) {
+  return { name, port, targetPort, protocol: "TCP" } satisfies types.input.core.v1.ServicePort;
+}
+
 /** The ports that nodes use to reach each other. */
 export const peerPurposes: readonly Endpoint["purpose"][] = [
   "api",

@@ -15,7 +15,7 @@ import { problemsError } from "../../plan/args/problems.ts";
 import { argsPath } from "../../plan/args/wire.ts";
 import { createInstanceCheck } from "../../resources/host/resource-class.ts";
 import { clientNames, getTryItCommand } from "../../plan/credentials.ts";
-import { apiEndpoint } from "../../plan/endpoints.ts";
+import { apiAddress } from "../../plan/endpoints.ts";
 import { mayUseBackups } from "../../plan/restore.ts";
 import type { ClusterArgs } from "../../generated/args.ts";
 import type { Override } from "../../plan/args/overrides.ts";
@@ -181,9 +181,7 @@ function withProvider(
 function internalAddress({ spec, plan: { nodes } }: KubernetesPlan): string {
   const [first] = nodes;
   if (first === undefined) return "";
-  const { port, purpose } = apiEndpoint(first);
-  const host = serviceFqdn(spec);
-  return `${purpose === "api-tls" ? "https" : "http"}://${host}:${port}`;
+  return apiAddress(first.config, serviceFqdn(spec));
 }
 
 /** Returns the Service's external URL, without the scheme's default port. Falls back to the in-cluster address. */

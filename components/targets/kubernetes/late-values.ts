@@ -8,7 +8,7 @@ import type { Override } from "../../plan/args/overrides.ts";
 import { findOutputs, isOutput, mustBePlain } from "../../plan/args/problems.ts";
 import { containsHidden, mapOverrides, reveal } from "../../plan/args/secrets.ts";
 import { argsPath } from "../../plan/args/wire.ts";
-import { deferred, type DeferredName, type PlannedObject, resolveDeferred } from "./object.ts";
+import { deferred, type DeferredName, resolveManifests } from "./object.ts";
 import { type Discovered, type KubernetesPlan, planKubernetes, witnessPrefix } from "./plan.ts";
 
 /** Overrides as plain data, and the values to substitute later, by placeholder name. */
@@ -31,14 +31,8 @@ export function extractLateValues(overrides: Readonly<Record<string, Override>>)
 /** Returns the plan with the values substituted, for computing checksums. */
 export function withLateValues(plan: KubernetesPlan, values: Readonly<Record<string, unknown>>): KubernetesPlan {
   const resolveValue = (name: DeferredName) => (name in values ? values[name] : deferred(name));
-  const objects = plan.objects.map((object) => ({
-    ...object,
-    manifest: resolveDeferred(object.manifest, resolveValue) as PlannedObject["manifest"],
-  }));
-  return { ...plan, objects };
+  return { ...plan, objects: resolveManifests(plan.objects, resolveValue) };
 }
-
-// The set of resources must be known up front, even if some args are Outputs.
 
 /** A URL that is also long enough for any token or password. It is never deployed. */
 const placeholderSecret = "https://secret.invalid/0123456789abcdefghijklmnop";

@@ -76,6 +76,10 @@ export function resolveDeferred(value: unknown, resolveValue: (name: DeferredNam
   );
 }
 
+export function resolveManifests(objects: PlannedObject[], resolve: (name: DeferredName) => unknown): PlannedObject[] {
+  return objects.map((each) => ({ ...each, manifest: resolveDeferred(each.manifest, resolve) as KubernetesObject }));
+}
+
 /** A Kubernetes deployment before it is turned into objects. */
 export interface Layout {
   spec: ClusterSpec;

@@ -19,7 +19,6 @@ import { type RegionPart, getRemoteVoters } from "../../plan/regions/parts.ts";
 import { joinSecrets, splitSecrets, type WireMap } from "../../plan/secrets.ts";
 import { balancerName } from "../../plan/service.ts";
 import { headlessName, getNamespace, serviceFqdn, serviceHost } from "../../plan/kubernetes-names.ts";
-
 import { dataDirectory } from "../../resources/containers.ts";
 
 /** Directories of a node's container. */
@@ -52,11 +51,6 @@ export function certificateFiles(id: string, source: "kit" | "cert-manager"): Re
 /** A node's own FQDN is in its pod's hosts file, so it reaches its etcd without DNS. */
 export function nodeFqdn(spec: ClusterSpec, id: string): string {
   return `${id}.${serviceFqdn(spec, "nodes")}`;
-}
-
-/** A headless name that resolves to all load balancer pods. */
-function balancerHost(spec: ClusterSpec): string {
-  return serviceFqdn(spec, balancerName);
 }
 
 /** Returns the names in a node's certificate: its FQDN, the short forms that pods may use, and the shared names. */
@@ -96,7 +90,8 @@ export function kubernetesPlacement(spec: ClusterSpec, certificates: Certificate
   return {
     ...(part === undefined ? {} : { region: getRegionPlacement(part) }),
     listenAddress: "0.0.0.0",
-    loadBalancer: spec.loadBalancer.enabled ? balancerHost(spec) : undefined,
+    // The Service is headless, so its name resolves to all load balancer pods.
+    loadBalancer: spec.loadBalancer.enabled ? serviceFqdn(spec, balancerName) : undefined,
     of: ({ id }) => {
       const own = {
         address: part?.voters.find((voter) => voter.id === id)?.host ?? nodeFqdn(spec, id),

@@ -22,7 +22,7 @@ import {
   type KubernetesObject,
   type Layout,
   type PlannedObject,
-  resolveDeferred,
+  resolveManifests,
 } from "./object.ts";
 import { objectName, rolloutAnnotation } from "../../plan/kubernetes-names.ts";
 import { nodeProblems, planAdmission, planNodes } from "./nodes/index.ts";
@@ -220,8 +220,5 @@ export function resolveObjects(plan: KubernetesPlan, texts: Readonly<Record<stri
     if (text === undefined) throw new Error(`nothing was made for ${name}`);
     return text;
   };
-  return plan.objects.map((object) => ({
-    ...object,
-    manifest: resolveDeferred(object.manifest, resolveValue) as PlannedObject["manifest"],
-  }));
+  return resolveManifests(plan.objects, resolveValue);
 }

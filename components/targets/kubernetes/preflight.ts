@@ -7,6 +7,7 @@ import {
   type CertificateSubject,
   clientNames,
   issuesClientFacingCertificate,
+  loopbackNames,
 } from "../../plan/credentials.ts";
 import { apiEndpoint } from "../../plan/endpoints.ts";
 import { getNamespace, objectName, serviceFqdn, serviceHost } from "../../plan/kubernetes-names.ts";
@@ -34,20 +35,13 @@ export function certificateSubjects({ spec, plan, certificates, part }: Kubernet
   return [
     ...nodes.map(({ id }) => ({
       id,
-      hosts: [
-        ...getNodeDnsNames(spec, id),
-        ...getVoterDnsNames(part, id),
-        ...clientNames(spec),
-        "localhost",
-        "127.0.0.1",
-        "::1",
-      ],
+      hosts: [...getNodeDnsNames(spec, id), ...getVoterDnsNames(part, id), ...clientNames(spec), ...loopbackNames],
     })),
     ...(balanced ? [balancerSubject([...clientNames(spec), publicName(spec), serviceFqdn(spec, "public")])] : []),
   ];
 }
 
-export function getConnection({ spec }: KubernetesPlan): { kubeconfig?: string; context?: string } {
+export function getConnection({ spec }: KubernetesPlan): KubernetesConnection {
   const { kubeconfig, context } = spec.target.kubernetes;
   return { ...(kubeconfig === undefined ? {} : { kubeconfig }), ...(context === undefined ? {} : { context }) };
 }
@@ -56,9 +50,7 @@ export function getConnection({ spec }: KubernetesPlan): { kubeconfig?: string; 
 export function getMemberArgs(plan: pulumi.Output<KubernetesPlan>) {
   return {
     connection: plan.apply(getConnection),
-    cluster: plan.apply(({ plan: { name } }) => name),
     namespace: plan.apply(({ spec }) => getNamespace(spec)),
-    statefulSet: plan.apply(({ spec }) => objectName(spec)),
     nodes: plan.apply(({ plan: { nodes } }) =>
       nodes
         .filter(({ role }) => role === "member")

@@ -180,10 +180,7 @@ function getHostMounts({ config }: PlannedNode) {
 function checkContainerHost(context: SingleNodeContext, place: ClusterPlace): Host {
   const option = "target.single_node.container";
   const container = context.plan.apply(({ spec }) => spec.target.singleNode.container);
-  const loneNode = getDockerName(
-    place,
-    context.plan.apply(({ node }) => node.id),
-  );
+  const loneNode = getDockerName(place, context.plan.node.id);
   return checkHost(context, {
     dockerHost: container.dockerHost,
     option: `${option}.docker_host`,
@@ -223,14 +220,14 @@ function createContainer(
     ...options,
     deleteBeforeReplace: true,
   });
-  const [volume, backups] = (["volume", "backups"] as const).map((what) => {
-    const suffix = what === "volume" ? "data" : what;
-    return new docker.Volume(
-      `${name}-${what}`,
+  const createVolume = (child: string, suffix: string) =>
+    new docker.Volume(
+      `${name}-${child}`,
       override(context, "volume", { name: pulumi.interpolate`${dockerName}-${suffix}` }, ["name"]),
       { ...options, ...(keepData && { retainOnDelete: true }), deleteBeforeReplace: !keepData },
     );
-  }) as [docker.Volume, docker.Volume];
+  const volume = createVolume("volume", "data");
+  const backups = createVolume("backups", "backups");
   const configFileArgs: NodeConfigFileArgs = {
     path: pulumi.interpolate`${directory}/node.yaml`,
     ...nodeConfig,
@@ -263,7 +260,7 @@ function createContainer(
           ? [{ type: "bind", source: spec.backup.storage.path, target: spec.backup.storage.path }]
           : []),
       ]),
-    ports: pulumi.all([node, plan.apply(({ spec }) => spec)]).apply(([{ endpoints }, spec]) =>
+    ports: plan.apply(({ spec, node: { endpoints } }) =>
       endpoints.map(({ port, purpose }) => {
         return { internal: port, external: port, ip: getPublishHost(spec, purpose), protocol: "tcp" };
       }),

@@ -75,11 +75,8 @@ export function composeFile(plan: ServicePlan, materials: Pick<Materials, "texts
     },
     volumes: renderVolumes(cluster, services),
   });
-  const main = { path: composeFileName, text, secret: false };
-  return collectOutputFiles(
-    main,
-    rendered.flatMap(({ files }) => files),
-  );
+  const extraFiles = rendered.flatMap(({ files }) => files);
+  return collectOutputFiles({ path: composeFileName, text, secret: false }, extraFiles);
 }
 
 /**

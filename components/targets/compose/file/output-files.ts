@@ -56,8 +56,6 @@ export function joinOutputPath(...parts: readonly string[]): string {
   return names.join("/");
 }
 
-// YAML output that is safe for Docker, whose parsers read `on` as a boolean, `1:30` as a number and `$x` as a variable.
-
 /** `undefined` values are omitted. */
 export type YamlValue = string | number | boolean | Scalar | YamlValue[] | { [key: string]: YamlValue | undefined };
 
@@ -76,7 +74,7 @@ export function renderYaml(comment: readonly string[], value: YamlValue): string
   return `${lines.join("\n")}\n${documentText(document, { lineWidth: 0 })}`;
 }
 
-/** Strings that are safe without quotes. Some parsers read `e0` and `e-0` as numbers. */
+/** Strings that are safe without quotes. Docker's parsers read `on` as a boolean, and `1:30`, `e0` and `e-0` as numbers. */
 const plain = /^(?:\.?\/|--?)?(?![eE][-+]?\d)[A-Za-z][A-Za-z0-9_./:-]*[A-Za-z0-9]$/;
 const reservedWords = new Set(["no", "yes", "on", "off", "true", "false", "null"]);
 

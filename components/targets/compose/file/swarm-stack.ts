@@ -67,7 +67,7 @@ export function swarmStack(plan: ServicePlan, materials: Materials, requests: No
           configs: renderGrants(own, "configs"),
           secrets: renderGrants(own, "secrets"),
           volumes: nonEmpty([
-            ...service.hostPaths.map(({ host, path }): YamlValue => ({
+            ...service.hostPaths.map(({ host, path }) => ({
               type: "bind",
               source: host,
               target: path,
@@ -110,11 +110,7 @@ function escapeTemplates(service: PlannedService): PlannedService {
     environment: Object.fromEntries(
       Object.entries(environment).map(([name, value]) => [name, { ...value, text: escapeGoTemplate(value.text) }]),
     ),
-    hostPaths: hostPaths.map((each) => ({
-      ...each,
-      host: escapeGoTemplate(each.host),
-      path: escapeGoTemplate(each.path),
-    })),
+    hostPaths: hostPaths.map(({ host, path }) => ({ host: escapeGoTemplate(host), path: escapeGoTemplate(path) })),
     writtenPaths: writtenPaths.map(escapeGoTemplate),
   };
 }

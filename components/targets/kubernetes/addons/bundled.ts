@@ -69,10 +69,8 @@ function dashboardFiles({ files }: PlannedService): ServiceFile[] {
 
 /** For example `dashboard-quorumkit-coordinator-cluster`. Uids allow characters that object names do not. */
 function dashboardKey({ name }: ServiceFile): string {
-  return `dashboard-${name
-    .replace(/\.json$/, "")
-    .toLowerCase()
-    .replaceAll("_", "-")}`;
+  const uid = name.replace(/\.json$/, "");
+  return `dashboard-${uid.toLowerCase().replaceAll("_", "-")}`;
 }
 
 /** Prometheus's volume size, and the share for series. The rest is for the WAL and compaction. */
@@ -150,20 +148,12 @@ function scrapeJobs(layout: Layout, authority: string | undefined): ScrapeJob[] 
       ? {}
       : { alertmanager: `${objectName(spec, "alertmanager")}:${observability.alertmanager.port}` }),
   };
-  const balancers = (job: "loadBalancer" | "nginx", port: string): ScrapeJob[] =>
-    targets.around[job] === undefined
-      ? []
-      : [
-          {
-            name: jobNames[job],
-            targets: [],
-            discovery: {
-              name: serviceRecord(layout, "load-balancer", port),
-              labels: { cluster },
-              instancePrefix: "load-balancer-",
-            },
-          },
-        ];
+  const balancers = (job: "loadBalancer" | "nginx", port: string): ScrapeJob[] => {
+    if (targets.around[job] === undefined) return [];
+    const name = serviceRecord(layout, "load-balancer", port);
+    const discovery = { name, labels: { cluster }, instancePrefix: "load-balancer-" };
+    return [{ name: jobNames[job], targets: [], discovery }];
+  };
   return [
     ...clusterJobs(spec, { nodes: targets.nodes, around }, authority).map((job) =>
       autoscaling.enabled && job.name === nodeJobs[system] ? { ...job, discovery: gatewayDiscovery(layout) } : job,

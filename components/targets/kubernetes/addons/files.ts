@@ -6,7 +6,7 @@ import { checksumOf, type ClusterSpec, type Problem, show } from "@quorumkit/sch
 import type { PodComponent } from "../../../plan/kubernetes-names.ts";
 import type { PlannedService, ServiceFile, ServiceFiles } from "../../../plan/service.ts";
 import { deferred, type DeferredName, type Layout, type PlannedObject } from "../object.ts";
-import { fileMode, planObject } from "../common.ts";
+import { fileMode, type ObjectOptions, planObject } from "../common.ts";
 
 type Volume = types.input.core.v1.Volume;
 type VolumeMount = types.input.core.v1.VolumeMount;
@@ -78,10 +78,7 @@ function numbered(position: number): string {
   return position === 1 ? "" : `-${position}`;
 }
 
-interface Head {
-  key: string;
-  component: PodComponent;
-}
+type Head = Pick<ObjectOptions, "key" | "component">;
 
 function configMap(layout: Layout, head: Head, files: readonly ServiceFile[]): PlannedObject {
   return planObject(layout, { ...head, kind: "ConfigMap" }, { data: toData(files) });
@@ -154,12 +151,12 @@ export function findMount({ target }: Pick<ClusterSpec, "target">, path: string)
 export function planMounts(
   spec: Pick<ClusterSpec, "target">,
   paths: readonly string[],
-): { volumes: types.input.core.v1.Volume[]; mounts: types.input.core.v1.VolumeMount[] } {
+): { volumes: Volume[]; mounts: VolumeMount[] } {
   const found = paths.flatMap((path) => findMount(spec, path) ?? []);
   const used = [...new Set(found.map(({ mount }) => mount))];
   const volumeName = (mount: Mount) => `mount-${spec.target.kubernetes.mounts.indexOf(mount) + 1}`;
   return {
-    volumes: used.map((mount): types.input.core.v1.Volume => {
+    volumes: used.map((mount): Volume => {
       const items = found.filter((file) => file.mount === mount).map(({ key }) => ({ key, path: key }));
       const { secret, configMap = "" } = mount;
       return secret === undefined

@@ -10,7 +10,7 @@ import { balancerPorts } from "./load-balancer.ts";
 import { peerPurposes, nodeComponents, nodePorts } from "../common.ts";
 import { getMonitoredSpec } from "./bundled.ts";
 import { publicPorts } from "./public-service.ts";
-import { regionFlows, witnessClientFlows } from "./region-flows.ts";
+import { getUrlPort, regionFlows, witnessClientFlows } from "./region-flows.ts";
 
 export type FlowPeer =
   /** The cluster's pods with these components, or all its pods if the list is empty. */
@@ -154,18 +154,11 @@ function monitoringFlows(layout: Layout): Flow[] {
     to: { pods: [to] },
     ports: toPorts([metricsPorts[to]]),
   });
-  const pages = (name: "prometheus" | "grafana", port: number): Flow[] =>
-    uiClients.length === 0
-      ? []
-      : [
-          {
-            name: `pages-${name}`,
-            description: `people open the pages of ${name === "grafana" ? "Grafana" : "Prometheus"}`,
-            from: uiClients,
-            to: { pods: [name] },
-            ports: toPorts([port]),
-          },
-        ];
+  const pages = (name: "prometheus" | "grafana", port: number): Flow[] => {
+    if (uiClients.length === 0) return [];
+    const description = `people open the pages of ${name === "grafana" ? "Grafana" : "Prometheus"}`;
+    return [{ name: `pages-${name}`, description, from: uiClients, to: { pods: [name] }, ports: toPorts([port]) }];
+  };
   const alerting = present.alertmanager === true;
   return [
     ...(alerting ? [flow("prometheus", "alertmanager", "Prometheus sends alerts, and collects metrics")] : []),
@@ -214,8 +207,8 @@ function bucketFlows(layout: Layout): Flow[] {
   const { backup, restore } = layout.spec;
   const { enabled, storage } = backup;
   if (!(enabled && storage.type === "s3") && restore?.from.startsWith("s3://") !== true) return [];
-  const { hostname, port, protocol } = new URL(storage.endpoint ?? "https://s3.amazonaws.com");
-  const address = hostname.replace(/^\[|\]$/g, "");
+  const endpoint = storage.endpoint ?? "https://s3.amazonaws.com";
+  const address = new URL(endpoint).hostname.replace(/^\[|\]$/g, "");
   const prefixLength = { 4: 32, 6: 128 }[isIP(address)];
   return [
     {
@@ -223,7 +216,7 @@ function bucketFlows(layout: Layout): Flow[] {
       description: "members bring backups to their bucket, and restore drills fetch them",
       from: [{ pods: ["node"] }],
       to: prefixLength === undefined ? { everybody: true } : { networks: [`${address}/${prefixLength}`] },
-      ports: toPorts([port === "" ? (protocol === "https:" ? 443 : 80) : Number(port)]),
+      ports: toPorts([getUrlPort(endpoint)]),
     },
   ];
 }

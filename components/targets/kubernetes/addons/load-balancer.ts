@@ -2,8 +2,7 @@
 import type { types } from "@pulumi/kubernetes";
 import type { ClusterSpec } from "@quorumkit/schema";
 import { planNginxExporter, stubStatusUrl } from "../../../services/exporters.ts";
-import { planLoadBalancer, getRoleWeight } from "../../../services/load-balancer/load-balancer.ts";
-import { apiEndpoint } from "../../../plan/endpoints.ts";
+import { planLoadBalancer, toBalancedNode } from "../../../services/load-balancer/load-balancer.ts";
 import type { PlannedService } from "../../../plan/service.ts";
 import { metricsPorts } from "../../../services/prometheus/service.ts";
 import { getEnabledServices } from "../../../services/monitoring.ts";
@@ -20,12 +19,13 @@ const status = { address: "127.0.0.1", port: 8088, networks: ["127.0.0.0/8"] };
 const drainSeconds = 5;
 
 /** Returns the exposed ports of a load balancer pod, by name. */
-export function balancerPorts({ loadBalancer, ...spec }: ClusterSpec): Record<string, number> {
+export function balancerPorts(spec: ClusterSpec): Record<string, number> {
+  const { loadBalancer } = spec;
   return {
     http: loadBalancer.httpPort,
     ...(loadBalancer.tls.enabled ? { https: loadBalancer.httpsPort } : {}),
     metrics: metricsPorts.loadBalancer,
-    ...(getEnabledServices({ loadBalancer, ...spec }).nginxExporter === true ? { nginx: metricsPorts.nginx } : {}),
+    ...(getEnabledServices(spec).nginxExporter === true ? { nginx: metricsPorts.nginx } : {}),
   };
 }
 
@@ -50,6 +50,13 @@ export function planBalancers(layout: Layout): PlannedObject[] {
   if (!spec.loadBalancer.enabled) return [];
   const component = "load-balancer";
   const exporter = getEnabledServices(spec).nginxExporter === true ? [asNginxSidecar(planNginxExporter(spec))] : [];
+  const budget = {
+    maxUnavailable: 1,
+    // An unready pod serves no traffic and must not block a node drain.
+    unhealthyPodEvictionPolicy: "AlwaysAllow",
+    selector: { matchLabels: selectorLabels(spec, component) },
+  } satisfies types.input.policy.v1.PodDisruptionBudgetSpec;
+  const head = { name: objectName(spec, component), component } as const;
   return [
     ...planWorkload(layout, balancerService(layout), {
       replicas: spec.target.kubernetes.balancers,
@@ -59,34 +66,12 @@ export function planBalancers(layout: Layout): PlannedObject[] {
       headless: true,
       ports: { metrics: metricsPorts.loadBalancer, nginx: metricsPorts.nginx },
     }),
-    planObject(
-      layout,
-      { key: "load-balancer-budget", kind: "PodDisruptionBudget", name: objectName(spec, component), component },
-      {
-        spec: {
-          maxUnavailable: 1,
-          // An unready pod serves no traffic and must not block a node drain.
-          unhealthyPodEvictionPolicy: "AlwaysAllow",
-          selector: { matchLabels: selectorLabels(spec, component) },
-        } satisfies types.input.policy.v1.PodDisruptionBudgetSpec,
-      },
-    ),
+    planObject(layout, { ...head, key: "load-balancer-budget", kind: "PodDisruptionBudget" }, { spec: budget }),
   ];
 }
 
 function balancerService({ spec, plan }: Layout): PlannedService {
-  const balanced = plan.nodes.map((node) => {
-    const { id, role } = node;
-    const { port, purpose } = apiEndpoint(node);
-    return {
-      id,
-      host: nodeFqdn(spec, id),
-      port,
-      secure: purpose === "api-tls",
-      role,
-      weight: getRoleWeight(spec, role),
-    };
-  });
+  const balanced = plan.nodes.map((node) => toBalancedNode(spec, node, nodeFqdn(spec, node.id)));
   const service = planLoadBalancer(spec, balanced, { status, watches: true });
   return {
     ...service,

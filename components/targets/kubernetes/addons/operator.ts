@@ -20,52 +20,39 @@ export function planMonitors(layout: Layout): PlannedObject[] {
   const namespaceSelector = { matchNames: [getNamespace(spec)] };
   const input = alertInputOf(spec);
   const groups = spec.monitoring.alertingEnabled ? alertRules(input) : recordingRules(input);
-  const objects = [
-    planObject(
-      layout,
-      { key: "monitor-nodes", kind: "PodMonitor", labels },
+  const nodes = {
+    namespaceSelector,
+    selector: {
+      matchLabels: selectorLabels(spec),
+      matchExpressions: [{ key: "app.kubernetes.io/component", operator: "In", values: nodeComponents(layout) }],
+    },
+    podMetricsEndpoints: [
       {
-        spec: {
-          namespaceSelector,
-          selector: {
-            matchLabels: selectorLabels(spec),
-            matchExpressions: [{ key: "app.kubernetes.io/component", operator: "In", values: nodeComponents(layout) }],
-          },
-          podMetricsEndpoints: [
-            {
-              port: "metrics",
-              path: "/metrics",
-              interval,
-              ...scrapeTls(layout),
-              relabelings: relabel(layout, nodeJobs[spec.system]),
-            },
-          ],
-        },
+        port: "metrics",
+        path: "/metrics",
+        interval,
+        ...scrapeTls(layout),
+        relabelings: relabel(layout, nodeJobs[spec.system]),
       },
-    ),
+    ],
+  };
+  const exported = getEnabledServices(spec).nginxExporter === true;
+  const balancers = {
+    namespaceSelector,
+    // The public Service has the same pods, and no port of that name.
+    selector: { matchLabels: selectorLabels(spec, "load-balancer") },
+    endpoints: [
+      { port: "metrics", interval, relabelings: relabel(layout, jobs.loadBalancer) },
+      ...(exported ? [{ port: "nginx", interval, relabelings: relabel(layout, jobs.nginx) }] : []),
+    ],
+  };
+  return [
+    planObject(layout, { key: "monitor-nodes", kind: "PodMonitor", labels }, { spec: nodes }),
     planObject(layout, { key: "rules", kind: "PrometheusRule", labels }, { spec: { groups: wireGroups(groups) } }),
+    ...(spec.loadBalancer.enabled
+      ? [planObject(layout, { key: "monitor-load-balancer", kind: "ServiceMonitor", labels }, { spec: balancers })]
+      : []),
   ];
-  if (spec.loadBalancer.enabled) {
-    const exported = getEnabledServices(spec).nginxExporter === true;
-    objects.push(
-      planObject(
-        layout,
-        { key: "monitor-load-balancer", kind: "ServiceMonitor", labels },
-        {
-          spec: {
-            namespaceSelector,
-            // The public Service has the same pods, and no port of that name.
-            selector: { matchLabels: selectorLabels(spec, "load-balancer") },
-            endpoints: [
-              { port: "metrics", interval, relabelings: relabel(layout, jobs.loadBalancer) },
-              ...(exported ? [{ port: "nginx", interval, relabelings: relabel(layout, jobs.nginx) }] : []),
-            ],
-          },
-        },
-      ),
-    );
-  }
-  return objects;
 }
 
 /** Adds the labels that rules and dashboards rely on. */

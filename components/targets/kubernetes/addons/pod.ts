@@ -128,8 +128,6 @@ function deriveRequests({ cpu, memory }: PlannedService["limits"]): { cpu: strin
 
 /** tmpfs sizes use Docker's units: `64m` is 64 MiB, whereas Kubernetes would read it as 0.064. */
 function mebibytes(size: string): number {
-  return Math.ceil(
-    parseSize(size.replace(/^(\d+)([kmg])$/, (_, number: string, unit: string) => `${number}${unit.toUpperCase()}i`)) /
-      2 ** 20,
-  );
+  const quantity = size.replace(/(?<=^\d+)[kmg]$/, (unit) => `${unit.toUpperCase()}i`);
+  return Math.ceil(parseSize(quantity) / 2 ** 20);
 }

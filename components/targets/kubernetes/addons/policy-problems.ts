@@ -4,13 +4,10 @@ import type { Problem } from "@quorumkit/schema";
 import { apiEndpoint, listEndpoints } from "../../../plan/endpoints.ts";
 import { commonLabels, getNamespace, type PodComponent } from "../../../plan/kubernetes-names.ts";
 import { matchesSelector } from "../../../plan/label-selector.ts";
-import type { PlannedNode } from "../../../plan/plan.ts";
 import { getEnabledServices } from "../../../services/monitoring.ts";
 import type { Layout, PlannedObject } from "../object.ts";
 import { componentByRole } from "../common.ts";
 import { balancerPorts } from "./load-balancer.ts";
-
-// Evaluates network policies as a Kubernetes network plugin would, for planned pods and addresses.
 
 /** A pod, or an address outside Kubernetes. */
 export type Endpoint =
@@ -50,7 +47,7 @@ export interface Policy {
   };
 }
 
-/** Returns the side that denies a connection, or undefined if it is allowed. */
+/** Evaluates policies as a network plugin would. Returns the side that denies a connection, or undefined. */
 export function findDeniedSide(policies: readonly Policy[], connection: Connection): "egress" | "ingress" | undefined {
   if (!admits(policies, connection, "egress")) return "egress";
   return admits(policies, connection, "ingress") ? undefined : "ingress";
@@ -126,11 +123,16 @@ function isInCidr(cidr: string, address: string): boolean {
   return blocks.check(address, name);
 }
 
-interface RequiredConnection extends Connection {
+interface NamedEndpoint {
+  name: string;
+  pod: Endpoint;
+}
+
+interface RequiredConnection extends Pick<Connection, "port" | "protocol"> {
   /** Describes what breaks without it, for the error message. */
   need: string;
-  sender: string;
-  receiver: string;
+  from: NamedEndpoint;
+  to: NamedEndpoint;
   purpose: string;
 }
 
@@ -148,99 +150,61 @@ export function policyProblems(layout: Layout & { objects: readonly PlannedObjec
   if (policies.length === 0) return [];
   const reported = new Set<string>();
   return requiredConnections(layout, createPodLookup(layout)).flatMap((needed): Problem[] => {
-    if (reported.has(needed.need)) return [];
-    const side = findDeniedSide(policies, needed);
+    const { need, from, to, purpose, port, protocol = "TCP" } = needed;
+    if (reported.has(need)) return [];
+    const side = findDeniedSide(policies, { from: from.pod, to: to.pod, port, protocol });
     if (side === undefined) return [];
-    reported.add(needed.need);
-    const { need, sender, receiver, purpose, port, protocol = "TCP" } = needed;
-    const which = side === "egress" ? `no policy lets ${sender} send` : `no policy lets ${receiver} receive`;
+    reported.add(need);
+    const which = side === "egress" ? `no policy lets ${from.name} send` : `no policy lets ${to.name} receive`;
     const message =
       `the network policies cut ${need}: ${which} ` +
-      `(${sender} to ${receiver}, ${purpose}, ${protocol} ${port}); take back the override of policy-* or of the pods' labels`;
+      `(${from.name} to ${to.name}, ${purpose}, ${protocol} ${port}); take back the override of policy-* or of the pods' labels`;
     const want = "policies that let through what the cluster lives on";
-    return [
-      {
-        severity: "error",
-        path: "target.kubernetes.network_policies",
-        message,
-        want,
-        rule: "policies-keep-the-cluster-together",
-      },
-    ];
+    const path = "target.kubernetes.network_policies";
+    return [{ severity: "error", path, message, want, rule: "policies-keep-the-cluster-together" }];
   });
 }
 
 function requiredConnections(layout: Layout, pods: PodLookup): RequiredConnection[] {
   const { spec, plan } = layout;
-  const getPod = (node: PlannedNode) => pods(componentByRole[node.role], node.id);
-  const outside = { namespace: "kube-system", labels: { "k8s-app": "kube-dns" } };
-  const nodes = plan.nodes.map((node) => ({ node, pod: getPod(node), endpoints: listEndpoints(node.config) }));
-  const balancer = spec.loadBalancer.enabled ? [pods("load-balancer", "load-balancer")] : [];
-  const prometheus =
-    layout.monitoring === "bundled" && getEnabledServices(spec).prometheus === true
-      ? [pods("prometheus", "prometheus")]
-      : [];
-  const resolving = [
-    ...nodes.map(({ node, pod }) => ({ sender: node.id, pod })),
-    ...balancer.map((pod) => ({ sender: "load-balancer", pod })),
-    ...prometheus.map((pod) => ({ sender: "prometheus", pod })),
-  ];
-  return [
-    ...nodes.flatMap(({ node: { id: sender }, pod: from }) =>
-      nodes.flatMap(({ node: { id: receiver }, pod: to, endpoints }) =>
-        sender === receiver
-          ? []
-          : endpoints
-              .filter(({ purpose }) => purpose !== "metrics")
-              .map(({ purpose, port }) => ({
-                need: "nodes off from each other",
-                sender,
-                receiver,
-                purpose,
-                from,
-                to,
-                port,
-              })),
-      ),
-    ),
-    ...resolving.flatMap(({ sender, pod: from }) =>
-      (["UDP", "TCP"] as const).map((protocol) => {
-        const ends = { sender, receiver: "the cluster's DNS", from, to: outside };
-        return { need: "pods off from names", purpose: "dns", port: 53, protocol, ...ends };
-      }),
-    ),
-    ...balancer.flatMap((from) =>
-      nodes.map(({ node, pod: to }) => {
-        const { purpose, port } = apiEndpoint(node);
-        const ends = { sender: "load-balancer", receiver: node.id, from, to };
-        return { need: "the load balancer off from nodes", purpose, port, ...ends };
-      }),
-    ),
-    ...prometheus.flatMap((from) => [
-      ...nodes.flatMap(({ node, pod: to, endpoints }) =>
-        endpoints
-          .filter(({ purpose }) => purpose === "metrics")
-          .map(({ purpose, port }) => {
-            return {
-              need: "Prometheus off from nodes",
-              sender: "prometheus",
-              receiver: node.id,
-              purpose,
-              port,
-              from,
-              to,
-            };
-          }),
-      ),
-      ...balancer.flatMap((to) => {
-        const { metrics, nginx } = balancerPorts(spec);
-        const ends = { sender: "prometheus", receiver: "load-balancer", from, to };
-        return [metrics, nginx]
-          .filter((port) => port !== undefined)
-          .map((port) => ({ need: "Prometheus off from the load balancer", purpose: "metrics", port, ...ends }));
-      }),
-    ]),
-  ];
+  const named = (component: PodComponent, name: string = component) => ({ name, pod: pods(component, name) });
+  const dns = { name: "the cluster's DNS", pod: { namespace: "kube-system", labels: { "k8s-app": "kube-dns" } } };
+  const nodes = plan.nodes.map((node) => ({ ...named(componentByRole[node.role], node.id), node }));
+  const balancer = spec.loadBalancer.enabled ? [named("load-balancer")] : [];
+  const scrapes = layout.monitoring === "bundled" && getEnabledServices(spec).prometheus === true;
+  const prometheus = scrapes ? [named("prometheus")] : [];
+  const listeners = nodes.flatMap((to) =>
+    listEndpoints(to.node.config).map(({ purpose, port }) => ({ to, purpose, port })),
+  );
+  const { metrics, nginx } = balancerPorts(spec);
+  const required: RequiredConnection[] = [];
+  for (const from of nodes) {
+    for (const listener of listeners.filter(({ to, purpose }) => to !== from && purpose !== "metrics")) {
+      required.push({ need: "nodes off from each other", from, ...listener });
+    }
+  }
+  for (const from of [...nodes, ...balancer, ...prometheus]) {
+    for (const protocol of ["UDP", "TCP"] as const) {
+      required.push({ need: "pods off from names", from, to: dns, purpose: "dns", port: 53, protocol });
+    }
+  }
+  for (const from of balancer) {
+    for (const to of nodes) {
+      const { purpose, port } = apiEndpoint(to.node);
+      required.push({ need: "the load balancer off from nodes", from, to, purpose, port });
+    }
+  }
+  for (const from of prometheus) {
+    for (const listener of listeners.filter(({ purpose }) => purpose === "metrics")) {
+      required.push({ need: "Prometheus off from nodes", from, ...listener });
+    }
+    for (const to of balancer) {
+      for (const port of [metrics, nginx].filter((each) => each !== undefined)) {
+        required.push({ need: "Prometheus off from the load balancer", from, to, purpose: "metrics", port });
+      }
+    }
+  }
+  return required;
 }
 
 interface PodTemplate {

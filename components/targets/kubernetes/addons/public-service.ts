@@ -8,7 +8,7 @@ import { type BalancerSettings, getCloudSettings } from "../../../plan/regions/c
 import { endpointHost } from "../../../plan/regions/hosts.ts";
 import { hostnameAnnotation, nodeSelector } from "../nodes/index.ts";
 import type { Layout, PlannedObject } from "../object.ts";
-import { planObject, nodePorts } from "../common.ts";
+import { planObject, nodePorts, servicePort } from "../common.ts";
 
 interface PublicPort {
   name: "http" | "https";
@@ -52,25 +52,18 @@ export function planPublic(layout: Layout): PlannedObject {
   const annotations = { ...cloudAnnotations, ...spec.target.kubernetes.annotations };
   const { serviceType, enabled } = spec.loadBalancer;
   const serving = servingPort(layout);
-  return planObject(
-    layout,
-    { key: "public", annotations, after: [enabled ? "load-balancer" : "nodes"], kind: "Service" },
-    {
-      spec: {
-        type: serviceType,
-        ...(className === undefined ? {} : { loadBalancerClass: className }),
-        selector: enabled ? selectorLabels(spec, "load-balancer") : nodeSelector(spec),
-        ports: publicPorts(layout).map(({ name, port, target }) => ({
-          name,
-          port,
-          targetPort: target,
-          protocol: "TCP",
-          ...(serviceType === "NodePort" && nodePort !== undefined && name === serving.name ? { nodePort } : {}),
-        })),
-        ...(serviceType === "ClusterIP" ? {} : { externalTrafficPolicy: trafficPolicy(spec) }),
-      } satisfies types.input.core.v1.ServiceSpec,
-    },
-  );
+  const service = {
+    type: serviceType,
+    ...(className === undefined ? {} : { loadBalancerClass: className }),
+    selector: enabled ? selectorLabels(spec, "load-balancer") : nodeSelector(spec),
+    ports: publicPorts(layout).map(({ name, port, target }) => ({
+      ...servicePort(name, port, target),
+      ...(serviceType === "NodePort" && nodePort !== undefined && name === serving.name ? { nodePort } : {}),
+    })),
+    ...(serviceType === "ClusterIP" ? {} : { externalTrafficPolicy: trafficPolicy(spec) }),
+  } satisfies types.input.core.v1.ServiceSpec;
+  const after = [enabled ? "load-balancer" : "nodes"];
+  return planObject(layout, { key: "public", annotations, after, kind: "Service" }, { spec: service });
 }
 
 /** Returns the settings for the region's cloud, plus the endpoint's host name unless an Ingress or route serves it. */
@@ -115,48 +108,27 @@ export function getPublicListeners(layout: Layout): Listener[] {
 /** Plans an Ingress or a Gateway API HTTPRoute. Returns nothing if target.kubernetes.ingress.kind is none. */
 export function planIngress(layout: Layout): PlannedObject[] {
   const { spec } = layout;
-  const {
-    kind,
-    host = "",
-    className,
-    tlsSecret,
-    gateway = "",
-    gatewayNamespace,
-    annotations,
-  } = spec.target.kubernetes.ingress;
+  const { ingress } = spec.target.kubernetes;
+  const { kind, host = "", className, tlsSecret, gateway = "", gatewayNamespace, annotations } = ingress;
   const { port } = servingPort(layout);
   const name = objectName(spec, "public");
   const head = { key: "ingress", annotations, after: ["public"] };
   if (kind === "ingress") {
     const backend = { service: { name, port: { number: port } } };
-    return [
-      planObject(
-        layout,
-        { ...head, kind: "Ingress" },
-        {
-          spec: {
-            ...(className === undefined ? {} : { ingressClassName: className }),
-            ...(tlsSecret === undefined ? {} : { tls: [{ hosts: [host], secretName: tlsSecret }] }),
-            rules: [{ host, http: { paths: [{ path: "/", pathType: "Prefix", backend }] } }],
-          } satisfies types.input.networking.v1.IngressSpec,
-        },
-      ),
-    ];
+    const routing = {
+      ...(className === undefined ? {} : { ingressClassName: className }),
+      ...(tlsSecret === undefined ? {} : { tls: [{ hosts: [host], secretName: tlsSecret }] }),
+      rules: [{ host, http: { paths: [{ path: "/", pathType: "Prefix", backend }] } }],
+    } satisfies types.input.networking.v1.IngressSpec;
+    return [planObject(layout, { ...head, kind: "Ingress" }, { spec: routing })];
   }
   if (kind === "none") return [];
-  return [
-    planObject(
-      layout,
-      { ...head, kind: "HTTPRoute" },
-      {
-        spec: {
-          parentRefs: [{ name: gateway, ...(gatewayNamespace === undefined ? {} : { namespace: gatewayNamespace }) }],
-          hostnames: [host],
-          rules: [{ matches: [{ path: { type: "PathPrefix", value: "/" } }], backendRefs: [{ name, port }] }],
-        },
-      },
-    ),
-  ];
+  const route = {
+    parentRefs: [{ name: gateway, ...(gatewayNamespace === undefined ? {} : { namespace: gatewayNamespace }) }],
+    hostnames: [host],
+    rules: [{ matches: [{ path: { type: "PathPrefix", value: "/" } }], backendRefs: [{ name, port }] }],
+  };
+  return [planObject(layout, { ...head, kind: "HTTPRoute" }, { spec: route })];
 }
 
 export function ingressProblems({ target }: Pick<ClusterSpec, "target">): Problem[] {

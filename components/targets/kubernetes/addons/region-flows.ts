@@ -21,24 +21,12 @@ function voterFlows(layout: Layout): Flow[] {
   const { spec, part } = layout;
   if (part === undefined || part.voters.length === 0) return [];
   const { list } = spec.regions;
-  const voterNetworks = toNetworkPeer(list.filter(({ name }) => part.voters.some(({ region }) => region === name)));
+  const voters = toNetworkPeer(list.filter(({ name }) => part.voters.some(({ region }) => region === name)));
   const members: FlowPeer = { pods: ["node"] };
   const ports = nodePorts(layout, "node", peerPurposes).map((port) => ({ port }));
   return [
-    {
-      name: "voters-in",
-      description: "members of other regions reach these",
-      from: [voterNetworks],
-      to: members,
-      ports,
-    },
-    {
-      name: "voters-out",
-      description: "members reach those of other regions",
-      from: [members],
-      to: voterNetworks,
-      ports,
-    },
+    { name: "voters-in", description: "members of other regions reach these", from: [voters], to: members, ports },
+    { name: "voters-out", description: "members reach those of other regions", from: [members], to: voters, ports },
   ];
 }
 
@@ -88,7 +76,7 @@ function standbyFlows(layout: Layout): Flow[] {
   ];
 }
 
-function getUrlPort(url: string): number {
+export function getUrlPort(url: string): number {
   const { port, protocol } = new URL(url);
   return port === "" ? (protocol === "https:" ? 443 : 80) : Number(port);
 }

@@ -5,7 +5,7 @@ import type { PlannedService } from "../../../plan/service.ts";
 import type { Layout, PlannedObject } from "../object.ts";
 import { objectName, selectorLabels, type PodComponent } from "../../../plan/kubernetes-names.ts";
 import { planFiles, planMounts } from "./files.ts";
-import { claimSpec, planObject, podLabels, escapeExpansion } from "../common.ts";
+import { claimSpec, planObject, podLabels, escapeExpansion, servicePort } from "../common.ts";
 import { podSpec } from "./pod.ts";
 
 /** Pod annotation with a checksum of the service and of the files that it cannot reload. */
@@ -64,43 +64,33 @@ export function planWorkload(layout: Layout, service: PlannedService, options: W
   };
   const before = [...files.objects, ...environment.objects];
   const head = { key: component, component, after: [...before.map(({ key }) => key), ...after] };
+  const deployment = {
+    replicas,
+    selector,
+    // A new pod is ready before an old one is stopped.
+    strategy: { type: "RollingUpdate", rollingUpdate: { maxUnavailable: 0, maxSurge: 1 } },
+    template,
+  } satisfies types.input.apps.v1.DeploymentSpec;
+  const statefulSet = {
+    replicas,
+    serviceName: objectName(layout.spec, component),
+    // Otherwise a pod that never becomes ready would block the update that fixes it.
+    podManagementPolicy: "Parallel",
+    selector,
+    template,
+    volumeClaimTemplates: service.volumes.map((_, position) => ({
+      metadata: { name: claimName(position), labels: selectorLabels(layout.spec) },
+      spec: claimSpec(layout.spec, volumeSize),
+    })),
+    persistentVolumeClaimRetentionPolicy: {
+      whenDeleted: service.volumes.some(({ keep }) => keep) ? "Retain" : "Delete",
+      whenScaled: "Retain",
+    },
+  } satisfies types.input.apps.v1.StatefulSetSpec;
   const workload =
     service.volumes.length === 0
-      ? planObject(
-          layout,
-          { ...head, kind: "Deployment" },
-          {
-            spec: {
-              replicas,
-              selector,
-              // A new pod is ready before an old one is stopped.
-              strategy: { type: "RollingUpdate", rollingUpdate: { maxUnavailable: 0, maxSurge: 1 } },
-              template,
-            } satisfies types.input.apps.v1.DeploymentSpec,
-          },
-        )
-      : planObject(
-          layout,
-          { ...head, kind: "StatefulSet" },
-          {
-            spec: {
-              replicas,
-              serviceName: objectName(layout.spec, component),
-              // Otherwise a pod that never becomes ready would block the update that fixes it.
-              podManagementPolicy: "Parallel",
-              selector,
-              template,
-              volumeClaimTemplates: service.volumes.map((_, position) => ({
-                metadata: { name: claimName(position), labels: selectorLabels(layout.spec) },
-                spec: claimSpec(layout.spec, volumeSize),
-              })),
-              persistentVolumeClaimRetentionPolicy: {
-                whenDeleted: service.volumes.some(({ keep }) => keep) ? "Retain" : "Delete",
-                whenScaled: "Retain",
-              },
-            } satisfies types.input.apps.v1.StatefulSetSpec,
-          },
-        );
+      ? planObject(layout, { ...head, kind: "Deployment" }, { spec: deployment })
+      : planObject(layout, { ...head, kind: "StatefulSet" }, { spec: statefulSet });
   return [...before, workload, planService(layout, [service, ...sidecars], options)];
 }
 
@@ -114,23 +104,14 @@ function planService(
   const all = services.flatMap(({ ports }) => ports);
   const exposed = given === undefined ? all : all.filter(({ name }) => given[name] !== undefined);
   const name = objectName(layout.spec, component);
-  return planObject(
-    layout,
-    { key: `${component}-service`, kind: "Service", name, component, after: [component] },
-    {
-      spec: {
-        type: "ClusterIP",
-        ...(headless ? { clusterIP: "None", publishNotReadyAddresses: true } : {}),
-        selector: selectorLabels(layout.spec, component),
-        ports: exposed.map(({ name, port }) => ({
-          name,
-          port: given?.[name] ?? port,
-          targetPort: name,
-          protocol: "TCP",
-        })),
-      } satisfies types.input.core.v1.ServiceSpec,
-    },
-  );
+  const spec = {
+    type: "ClusterIP",
+    ...(headless ? { clusterIP: "None", publishNotReadyAddresses: true } : {}),
+    selector: selectorLabels(layout.spec, component),
+    ports: exposed.map(({ name, port }) => servicePort(name, given?.[name] ?? port)),
+  } satisfies types.input.core.v1.ServiceSpec;
+  const head = { key: `${component}-service`, kind: "Service", name, component, after: [component] } as const;
+  return planObject(layout, head, { spec });
 }
 
 function planEnvironment(
@@ -142,20 +123,12 @@ function planEnvironment(
   const secrets = entries.filter(([, { secret }]) => secret === true);
   const key = `${component}-environment`;
   const name = objectName(layout.spec, key);
+  const fields = {
+    type: "Opaque",
+    stringData: Object.fromEntries(secrets.map(([variable, { text }]) => [variable, text])),
+  };
   return {
-    objects:
-      secrets.length === 0
-        ? []
-        : [
-            planObject(
-              layout,
-              { key, component, kind: "Secret", secret: true },
-              {
-                type: "Opaque",
-                stringData: Object.fromEntries(secrets.map(([variable, { text }]) => [variable, text])),
-              },
-            ),
-          ],
+    objects: secrets.length === 0 ? [] : [planObject(layout, { key, component, kind: "Secret", secret: true }, fields)],
     variables: entries.map(([variable, { text, secret }]) =>
       secret === true
         ? { name: variable, valueFrom: { secretKeyRef: { name, key: variable } } }

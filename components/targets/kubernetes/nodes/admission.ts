@@ -18,8 +18,6 @@ import { getRemoteVoters } from "../../../plan/regions/parts.ts";
 import type { Layout, PlannedObject } from "../object.ts";
 import { mountedNames, perNodeSections, sharedHeading } from "./config.ts";
 
-// The CEL checks for hot-reloadable options are generated from the schema.
-
 interface OptionCheck {
   /** In snake_case: `monitoring.log_level`. */
   path: string;
@@ -103,14 +101,12 @@ const day = 86_400_000;
 
 /** CEL has no day or week units. Whole days are range-checked; other values with those units get only the format check. */
 function duration({ min, max }: Range): string {
-  const milliseconds = (text: string | undefined) => (text === undefined ? undefined : parseDuration(text));
   const literal = (text: string | undefined) =>
     text === undefined ? undefined : `duration('${parseDuration(text)}ms')`;
-  const maxMs = milliseconds(max);
   const days = [
-    bound("int(v.replace('d', '')) >=", String(Math.ceil((milliseconds(min) ?? 0) / day))),
-    maxMs === undefined ? undefined : bound("int(v.replace('d', '')) <=", String(Math.floor(maxMs / day))),
-  ].filter((condition) => condition !== undefined);
+    `int(v.replace('d', '')) >= ${min === undefined ? 0 : Math.ceil(parseDuration(min) / day)}`,
+    ...(max === undefined ? [] : [`int(v.replace('d', '')) <= ${Math.floor(parseDuration(max) / day)}`]),
+  ];
   const exact = [bound("duration(v) >=", literal(min)), bound("duration(v) <=", literal(max))]
     .filter((condition) => condition !== undefined)
     .join(" && ");

@@ -1,8 +1,6 @@
 /** The CronJob that requests backups. Pure. */
 import type { types } from "@pulumi/kubernetes";
-import type { ClusterSpec } from "@quorumkit/schema";
-import { apiEndpoint } from "../../../plan/endpoints.ts";
-import type { PlannedNode } from "../../../plan/plan.ts";
+import { apiAddress } from "../../../plan/endpoints.ts";
 import type { Layout, PlannedObject } from "../object.ts";
 import { commonLabels, serviceHost } from "../../../plan/kubernetes-names.ts";
 import { restrictedPodSpec, containerSecurity, planObject, getNodesByRole, podLabels, pullSecrets } from "../common.ts";
@@ -21,6 +19,8 @@ export function planBackup(layout: Layout): PlannedObject[] {
   if (!spec.backup.enabled || first === undefined) return [];
   const { image, imagePullPolicy } = spec.target.kubernetes;
   const mounted = planPodVolumes(layout);
+  // Any ready node accepts the request and has the leader take the backup.
+  const url = apiAddress(first.config, serviceHost(spec));
   const job = {
     schedule: spec.backup.schedule,
     timeZone: "Etc/UTC",
@@ -48,7 +48,7 @@ export function planBackup(layout: Layout): PlannedObject[] {
                 image,
                 imagePullPolicy,
                 // The job authenticates with the admin token from the config, which is generated if none is set.
-                args: ["backup-data", ...configArguments(first.id), "--url", getServiceUrl(spec, first)],
+                args: ["backup-data", ...configArguments(first.id), "--url", url],
                 resources: {
                   requests: { cpu: "50m", memory: "96Mi" },
                   limits: { cpu: "500m", memory: "256Mi" },
@@ -66,10 +66,4 @@ export function planBackup(layout: Layout): PlannedObject[] {
   } satisfies types.input.batch.v1.CronJobSpec;
   const head = { key: "backup", kind: "CronJob", component: "backup" } as const;
   return [planObject(layout, { ...head, after: [...podDependencies(layout), "client"] }, { spec: job })];
-}
-
-/** Any ready node accepts the request and has the leader take the backup. */
-function getServiceUrl(spec: ClusterSpec, first: PlannedNode): string {
-  const { purpose, port } = apiEndpoint(first);
-  return `${purpose === "api-tls" ? "https" : "http"}://${serviceHost(spec)}:${port}`;
 }

@@ -16,42 +16,31 @@ export function planGateways(layout: Layout): PlannedObject[] {
   const head = { name: objectName(spec, "gateway"), component: "gateway" } as const;
   const selector = { matchLabels: selectorLabels(spec, "gateway") };
   const data = { name: dataVolume, emptyDir: { sizeLimit: toQuantity(spec.resources.requests.storage) } };
+  // Gateways hold no data, so an unready one can always be evicted.
+  const budget = {
+    maxUnavailable: 1,
+    selector,
+    unhealthyPodEvictionPolicy: "AlwaysAllow",
+  } satisfies types.input.policy.v1.PodDisruptionBudgetSpec;
+  const statefulSet = {
+    serviceName: headlessName(spec),
+    // With autoscaling, a replica count here would reset the scale on every apply.
+    ...(spec.autoscaling.enabled ? {} : { replicas: spec.gateways }),
+    ...nodeSet,
+    selector,
+    template: podTemplate(layout, first, [data]),
+  } satisfies types.input.apps.v1.StatefulSetSpec;
+  const after = [...podDependencies(layout), "nodes-headless"];
+  const autoscaler = {
+    ...head,
+    key: "gateways-scaling",
+    kind: "HorizontalPodAutoscaler",
+    after: ["gateways"],
+  } as const;
   return [
-    planObject(
-      layout,
-      { ...head, key: "gateways-disruption", kind: "PodDisruptionBudget" },
-      {
-        // Gateways hold no data, so an unready one can always be evicted.
-        spec: {
-          maxUnavailable: 1,
-          selector,
-          unhealthyPodEvictionPolicy: "AlwaysAllow",
-        } satisfies types.input.policy.v1.PodDisruptionBudgetSpec,
-      },
-    ),
-    planObject(
-      layout,
-      { ...head, key: "gateways", kind: "StatefulSet", after: [...podDependencies(layout), "nodes-headless"] },
-      {
-        spec: {
-          serviceName: headlessName(spec),
-          // With autoscaling, a replica count here would reset the scale on every apply.
-          ...(spec.autoscaling.enabled ? {} : { replicas: spec.gateways }),
-          ...nodeSet,
-          selector,
-          template: podTemplate(layout, first, [data]),
-        } satisfies types.input.apps.v1.StatefulSetSpec,
-      },
-    ),
-    ...(spec.autoscaling.enabled
-      ? [
-          planObject(
-            layout,
-            { ...head, key: "gateways-scaling", kind: "HorizontalPodAutoscaler", after: ["gateways"] },
-            { spec: scaling(layout, head.name) },
-          ),
-        ]
-      : []),
+    planObject(layout, { ...head, key: "gateways-disruption", kind: "PodDisruptionBudget" }, { spec: budget }),
+    planObject(layout, { ...head, key: "gateways", kind: "StatefulSet", after }, { spec: statefulSet }),
+    ...(spec.autoscaling.enabled ? [planObject(layout, autoscaler, { spec: scaling(layout, head.name) })] : []),
   ];
 }
 

@@ -4,7 +4,7 @@ import { issuesNodeCertificates, quorumSize } from "../../../plan/clustered.ts";
 import { headlessName, objectName, selectorLabels } from "../../../plan/kubernetes-names.ts";
 import type { Endpoint } from "../../../plan/endpoints.ts";
 import { planVolumes } from "../../../plan/sidecar.ts";
-import { claimSpec, planObject, getNodesByRole, portName } from "../common.ts";
+import { claimSpec, planObject, getNodesByRole, portName, servicePort } from "../common.ts";
 import type { Layout, PlannedObject } from "../object.ts";
 import { nodeSelector, podTemplate } from "./pod.ts";
 import { backupsVolume, dataVolume, hasBackupsVolume } from "./volumes.ts";
@@ -24,103 +24,69 @@ export function planMembers(layout: Layout): PlannedObject[] {
   const [first] = getNodesByRole(layout, "member");
   if (first === undefined) throw new Error(`${spec.name} has no member`);
   const { keepData } = spec.target.kubernetes;
-  const name = objectName(spec);
   const selector = { matchLabels: selectorLabels(spec, "node") };
   const backupsClaim = objectName(spec, "backups");
+  const backups = hasBackupsVolume(spec)
+    ? [{ name: backupsVolume, persistentVolumeClaim: { claimName: backupsClaim } }]
+    : [];
   const claims = [{ name: dataVolume, size: spec.resources.requests.storage }, ...planVolumes(spec)];
+  const serviceName = headlessName(spec);
+  const headless = {
+    type: "ClusterIP",
+    clusterIP: "None",
+    // A node needs its DNS name before it is ready, because it becomes ready by reaching its peers.
+    publishNotReadyAddresses: true,
+    selector: nodeSelector(spec),
+    ports: servicePorts(first.endpoints),
+  } satisfies types.input.core.v1.ServiceSpec;
+  // Routes in-cluster clients to any ready node.
+  const client = {
+    type: "ClusterIP",
+    sessionAffinity: "None",
+    selector: nodeSelector(spec),
+    ports: servicePorts(first.endpoints.filter(({ purpose }) => purpose === "api" || purpose === "api-tls")),
+  } satisfies types.input.core.v1.ServiceSpec;
+  const budget = {
+    // A single member has no quorum to protect, and a budget that never allowed its eviction would block node drains.
+    // All sizes use minAvailable, because a budget with both fields is rejected and a field manager may own only one.
+    minAvailable: spec.members === 1 ? 0 : minAvailableMembers(layout),
+    selector,
+    // AlwaysAllow could lose the quorum: an unready member still votes, and no member is ready during an election. A
+    // broken member can still be evicted as long as enough others are healthy.
+    unhealthyPodEvictionPolicy: "IfHealthyBudget",
+  } satisfies types.input.policy.v1.PodDisruptionBudgetSpec;
+  const statefulSet = {
+    serviceName,
+    replicas: spec.members,
+    ...nodeSet,
+    selector,
+    template: podTemplate(layout, first, backups),
+    volumeClaimTemplates: claims.map((claim) => ({
+      apiVersion: "v1",
+      kind: "PersistentVolumeClaim",
+      metadata: { name: claim.name, labels: selectorLabels(spec, "node") },
+      spec: claimSpec(spec, claim.size),
+    })),
+    persistentVolumeClaimRetentionPolicy: {
+      // A removed member's volume contains its removal record.
+      whenScaled: "Retain",
+      whenDeleted: keepData ? "Retain" : "Delete",
+    },
+  } satisfies types.input.apps.v1.StatefulSetSpec;
+  const head = { name: objectName(spec), component: "node" } as const;
+  // Separate from the StatefulSet, whose claim templates are immutable, so that backups can be enabled later.
+  const claim = planObject(
+    layout,
+    { ...head, key: "backups-claim", kind: "PersistentVolumeClaim", name: backupsClaim, keep: keepData },
+    { spec: claimSpec(spec, spec.resources.requests.storage) },
+  );
+  const after = [...podDependencies(layout), "nodes-headless", ...(hasBackupsVolume(spec) ? [claim.key] : [])];
   return [
-    planObject(
-      layout,
-      { key: "nodes-headless", kind: "Service", name: headlessName(spec), component: "node" },
-      {
-        spec: {
-          type: "ClusterIP",
-          clusterIP: "None",
-          // A node needs its DNS name before it is ready, because it becomes ready by reaching its peers.
-          publishNotReadyAddresses: true,
-          selector: nodeSelector(spec),
-          ports: servicePorts(first.endpoints),
-        } satisfies types.input.core.v1.ServiceSpec,
-      },
-    ),
-    // Routes in-cluster clients to any ready node.
-    planObject(
-      layout,
-      { key: "client", kind: "Service", name, component: "node" },
-      {
-        spec: {
-          type: "ClusterIP",
-          sessionAffinity: "None",
-          selector: nodeSelector(spec),
-          ports: servicePorts(first.endpoints.filter(({ purpose }) => purpose === "api" || purpose === "api-tls")),
-        } satisfies types.input.core.v1.ServiceSpec,
-      },
-    ),
-    planObject(
-      layout,
-      { key: "nodes-disruption", kind: "PodDisruptionBudget", name, component: "node" },
-      {
-        spec: {
-          // A single member has no quorum to protect, and a budget that never allowed its eviction would block node drains.
-          // All sizes use minAvailable, because a budget with both fields is rejected and a field manager may own only one.
-          minAvailable: spec.members === 1 ? 0 : minAvailableMembers(layout),
-          selector,
-          // AlwaysAllow could lose the quorum: an unready member still votes, and no member is ready during an election. A
-          // broken member can still be evicted as long as enough others are healthy.
-          unhealthyPodEvictionPolicy: "IfHealthyBudget",
-        } satisfies types.input.policy.v1.PodDisruptionBudgetSpec,
-      },
-    ),
-    ...(hasBackupsVolume(spec)
-      ? [
-          // Separate from the StatefulSet, whose claim templates are immutable, so that backups can be enabled later.
-          planObject(
-            layout,
-            {
-              key: "backups-claim",
-              kind: "PersistentVolumeClaim",
-              name: backupsClaim,
-              component: "node",
-              keep: keepData,
-            },
-            { spec: claimSpec(spec, spec.resources.requests.storage) },
-          ),
-        ]
-      : []),
-    planObject(
-      layout,
-      {
-        key: "nodes",
-        kind: "StatefulSet",
-        name,
-        component: "node",
-        after: [...podDependencies(layout), "nodes-headless", ...(hasBackupsVolume(spec) ? ["backups-claim"] : [])],
-      },
-      {
-        spec: {
-          serviceName: headlessName(spec),
-          replicas: spec.members,
-          ...nodeSet,
-          selector,
-          template: podTemplate(
-            layout,
-            first,
-            hasBackupsVolume(spec) ? [{ name: backupsVolume, persistentVolumeClaim: { claimName: backupsClaim } }] : [],
-          ),
-          volumeClaimTemplates: claims.map((claim) => ({
-            apiVersion: "v1",
-            kind: "PersistentVolumeClaim",
-            metadata: { name: claim.name, labels: selectorLabels(spec, "node") },
-            spec: claimSpec(spec, claim.size),
-          })),
-          persistentVolumeClaimRetentionPolicy: {
-            // A removed member's volume contains its removal record.
-            whenScaled: "Retain",
-            whenDeleted: keepData ? "Retain" : "Delete",
-          },
-        } satisfies types.input.apps.v1.StatefulSetSpec,
-      },
-    ),
+    planObject(layout, { ...head, key: "nodes-headless", kind: "Service", name: serviceName }, { spec: headless }),
+    planObject(layout, { ...head, key: "client", kind: "Service" }, { spec: client }),
+    planObject(layout, { ...head, key: "nodes-disruption", kind: "PodDisruptionBudget" }, { spec: budget }),
+    ...(hasBackupsVolume(spec) ? [claim] : []),
+    planObject(layout, { ...head, key: "nodes", kind: "StatefulSet", after }, { spec: statefulSet }),
   ];
 }
 
@@ -146,18 +112,10 @@ export const nodeSet = {
   revisionHistoryLimit: 2,
 } satisfies Partial<types.input.apps.v1.StatefulSetSpec>;
 
-/** Service ports target the container ports by name. */
 function servicePorts(endpoints: readonly Endpoint[]) {
   const protocols: Partial<Record<Endpoint["purpose"], string>> = { api: "http", "api-tls": "https" };
   return endpoints.map((endpoint) => {
     const appProtocol = protocols[endpoint.purpose];
-    const name = portName(endpoint);
-    return {
-      name,
-      port: endpoint.port,
-      targetPort: name,
-      protocol: "TCP",
-      ...(appProtocol === undefined ? {} : { appProtocol }),
-    };
+    return { ...servicePort(portName(endpoint), endpoint.port), ...(appProtocol === undefined ? {} : { appProtocol }) };
   }) satisfies types.input.core.v1.ServicePort[];
 }

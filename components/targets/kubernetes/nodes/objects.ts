@@ -53,26 +53,20 @@ export function planCertificate(layout: Layout): PlannedObject[] {
   const secretName = mountedNames.tls(layout);
   const members = Array.from({ length: maxMembers }, (_, index) => formatNodeId(spec.name, "member", index + 1));
   const ids = [...members, ...getNodesByRole(layout, "gateway").map(({ id }) => id)];
-  return [
-    planObject(
-      layout,
-      { key: "certificate", kind: "Certificate", name: secretName, component: "node" },
-      {
-        spec: {
-          secretName,
-          secretTemplate: { labels: commonLabels(spec, "node") },
-          dnsNames: [...new Set(ids.flatMap((id) => getNodeDnsNames(spec, id))), "localhost"],
-          ipAddresses: ["127.0.0.1", "::1"],
-          // Nodes act as both servers and clients.
-          usages: ["server auth", "client auth"],
-          privateKey: { algorithm: "ECDSA", size: 256, rotationPolicy: "Always" },
-          duration: formatDuration(lifetime),
-          renewBefore: formatDuration(Math.floor(lifetime / 3_000) * 1_000),
-          issuerRef: { group: "cert-manager.io", kind: certificates.issuerKind, name: certificates.issuer },
-        },
-      },
-    ),
-  ];
+  const certificate = {
+    secretName,
+    secretTemplate: { labels: commonLabels(spec, "node") },
+    dnsNames: [...new Set(ids.flatMap((id) => getNodeDnsNames(spec, id))), "localhost"],
+    ipAddresses: ["127.0.0.1", "::1"],
+    // Nodes act as both servers and clients.
+    usages: ["server auth", "client auth"],
+    privateKey: { algorithm: "ECDSA", size: 256, rotationPolicy: "Always" },
+    duration: formatDuration(lifetime),
+    renewBefore: formatDuration(Math.floor(lifetime / 3_000) * 1_000),
+    issuerRef: { group: "cert-manager.io", kind: certificates.issuerKind, name: certificates.issuer },
+  };
+  const head = { key: "certificate", kind: "Certificate", name: secretName, component: "node" } as const;
+  return [planObject(layout, head, { spec: certificate })];
 }
 
 /**
@@ -88,30 +82,24 @@ export function planVertical(layout: Layout): PlannedObject[] {
   if (mode === "off") return [];
   const name = objectName(spec);
   const sidecar = findSidecar(spec);
-  return [
-    planObject(
-      layout,
-      { key: "vertical", kind: "VerticalPodAutoscaler", name, component: "node", after: ["nodes"] },
-      {
-        spec: {
-          targetRef: { apiVersion: "apps/v1", kind: "StatefulSet", name },
-          updatePolicy: { updateMode: updateModes[mode] },
-          resourcePolicy: {
-            containerPolicies: [
-              {
-                containerName,
-                controlledResources: ["cpu", "memory"],
-                // Limits stay as in the spec.
-                controlledValues: "RequestsOnly",
-                minAllowed: { cpu: cpu.min, memory: toQuantity(memory.min) },
-                maxAllowed: { cpu: cpu.max, memory: toQuantity(memory.max) },
-              },
-              // The engine's memory use comes in bursts, and a lower request would get it killed.
-              ...(sidecar === undefined ? [] : [{ containerName: sidecar.engine.name, mode: "Off" }]),
-            ],
-          },
+  const autoscaler = {
+    targetRef: { apiVersion: "apps/v1", kind: "StatefulSet", name },
+    updatePolicy: { updateMode: updateModes[mode] },
+    resourcePolicy: {
+      containerPolicies: [
+        {
+          containerName,
+          controlledResources: ["cpu", "memory"],
+          // Limits stay as in the spec.
+          controlledValues: "RequestsOnly",
+          minAllowed: { cpu: cpu.min, memory: toQuantity(memory.min) },
+          maxAllowed: { cpu: cpu.max, memory: toQuantity(memory.max) },
         },
-      },
-    ),
-  ];
+        // The engine's memory use comes in bursts, and a lower request would get it killed.
+        ...(sidecar === undefined ? [] : [{ containerName: sidecar.engine.name, mode: "Off" }]),
+      ],
+    },
+  };
+  const head = { key: "vertical", kind: "VerticalPodAutoscaler", name, component: "node", after: ["nodes"] } as const;
+  return [planObject(layout, head, { spec: autoscaler })];
 }

@@ -4,6 +4,7 @@ import { clusterProblems, getMaxGateways, quorumSize, userFiles } from "../../..
 import { sidecarProblems } from "../../../plan/sidecar-problems.ts";
 import { planCluster } from "../../../plan/plan.ts";
 import { backsUpToFolder } from "../../../plan/backups.ts";
+import { mustBe } from "../../../plan/invalid-option.ts";
 import { isWithin } from "../../../plan/paths.ts";
 import { restoreDirectory } from "../../../plan/restore.ts";
 import { objectName } from "../../../plan/kubernetes-names.ts";
@@ -28,16 +29,11 @@ export function nodeProblems(spec: ClusterSpec): Problem[] {
   ];
 }
 
-function problem(rule: string, path: string, got: unknown, want: string, because = ""): Problem {
-  const message = `${path} must be ${want}, got ${show(got)}${because === "" ? "" : `: ${because}`}`;
-  return { severity: "error", path, message, got, want, rule };
-}
-
 function nameProblems(spec: ClusterSpec): Problem[] {
   const { name } = spec;
   const first = /^[a-z]/.test(name)
     ? []
-    : [problem("kubernetes-names-fit", "name", name, "one that begins with a letter", "Services have it, too")];
+    : [mustBe("kubernetes-names-fit", "name", name, "one that begins with a letter", "Services have it, too")];
   return [...first, ...lengthProblems(spec)];
 }
 
@@ -56,32 +52,28 @@ function lengthProblems(spec: ClusterSpec): Problem[] {
     { made: target.kubernetes.namespace ?? name, limit: 63, why: "it is the name of the namespace" },
   ];
   const tooLong = names.filter(({ made, limit }) => made.length > limit);
-  if (tooLong.length === 0) return [];
-  const [{ made, limit, why } = { made: name, limit: 63, why: "" }] = tooLong.sort(
-    (a, b) => b.made.length - b.limit - (a.made.length - a.limit),
-  );
+  const [worst] = tooLong.sort((a, b) => b.made.length - b.limit - (a.made.length - a.limit));
+  if (worst === undefined) return [];
+  const { made, limit, why } = worst;
   const characters = name.length - (made.length - limit);
   const want = `at most ${characters} characters`;
   const because = `${made} has ${made.length} of at most ${limit}; ${why}`;
-  return [problem("kubernetes-names-fit", "name", name, want, because)];
+  return [mustBe("kubernetes-names-fit", "name", name, want, because)];
 }
 
 /** On Kubernetes, only the kubelet assigns cores and memory pages. */
 function hostTuningProblems({ resources }: ClusterSpec): Problem[] {
   const { cpu, memory } = resources;
-  const rule = "kubernetes-places-on-machines";
   const because = "the kubelet decides it there, by its CPU, memory and topology managers";
+  const check = (option: string, got: unknown, allowed: string | number | undefined): Problem[] => {
+    const want = `${allowed ?? "left out"} on Kubernetes`;
+    return got === allowed ? [] : [mustBe("kubernetes-places-on-machines", option, got, want, because)];
+  };
   return [
-    ...(cpu.affinity === undefined
-      ? []
-      : [problem(rule, "resources.cpu.affinity", cpu.affinity, "left out on Kubernetes", because)]),
-    ...(cpu.reserved === 0 ? [] : [problem(rule, "resources.cpu.reserved", cpu.reserved, "0 on Kubernetes", because)]),
-    ...(memory.allocation === "default"
-      ? []
-      : [problem(rule, "resources.memory.allocation", memory.allocation, "default on Kubernetes", because)]),
-    ...(memory.numaPolicy === "default"
-      ? []
-      : [problem(rule, "resources.memory.numa_policy", memory.numaPolicy, "default on Kubernetes", because)]),
+    ...check("resources.cpu.affinity", cpu.affinity, undefined),
+    ...check("resources.cpu.reserved", cpu.reserved, 0),
+    ...check("resources.memory.allocation", memory.allocation, "default"),
+    ...check("resources.memory.numa_policy", memory.numaPolicy, "default"),
   ];
 }
 
@@ -102,13 +94,13 @@ function mountProblems({ target }: ClusterSpec): Problem[] {
     const own = reservedDirectories.find((other) => overlaps(directory, other));
     if (own !== undefined) {
       const want = `a directory of its own, for example /etc/mounted/${secret ?? configMap ?? "files"}`;
-      problems.push(problem("mounts-stand-apart", `${path}.directory`, directory, want, `the node has ${own}`));
+      problems.push(mustBe("mounts-stand-apart", `${path}.directory`, directory, want, `the node has ${own}`));
     }
     const earlier = mounts.slice(0, index).findIndex((other) => overlaps(directory, other.directory));
     if (earlier >= 0) {
       const because = `target.kubernetes.mounts.${earlier} has ${show(mounts[earlier]?.directory)}`;
       problems.push(
-        problem("mounts-stand-apart", `${path}.directory`, directory, "apart from those of other mounts", because),
+        mustBe("mounts-stand-apart", `${path}.directory`, directory, "apart from those of other mounts", because),
       );
     }
     return problems;
@@ -132,7 +124,7 @@ function fileProblems(spec: ClusterSpec): Problem[] {
   return missing.map((path) => {
     const option = findOptionByValue(toWire(clusterSpecSchema, spec), path) ?? "a file";
     const want = "in a directory of target.kubernetes.mounts";
-    return problem("kubernetes-mounts-files", option, path, want, "mount the Secret or ConfigMap that has it there");
+    return mustBe("kubernetes-mounts-files", option, path, want, "mount the Secret or ConfigMap that has it there");
   });
 }
 
@@ -152,7 +144,7 @@ function writablePathProblems(spec: ClusterSpec): Problem[] {
   const want = `a path below ${directories.data}, where a pod has its volume, or no value`;
   return listPaths(clusterSpecSchema, spec, "writes")
     .filter(({ path }) => !isWithin(path, directories.data))
-    .map(({ option, path }) => problem("kubernetes-writes-to-its-volume", option, path, want));
+    .map(({ option, path }) => mustBe("kubernetes-writes-to-its-volume", option, path, want));
 }
 
 /** Any member may lead and take backups, so several members need storage that all pods can reach. */
@@ -162,11 +154,11 @@ function backupProblems(spec: ClusterSpec): Problem[] {
   if (spec.members > 1) {
     const because = `any of the ${spec.members} members may lead and make backups, and a volume belongs to one pod; a lone member may have ${show("filesystem")}`;
     const want = "s3 on Kubernetes, with a bucket";
-    return [problem("kubernetes-backups-go-to-a-bucket", "backup.storage.type", type, want, because)];
+    return [mustBe("kubernetes-backups-go-to-a-bucket", "backup.storage.type", type, want, because)];
   }
   if (path === undefined || isWithin(path, directories.backups)) return [];
   const want = `${directories.backups} or below, where the pod has a volume for backups, or no value`;
-  return [problem("kubernetes-backups-go-to-their-volume", "backup.storage.path", path, want)];
+  return [mustBe("kubernetes-backups-go-to-their-volume", "backup.storage.path", path, want)];
 }
 
 /** A pod can restore from a directory only if that is on its own backup volume. */
@@ -174,7 +166,7 @@ function restoreProblems(spec: ClusterSpec): Problem[] {
   const path = restoreDirectory(spec);
   if (path === undefined || (hasBackupsVolume(spec) && isWithin(path, directories.backups))) return [];
   const want = `s3://bucket/prefix, or a directory below ${directories.backups} for a single member with filesystem backups`;
-  return [problem("kubernetes-restores-from-a-bucket", "restore.from", path, want)];
+  return [mustBe("kubernetes-restores-from-a-bucket", "restore.from", path, want)];
 }
 
 /** A ConfigMap holds 1 MiB. The rest is reserved for keys and admission times. */
@@ -192,7 +184,7 @@ function sizeProblems(spec: ClusterSpec): Problem[] {
   if (bytes <= maxConfigBytes) return [];
   const path = autoscaling.enabled ? "autoscaling.max_gateways" : "gateways";
   const because = `the config of ${nodes.length} nodes takes ${bytes} bytes of the ${maxConfigBytes} that a ConfigMap has room for`;
-  return [problem("kubernetes-config-fits", path, gateways, "lower", because)];
+  return [mustBe("kubernetes-config-fits", path, gateways, "lower", because)];
 }
 
 /** Kubernetes cannot autoscale to 0, because there would be nothing left to measure. */
@@ -201,5 +193,5 @@ function scalingProblems({ autoscaling, members }: ClusterSpec): Problem[] {
   const quorum = quorumSize(members);
   const because = `a HorizontalPodAutoscaler keeps at least one. It scales gateways alone: the ${members} members, of which ${quorum} are the quorum, change by members`;
   const path = "autoscaling.min_gateways";
-  return [problem("kubernetes-scales-from-one", path, autoscaling.minGateways, "at least 1", because)];
+  return [mustBe("kubernetes-scales-from-one", path, autoscaling.minGateways, "at least 1", because)];
 }

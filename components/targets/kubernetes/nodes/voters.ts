@@ -3,7 +3,7 @@ import type { types } from "@pulumi/kubernetes";
 import { getCloudSettings } from "../../../plan/regions/clouds.ts";
 import type { Voter } from "../../../plan/regions/parts.ts";
 import { selectorLabels } from "../../../plan/kubernetes-names.ts";
-import { peerPurposes, planObject, getNodesByRole, portName } from "../common.ts";
+import { peerPurposes, planObject, getNodesByRole, portName, servicePort } from "../common.ts";
 import type { Layout, PlannedObject } from "../object.ts";
 
 /** The Service annotation from which external-dns creates a DNS record. */
@@ -18,37 +18,25 @@ export function planVoters(layout: Layout): PlannedObject[] {
   const { spec, part } = layout;
   if (part === undefined) return [];
   const { className, annotations } = getCloudSettings(part.region).balancers.private;
-  const endpoints = getNodesByRole(layout, "member")[0]?.endpoints.filter(({ purpose }) =>
-    peerPurposes.includes(purpose),
-  );
-  return getLocalVoters(layout).map(({ id, host }, index) =>
-    planObject(
+  const { endpoints = [] } = getNodesByRole(layout, "member")[0] ?? {};
+  const peerEndpoints = endpoints.filter(({ purpose }) => peerPurposes.includes(purpose));
+  return getLocalVoters(layout).map(({ id, host }, index) => {
+    const service = {
+      type: "LoadBalancer",
+      ...(className === undefined ? {} : { loadBalancerClass: className }),
+      // A voter becomes ready only once its peers can reach it.
+      publishNotReadyAddresses: true,
+      externalTrafficPolicy: "Local",
+      selector: { ...selectorLabels(spec, "node"), "statefulset.kubernetes.io/pod-name": id },
+      ports: peerEndpoints.map((endpoint) => servicePort(portName(endpoint), endpoint.port)),
+    } satisfies types.input.core.v1.ServiceSpec;
+    const head = { key: `voter-${index + 1}`, kind: "Service", name: id, component: "node" } as const;
+    return planObject(
       layout,
-      {
-        key: `voter-${index + 1}`,
-        kind: "Service",
-        name: id,
-        component: "node",
-        annotations: { ...annotations, [hostnameAnnotation]: host },
-      },
-      {
-        spec: {
-          type: "LoadBalancer",
-          ...(className === undefined ? {} : { loadBalancerClass: className }),
-          // A voter becomes ready only once its peers can reach it.
-          publishNotReadyAddresses: true,
-          externalTrafficPolicy: "Local",
-          selector: { ...selectorLabels(spec, "node"), "statefulset.kubernetes.io/pod-name": id },
-          ports: (endpoints ?? []).map((endpoint) => ({
-            name: portName(endpoint),
-            port: endpoint.port,
-            targetPort: portName(endpoint),
-            protocol: "TCP",
-          })),
-        } satisfies types.input.core.v1.ServiceSpec,
-      },
-    ),
-  );
+      { ...head, annotations: { ...annotations, [hostnameAnnotation]: host } },
+      { spec: service },
+    );
+  });
 }
 
 /** The key of a voter's `/etc/hosts` in the hot ConfigMap. */
