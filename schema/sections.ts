@@ -21,7 +21,7 @@ type ClusterOptions = Extract<RegisteredWorkload, { clusterOptions: object }>["c
 type KeysOf<Union> = Union extends unknown ? keyof Union : never;
 
 type WorkloadClusterSections = {
-  [Name in KeysOf<ClusterOptions>]: z.ZodPrefault<Extract<ClusterOptions, Record<Name, unknown>>[Name]>;
+  [Name in KeysOf<ClusterOptions>]: z.ZodPrefault<Extract<ClusterOptions, Record<Name, z.ZodObject>>[Name]>;
 };
 
 function withDefaults(sections: [string, z.ZodObject][]): Record<string, z.ZodType> {
