@@ -5,6 +5,7 @@ import type { Panel, RowPanel } from "@grafana/grafana-foundation-sdk/dashboard"
 import { alertSeries, dashboardsFor, datasourceUid, listQueries, type Dashboard } from "./index.ts";
 import { knownMetrics, resultLabels } from "../alerts/testing/expression.ts";
 import { createOptions } from "./testing/options.ts";
+import { workloadDashboards } from "./workloads/index.ts";
 
 for (const system of systemNames) {
   const options = { ...createOptions(system), standbys: true };
@@ -99,7 +100,7 @@ for (const system of systemNames) {
         metricsIn(expression).map((metric) => metric.replace(/_(?:bucket|count|sum)$/, "")),
       );
       const { workload } = systems[system];
-      const own = workload === "tasks" || workload === "inference" ? Object.values(metricsOf(system)[workload]) : [];
+      const own = workload in workloadDashboards ? Object.values(metricsOf(system)[workload]) : [];
       const shared = Object.values(metricsOf(system).node).filter((name) =>
         /^[a-z]+_(?:backup|fault_tolerance|recovery|region)_/.test(name),
       );
@@ -158,7 +159,7 @@ describe("dashboard options", () => {
 
 function workloadDashboardNames(system: SystemName): string[] {
   const { workload } = systems[system];
-  return workload === "tasks" || workload === "inference" ? [workload] : [];
+  return workload in workloadDashboards ? [workload] : [];
 }
 
 function getQueries(dashboards: readonly Dashboard[]) {

@@ -4,9 +4,18 @@ import { p2pRuns } from "../implicit-values.ts";
 import { readNodeConfig } from "../node-config.ts";
 import { isSystemName, systemNames, systemPresets, systems } from "./systems.ts";
 
-test("each system has its own workload and metric prefix", () => {
+/** A fixed list, so that registering a workload does not break these tests. */
+const sampleSystems = ["ollamamax", "coordinator", "grape", "maif"] as const;
+
+test("systems keep their order, workload, metric prefix and metrics port", () => {
+  assert.deepEqual(systemNames.slice(0, sampleSystems.length), sampleSystems);
   assert.deepEqual(
-    systemNames.map((name) => [name, systems[name].workload, systems[name].metricPrefix, systems[name].ports.metrics]),
+    sampleSystems.map((name) => [
+      name,
+      systems[name].workload,
+      systems[name].metricPrefix,
+      systems[name].ports.metrics,
+    ]),
     [
       ["ollamamax", "inference", "ollama_", 9090],
       ["coordinator", "tasks", "coordinator_", 9090],
@@ -38,7 +47,7 @@ test("libp2p runs in clusters that transfer models or files, or if the config en
     return p2pRuns(value);
   };
   assert.deepEqual(
-    systemNames.map((system) => runs(system)),
+    sampleSystems.map((system) => runs(system)),
     [true, false, false, true],
   );
   assert.equal(runs("ollamamax", { cluster: {} }), false);
