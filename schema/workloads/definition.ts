@@ -36,8 +36,11 @@ export interface SystemDefinition<Name extends string = string> {
   };
   /** The ports that its clients expect. The preset sets those that differ from the defaults of the options. */
   ports: { api: number; metrics: number; p2p: number; consensusPeer?: number };
-  /** Its defaults in file format (snake_case). It sets no peer port, because a single node has no etcd to listen on it. */
-  preset: Readonly<Record<string, unknown>>;
+  /**
+   * Its defaults in file format (snake_case), with a data directory that no other system uses. It sets no peer port, because
+   * a single node has no etcd to listen on it.
+   */
+  preset: Readonly<{ [section: string]: unknown; storage: { [option: string]: unknown; data_dir: string } }>;
 }
 
 /** The parts of a definition from which the types of the cluster spec and of the metric registry are derived. */
