@@ -1,5 +1,6 @@
 /** Describes, for previews, which ports a cluster exposes and what authentication they require. Pure. */
 import { type ClusterSpec, clientTlsOf, isLoopback, type NodeConfig, reachOf, snakeCase } from "@quorumkit/schema";
+import { groupBy } from "@quorumkit/schema/internal/kit/maps.ts";
 import { bracketIpv6, type Endpoint } from "./endpoints.ts";
 import type { PlannedNode } from "./plan.ts";
 import type { PlannedService } from "./service.ts";
@@ -82,7 +83,7 @@ export function describeServicePort(
 
 /** Formats one line per listener. Listeners that differ only by port share a line. */
 export function describeListeners(listeners: readonly Listener[]): string[] {
-  const groups = Map.groupBy(listeners, ({ what, host, needs }) => JSON.stringify([what, host, needs]));
+  const groups = groupBy(listeners, ({ what, host, needs }) => JSON.stringify([what, host, needs]));
   return [...groups.values()].flatMap((group) => {
     const [first] = group;
     if (first === undefined) return [];

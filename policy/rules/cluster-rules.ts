@@ -13,6 +13,7 @@ import {
   type ClusterSpec,
   type NodeConfig,
 } from "@quorumkit/schema";
+import { groupBy } from "@quorumkit/schema/internal/kit/maps.ts";
 import { getResourceConfig, type DiscoveredConfig, validateConfig, findSourcePart } from "../configs/node-configs.ts";
 import { findKubernetesConfigs } from "../configs/kubernetes.ts";
 import { isKitObject, findMemberSets, listKubernetesObjects, getReplicas } from "../kubernetes/object.ts";
@@ -111,7 +112,7 @@ function findKubernetesClusters(resources: readonly Resource[]): DiscoveredClust
 /** Finds clusters whose nodes are kit resources: nodes with the same parent and cluster name, plus their listed peers. */
 function findKitResourceClusters(resources: readonly Resource[]): DiscoveredCluster[] {
   const nodes = resources.map(getResourceConfig).filter((found) => found !== undefined);
-  const groups = Map.groupBy(nodes, ({ cluster }) => cluster);
+  const groups = groupBy(nodes, ({ cluster }) => cluster);
   return [...groups.values()].flatMap((configs) => {
     const values = configs.map((config) => validateConfig(config).value).filter((value) => value !== undefined);
     // A node with a join address belongs to a cluster of which this stack has only a part.

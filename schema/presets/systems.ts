@@ -5,8 +5,8 @@ import { getWorkload, type SystemName, type Workload, type WorkloadName, workloa
 export type { SystemName };
 
 /** The names of all systems. */
-export const systemNames: readonly SystemName[] = workloads
-  .toSorted((a, b) => Number(b.system.listedFirst ?? false) - Number(a.system.listedFirst ?? false))
+export const systemNames: readonly SystemName[] = [...workloads]
+  .sort((a, b) => Number(b.system.listedFirst ?? false) - Number(a.system.listedFirst ?? false))
   .map(({ system }) => system.name);
 
 /** Builds a record with one entry for each system. */

@@ -1,5 +1,6 @@
 /** Classifies requests into routes by method and path. */
 import { type ClusterSpec, systems } from "@quorumkit/schema";
+import { groupBy } from "@quorumkit/schema/internal/kit/maps.ts";
 import { getRouteTable, globalRouteTables, type RouteTable } from "@quorumkit/schema/internal/workloads.ts";
 import { isStandby, regionRoutes } from "./regions.ts";
 import { block } from "./syntax.ts";
@@ -25,7 +26,7 @@ export function routeMaps(spec: Pick<ClusterSpec, "system" | "regions">): string
   const health = anyOf([...healthPaths, paths.health]);
   const safe = "(?:GET|HEAD|OPTIONS)";
   const table = getRouteTable(spec.system);
-  const classesByKind = Map.groupBy(Object.entries(table.classes), ([, { kind }]) => kind);
+  const classesByKind = groupBy(Object.entries(table.classes), ([, { kind }]) => kind);
   return [
     ...block("map $request_uri $request_path", [`"~^(?<path_alone>[^?#]*)" $path_alone;`, `default "";`]),
     ...block(`map "${conditions}" $conditional`, [`"" "";`, "default conditional;"]),
