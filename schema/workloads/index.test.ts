@@ -1,9 +1,9 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
 import { clusterSpecSchema } from "../cluster-spec.ts";
-import { camelCase } from "../kit/naming.ts";
-import { schemaAt, unwrap } from "../kit/walk.ts";
-import { workloads } from "./index.ts";
+import { camelCase, wirePath } from "../kit/naming.ts";
+import { listOptions, schemaAt, unwrap } from "../kit/walk.ts";
+import { engines, workloads } from "./index.ts";
 
 test("names, systems, metric prefixes and jobs are unique", () => {
   const columns = [
@@ -33,5 +33,12 @@ test("the options that engines and volumes mention in messages exist", () => {
       .flat()
       .flatMap(({ options }) => Object.values(options));
     for (const path of paths) assert.ok(schemaAt(clusterSpecSchema, path.split(".").map(camelCase)), path);
+  }
+});
+
+test("the option for an engine's URL is hot, because members and gateways share all other options on Kubernetes", () => {
+  const options = listOptions(clusterSpecSchema);
+  for (const { url } of engines.map((engine) => engine.options)) {
+    assert.equal(options.find(({ path }) => wirePath(path) === url)?.details.apply, "hot", url);
   }
 });
