@@ -20,7 +20,7 @@ import { restoreRules } from "./restore.ts";
 import type { Rule } from "./rule.ts";
 import { securityRules } from "./security.ts";
 import { storageRules } from "./storage.ts";
-import { createDatasetRules } from "./datasets.ts";
+import { createDatasetRules, createSingleMemberRules } from "./datasets.ts";
 
 const datasetRules = workloads.map(({ system, data }) => createDatasetRules(system.name, data));
 
@@ -54,6 +54,7 @@ export const clusterRules: readonly Rule<ClusterSpec>[] = [
   ...regionModeRules,
   ...regionDataRules,
   ...datasetRules.flatMap(({ cluster }) => cluster),
+  ...workloads.flatMap(({ system, data }) => createSingleMemberRules(system.name, data)),
   ...loadBalancerRules,
   ...observabilityRules,
   ...kubernetesRules,

@@ -1,10 +1,10 @@
-/** Rejects standby regions for a workload whose datasets would have to be replicated: a failover would lose them. */
+/** Rejects deployments that would lose a workload's datasets, which quorumkit copies neither to regions nor to members. */
 import type { ClusterSpec } from "../cluster-spec.ts";
 import type { NodeConfig } from "../node-config.ts";
 import type { WorkloadData } from "../workloads/data.ts";
 import { standbyNodeExample } from "./multi-region.ts";
 import { threeRegions } from "./region-examples.ts";
-import type { Rule, Violation } from "./rule.ts";
+import { type Rule, type Violation, violationIf } from "./rule.ts";
 
 /** Returns the rules for one workload, or none if it declares no replicated dataset. */
 export function createDatasetRules(
@@ -41,4 +41,26 @@ export function createDatasetRules(
       },
     ],
   };
+}
+
+/** Returns the rule that limits a workload to one member if a backup, which has only the leader's files, could lack some. */
+export function createSingleMemberRules(system: string, { datasets }: WorkloadData): Rule<ClusterSpec>[] {
+  const local = datasets.filter((dataset) => dataset.backup && dataset.onEveryMember !== true);
+  if (local.length === 0) return [];
+  const names = local.map(({ name }) => name).join(", ");
+  return [
+    {
+      id: `${system}-has-one-member`,
+      severity: "error",
+      description: `System ${system} supports only one member, because its datasets are not copied between members.`,
+      reads: ["system", "members"],
+      check: (spec) =>
+        violationIf(spec.system === system && spec.members > 1, {
+          path: "members",
+          message: `system ${system} does not copy its files (${names}) between members, so backups would be incomplete`,
+          want: "1",
+        }),
+      counterexample: { system, members: 3 },
+    },
+  ];
 }

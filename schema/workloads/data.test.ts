@@ -2,7 +2,7 @@ import assert from "node:assert/strict";
 import { test } from "node:test";
 import { readClusterSpec, readNodeConfig } from "../index.ts";
 import { layer } from "../kit/maps.ts";
-import { createDatasetRules } from "../rules/datasets.ts";
+import { createDatasetRules, createSingleMemberRules } from "../rules/datasets.ts";
 import { hasReplicatedData, noData, type WorkloadData } from "./data.ts";
 import { keyspaces, workloads } from "./index.ts";
 
@@ -71,4 +71,18 @@ test("a replicated dataset rules out standby regions for its own system", () => 
   );
   assert.match(violations[0]?.message ?? "", /its files \(blobs\) are not replicated between regions/);
   assert.deepEqual(createDatasetRules("maif", noData), { cluster: [], node: [] });
+});
+
+test("a backed-up dataset rules out several members, unless the workload copies it to all of them", () => {
+  const dataset = { name: "blobs", kind: "primary", backup: true, replication: "regional" } as const;
+  const spec = readClusterSpec({ name: "orders", system: "coordinator" }).value ?? assert.fail("the spec is invalid");
+  const check = (declared: WorkloadData["datasets"][number], members: number, system = "coordinator") =>
+    createSingleMemberRules(system, { ...noData, datasets: [declared] })
+      .flatMap((rule) => rule.check({ ...spec, members }))
+      .map(({ path }) => path);
+  assert.deepEqual(check(dataset, 3), ["members"]);
+  assert.deepEqual(check(dataset, 1), []);
+  assert.deepEqual(check(dataset, 3, "maif"), []);
+  assert.deepEqual(check({ ...dataset, onEveryMember: true }, 3), []);
+  assert.deepEqual(check({ ...dataset, backup: false }, 3), []);
 });

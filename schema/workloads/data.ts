@@ -34,7 +34,12 @@ export type Dataset = {
   /** Datasets cannot be replicated yet, so `standby` rules out standby regions. */
   replication: Keyspace["replication"];
 } & (
-  | { kind: "primary"; backup: boolean }
+  | {
+      kind: "primary";
+      backup: boolean;
+      /** The workload copies each file to every member. Otherwise a dataset that is backed up rules out several members. */
+      onEveryMember?: true;
+    }
   /** The workload rebuilds it from its other data if the directory is empty or missing. A restore empties it. */
   | { kind: "derived"; backup: false }
 );
