@@ -1,7 +1,7 @@
 /** Failure modes with a real etcd: each has its own error code, and etcd recovers if it can. */
 import assert from "node:assert/strict";
 import { execFile } from "node:child_process";
-import { mkdir, readdir, readFile, rm, statfs, writeFile } from "node:fs/promises";
+import { mkdir, readdir, readFile, writeFile } from "node:fs/promises";
 import { join } from "node:path";
 import { test, type TestContext } from "node:test";
 import { setTimeout as delay } from "node:timers/promises";
@@ -11,6 +11,7 @@ import { recordingLog } from "../node/testing/in-process-node.ts";
 import { EtcdClient } from "../store/etcd/client.ts";
 import { startManagedEtcd } from "./managed-etcd.ts";
 import type { EtcdPlan } from "./plan.ts";
+import { fillDisk } from "../../test/support/disk.ts";
 import { freePorts } from "../../test/support/ports.ts";
 import {
   addCleanup,
@@ -194,14 +195,12 @@ test("reports a full disk and recovers automatically with all acknowledged write
   addCleanup(t, () => {
     client.close();
   });
-  const { bavail, bsize } = await statfs(directory);
-  const filling = join(directory, "filling");
-  await writeFile(filling, Buffer.alloc(bavail * bsize));
+  const freeDisk = await fillDisk(directory);
   const full = waitForState(etcd, ({ reason }) => reason?.code === "etcd-disk-full");
   const acknowledged = await writeUntilRejected(client);
   const { reason } = await full;
   assert.match(reason?.message ?? "", /is full\. Make space/);
-  await rm(filling);
+  await freeDisk();
   await etcd.whenServing();
   const { kvs } = await client.range({ key: Buffer.from("kv/"), range_end: Buffer.from("kv0"), keys_only: true });
   const keys = kvs.map(({ key }) => key.toString());
