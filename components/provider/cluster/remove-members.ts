@@ -49,7 +49,7 @@ interface PreparedRemovals {
 }
 
 interface RemovalsWithStatuses {
-  sightings: readonly MemberStatus[];
+  statuses: readonly MemberStatus[];
   removals: PreparedRemovals;
 }
 
@@ -64,11 +64,11 @@ export async function prepareRemovals(
 ): Promise<RemovalsWithStatuses> {
   const plan = async () => {
     const statuses = await probe();
-    return { sightings: statuses, removals: planMemberRemovals(statuses, dropped) };
+    return { statuses, removals: planMemberRemovals(statuses, dropped) };
   };
   const { seen } = await poll(plan, ({ removals }) => "ids" in removals, patience, signal);
-  const { sightings: statuses, removals } = seen;
-  if ("ids" in removals) return { sightings: statuses, removals };
+  const { statuses, removals } = seen;
+  if ("ids" in removals) return { statuses, removals };
   throw new Error(
     `${dropped.map(({ id }) => id).join(" and ")} can't be removed: ${removals.refusal}. ` +
       "Nothing was removed. Fix: set members back and run pulumi up, which starts what is down; then set it again.",

@@ -92,7 +92,7 @@ export interface RolloutRequest {
 
 interface RolloutPlan {
   plan: RolloutAction;
-  sightings: MemberStatus[];
+  statuses: MemberStatus[];
 }
 
 export interface WaitOptions extends Pick<Context, "log" | "signal"> {
@@ -103,7 +103,7 @@ export interface WaitOptions extends Pick<Context, "log" | "signal"> {
 /** Probes the members once and plans the rollout. */
 export async function planRollout(api: NodeApi, request: RolloutRequest, signal: AbortSignal): Promise<RolloutPlan> {
   const statuses = await probeMembers(api, request.nodes, signal);
-  return { plan: evaluateRollout(statuses, request), sightings: statuses };
+  return { plan: evaluateRollout(statuses, request), statuses };
 }
 
 /** Returns the action to take before the first member is stopped. Pure. */
@@ -155,13 +155,13 @@ export async function requireSafeRollout(
 /** Carries out a plan by transferring leadership to a member that restarts last or not at all. */
 async function applyRolloutPlan(
   api: LeaderApi,
-  { plan, sightings: statuses }: RolloutPlan,
+  { plan, statuses }: RolloutPlan,
   request: RolloutRequest,
   options: WaitOptions,
 ): Promise<void> {
   await warnIfRepair(plan, options);
   if (plan.kind !== "transfer") return;
-  await transferLeadership(api, { to: plan.to, sightings: statuses }, options);
+  await transferLeadership(api, { to: plan.to, statuses }, options);
   const others = request.rolling.filter((id) => id !== plan.to).join(", ");
   await options.log("info", `${plan.to} leads while ${others} restart`);
 }
@@ -184,7 +184,7 @@ export function describeRolloutAction(plan: RolloutAction): string[] {
 
 async function transferLeadership(
   api: LeaderApi,
-  { to, sightings: statuses }: { to: string; sightings: readonly MemberStatus[] },
+  { to, statuses }: { to: string; statuses: readonly MemberStatus[] },
   { patience, signal }: WaitOptions,
 ): Promise<void> {
   const leader = findAgreedLeader(statuses);

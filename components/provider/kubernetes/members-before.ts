@@ -260,7 +260,7 @@ async function prepareChanges(
   options: WaitOptions,
 ): Promise<readonly MemberStatus[]> {
   if (rolling.length > 0 && !begun && nodes.length > 1) {
-    const { plan, sightings: statuses } = await requireSafeRollout(
+    const { plan, statuses } = await requireSafeRollout(
       api,
       createRolloutRequest(nodes, { rolling, dropped }),
       options,
@@ -272,7 +272,7 @@ async function prepareChanges(
   if (dropped.length === 0) return probe();
   const found = await prepareRemovals(probe, pickNodes(nodes, dropped), options);
   await removeMembers(api, found.removals, options);
-  return found.sightings;
+  return found.statuses;
 }
 
 /** Like `prepareChanges` for a cluster that spans regions, where no member is removed ({@link rejectVoterChanges}). */

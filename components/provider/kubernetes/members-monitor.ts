@@ -145,7 +145,7 @@ export class MembersMonitor {
       elsewhere !== undefined && running && statuses.every(isWaitingForMembers)
         ? statuses.map((memberStatus) => describeWaiting(memberStatus, elsewhere))
         : [];
-    const next = this.#findReplaceablePods(set, { pods, sightings: statuses, wanted: desired });
+    const next = this.#findReplaceablePods(set, { pods, statuses, wanted: desired });
     const quorumBlockers = statuses
       .filter(({ node }) => elsewhere !== undefined && next.some((pod) => pod.metadata.name === node.id))
       .flatMap((memberStatus) => findQuorumBlocker(memberStatus) ?? []);
@@ -170,9 +170,9 @@ export class MembersMonitor {
     { metadata, spec, status }: StatefulSet,
     {
       pods,
-      sightings: statuses,
+      statuses,
       wanted: desired,
-    }: { pods: readonly (Pod | undefined)[]; sightings: readonly MemberStatus[]; wanted: DesiredPod },
+    }: { pods: readonly (Pod | undefined)[]; statuses: readonly MemberStatus[]; wanted: DesiredPod },
   ): Pod[] {
     if (spec.updateStrategy.type !== "OnDelete" || status.observedGeneration < metadata.generation) return [];
     const views = statuses.flatMap(({ view }) => (isView(view) ? view.members : []));
