@@ -38,6 +38,11 @@ export function layer(...layers: readonly Readonly<Record<string, unknown>>[]): 
 /** Like `Map.groupBy`, which the Node.js 18 or 20 that runs a user's Pulumi program does not have. */
 export function groupBy<Item, Key>(items: Iterable<Item>, getKey: (item: Item) => Key): Map<Key, Item[]> {
   const groups = new Map<Key, Item[]>();
-  for (const item of items) groups.set(getKey(item), [...(groups.get(getKey(item)) ?? []), item]);
+  for (const item of items) {
+    const key = getKey(item);
+    const group = groups.get(key);
+    if (group) group.push(item);
+    else groups.set(key, [item]);
+  }
   return groups;
 }
