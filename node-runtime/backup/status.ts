@@ -1,8 +1,8 @@
 /** The cluster's backup status: a single record in the store, written by the nodes that create and verify backups. */
 import type { Logger } from "pino";
 import { z } from "zod";
+import { parseJson } from "@quorumkit/schema/internal/kit/json.ts";
 import type { ClusterEvent } from "../cluster/events/event.ts";
-import { parseJson } from "../common/http-client-helpers.ts";
 import type { Entry, Store } from "../store/store.ts";
 import type { Coverage } from "./writer/delta-recorder.ts";
 import { isInFuture } from "./repository/timelines.ts";

@@ -3,7 +3,7 @@ import { lookup } from "node:dns/promises";
 import { Agent as HttpAgent, request as httpRequest, type RequestOptions } from "node:http";
 import { Agent as HttpsAgent, request as httpsRequest } from "node:https";
 import { z } from "zod";
-import { parseJson } from "../common/http-client-helpers.ts";
+import { parseJson } from "@quorumkit/schema/internal/kit/json.ts";
 import { withTimeout } from "../common/phases.ts";
 import { describeError } from "../config/file.ts";
 import type { BalancedNode } from "./config.ts";

@@ -1,8 +1,8 @@
 /** `regions …`: needs only the URL of one reachable region and the admin token, not Pulumi or cloud access. */
 import { readFile } from "node:fs/promises";
 import { z } from "zod";
+import { parseJson } from "@quorumkit/schema/internal/kit/json.ts";
 import { clockLeewayMilliseconds } from "../cluster/peer-auth/signer.ts";
-import { parseJson } from "../common/http-client-helpers.ts";
 import { CallError, RegionHttpClient } from "../regions/http-client.ts";
 import {
   comparePositions,

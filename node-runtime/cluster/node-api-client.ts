@@ -3,11 +3,12 @@ import { readFile } from "node:fs/promises";
 import { connect } from "node:net";
 import { tlsPortOf, type NodeConfig } from "@quorumkit/schema";
 import { Agent, request } from "undici";
+import { parseJson } from "@quorumkit/schema/internal/kit/json.ts";
 import { readCredentials, readJoinToken } from "../config/credentials.ts";
 import { getPeerApiUrl, readPeerTls } from "./peer-auth/peer-tls.ts";
 import { computeDigest, PeerSigner } from "./peer-auth/signer.ts";
 import { formatUrl } from "../etcd/plan.ts";
-import { appendPath, describeConnectionError, parseJson, readLimited } from "../common/http-client-helpers.ts";
+import { appendPath, describeConnectionError, readLimited } from "../common/http-client-helpers.ts";
 import { planListeners } from "../http/listeners.ts";
 
 export interface NodeTarget {

@@ -4,7 +4,7 @@ import { existsSync } from "node:fs";
 import { access, open, readFile, rename, rm } from "node:fs/promises";
 import { dirname, join } from "node:path";
 import { shellQuote } from "@quorumkit/schema";
-import { parseJson } from "./http-client-helpers.ts";
+import { parseJson } from "@quorumkit/schema/internal/kit/json.ts";
 
 /**
  * Replaces a file atomically (temporary file, fsync, rename, directory fsync). Readers see the complete old or new content,

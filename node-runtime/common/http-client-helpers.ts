@@ -34,15 +34,6 @@ export async function readLimited(
   return Buffer.concat(parts).toString("utf8");
 }
 
-/** Returns undefined if the text is not valid JSON. */
-export function parseJson(text: string): unknown {
-  try {
-    return JSON.parse(text) as unknown;
-  } catch {
-    return undefined;
-  }
-}
-
 /** Appends a path to a configured URL. `new URL(path, base)` would drop the URL's own path, and so call a different server. */
 export function appendPath(base: string, path: string): string {
   return base.replace(/\/+$/, "") + path;

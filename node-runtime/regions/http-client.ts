@@ -2,7 +2,8 @@
 import { rootCertificates } from "node:tls";
 import { Agent, request } from "undici";
 import type { z } from "zod";
-import { appendPath, describeConnectionError, parseJson } from "../common/http-client-helpers.ts";
+import { parseJson } from "@quorumkit/schema/internal/kit/json.ts";
+import { appendPath, describeConnectionError } from "../common/http-client-helpers.ts";
 import { raceAbort } from "../common/race-abort.ts";
 
 /** `status` is undefined if there was no response. */

@@ -1,5 +1,5 @@
 /** The JSON keyspace in the store. Keys have their own prefix, and values are the JSON text as received. */
-import { parseJson } from "../../common/http-client-helpers.ts";
+import { parseJson } from "@quorumkit/schema/internal/kit/json.ts";
 import { ApiProblem } from "../../http/problem.ts";
 import { getPrefixEnd } from "../../store/keys.ts";
 import type { Compare, Consistency, Entry, Store, WatchEvent } from "../../store/store.ts";

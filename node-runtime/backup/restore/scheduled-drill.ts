@@ -2,7 +2,7 @@
 import { spawn } from "node:child_process";
 import type { Logger } from "pino";
 import { z } from "zod";
-import { parseJson } from "../../common/http-client-helpers.ts";
+import { parseJson } from "@quorumkit/schema/internal/kit/json.ts";
 import { failureReason } from "../../common/failure-reason.ts";
 import { drillResult, type DrillResult } from "../status.ts";
 import { nodeCommand } from "./throwaway-node.ts";

@@ -7,7 +7,7 @@ import { createInterface } from "node:readline";
 import { fileURLToPath } from "node:url";
 import { engineOfNode, type NodeConfig, readNodeConfig } from "@quorumkit/schema";
 import { workloads } from "@quorumkit/schema/internal/workloads.ts";
-import { parseJson } from "../../common/http-client-helpers.ts";
+import { parseJson } from "@quorumkit/schema/internal/kit/json.ts";
 import { failureReason } from "../../common/failure-reason.ts";
 import { getLauncherPrefix } from "../../common/programs.ts";
 import { BackupError } from "../errors.ts";

@@ -3,7 +3,8 @@ import { Agent as HttpAgent, request as requestHttp, type IncomingMessage } from
 import { Agent as HttpsAgent, request as requestHttps } from "node:https";
 import type { Logger } from "pino";
 import type { z } from "zod";
-import { appendPath, describeConnectionError, parseJson, readLimited } from "../../common/http-client-helpers.ts";
+import { parseJson } from "@quorumkit/schema/internal/kit/json.ts";
+import { appendPath, describeConnectionError, readLimited } from "../../common/http-client-helpers.ts";
 import type { LiveConfig } from "../../config/live-config.ts";
 import type { CertificateSet } from "../../tls/certificates.ts";
 import { PeerCircuitBreakers, circuitBreakersEnabled } from "../circuit-breakers.ts";

@@ -1,6 +1,6 @@
 /** Schemas of the per-node JSON records in the store. */
 import { z } from "zod";
-import { parseJson } from "../../common/http-client-helpers.ts";
+import { parseJson } from "@quorumkit/schema/internal/kit/json.ts";
 
 /** `cluster/nodes/<node id>`: exists while the node is up. */
 export const presenceRecord = z.object({

@@ -5,7 +5,7 @@
  */
 import type { Stream } from "@libp2p/interface";
 import type { z } from "zod";
-import { parseJson } from "../../common/http-client-helpers.ts";
+import { parseJson } from "@quorumkit/schema/internal/kit/json.ts";
 
 /** Number of bytes to read ahead before pausing the sender. */
 const readAheadBytes = 512 * 1024;

@@ -1,7 +1,7 @@
 /** The oauth2 provider: verifies JWTs with the provider's JWKS, and opaque tokens by introspection. */
 import type { NodeConfig } from "@quorumkit/schema";
 import type { JWTVerifyGetKey } from "jose";
-import { parseJson } from "../../../common/http-client-helpers.ts";
+import { parseJson } from "@quorumkit/schema/internal/kit/json.ts";
 import { remoteJwks, verifyJwt } from "./jwt.ts";
 import {
   clockToleranceSeconds,

@@ -2,7 +2,7 @@
 import type { IncomingMessage } from "node:http";
 import type { FastifyInstance, FastifyRequest } from "fastify";
 import { describeJsonFault } from "@quorumkit/schema";
-import { parseJson } from "../../../common/http-client-helpers.ts";
+import { parseJson } from "@quorumkit/schema/internal/kit/json.ts";
 import { allowSlowBody } from "../../../http/error-handlers.ts";
 import { checkDepth } from "../../../http/json-body.ts";
 import { ApiProblem } from "../../../http/problem.ts";

@@ -1,6 +1,6 @@
 /** Ollama's model management operations. The workload replicates models to other backends automatically. */
 import type { FastifyReply, FastifyRequest } from "fastify";
-import { parseJson } from "../../../common/http-client-helpers.ts";
+import { parseJson } from "@quorumkit/schema/internal/kit/json.ts";
 import { ApiProblem } from "../../../http/problem.ts";
 import { getModelFilter, requireAllowed } from "../access.ts";
 import { withTag } from "../model-name.ts";

@@ -1,8 +1,8 @@
 /** Announces this node's backends in the store, under a lease that expires when the node goes down. */
 import type { Logger } from "pino";
 import { z } from "zod";
+import { parseJson } from "@quorumkit/schema/internal/kit/json.ts";
 import { RenewableLease } from "../../../cluster/renewable-lease.ts";
-import { parseJson } from "../../../common/http-client-helpers.ts";
 import { Loop } from "../../../common/loop.ts";
 import type { LeaseId, Operation, Store } from "../../../store/store.ts";
 import type { AnnouncedBackend } from "../types.ts";

@@ -2,7 +2,7 @@
 import { lstat, mkdir, readdir, readFile, rm, stat, writeFile } from "node:fs/promises";
 import { dirname, join } from "node:path";
 import { z } from "zod";
-import { parseJson } from "../../../common/http-client-helpers.ts";
+import { parseJson } from "@quorumkit/schema/internal/kit/json.ts";
 import type { P2pView } from "../../../p2p/view.ts";
 import type { BackendClient } from "../proxy/backend-client.ts";
 import { hasBlob, type Layer, parseLayers, installBlob, installManifest, removeLink } from "./files.ts";

@@ -7,7 +7,7 @@ import { constants } from "node:fs";
 import { chmod, copyFile, lstat, mkdir, open, rename, rm, stat, utimes, writeFile } from "node:fs/promises";
 import { dirname, join } from "node:path";
 import { z } from "zod";
-import { parseJson } from "../../../common/http-client-helpers.ts";
+import { parseJson } from "@quorumkit/schema/internal/kit/json.ts";
 import { syncDirectories } from "../../../common/files.ts";
 import { parseModelName } from "../model-name.ts";
 

@@ -1,7 +1,7 @@
 /** Model operations that a node runs on its own backends: pull, delete and load. */
 import { createInterface } from "node:readline";
 import type { Dispatcher } from "undici";
-import { parseJson } from "../../../common/http-client-helpers.ts";
+import { parseJson } from "@quorumkit/schema/internal/kit/json.ts";
 import type { BackendClient, ControlRequest } from "../proxy/backend-client.ts";
 
 /** An operation failed. The message is Ollama's own. */

@@ -4,8 +4,8 @@
  */
 import type { Logger } from "pino";
 import { z } from "zod";
+import { parseJson } from "@quorumkit/schema/internal/kit/json.ts";
 import { PrefixMirror } from "../../../cluster/prefix-mirror.ts";
-import { parseJson } from "../../../common/http-client-helpers.ts";
 import type { Store } from "../../../store/store.ts";
 import { modelKey, withTag } from "../model-name.ts";
 import type { ModelCopy } from "../types.ts";
