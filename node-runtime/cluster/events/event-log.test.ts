@@ -78,3 +78,22 @@ test("lists by type and before a sequence number, across pages", async (t) => {
   );
   assert.equal((await log.list({ limit: 1000 })).length, 251);
 });
+
+test("a condition guards every batch, and the extra operations follow the last event", async (t) => {
+  const store = await openStore(t);
+  const log = new EventLog({ store });
+  const events = Array.from({ length: 45 }, (_unused, index) => nodeUp(`up-${index}`));
+  const ifAtRevision = (value: number) =>
+    ({
+      compare: [{ key: "roster", target: "modRevision", operator: "=", value }],
+      then: [{ operation: "put", key: "roster", value: "new" }],
+    }) as const;
+
+  await log.appendAll(events, ifAtRevision(7));
+  assert.deepEqual(await log.list({ limit: 100 }), []);
+  assert.equal(await store.get("roster"), null);
+
+  await log.appendAll(events, ifAtRevision(0));
+  assert.equal((await log.list({ limit: 100 })).length, 45);
+  assert.equal((await store.get("roster"))?.value, "new");
+});

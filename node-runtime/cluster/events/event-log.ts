@@ -64,11 +64,18 @@ export class EventLog {
     }
   }
 
-  /** Writes any number of events in order. A retry after a failure skips those already written. */
-  async appendAll(events: readonly ClusterEvent[]): Promise<void> {
-    for (let from = 0; from < events.length; from += maxEventsPerTransaction) {
-      await this.append(events.slice(from, from + maxEventsPerTransaction));
+  /**
+   * Writes any number of events in order, in batches. A retry after a failure skips those already written.
+   * @param extraTxn its conditions guard every batch, and its operations are committed with the last one
+   */
+  async appendAll(events: readonly ClusterEvent[], extraTxn: ExtraTxn = {}): Promise<void> {
+    let rest = events;
+    while (rest.length > maxEventsPerTransaction) {
+      const written = await this.append(rest.slice(0, maxEventsPerTransaction), { ...extraTxn, then: [] });
+      if (written === undefined) return;
+      rest = rest.slice(maxEventsPerTransaction);
     }
+    await this.append(rest, extraTxn);
   }
 
   /** Lists events, newest first, from this node's possibly stale data. */

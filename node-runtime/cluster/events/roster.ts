@@ -109,7 +109,7 @@ export class RosterReconciler {
     const round = entry?.modRevision ?? 0;
     // The first roster describes the bootstrap, so no member counts as added.
     const drafts = before === undefined ? [] : diffRosters(before, after, { at: new Date(now()), by: nodeId, round });
-    await events.append(drafts.slice(0, 20), {
+    await events.appendAll(drafts, {
       compare: [{ key: rosterKey, target: "modRevision", operator: "=", value: round }],
       then: [{ operation: "put", key: rosterKey, value }],
     });
