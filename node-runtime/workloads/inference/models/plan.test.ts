@@ -47,6 +47,8 @@ test("pulls the model if no blocks are available and pulls are allowed", () => {
     plan({ backends, own: [{ ...own, modelsDirectory: null }] }).needs.map(({ way }) => way.kind),
     ["pull"],
   );
+  const mixedCase = plan({ backends, pulls: { enabled: true, registries: ["Registry.Ollama.ai"] } });
+  assert.deepEqual(mixedCase.needs[0]?.way, { kind: "pull" });
   const denied = plan({ backends, pulls: { enabled: true, registries: ["example.com"] } });
   assert.deepEqual(
     [denied.needs, denied.stuck.map(({ reason }) => reason)],

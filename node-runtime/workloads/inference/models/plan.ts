@@ -170,7 +170,7 @@ function chooseTransfer(
   if (need.outdated) return "another version of it is there, and no node gives blocks of the newest";
   const registry = getRegistry(need.model) ?? "";
   if (!pulls.enabled) return "no node gives blocks of it to this backend, and inference.pulls.enabled is false";
-  if (pulls.registries.includes(registry)) return { kind: "pull" };
+  if (pulls.registries.some((allowed) => allowed.toLowerCase() === registry)) return { kind: "pull" };
   return `no node gives blocks of it to this backend, and ${registry} is not in inference.pulls.registries`;
 }
 
