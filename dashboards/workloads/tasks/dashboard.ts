@@ -16,7 +16,8 @@ export function tasksDashboard(context: DashboardContext): DashboardDefinition {
 function queueRow({ metrics: { tasks }, select: { nodes } }: DashboardContext): Row {
   // Every node reports cluster-wide values, but a node that is starting may not have them yet.
   const inStatus = (status: string): string => maximum(nodes(tasks.tasks, { status: `=${status}` }));
-  const queueUsage = `${inStatus("pending")} / ${maximum(nodes(tasks.queueLimit))}`;
+  const queued = sum(maximum(nodes(tasks.tasks, { status: "=~pending|scheduled" }), "status"));
+  const queueUsage = `${queued} / ${maximum(nodes(tasks.queueLimit))}`;
   return {
     title: "Queue",
     panels: [
@@ -36,7 +37,7 @@ function queueRow({ metrics: { tasks }, select: { nodes } }: DashboardContext): 
         thresholds: neutral(),
       }),
       gauge("Queue", {
-        description: "Used share of the room for waiting tasks (tasks.queue_limit); at 100 % submissions are refused.",
+        description: "Pending and scheduled tasks as a share of tasks.max_queued. At 100 %, submissions are rejected.",
         queries: [{ expression: queueUsage, legend: "queue" }],
         thresholds: badAbove(0.9, 0.7),
         alerts: ["QueueFull"],
