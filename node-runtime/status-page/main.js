@@ -85,7 +85,7 @@ async function refreshDetails(ready) {
 
 /** Fetches the data that changes only with the process or its config. @param {Ready} ready */
 async function refreshStaticData({ started_at: started, config }) {
-  const origin = `${started} ${config.checksum} ${config.generation}`;
+  const origin = `${started} ${config.checksum} ${config.generation} ${config.last_reload?.at ?? ""}`;
   if (origin === latest.origin) return;
   const [nodes, version, effective] = await Promise.all([client.nodes(), client.version(), client.config()]);
   latest.nodes = unwrap("nodes", nodes);

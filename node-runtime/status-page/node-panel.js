@@ -20,6 +20,9 @@ export function showNodeInfo(ready, { status, nodes, version, config }) {
   const built = version === undefined ? "" : ` (Node.js ${version.node}, SQLite ${version.sqlite})`;
   const others = status?.members.filter((member) => !member.self).map((member) => member.node_id) ?? [];
   const reload = ready.config.last_reload;
+  // The unauthenticated probe omits the reason.
+  const reason = config?.last_reload?.error;
+  const rejected = reason === undefined ? "rejected" : `rejected: ${reason}`;
   /** @type {[string, string | undefined][]} */
   const fields = [
     ["Node", ready.node_id],
@@ -43,9 +46,7 @@ export function showNodeInfo(ready, { status, nodes, version, config }) {
     ["Config", `generation ${ready.config.generation}, ${ready.config.checksum.slice(0, 12)}`],
     [
       "Latest reload",
-      reload === null
-        ? undefined
-        : `${formatDateTime(new Date(reload.at))}: ${reload.ok ? "applied" : `refused, ${reload.error ?? ""}`}`,
+      reload === null ? undefined : `${formatDateTime(new Date(reload.at))}: ${reload.ok ? "applied" : rejected}`,
     ],
   ];
   const present = fields.filter((field) => field[1] !== undefined && field[1] !== "");

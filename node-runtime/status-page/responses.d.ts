@@ -10,7 +10,7 @@ export interface Ready {
   config: {
     checksum: string;
     generation: number;
-    last_reload: { ok: boolean; at: string; error?: string } | null;
+    last_reload: { ok: boolean; at: string } | null;
   };
   started_at: string;
   version: string;
@@ -129,6 +129,7 @@ export interface Config {
   checksum: string;
   generation: number;
   file: string | string[] | null;
+  last_reload: { ok: boolean; at: string; error?: string } | null;
 }
 
 /** A model server of the `inference` workload, as this node sees it. */

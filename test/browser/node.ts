@@ -16,6 +16,12 @@ export class NodeProcess {
     this.#node = await spawnNode(this.#setup);
   }
 
+  /** Rewrites the config file and sends SIGHUP. */
+  async reload(changes: Readonly<Record<string, unknown>>): Promise<void> {
+    await this.#setup.write(changes);
+    this.#node?.process.kill("SIGHUP");
+  }
+
   /** Kills the process, like a crash. */
   async kill(): Promise<void> {
     this.#node?.process.kill("SIGKILL");

@@ -170,6 +170,8 @@ test("reports an unreachable node and recovers when it is back", async () => {
   await using node = await startNode();
   const { page, problems } = await openPage(browser, node.url);
   await expectText(page, "#state", "Healthy");
+  // The header may update before the first poll has finished.
+  await page.locator("#facts").getByText("member, leader in term 1").waitFor();
   await node.kill();
   await expectText(page, "#state", "No answer");
   const text = (await page.locator("#no-answer-text").textContent()) ?? "";
@@ -203,4 +205,13 @@ test("shows no tasks for a workload that has none", async () => {
     assert.equal(await page.locator(`#${id}`).isVisible(), false);
   assert.deepEqual(problems, []);
   await page.context().close();
+});
+
+test("shows why a reload was rejected", async () => {
+  await using node = await startNode();
+  const { page } = await openPage(browser, node.url);
+  await expectText(page, "#state", "Healthy");
+  await node.reload({ cluster: { name: "renamed" } });
+  await page.locator("#facts dd", { hasText: "rejected: " }).waitFor({ timeout: 20_000 });
+  assert.match((await readFact(page, "Latest reload")) ?? "", /rejected: .*needs a restart: cluster\.name/);
 });
