@@ -2,7 +2,8 @@
 import type { Logger } from "pino";
 import type { Store } from "../store/store.ts";
 import { CallError } from "./http-client.ts";
-import { replicatedPrefixes, isEmpty, pagesBetween } from "./replicated-keys.ts";
+import { pagesBetween } from "../store/pages.ts";
+import { replicatedPrefixes, isEmpty } from "./replicated-keys.ts";
 import { ReplicaWriter } from "./replica-writer.ts";
 import { type Divergence, findDivergence } from "./divergence.ts";
 import type { Change, StreamLine, Position } from "./schemas.ts";

@@ -3,7 +3,7 @@
  * do not fit into one transaction are staged first, and are committed when the region's state records them.
  */
 import type { Operation, Store } from "../store/store.ts";
-import { pagesWithPrefix } from "./replicated-keys.ts";
+import { pagesWithPrefix } from "../store/pages.ts";
 import type { Change } from "./schemas.ts";
 import { type VersionedState, type RegionState, writeFenced, writeState } from "./state.ts";
 

@@ -1,8 +1,9 @@
 /** The keys that are replicated to standby regions. Events, quotas and logins are regional. */
 import { keyspaces, type ReplicatedKeyspace } from "@quorumkit/schema/internal/workloads.ts";
 import { StateDigest } from "../backup/repository/state-digest.ts";
-import { compareKeys, getPrefixEnd } from "../store/keys.ts";
-import type { Entry, Store } from "../store/store.ts";
+import { compareKeys } from "../store/keys.ts";
+import { type Page, pagesWithPrefix } from "../store/pages.ts";
+import type { Store } from "../store/store.ts";
 
 /** The keyspace of the key-value API, which every system has, and the keyspaces that workloads declare. */
 const replicated: readonly Pick<ReplicatedKeyspace, "prefix" | "isClientWrite">[] = [
@@ -20,35 +21,6 @@ export function isClientWrite(key: string, value: string | null): boolean {
 
 export function isReplicated(key: string): boolean {
   return replicatedPrefixes.some((prefix) => key.startsWith(prefix));
-}
-
-/** All keys in [`start`, `end`) at `revision`. */
-export interface Page {
-  readonly start: string;
-  readonly end: string;
-  readonly entries: readonly Entry[];
-  readonly revision: number;
-}
-
-const pageCharacters = 512 * 1024;
-const firstPageKeys = 16;
-const maxPageKeys = 1_000;
-
-/** Yields pages that cover a key range without gaps. Each page is read on demand. */
-export async function* pagesBetween(store: Store, first: string, last: string): AsyncGenerator<Page, void> {
-  let limit = firstPageKeys;
-  for (let start = first; start !== last;) {
-    const { entries, more, revision } = await store.range({ start, end: last, limit });
-    const end = more ? `${entries.at(-1)?.key ?? start}\0` : last;
-    yield { start, end, entries, revision };
-    const characters = entries.reduce((sum, { key, value }) => sum + key.length + value.length, 1);
-    limit = Math.max(1, Math.min(maxPageKeys, 4 * limit, Math.floor((pageCharacters * entries.length) / characters)));
-    start = end;
-  }
-}
-
-export function pagesWithPrefix(store: Store, prefix: string): AsyncGenerator<Page, void> {
-  return pagesBetween(store, prefix, getPrefixEnd(prefix) ?? prefix);
 }
 
 export async function* replicatedPages(store: Store): AsyncGenerator<Page, void> {

@@ -3,7 +3,8 @@ import { createHash } from "node:crypto";
 import type { z } from "zod";
 import { getPrefixEnd } from "../store/keys.ts";
 import type { Store } from "../store/store.ts";
-import { isClientWrite, pagesWithPrefix } from "./replicated-keys.ts";
+import { pagesWithPrefix } from "../store/pages.ts";
+import { isClientWrite } from "./replicated-keys.ts";
 import type { ReplicaWriter } from "./replica-writer.ts";
 import type { Change, unreplicatedWritesSchema } from "./schemas.ts";
 
