@@ -45,7 +45,7 @@ test("excludes task claims from latency", () => {
     (route) => matches(clientRequests.route, route) && !matches(timedRequests("coordinator").route, route),
   );
   assert.deepEqual(timed.sort(), ["/api/tasks/claim", "/api/v1/tasks/claim"]);
-  assert.deepEqual(timedRequests("grape"), clientRequests);
+  assert.deepEqual(timedRequests("maif"), clientRequests);
 });
 
 test("excludes model responses and forwarded requests from latency", () => {

@@ -1189,98 +1189,119 @@ export interface InferencePullsArgs {
   insecure?: Input<boolean>;
 }
 
-/** Planned, no effect yet: The workload of system grape: collections, documents and search. */
+/** The workload of system grape: collections, documents and search. */
 export interface VectorsArgs {
-  /** Planned, no effect yet: Dimension of vectors in a collection that names none. Default: 1536. Range: 1 to 65535. Unit: dimensions. A change is applied: hot. Since 0.1.0. */
+  /** Dimension of a new collection that specifies none and has no embedding model. Existing collections keep theirs. Default: 1536. Range: 1 to 65535. Unit: dimensions. A change is applied: hot. Since 0.1.0. */
   dimension?: Input<number>;
-  /** Planned, no effect yet: Measure of nearness in a collection that names none. Default: "cosine". A change is applied: hot. Since 0.1.0. */
+  /** Distance metric of a new collection that specifies none. Existing collections keep theirs. Default: "cosine". A change is applied: hot. Since 0.1.0. */
   distance?: Input<"cosine" | "dot" | "l2">;
-  /** Planned, no effect yet: Documents that the cluster takes; a further one gets 507. Default: 10000000. Range: 1 to 1000000000. Unit: documents. A change is applied: hot. Since 0.1.0. */
+  /** Maximum number of documents in all collections together. Further documents get 507. Default: 10000000. Range: 1 to 1000000000. Unit: documents. A change is applied: hot. Since 0.1.0. */
   maxDocuments?: Input<number>;
-  /** Planned, no effect yet: Compresses documents at rest. A change applies to what is written from then on. Default: true. A change is applied: hot. Since 0.1.0. */
+  /** Maximum number of collections. For many tenants, use one collection and a metadata filter. Default: 1000. Range: 1 to 10000. Unit: collections. A change is applied: hot. Since 0.1.0. */
+  maxCollections?: Input<number>;
+  /** Compresses content of 1 KiB or more with zstd. A change applies to later writes. Default: true. A change is applied: hot. Since 0.1.0. */
   compression?: Input<boolean>;
-  /** Planned, no effect yet: Copies of every shard, each on another member. Without it 3, or as many as there are members. Range: 1 to 7. Unit: copies. A change is applied: hot. Since 0.1.0. */
+  /** Planned, no effect yet: Replicas of each shard, each on a different member. For now collections are not sharded, and every member has all documents. Range: 1 to 7. Unit: copies. A change is applied: hot. Since 0.1.0. */
   replicationFactor?: Input<number>;
-  /** Planned, no effect yet: Copies that are asked for a document. `one` may answer with an older version. Default: "quorum". A change is applied: hot. Since 0.1.0. */
+  /** Default consistency of reads and searches. `quorum` and `all` see every acknowledged write. `one` uses the node's own data, which may be stale, and works without a quorum. Default: "quorum". A change is applied: hot. Since 0.1.0. */
   readConsistency?: Input<"one" | "quorum" | "all">;
   cache?: Input<VectorsCacheArgs>;
   writes?: Input<VectorsWritesArgs>;
   shards?: Input<VectorsShardsArgs>;
   index?: Input<VectorsIndexArgs>;
   search?: Input<VectorsSearchArgs>;
+  embedding?: Input<VectorsEmbeddingArgs>;
 }
 
-/** Memory for what is read often. The parts together fit into the whole. */
+/** The caches of one node. Together they must fit into `size`. */
 export interface VectorsCacheArgs {
-  /** Planned, no effect yet: Memory for all caches of one node. Default: "2048Mi". Range: 1Mi to 1Ti. A change is applied: hot. Since 0.1.0. */
+  /** Upper limit for all caches together. It reserves no memory. Default: "2048Mi". Range: 1Mi to 1Ti. A change is applied: hot. Since 0.1.0. */
   size?: Input<string>;
-  /** Planned, no effect yet: Part for vectors. Without it, half of the whole. Range: 1Mi to 1Ti. A change is applied: hot. Since 0.1.0. */
+  /** Planned, no effect yet: Memory for cached vectors. For now the HNSW graph keeps all of its vectors in memory. Range: 1Mi to 1Ti. A change is applied: hot. Since 0.1.0. */
   vectors?: Input<string>;
-  /** Planned, no effect yet: Part for documents and their metadata. Without it, a quarter of the whole. Range: 1Mi to 1Ti. A change is applied: hot. Since 0.1.0. */
+  /** Memory for cached documents, metadata and keyword postings. The default is 32Mi, or a quarter of `size` if that is less. Range: 1Mi to 1Ti. A change is applied: hot. Since 0.1.0. */
   metadata?: Input<string>;
-  /** Planned, no effect yet: Part for results of queries. Without it, a quarter of the whole. Range: 1Mi to 1Ti. A change is applied: hot. Since 0.1.0. */
+  /** Memory for cached search results. The default is 32Mi, or a quarter of `size` if that is less. Range: 1Mi to 1Ti. A change is applied: hot. Since 0.1.0. */
   queries?: Input<string>;
-  /** Planned, no effect yet: Keeps results of queries. A write to a collection drops the kept results of it. Default: true. A change is applied: hot. Since 0.1.0. */
+  /** Caches search results. A write through any node invalidates the cached results of its collection. Default: true. A change is applied: hot. Since 0.1.0. */
   queryResults?: Input<boolean>;
-  /** Planned, no effect yet: How long a kept result is used. Default: "10m". Range: 1s to 24h. A change is applied: hot. Since 0.1.0. */
+  /** How long a cached result is used. Default: "10m". Range: 1s to 24h. A change is applied: hot. Since 0.1.0. */
   queryTtl?: Input<string>;
 }
 
-/** How documents are taken in. */
+/** Limits for ingesting documents. */
 export interface VectorsWritesArgs {
-  /** Planned, no effect yet: Documents that one request may carry. Default: 2000. Range: 1 to 100000. Unit: documents. A change is applied: hot. Since 0.1.0. */
+  /** Maximum number of documents in one request. Default: 2000. Range: 1 to 100000. Unit: documents. A change is applied: hot. Since 0.1.0. */
   maxBatchSize?: Input<number>;
-  /** Planned, no effect yet: Documents, of all requests in flight, that are written to the engine together. Default: 5000. Range: 1 to 100000. Unit: documents. A change is applied: hot. Since 0.1.0. */
+  /** Maximum body size of a request that writes documents. It replaces `api.body_limit` and `load_balancer.max_body_size` for these requests. Default: "100Mi". Range: 1Mi to 256Mi. A change is applied: rolling. Since 0.1.0. */
+  maxBody?: Input<string>;
+  /** Maximum number of documents in one transaction. The store limits a transaction to 100 documents, so only lower values have an effect. Default: 5000. Range: 1 to 100000. Unit: documents. A change is applied: hot. Since 0.1.0. */
   batchSize?: Input<number>;
-  /** Planned, no effect yet: Memory for documents that wait to be written; further writes wait. Default: "512Mi". Range: 1Mi to 64Gi. A change is applied: hot. Since 0.1.0. */
+  /** Total body size of the write requests that a node processes at once. Further requests wait. The node uses at most an eighth of its memory limit for them. Default: "512Mi". Range: 1Mi to 64Gi. A change is applied: hot. Since 0.1.0. */
   bufferSize?: Input<string>;
-  /** Planned, no effect yet: Write batches worked on at the same time. Default: 16. Range: 1 to 1024. Unit: batches. A change is applied: hot. Since 0.1.0. */
+  /** Batch requests that a node processes at once. Further batches wait. Default: 16. Range: 1 to 1024. Unit: batches. A change is applied: hot. Since 0.1.0. */
   maxConcurrent?: Input<number>;
 }
 
-/** Shards are numbered from 0 and spread evenly over the members; they are not assigned by hand. */
+/** Planned, no effect yet: How collections are split between members. For now collections are not sharded, and every member has all documents. */
 export interface VectorsShardsArgs {
-  /** Planned, no effect yet: Shards of a collection. A document's shard follows from its id, so a change moves data. Default: 16. Range: 1 to 1024. Unit: shards. A change is applied: hot. Since 0.1.0. */
+  /** Planned, no effect yet: Shards of a collection. A document's ID determines its shard, so a change moves data. For now collections are not sharded, and every member has all documents. Default: 16. Range: 1 to 1024. Unit: shards. A change is applied: hot. Since 0.1.0. */
   count?: Input<number>;
-  /** Planned, no effect yet: Size from which a shard counts as full: it is reported and an alert fires. Default: "1024Mi". Range: 16Mi to 1Ti. A change is applied: hot. Since 0.1.0. */
+  /** Planned, no effect yet: Size at which a shard counts as full. For now collections are not sharded, and every member has all documents. Default: "1024Mi". Range: 16Mi to 1Ti. A change is applied: hot. Since 0.1.0. */
   sizeLimit?: Input<string>;
-  /** Planned, no effect yet: Compresses a shard's files when they are moved to another node or backed up. Default: true. A change is applied: hot. Since 0.1.0. */
+  /** Planned, no effect yet: Compresses a shard's files when they are moved to another node or backed up. For now collections are not sharded, and every member has all documents. Default: true. A change is applied: hot. Since 0.1.0. */
   compression?: Input<boolean>;
 }
 
-/** How vectors are found. */
+/** The index that each node derives from the stored vectors. */
 export interface VectorsIndexArgs {
-  /** Planned, no effect yet: How vectors are found: `hnsw` walks a graph and is fast, `flat` compares with every vector and is exact. Default: "hnsw". A change is applied: hot. Since 0.1.0. */
+  /** The kind of index. `hnsw` searches a graph in memory, and is fast and approximate. `flat` reads every vector from disk, and is exact. Default: "hnsw". A change is applied: hot. Since 0.1.0. */
   type?: Input<"hnsw" | "flat">;
-  /** Planned, no effect yet: Shrinks vectors in memory: `binary` to one bit a dimension (made for 1000 dimensions and more), `product` to pq_segments bytes. Results are ranked again by the whole vectors. Default: "none". A change is applied: hot. Since 0.1.0. */
+  /** Shrinks the vectors in memory. `binary` keeps one bit per dimension and rescores the results with the full vectors; it suits 1,000 dimensions or more. `product` is not supported by usearch and acts like `none`. A change rebuilds the graphs in the background. Default: "none". A change is applied: hot. Since 0.1.0. */
   quantization?: Input<"none" | "binary" | "product">;
-  /** Planned, no effect yet: Parts that product quantization cuts a vector into; they divide the dimension. Default: 8. Range: 1 to 4096. Unit: segments. A change is applied: hot. Since 0.1.0. */
+  /** Planned, no effect yet: Segments per vector for product quantization. The number must divide the dimension. For now usearch has no product quantization. Default: 8. Range: 1 to 4096. Unit: segments. A change is applied: hot. Since 0.1.0. */
   pqSegments?: Input<number>;
-  /** Planned, no effect yet: Deleted and replaced vectors after which the index is rebuilt in the background. Default: 100000. Range: 1000 to 1000000000. Unit: vectors. A change is applied: hot. Since 0.1.0. */
+  /** Deleted and replaced vectors after which a collection's graph is rebuilt in the background. Default: 100000. Range: 1000 to 1000000000. Unit: vectors. A change is applied: hot. Since 0.1.0. */
   rebuildThreshold?: Input<number>;
-  /** Planned, no effect yet: Threads that build the index; 1 builds it serially. Without it, one for each core, at most 8. Range: 1 to 256. Unit: threads. A change is applied: hot. Since 0.1.0. */
+  /** Planned, no effect yet: Threads that build the index. For now one thread builds it, because parallel inserts in usearch can leave vectors unreachable. Range: 1 to 256. Unit: threads. A change is applied: hot. Since 0.1.0. */
   constructionThreads?: Input<number>;
   hnsw?: Input<VectorsIndexHnswArgs>;
 }
 
-/** The graph that a search walks. More links and a wider search find more and cost more. */
+/** The graph for approximate search. More links and more candidates raise both recall and cost. */
 export interface VectorsIndexHnswArgs {
-  /** Planned, no effect yet: Links of a vector on every level of the graph. A change rebuilds the index. Default: 32. Range: 4 to 128. Unit: links. A change is applied: hot. Since 0.1.0. */
+  /** Links per vector and graph level. A change rebuilds the graphs in the background. Default: 32. Range: 4 to 128. Unit: links. A change is applied: hot. Since 0.1.0. */
   m?: Input<number>;
-  /** Planned, no effect yet: Candidates looked at when a vector is added. A change rebuilds the index. Default: 400. Range: 8 to 4096. Unit: candidates. A change is applied: hot. Since 0.1.0. */
+  /** Candidates considered when a vector is added. A change rebuilds the graphs in the background. Default: 400. Range: 8 to 4096. Unit: candidates. A change is applied: hot. Since 0.1.0. */
   efConstruction?: Input<number>;
-  /** Planned, no effect yet: Candidates looked at in a search. Default: 128. Range: 1 to 4096. Unit: candidates. A change is applied: hot. Since 0.1.0. */
+  /** Candidates considered in a search. A request can override it with `ef`. Default: 128. Range: 1 to 4096. Unit: candidates. A change is applied: hot. Since 0.1.0. */
   efSearch?: Input<number>;
 }
 
-/** How queries are worked on. */
+/** Limits for searches. */
 export interface VectorsSearchArgs {
-  /** Planned, no effect yet: Threads that search. Without it, one for each core, at most 8. Range: 1 to 256. Unit: threads. A change is applied: hot. Since 0.1.0. */
+  /** Maximum threads for concurrent graph searches. The default is the number of cores minus one, and at most 8. Range: 1 to 256. Unit: threads. A change is applied: hot. Since 0.1.0. */
   threads?: Input<number>;
-  /** Planned, no effect yet: Time limit of a query. Default: "10s". Range: 10ms to 10m. A change is applied: hot. Since 0.1.0. */
+  /** Time limit of a search. `api.request_timeout` applies too. Default: "10s". Range: 10ms to 10m. A change is applied: hot. Since 0.1.0. */
   timeout?: Input<string>;
-  /** Planned, no effect yet: Results that one query may ask for. Default: 1000. Range: 1 to 10000. Unit: documents. A change is applied: hot. Since 0.1.0. */
+  /** Maximum of `offset` plus `top_k` in a search. Default: 1000. Range: 1 to 10000. Unit: documents. A change is applied: hot. Since 0.1.0. */
   maxResults?: Input<number>;
+}
+
+/** An OpenAI-compatible endpoint that embeds documents and queries that have no vector. It receives their text. */
+export interface VectorsEmbeddingArgs {
+  /** Base URL of the endpoint, without `/embeddings`. If it is unset, text is searched by keyword only. A change is applied: hot. Since 0.1.0. */
+  url?: Input<string>;
+  /** The model for new collections. A collection keeps the model that it was created with. A change is applied: hot. Since 0.1.0. */
+  model?: Input<string>;
+  /** Sent to the endpoint as a bearer token. A change is applied: hot. Secret. Since 0.1.0. */
+  apiKey?: Input<string>;
+  /** The CA certificate (PEM) of an https endpoint with a private CA. A change is applied: hot. Since 0.1.0. */
+  caCertificate?: Input<string>;
+  /** Maximum number of texts in one request to the endpoint. Default: 32. Range: 1 to 2048. Unit: documents. A change is applied: hot. Since 0.1.0. */
+  batchSize?: Input<number>;
+  /** Time limit of one request to the endpoint. Default: "1m". Range: 100ms to 10m. A change is applied: hot. Since 0.1.0. */
+  timeout?: Input<string>;
 }
 
 /** Planned, no effect yet: The workload of system maif: content-addressed artifacts. */

@@ -1,9 +1,10 @@
-/** Node statistics for operators (`/admin/{stats,slow-queries}`), and the shard routes, which need the vectors workload. */
+/** Node statistics for operators: `/admin/stats` and `/admin/slow-queries`. */
 import type { FastifyInstance } from "fastify";
 import type { ZodTypeProvider } from "fastify-type-provider-zod";
 import { z } from "zod";
-import { ApiProblem, problemResponses } from "../http/problem.ts";
+import { problemResponses } from "../http/problem.ts";
 import { type AppDeps, getCluster } from "./deps.ts";
+import { readShardLayout, shardDistribution } from "./shards.ts";
 import { getWorkloadActivity, timestamp, uptimeSeconds, wholeNumber } from "./shared.ts";
 
 const statsResponse = z.object({
@@ -16,7 +17,9 @@ const statsResponse = z.object({
   uptime_seconds: z.number(),
   requests_in_flight: z.int(),
   memory_rss_bytes: z.int(),
-  shard_distribution: z.null().describe("Null on nodes without vectors: the state is whole on every member"),
+  shard_distribution: shardDistribution
+    .nullable()
+    .describe("Shards by node. Null if the workload has no shards, or its index is unavailable"),
   activity: z.record(z.string(), z.unknown()),
 });
 
@@ -62,7 +65,7 @@ export function adminNodeRoutes(parent: FastifyInstance, deps: AppDeps): void {
         uptime_seconds: uptimeSeconds(deps),
         requests_in_flight: deps.meter.inFlight,
         memory_rss_bytes: process.memoryUsage.rss(),
-        shard_distribution: null,
+        shard_distribution: (await readShardLayout(deps).catch(() => undefined))?.shard_distribution ?? null,
         activity: await getWorkloadActivity(deps),
       };
     },
@@ -84,31 +87,4 @@ export function adminNodeRoutes(parent: FastifyInstance, deps: AppDeps): void {
       queries: slowRequests.latest(query.limit).map(({ at, ...rest }) => ({ at: at.toISOString(), ...rest })),
     }),
   );
-  shardRoutes(parent);
-}
-
-function shardRoutes(parent: FastifyInstance): void {
-  const app = parent.withTypeProvider<ZodTypeProvider>();
-  const reject = (): never => {
-    throw new ApiProblem(
-      "workload-unavailable",
-      "shards are of the vectors workload, which this node does not have: its state is whole on every member, so there is nothing to balance",
-    );
-  };
-  for (const [method, url, summary] of [
-    ["POST", "/admin/cluster/rebalance", "Balance the shards; 501 without vectors"],
-    ["GET", "/admin/cluster/rebalance-status", "Progress of the balancing; 501 without vectors"],
-    ["GET", "/admin/stats/shards", "Where the shards are; 501 without vectors"],
-  ] as const) {
-    app.route({
-      method,
-      url,
-      schema: {
-        tags,
-        summary,
-        response: { 200: z.record(z.string(), z.unknown()), ...problemResponses(401, 403, 501) },
-      },
-      handler: reject,
-    });
-  }
 }

@@ -46,6 +46,7 @@ import { predictionRoutes } from "./prediction.ts";
 import { probeRoutes } from "./probes.ts";
 import { requirePrimaryRegion, regionRoutes } from "./regions.ts";
 import { repairRoutes } from "./repair.ts";
+import { shardRoutes } from "./shards.ts";
 import { statusPageRoutes } from "./status-page.ts";
 import { statusRoutes } from "./status.ts";
 
@@ -62,7 +63,7 @@ const scopes: readonly (readonly AddRoutes[])[] = [
     },
   ],
   [requirePrimaryRegion, watchRoutes, keyValueRoutes],
-  [acceptJsonFromCurl, clusterChangeRoutes, repairRoutes],
+  [acceptJsonFromCurl, clusterChangeRoutes, repairRoutes, shardRoutes],
   [workloadRoutes],
 ];
 

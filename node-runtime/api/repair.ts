@@ -49,6 +49,16 @@ const repairResponse = z.object({
   detail: z.string(),
   procedure: z.array(z.string()).describe("What to do, in this order; empty where nothing is"),
   integrity: integrityResponse.nullable(),
+  index: z
+    .object({
+      node_id: z.string(),
+      state: z.enum(["running", "completed", "failed"]),
+      checked: z.int().optional().describe("Documents compared with the store"),
+      repaired: z.int().optional().describe("Documents that differed"),
+      error: z.string().optional(),
+    })
+    .optional()
+    .describe("The latest repair of this node's search index, if it has one"),
 });
 
 const recoveryResponse = z.object({
@@ -65,6 +75,18 @@ export function repairRoutes(parent: FastifyInstance, deps: AppDeps): void {
   const app = parent.withTypeProvider<ZodTypeProvider>();
   // A checksum reads all data, so concurrent requests share one computation.
   let running: Promise<Checksum> | undefined;
+  let index: z.input<typeof repairResponse>["index"];
+  // The repair reads all documents, so it continues after the response.
+  const startIndexRepair = (): void => {
+    const node = { node_id: deps.identity.nodeId };
+    const repair = deps.slot.available ? deps.slot.workload.repairIndex?.() : undefined;
+    if (repair === undefined) return;
+    index = { ...node, state: "running" };
+    repair.then(
+      (result) => (index = { ...node, state: "completed", ...result }),
+      (error: unknown) => (index = { ...node, state: "failed", error: (error as Error).message }),
+    );
+  };
   app.get(
     "/api/health/state_checksum",
     {
@@ -108,14 +130,17 @@ export function repairRoutes(parent: FastifyInstance, deps: AppDeps): void {
         tags: ["admin"],
         summary: "Compare all members, and say how to mend one that differs",
         description:
-          "Nothing is overwritten by this call: a member that differs is replaced, and takes the state of the others.",
+          "Nothing is overwritten by this call: a member that differs is replaced, and takes the state of the others. On system grape, the node that receives the call also repairs its search index from the store.",
         body: z
           .strictObject({ repair_type: z.enum(["full_sync"], "must be full_sync").default("full_sync") })
           .nullish(),
         response: { 200: repairResponse, ...problemResponses(400, 401, 403, 415, 503) },
       },
     },
-    async () => repairBody(await getCluster(deps).integrity.check()),
+    async () => {
+      startIndexRepair();
+      return { ...repairBody(await getCluster(deps).integrity.check()), index };
+    },
   );
   app.get(
     "/admin/cluster/repair-status",
@@ -126,7 +151,7 @@ export function repairRoutes(parent: FastifyInstance, deps: AppDeps): void {
         response: { 200: repairResponse, ...problemResponses(401, 403, 503) },
       },
     },
-    () => repairBody(getCluster(deps).integrity.last),
+    () => ({ ...repairBody(getCluster(deps).integrity.last), index }),
   );
   app.post(
     "/admin/cluster/force-recovery",

@@ -84,15 +84,15 @@ test("the log shows the latest revisions without their values", async (t) => {
 });
 
 test("a system without its workload starts, reports the reason and responds with 501", async (t) => {
-  const { url } = await startTestNode(t, { system: "grape" });
+  const { url } = await startTestNode(t, { system: "maif" });
   const ready = await call(url, "/api/v1/ready");
   assert.equal(ready.status, 200);
   assert.deepEqual(ready.body["reasons"], [
-    "workload vectors is not available in this release; the node serves everything else",
+    "workload artifacts is not available in this release; the node serves everything else",
   ]);
   const detailed = await call(url, "/api/v1/health/detailed");
   assert.equal(detailed.body["status"], "degraded");
-  for (const path of ["/api/v1/search", "/api/v1/collections/a/documents"]) {
+  for (const path of ["/api/v1/artifacts", "/api/v1/artifacts/a/versions"]) {
     const { status, body } = await call(url, path, { method: "POST" });
     assert.equal(status, 501);
     assert.equal(body["code"], "workload-unavailable");

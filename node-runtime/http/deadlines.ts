@@ -72,7 +72,7 @@ export function provideClientSignal(request: FastifyRequest, reply: FastifyReply
 }
 
 /** Aborts if the connection closes before the response ends, or with the error if the request is terminated. */
-function createClientSignal(reply: FastifyReply): AbortSignal {
+export function createClientSignal(reply: FastifyReply): AbortSignal {
   const { raw } = reply;
   const controller = new AbortController();
   onTerminate(reply, (rejection) => {

@@ -163,7 +163,8 @@ function fromFastify(error: unknown): ApiProblem | undefined {
 }
 
 function tooLarge({ routeOptions }: FastifyRequest): ApiProblem {
-  return new ApiProblem("body-too-large", `body: has more than the ${routeOptions.bodyLimit} bytes of api.body_limit`);
+  const option = routeOptions.config.bodyLimitOption ?? "api.body_limit";
+  return new ApiProblem("body-too-large", `body: has more than the ${routeOptions.bodyLimit} bytes of ${option}`);
 }
 
 const problemType = "application/problem+json";

@@ -36,7 +36,20 @@ export function acceptJson(scope: FastifyInstance): void {
  * preflight, but browsers always include the origin, so those requests are rejected.
  */
 export function acceptJsonFromCurl(scope: FastifyInstance): void {
-  const parse = createParser(scope);
+  acceptCurlBodies(scope, createParser(scope));
+}
+
+/** Gives the routes of this scope their JSON bodies as unparsed buffers, including those from a plain `curl -d`. */
+export function acceptRawJson(scope: FastifyInstance): void {
+  const keep: FastifyBodyParser<Buffer> = (_request, body, done) => {
+    done(null, body);
+  };
+  scope.removeAllContentTypeParsers();
+  scope.addContentTypeParser("application/json", { parseAs: "buffer" }, keep);
+  acceptCurlBodies(scope, keep);
+}
+
+function acceptCurlBodies(scope: FastifyInstance, parse: FastifyBodyParser<Buffer>): void {
   scope.addContentTypeParser<Buffer>(
     "application/x-www-form-urlencoded",
     { parseAs: "buffer" },

@@ -130,6 +130,8 @@ const descriptions: Readonly<Record<number, string>> = {
   501: "The node does not serve this workload",
   502: "What the node asked for this did not do it",
   503: "The node can't serve this now",
+  504: "The operation took too long",
+  507: "A capacity limit has been reached; `reason` names it",
 };
 
 /** Returns the OpenAPI `response` entries for these error statuses. */

@@ -19,7 +19,7 @@ declare module "fastify" {
     endsWithHolder?: boolean;
     /** Exempt from api.request_timeout. Its duration does not reflect the node's latency. */
     untimed?: boolean;
-    /** False for routes that nodes call constantly: only rejections are audited. */
+    /** False for POST routes that only read, or that nodes call constantly: only rejections are audited. */
     audited?: boolean;
     /** Served even before the node is ready, and while it drains or is overloaded. */
     always?: boolean;
@@ -39,6 +39,8 @@ declare module "fastify" {
     unsignedBody?: boolean;
     /** Omits the browser security headers, for high-volume responses that only programs read. */
     bare?: boolean;
+    /** The option that sets the route's `bodyLimit`. Default: api.body_limit. */
+    bodyLimitOption?: string;
     /** Body fields that the route receives as unparsed JSON text. */
     keepsText?: readonly string[];
   }

@@ -21,9 +21,6 @@ function getSeriesValue(text: string, series: string): number | undefined {
   return line === undefined ? undefined : Number(line.slice(series.length + 1));
 }
 
-/** Metrics of the vectors workload, which no node has yet. */
-const notYet = /^[a-z]+_search_/;
-
 /** Only a node in this mode exposes the region metrics. Nothing can listen on port 0. */
 const standby = {
   security: { admin_token: "the-token-that-these-regions-share-0123" },
@@ -39,7 +36,7 @@ test("a scrape contains exactly the registered metrics, as declared", async (t) 
     // This single node has no engine process and no peer-to-peer. The cluster scrape test covers those metrics.
     const elsewhere: readonly object[] = [...Object.values(engineMetrics), ...Object.values(p2pMetrics)];
     const declared = listMetrics(system)
-      .filter(({ from, name }) => from === "node" && !notYet.test(name))
+      .filter(({ from }) => from === "node")
       .filter(({ definition }) => !elsewhere.includes(definition));
     // The OpenTelemetry metrics require this option.
     const node = await startTestNode(t, {

@@ -155,6 +155,11 @@ export async function assemble(loaded: LoadedConfig, options: StartOptions): Pro
   );
   const slot = createWorkload(() => ({
     ...{ nodeId, config: () => live.current, store: workloadStore, metrics, log, quotas, term },
+    localStore: {
+      range: (range) => store.range(range),
+      watch: (watch) => store.watch(watch),
+      revisionShift: () => fenced?.region.standing.shift() ?? 0,
+    },
     now: () => now() - clockOffset(),
     outOfStep: () =>
       clockOffset() !== 0 || (fenced !== undefined && fenced.region.standing.primaryRevision() === undefined),

@@ -63,6 +63,7 @@ function variants(directory: string, providerUrl: string): Record<string, Varian
             session_token: secrets["backup.storage.sessionToken"],
           },
         },
+        vectors: { embedding: { api_key: secrets["vectors.embedding.apiKey"] } },
         artifacts: {
           storage: {
             s3: {

@@ -2,5 +2,6 @@
 import { inferenceModule } from "../workloads/inference/module.ts";
 import type { WorkloadModule } from "../workloads/module.ts";
 import { tasksModule } from "../workloads/tasks/module.ts";
+import { vectorsModule } from "../workloads/vectors/module.ts";
 
-export const workloadModules: readonly WorkloadModule[] = [tasksModule, inferenceModule];
+export const workloadModules: readonly WorkloadModule[] = [tasksModule, inferenceModule, vectorsModule];

@@ -27,6 +27,11 @@ export interface WorkloadContext {
   /** Subscribes to changes of hot options. @returns a function that unsubscribes */
   onConfig: (listener: () => void) => () => void;
   store: Store;
+  /**
+   * For following the store across a failover. The revisions of `store` jump when a standby region is promoted, and these do
+   * not. Adding `revisionShift()` converts one of them to a revision of `store`.
+   */
+  localStore: Pick<Store, "range" | "watch"> & { revisionShift: () => number };
   metrics: Metrics;
   log: Logger;
   /** Undefined if the node has no join token, and therefore no peers. */
@@ -55,6 +60,16 @@ export interface SupervisedEngine {
   isUnresponsive(): boolean;
 }
 
+/** A shard as this node's replica sees it. Every node has a replica of every shard. */
+export interface Shard {
+  collection: string;
+  shard: number;
+  documents: number;
+  vectors: number;
+  size_bytes: number;
+  status: string;
+}
+
 export interface Workload {
   /** `tasks`, `inference`, `vectors` or `artifacts`. */
   readonly name: string;
@@ -75,4 +90,8 @@ export interface Workload {
   health(): Promise<HealthCheck[]>;
   /** Returns the current activity with snake_case keys, for the status page and `/api/health/operations`. */
   activity(): Promise<Record<string, unknown>>;
+  /** For the shard routes under `/admin`, which respond with 501 without it. */
+  shards?(): Promise<Shard[]>;
+  /** Compares the node's derived data with the store and corrects it, for `POST /admin/cluster/repair`. */
+  repairIndex?(): Promise<{ checked: number; repaired: number }>;
 }

@@ -166,7 +166,7 @@ interface Ports {
 /** Creates setups for `count` members. `more` is merged into each node's config, section by section. */
 export async function createCluster(
   count: number,
-  more: Readonly<Record<string, Readonly<Record<string, unknown>>>> = {},
+  more: Readonly<Record<string, Readonly<Record<string, unknown>> | string>> = {},
 ): Promise<LocalCluster> {
   const directory = await mkdtemp(join(tmpdir(), "quorumkit-cluster-"));
   const joinToken = randomBytes(24).toString("hex");
@@ -215,7 +215,7 @@ export async function createCluster(
         for (const [section, values] of [...Object.entries(more), ...Object.entries(changes)]) {
           if (section !== "system") config[section] = { ...config[section], ...(values as object) };
         }
-        await writeFile(file, stringify({ system: changes["system"] ?? "coordinator", ...config }));
+        await writeFile(file, stringify({ system: changes["system"] ?? more["system"] ?? "coordinator", ...config }));
       },
       remove: () => rm(home, { recursive: true, force: true }),
     };

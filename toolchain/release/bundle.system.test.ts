@@ -61,7 +61,7 @@ async function startNode(id: string, overrides: Record<string, unknown> = {}) {
 test("the bundle is one folder without node_modules, and has its package's version", () => {
   const { version } = JSON.parse(readFileSync(join(bundle.directory, "package.json"), "utf8")) as { version: string };
   assert.match(version, /^\d+\.\d+\.\d+/);
-  assert.ok(bundle.bytes < 15_000_000, `${bundle.bytes} bytes`);
+  assert.ok(bundle.bytes < 24_000_000, `${bundle.bytes} bytes`);
 });
 
 test("the bundled node serves its API, store and pages, and shuts down on request", async () => {

@@ -81,6 +81,7 @@ export const parts = {
     folders: ["test/support/mock-ollama", "test/support/ollama", "node-runtime/workloads/inference"],
     needs: ["etcd", "ollama"],
   },
+  vectors: { folders: ["node-runtime/workloads/vectors"], needs: ["etcd"] },
   // Chromium aborts all requests when the host gains a network interface, and other tests create them constantly.
   browser: { folders: ["node-runtime/status-page"], debian: ["chromium", "iproute2"], ownNetwork: true },
   engine: {

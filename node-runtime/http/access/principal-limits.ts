@@ -6,6 +6,8 @@ import type { Quota } from "./quotas.ts";
 export interface PrincipalLimits extends ModelLimits, DataLimits {
   /** Counted after the response, so the route checks it. Undefined if there is no limit. */
   tokens: Quota | undefined;
+  /** The amount depends on the request body, so the route takes it. Undefined if there is no limit. */
+  documents: Quota | undefined;
 }
 
 const allModels: ModelLimits = { models: [], priority: "normal" };
@@ -18,8 +20,11 @@ export function getPrincipalLimits(principal: Principal): PrincipalLimits {
   const cached = limits.get(principal);
   if (cached !== undefined) return cached;
   const { name: key, quotas, modelLimits = allModels, dataLimits = allData } = principal;
-  const tokens = quotas.tokens === undefined ? undefined : { key, kind: "tokens" as const, limit: quotas.tokens };
-  const created = { ...modelLimits, ...dataLimits, tokens };
+  const [tokens, documents] = (["tokens", "documents"] as const).map((kind) => {
+    const limit = quotas[kind];
+    return limit === undefined ? undefined : { key, kind, limit };
+  });
+  const created = { ...modelLimits, ...dataLimits, tokens, documents };
   limits.set(principal, created);
   return created;
 }

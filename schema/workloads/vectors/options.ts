@@ -1,5 +1,6 @@
 /** Options for the `vectors` workload (system grape). */
 import { z } from "zod";
+import { httpUrl } from "../../kit/address.ts";
 import { duration } from "../../kit/duration.ts";
 import { option, section } from "../../kit/option.ts";
 import { size } from "../../kit/size.ts";
@@ -7,76 +8,84 @@ import { size } from "../../kit/size.ts";
 const cacheSize = () => size({ min: "1Mi", max: "1Ti" });
 
 const cache = section(
-  { title: "Vector caches", description: "Memory for what is read often. The parts together fit into the whole." },
+  { title: "Vector caches", description: "The caches of one node. Together they must fit into `size`." },
   {
     size: option(cacheSize().default("2048Mi"), {
-      description: "Memory for all caches of one node.",
-      apply: "rolling",
+      description: "Upper limit for all caches together. It reserves no memory.",
+      apply: "hot",
     }),
     vectors: option(cacheSize().optional(), {
-      description: "Part for vectors. Without it, half of the whole.",
-      apply: "rolling",
+      description: "Memory for cached vectors.",
+      apply: "hot",
       example: "2048Mi",
+      planned: "the HNSW graph keeps all of its vectors in memory",
     }),
     metadata: option(cacheSize().optional(), {
-      description: "Part for documents and their metadata. Without it, a quarter of the whole.",
-      apply: "rolling",
+      description:
+        "Memory for cached documents, metadata and keyword postings. The default is 32Mi, or a quarter of `size` if that is less.",
+      apply: "hot",
       example: "1024Mi",
     }),
     queries: option(cacheSize().optional(), {
-      description: "Part for results of queries. Without it, a quarter of the whole.",
-      apply: "rolling",
+      description: "Memory for cached search results. The default is 32Mi, or a quarter of `size` if that is less.",
+      apply: "hot",
       example: "1024Mi",
     }),
     queryResults: option(z.boolean().default(true), {
-      description: "Keeps results of queries. A write to a collection drops the kept results of it.",
+      description: "Caches search results. A write through any node invalidates the cached results of its collection.",
       apply: "hot",
     }),
     queryTtl: option(duration({ min: "1s", max: "24h" }).default("10m"), {
-      description: "How long a kept result is used.",
+      description: "How long a cached result is used.",
       apply: "hot",
     }),
   },
 );
 
 const writes = section(
-  { title: "Vector writes", description: "How documents are taken in." },
+  { title: "Vector writes", description: "Limits for ingesting documents." },
   {
     maxBatchSize: option(z.int().min(1).max(100_000).default(2_000), {
-      description: "Documents that one request may carry.",
+      description: "Maximum number of documents in one request.",
       unit: "documents",
       apply: "hot",
     }),
+    maxBody: option(size({ min: "1Mi", max: "256Mi" }).default("100Mi"), {
+      description:
+        "Maximum body size of a request that writes documents. It replaces `api.body_limit` and `load_balancer.max_body_size` for these requests.",
+      apply: "rolling",
+    }),
     batchSize: option(z.int().min(1).max(100_000).default(5_000), {
-      description: "Documents, of all requests in flight, that are written to the engine together.",
+      description:
+        "Maximum number of documents in one transaction. The store limits a transaction to 100 documents, so only lower values have an effect.",
       unit: "documents",
       apply: "hot",
     }),
     bufferSize: option(size({ min: "1Mi", max: "64Gi" }).default("512Mi"), {
-      description: "Memory for documents that wait to be written; further writes wait.",
-      apply: "rolling",
+      description:
+        "Total body size of the write requests that a node processes at once. Further requests wait. The node uses at most an eighth of its memory limit for them.",
+      apply: "hot",
     }),
     maxConcurrent: option(z.int().min(1).max(1_024).default(16), {
-      description: "Write batches worked on at the same time.",
+      description: "Batch requests that a node processes at once. Further batches wait.",
       unit: "batches",
       apply: "hot",
     }),
   },
 );
 
+const notSharded = "collections are not sharded, and every member has all documents";
+
 const shards = section(
-  {
-    title: "Shards",
-    description: "Shards are numbered from 0 and spread evenly over the members; they are not assigned by hand.",
-  },
+  { title: "Shards", description: "How collections are split between members.", planned: notSharded },
   {
     count: option(z.int().min(1).max(1_024).default(16), {
-      description: "Shards of a collection. A document's shard follows from its id, so a change moves data.",
+      description: "Shards of a collection. A document's ID determines its shard, so a change moves data.",
       unit: "shards",
       apply: "migrate",
     }),
     sizeLimit: option(size({ min: "16Mi", max: "1Ti" }).default("1024Mi"), {
-      description: "Size from which a shard counts as full: it is reported and an alert fires.",
+      description: "Size at which a shard counts as full.",
       apply: "hot",
     }),
     compression: option(z.boolean().default(true), {
@@ -89,21 +98,21 @@ const shards = section(
 const hnsw = section(
   {
     title: "HNSW graph",
-    description: "The graph that a search walks. More links and a wider search find more and cost more.",
+    description: "The graph for approximate search. More links and more candidates raise both recall and cost.",
   },
   {
     m: option(z.int().min(4).max(128).default(32), {
-      description: "Links of a vector on every level of the graph. A change rebuilds the index.",
+      description: "Links per vector and graph level. A change rebuilds the graphs in the background.",
       unit: "links",
-      apply: "migrate",
+      apply: "hot",
     }),
     efConstruction: option(z.int().min(8).max(4_096).default(400), {
-      description: "Candidates looked at when a vector is added. A change rebuilds the index.",
+      description: "Candidates considered when a vector is added. A change rebuilds the graphs in the background.",
       unit: "candidates",
-      apply: "migrate",
+      apply: "hot",
     }),
     efSearch: option(z.int().min(1).max(4_096).default(128), {
-      description: "Candidates looked at in a search.",
+      description: "Candidates considered in a search. A request can override it with `ef`.",
       unit: "candidates",
       apply: "hot",
     }),
@@ -111,88 +120,146 @@ const hnsw = section(
 );
 
 const index = section(
-  { title: "Vector index", description: "How vectors are found." },
+  { title: "Vector index", description: "The index that each node derives from the stored vectors." },
   {
     type: option(z.enum(["hnsw", "flat"]).default("hnsw"), {
       description:
-        "How vectors are found: `hnsw` walks a graph and is fast, `flat` compares with every vector and is exact.",
-      apply: "migrate",
+        "The kind of index. `hnsw` searches a graph in memory, and is fast and approximate. `flat` reads every vector from disk, and is exact.",
+      apply: "hot",
     }),
     quantization: option(z.enum(["none", "binary", "product"]).default("none"), {
       description:
-        "Shrinks vectors in memory: `binary` to one bit a dimension (made for 1000 dimensions and more), `product` to pq_segments bytes. Results are ranked again by the whole vectors.",
-      apply: "migrate",
+        "Shrinks the vectors in memory. `binary` keeps one bit per dimension and rescores the results with the full vectors; it suits 1,000 dimensions or more. `product` is not supported by usearch and acts like `none`. A change rebuilds the graphs in the background.",
+      apply: "hot",
     }),
     pqSegments: option(z.int().min(1).max(4_096).default(8), {
-      description: "Parts that product quantization cuts a vector into; they divide the dimension.",
+      description: "Segments per vector for product quantization. The number must divide the dimension.",
       unit: "segments",
       apply: "migrate",
+      planned: "usearch has no product quantization",
     }),
     rebuildThreshold: option(z.int().min(1_000).max(1_000_000_000).default(100_000), {
-      description: "Deleted and replaced vectors after which the index is rebuilt in the background.",
+      description: "Deleted and replaced vectors after which a collection's graph is rebuilt in the background.",
       unit: "vectors",
       apply: "hot",
     }),
     constructionThreads: option(z.int().min(1).max(256).optional(), {
-      description: "Threads that build the index; 1 builds it serially. Without it, one for each core, at most 8.",
+      description: "Threads that build the index.",
       unit: "threads",
       apply: "rolling",
       example: 8,
+      planned: "one thread builds it, because parallel inserts in usearch can leave vectors unreachable",
     }),
     hnsw: hnsw.prefault({}),
   },
 );
 
 const search = section(
-  { title: "Vector search", description: "How queries are worked on." },
+  { title: "Vector search", description: "Limits for searches." },
   {
     threads: option(z.int().min(1).max(256).optional(), {
-      description: "Threads that search. Without it, one for each core, at most 8.",
+      description:
+        "Maximum threads for concurrent graph searches. The default is the number of cores minus one, and at most 8.",
       unit: "threads",
-      apply: "rolling",
+      apply: "hot",
       example: 8,
     }),
     timeout: option(duration({ min: "10ms", max: "10m" }).default("10s"), {
-      description: "Time limit of a query.",
+      description: "Time limit of a search. `api.request_timeout` applies too.",
       apply: "hot",
     }),
     maxResults: option(z.int().min(1).max(10_000).default(1_000), {
-      description: "Results that one query may ask for.",
+      description: "Maximum of `offset` plus `top_k` in a search.",
       unit: "documents",
       apply: "hot",
     }),
   },
 );
 
-export const vectors = section(
-  { title: "Vectors", description: "The workload of system grape: collections, documents and search.", planned: true },
+const embedding = section(
   {
-    dimension: option(z.int().min(1).max(65_535).default(1_536), {
-      description: "Dimension of vectors in a collection that names none.",
-      unit: "dimensions",
-      apply: "migrate",
+    title: "Embedding",
+    description:
+      "An OpenAI-compatible endpoint that embeds documents and queries that have no vector. It receives their text.",
+  },
+  {
+    url: option(httpUrl().optional(), {
+      description: "Base URL of the endpoint, without `/embeddings`. If it is unset, text is searched by keyword only.",
+      apply: "hot",
+      example: "http://127.0.0.1:11434/v1",
     }),
-    distance: option(z.enum(["cosine", "dot", "l2"]).default("cosine"), {
-      description: "Measure of nearness in a collection that names none.",
-      apply: "migrate",
+    model: option(z.string().min(1).max(256).optional(), {
+      description: "The model for new collections. A collection keeps the model that it was created with.",
+      apply: "hot",
+      example: "all-minilm",
     }),
-    maxDocuments: option(z.int().min(1).max(1_000_000_000).default(10_000_000), {
-      description: "Documents that the cluster takes; a further one gets 507.",
+    apiKey: option(
+      z
+        .string()
+        .regex(/^[!-~]+$/, "printable ASCII characters without spaces")
+        .optional(),
+      { description: "Sent to the endpoint as a bearer token.", apply: "hot", secret: true },
+    ),
+    caCertificate: option(
+      z
+        .string()
+        .regex(/-----BEGIN CERTIFICATE-----/, "a certificate in PEM format")
+        .optional(),
+      {
+        description: "The CA certificate (PEM) of an https endpoint with a private CA.",
+        apply: "hot",
+        example: "-----BEGIN CERTIFICATE-----…",
+      },
+    ),
+    batchSize: option(z.int().min(1).max(2_048).default(32), {
+      description: "Maximum number of texts in one request to the endpoint.",
       unit: "documents",
       apply: "hot",
     }),
+    timeout: option(duration({ min: "100ms", max: "10m" }).default("1m"), {
+      description: "Time limit of one request to the endpoint.",
+      apply: "hot",
+    }),
+  },
+);
+
+export const vectors = section(
+  { title: "Vectors", description: "The workload of system grape: collections, documents and search." },
+  {
+    dimension: option(z.int().min(1).max(65_535).default(1_536), {
+      description:
+        "Dimension of a new collection that specifies none and has no embedding model. Existing collections keep theirs.",
+      unit: "dimensions",
+      apply: "hot",
+    }),
+    distance: option(z.enum(["cosine", "dot", "l2"]).default("cosine"), {
+      description: "Distance metric of a new collection that specifies none. Existing collections keep theirs.",
+      apply: "hot",
+    }),
+    maxDocuments: option(z.int().min(1).max(1_000_000_000).default(10_000_000), {
+      description: "Maximum number of documents in all collections together. Further documents get 507.",
+      unit: "documents",
+      apply: "hot",
+    }),
+    maxCollections: option(z.int().min(1).max(10_000).default(1_000), {
+      description: "Maximum number of collections. For many tenants, use one collection and a metadata filter.",
+      unit: "collections",
+      apply: "hot",
+    }),
     compression: option(z.boolean().default(true), {
-      description: "Compresses documents at rest. A change applies to what is written from then on.",
-      apply: "rolling",
+      description: "Compresses content of 1 KiB or more with zstd. A change applies to later writes.",
+      apply: "hot",
     }),
     replicationFactor: option(z.int().min(1).max(7).optional(), {
-      description: "Copies of every shard, each on another member. Without it 3, or as many as there are members.",
+      description: "Replicas of each shard, each on a different member.",
       unit: "copies",
       apply: "migrate",
       example: 3,
+      planned: notSharded,
     }),
     readConsistency: option(z.enum(["one", "quorum", "all"]).default("quorum"), {
-      description: "Copies that are asked for a document. `one` may answer with an older version.",
+      description:
+        "Default consistency of reads and searches. `quorum` and `all` see every acknowledged write. `one` uses the node's own data, which may be stale, and works without a quorum.",
       apply: "hot",
     }),
     cache: cache.prefault({}),
@@ -200,5 +267,6 @@ export const vectors = section(
     shards: shards.prefault({}),
     index: index.prefault({}),
     search: search.prefault({}),
+    embedding: embedding.prefault({}),
   },
 );

@@ -3,6 +3,8 @@ import type { ClusterSpec } from "../../cluster-spec.ts";
 import { parseSize } from "../../kit/size.ts";
 import { type Rule, violationIf } from "../../rules/rule.ts";
 import type { SharedConfig } from "../../sections.ts";
+import { computeIndexBudget, estimateVectorMemory } from "./memory.ts";
+import { vectors } from "./options.ts";
 
 export const rules: readonly Rule<SharedConfig>[] = [
   {
@@ -60,6 +62,57 @@ export const rules: readonly Rule<SharedConfig>[] = [
         want: `at least ${index.hnsw.m}`,
       }),
     counterexample: { vectors: { index: { hnsw: { ef_construction: 16 } } } },
+  },
+  {
+    id: "product-quantization-unsupported",
+    severity: "warning",
+    description: "usearch has no product quantization.",
+    reads: ["vectors.index.quantization"],
+    // If the segments do not divide the dimension, the spec has an error instead.
+    check: ({ vectors: { dimension, index } }) =>
+      violationIf(index.quantization === "product" && dimension % index.pqSegments === 0, {
+        path: "vectors.index.quantization",
+        message:
+          "product quantization has no effect, because usearch does not support it; the full vectors stay in memory",
+        want: "none or binary",
+      }),
+    counterexample: { vectors: { index: { quantization: "product" } } },
+  },
+  {
+    id: "embedding-needs-url-and-model",
+    severity: "error",
+    description: "Embedding needs both an endpoint and a model.",
+    reads: ["vectors.embedding"],
+    check: ({ vectors: { embedding } }) => [
+      ...violationIf(embedding.url !== undefined && embedding.model === undefined, {
+        path: "vectors.embedding.model",
+        message: "an embedding endpoint is set, but no model",
+        want: "the name of an embedding model of that endpoint",
+      }),
+      ...violationIf(embedding.url === undefined && embedding.model !== undefined, {
+        path: "vectors.embedding.url",
+        message: "an embedding model is set, but no endpoint",
+        want: "the base URL of an OpenAI-compatible API, for example http://127.0.0.1:11434/v1",
+      }),
+    ],
+    counterexample: { vectors: { embedding: { model: "all-minilm" } } },
+  },
+  {
+    id: "vectors-fit-memory",
+    severity: "warning",
+    description: "If vectors.max_documents is set, the index of that many vectors fits into the memory limit.",
+    reads: ["system", "vectors.maxDocuments", "vectors.dimension", "vectors.index", "resources.limits.memory"],
+    check: ({ system, vectors: { maxDocuments, dimension, index }, resources }) => {
+      const perVector = estimateVectorMemory(dimension, index.hnsw.m, index.quantization === "binary");
+      const capacity = Math.floor(computeIndexBudget(parseSize(resources.limits.memory)) / perVector);
+      const isSet = maxDocuments !== vectors.shape.maxDocuments.parse(undefined);
+      return violationIf(system === "grape" && index.type === "hnsw" && isSet && maxDocuments > capacity, {
+        path: "vectors.maxDocuments",
+        message: `resources.limits.memory (${resources.limits.memory}) holds about ${capacity} vectors of ${dimension} dimensions, and further documents get 507`,
+        want: `at most ${capacity}, a higher memory limit, or vectors.index.quantization: binary`,
+      });
+    },
+    counterexample: { system: "grape", vectors: { max_documents: 20_000_000 } },
   },
 ];
 

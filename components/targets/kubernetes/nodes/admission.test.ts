@@ -67,6 +67,9 @@ test("finds each checked option at the right position in a node's file", () => {
       "restore.copied",
       "tasks.default_deadline",
       "inference.limits.max_output_tokens",
+      "vectors.cache.metadata",
+      "vectors.cache.queries",
+      "vectors.search.threads",
     ],
   );
   assert.equal(findValue(file, "monitoring.log_level"), "info");

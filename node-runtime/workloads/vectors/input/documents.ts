@@ -1,0 +1,131 @@
+/** Parses the bodies of requests that write documents. It needs no collection, so it can run in a worker thread. */
+import { randomUUID } from "node:crypto";
+import { z } from "zod";
+import { ApiProblem } from "../../../http/problem.ts";
+import { compressContent, type StoredDocument } from "../layout.ts";
+import { invalidBody } from "../problems.ts";
+import * as fields from "./fields.ts";
+import { parseMetadata } from "./metadata.ts";
+import { parseVector } from "./vector.ts";
+
+/** With the largest metadata and vector, a document stays below the store's limit of 1 MiB per value. */
+const maxContentBytes = 512 * 1024;
+
+const id = fields.documentId.describe("Default: a random UUID").nullish();
+
+const batchDocument = z.strictObject({
+  id,
+  content: fields.text
+    .refine(
+      (content) => Buffer.byteLength(JSON.stringify(content)) <= maxContentBytes + 2,
+      "must have at most 512 KiB as JSON; split the text into several documents",
+    )
+    .describe("Text for keyword search. It is embedded if the collection has a model and there is no vector")
+    .nullish(),
+  metadata: fields.objectField.optional(),
+  vector: fields.vectorField.optional(),
+});
+
+export const writeBodies = {
+  document: batchDocument.extend({ collection: fields.collectionField }),
+  vector: z.strictObject({
+    id,
+    vector: fields.vectorField,
+    payload: fields.objectField.optional(),
+    collection: fields.collectionField,
+  }),
+  batch: z.strictObject({ documents: z.array(batchDocument), collection: fields.collectionField }),
+};
+
+const batchEnvelope = writeBodies.batch.extend({
+  documents: z.custom<unknown[]>(Array.isArray, "must be an array of documents"),
+});
+
+export type WriteKind = keyof typeof writeBodies;
+
+export interface ParseOptions {
+  readonly kind: WriteKind;
+  readonly maxBatchSize: number;
+  readonly compression: boolean;
+}
+
+export interface DocumentInput extends StoredDocument {
+  /** The position in the request. */
+  readonly index: number;
+  readonly id: string;
+  /** False if the ID was generated. */
+  readonly hasId: boolean;
+}
+
+export interface DocumentError extends fields.FieldFault {
+  readonly index: number;
+  readonly id: string | null;
+}
+
+export interface ParsedWrite {
+  readonly kind: WriteKind;
+  readonly collection: string | undefined;
+  /** Valid and invalid documents together. */
+  readonly count: number;
+  readonly documents: readonly DocumentInput[];
+  readonly errors: readonly DocumentError[];
+}
+
+/** @throws ApiProblem if the request as a whole is invalid */
+export function parseWrite(body: Buffer, options: ParseOptions): ParsedWrite {
+  const { kind, maxBatchSize } = options;
+  const parsed = fields.parseJsonBody(body);
+  const { collection, documents: items } =
+    kind === "batch"
+      ? fields.parseFields(batchEnvelope, parsed)
+      : { collection: fields.parseFields(writeBodies[kind], parsed).collection, documents: [parsed] };
+  if (items.length > maxBatchSize) {
+    throw invalidBody(
+      "documents",
+      `has ${items.length} items, more than vectors.writes.max_batch_size (${maxBatchSize})`,
+    );
+  }
+  const documents: DocumentInput[] = [];
+  const errors: DocumentError[] = [];
+  for (const [index, item] of items.entries()) {
+    const result = parseDocument(item, options);
+    const given = fields.isObject(item) && typeof item["id"] === "string" ? item["id"].slice(0, 512) : null;
+    if ("message" in result) errors.push({ index, id: given, ...result });
+    else documents.push({ index, id: given ?? randomUUID(), hasId: given !== null, ...result });
+  }
+  return { kind, collection, count: items.length, documents, errors };
+}
+
+/** @param item already checked against its schema, unless it is part of a batch */
+function parseDocument(item: unknown, { kind, compression }: ParseOptions): StoredDocument | fields.FieldFault {
+  const { error } = kind === "batch" ? batchDocument.safeParse(item) : {};
+  const [fault] = error === undefined ? [] : fields.toFaults(error);
+  if (fault !== undefined) return fault;
+  const given = item as z.output<typeof batchDocument> & { payload?: unknown };
+  const metadataField = kind === "vector" ? "payload" : "metadata";
+  const metadata = parseMetadata(given[metadataField]);
+  if (typeof metadata !== "string") return { ...metadata, field: metadataField + metadata.field };
+  const vector = kind !== "vector" && (given.vector ?? null) === null ? null : parseVector(given.vector);
+  if (vector !== null && "message" in vector) return { ...vector, field: `vector${vector.field}` };
+  const content = given.content ?? null;
+  if (content === null && vector === null) return { field: "content", message: "is required if there is no vector" };
+  return { content: compression && content !== null ? compressContent(content) : content, metadata, vector };
+}
+
+/** Describes an error like a field error of the rest of the API, and adds the document's position and ID. */
+export function describeError(
+  { index, id, field, message }: DocumentError,
+  kind: WriteKind,
+): DocumentError & { in: string } {
+  const path = kind === "batch" ? [`documents[${index}]`, field].filter((step) => step !== "").join(".") : field;
+  return { in: "body", field: path, message, index, id };
+}
+
+export function rejectDocuments(errors: readonly DocumentError[], { kind, count }: ParsedWrite): ApiProblem {
+  const described = errors.map((error) => describeError(error, kind));
+  const first = described.slice(0, 3).map(({ field, message }) => `body ${field}: ${message}`);
+  const hint = errors.length < count ? " (add ?partial=true to write the valid ones)" : "";
+  const summary =
+    kind === "batch" ? [`${errors.length} of ${count} documents are invalid, and none was written${hint}`] : [];
+  return new ApiProblem("invalid-request", [...summary, ...first].join("; "), { members: { errors: described } });
+}

@@ -1,0 +1,72 @@
+/** Schemas and helpers that the request parsers share. */
+import { isUtf8 } from "node:buffer";
+import { z } from "zod";
+import { invalidFields } from "../../../http/error-handlers.ts";
+import { decodeJsonText } from "../../../http/json-body.ts";
+import { consistencyLevels } from "../read-barrier.ts";
+
+export interface FieldFault {
+  readonly field: string;
+  readonly message: string;
+}
+
+export const collectionName = z
+  .string()
+  .regex(
+    /^[A-Za-z0-9][A-Za-z0-9._-]{0,62}$/,
+    "must be 1 to 63 letters, digits, dots, hyphens and underscores, and start with a letter or digit",
+  );
+
+export const collectionField = collectionName.describe("Default: the collection named `default`").optional();
+
+export const consistencyField = z
+  .enum(consistencyLevels)
+  .describe("`quorum` and `all` see every acknowledged write; `one` may not. Default: vectors.read_consistency")
+  .optional();
+
+/** A lone surrogate has no UTF-8 encoding, so it could not be stored unchanged. */
+export const text = z.string().refine((value) => value.isWellFormed(), "must not contain a lone surrogate");
+
+export const documentId = text
+  .min(1, "must not be empty")
+  .refine((id) => Buffer.byteLength(id) <= 512, "must have at most 512 bytes")
+  .refine((id) => !/\p{Cc}/u.test(id), "must not contain control characters")
+  // Clients resolve these as path segments, so the document could not be read.
+  .refine((id) => id !== "." && id !== "..", 'must not be "." or ".."');
+
+/** These fields have parsers of their own, which are faster or locate faults more precisely. */
+export const vectorField = z.custom<unknown>().meta({ type: "array", items: { type: "number" } });
+export const objectField = z.custom<unknown>().meta({ type: "object", additionalProperties: true });
+
+export function isObject(value: unknown): value is Record<string, unknown> {
+  return typeof value === "object" && value !== null && !Array.isArray(value);
+}
+
+export function describeValue(value: unknown): string {
+  if (value === undefined) return "nothing";
+  if (typeof value === "string") return "a string";
+  return Array.isArray(value) ? "an array" : isObject(value) ? "an object" : JSON.stringify(value);
+}
+
+/** Parses the body only once if it is valid. @throws ApiProblem that locates the syntax error */
+export function parseJsonBody(body: Buffer): unknown {
+  try {
+    if (isUtf8(body)) return JSON.parse(body.toString());
+  } catch {
+    // The next step accepts a byte order mark, and explains every other fault.
+  }
+  return JSON.parse(decodeJsonText(body));
+}
+
+export function toFaults({ issues }: z.ZodError): FieldFault[] {
+  return issues
+    .slice(0, 10)
+    .map(({ path, message }) => ({ field: z.core.toDotPath(path), message: message.slice(0, 300) }));
+}
+
+/** @throws ApiProblem */
+export function parseFields<Schema extends z.ZodType>(schema: Schema, body: unknown): z.output<Schema> {
+  const result = schema.safeParse(body);
+  if (result.success) return result.data;
+  throw invalidFields(toFaults(result.error).map((fault) => ({ in: "body", ...fault })));
+}

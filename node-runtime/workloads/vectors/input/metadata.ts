@@ -1,0 +1,42 @@
+/** Validates the metadata of a document. */
+import { describeValue, type FieldFault, isObject } from "./fields.ts";
+
+const maxBytes = 64 * 1024;
+const maxDepth = 32;
+
+/** Each value is a row in the search index. */
+const maxValues = 4_096;
+
+/** Returns why a string or number cannot be stored or compared exactly, or undefined if it can. */
+export function checkScalar(value: unknown): string | undefined {
+  if (typeof value === "string" && !value.isWellFormed()) return "must not contain a lone surrogate";
+  if (typeof value !== "number" || Math.abs(value) <= Number.MAX_SAFE_INTEGER) return undefined;
+  // Parsing has already rounded it, so two different 64-bit IDs would compare as equal.
+  return "is outside the range of exact integers (±2^53); send it as a string";
+}
+
+/** @returns JSON text, or a fault whose field is relative to the metadata */
+export function parseMetadata(metadata: unknown): string | FieldFault {
+  if (metadata === undefined || metadata === null) return "{}";
+  if (!isObject(metadata)) return { field: "", message: `must be an object, got ${describeValue(metadata)}` };
+  let values = 0;
+  const visit = (value: unknown, field: string, depth: number): FieldFault | undefined => {
+    if (typeof value !== "object" || value === null) {
+      const message = checkScalar(value);
+      return message === undefined ? undefined : { field, message };
+    }
+    if (depth === maxDepth) return { field: "", message: `must be nested at most ${maxDepth} levels deep` };
+    for (const [name, inner] of Array.isArray(value) ? value.entries() : Object.entries(value)) {
+      if ((values += 1) > maxValues) return { field: "", message: `must have at most ${maxValues} values` };
+      const path = typeof name === "number" ? `${field}[${name}]` : `${field}.${name.slice(0, 64)}`;
+      const fault = (typeof name === "string" ? visit(name, field, depth) : undefined) ?? visit(inner, path, depth + 1);
+      if (fault !== undefined) return fault;
+    }
+    return undefined;
+  };
+  const fault = visit(metadata, "", 0);
+  if (fault !== undefined) return fault;
+  const json = JSON.stringify(metadata);
+  const bytes = Buffer.byteLength(json);
+  return bytes <= maxBytes ? json : { field: "", message: `has ${bytes} bytes, more than the limit of ${maxBytes}` };
+}

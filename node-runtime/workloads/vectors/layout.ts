@@ -1,0 +1,119 @@
+/**
+ * The workload's keys and values in the store (format version 1):
+ * - `vectors/collections/NAME`: `{format, uid, dimension, distance, embedding_model, created_at}`
+ * - `vectors/documents/UID/ID`: `{content | content_zstd, metadata, vector}`; a vector is little-endian float32 in base64
+ * - `vectors/dropped/UID`: marks a deleted collection whose documents still have to be removed
+ */
+import { zstdCompressSync, zstdDecompressSync } from "node:zlib";
+import { z } from "zod";
+import { StoreFormatError } from "../../store/errors.ts";
+import type { Entry } from "../../store/store.ts";
+import type { Collection } from "./types.ts";
+
+export const collectionsPrefix = "vectors/collections/";
+export const documentsPrefix = "vectors/documents/";
+export const droppedPrefix = "vectors/dropped/";
+
+export function collectionKey(name: string): string {
+  return collectionsPrefix + name;
+}
+
+/** Without an ID, returns the prefix of the collection's documents. */
+export function documentKey(uid: string, id = ""): string {
+  return `${documentsPrefix}${uid}/${id}`;
+}
+
+export function parseDocumentKey(key: string): { uid: string; id: string } {
+  const slash = key.indexOf("/", documentsPrefix.length);
+  return { uid: key.slice(documentsPrefix.length, slash), id: key.slice(slash + 1) };
+}
+
+const storedCollection = z.object({
+  format: z.literal(1),
+  uid: z.string().regex(/^[0-9a-f]{16}$/),
+  dimension: z.int().min(1),
+  distance: z.enum(["cosine", "dot", "l2"]),
+  embedding_model: z.string().nullable(),
+  created_at: z.string(),
+});
+
+export function encodeCollection({ uid, dimension, distance, embeddingModel, createdAt }: Collection): string {
+  return JSON.stringify({
+    format: 1,
+    uid,
+    dimension,
+    distance,
+    embedding_model: embeddingModel,
+    created_at: createdAt,
+  });
+}
+
+/** @throws StoreFormatError if a newer release wrote the collection */
+export function decodeCollection({ key, value }: Pick<Entry, "key" | "value">): Collection {
+  const name = key.slice(collectionsPrefix.length);
+  const { data } = storedCollection.safeParse(JSON.parse(value));
+  if (data === undefined) {
+    throw new StoreFormatError(`collection ${name} has a format that this release cannot read; upgrade the node`);
+  }
+  const { uid, dimension, distance, embedding_model: embeddingModel, created_at: createdAt } = data;
+  return { name, uid, dimension, distance, embeddingModel, createdAt };
+}
+
+export interface StoredDocument {
+  /** Bytes if the content is compressed. */
+  readonly content: string | Uint8Array | null;
+  /** JSON text. */
+  readonly metadata: string;
+  readonly vector: Float32Array | null;
+}
+
+const minCompressedBytes = 1024;
+
+/** Returns the content unchanged if compression would not outweigh base64. */
+export function compressContent(content: string): string | Uint8Array {
+  const bytes = Buffer.byteLength(content);
+  if (bytes < minCompressedBytes) return content;
+  const compressed = zstdCompressSync(content);
+  // The copy has a buffer of its own, which matters when it is sent to another thread.
+  return (compressed.length * 4) / 3 < bytes ? new Uint8Array(compressed) : content;
+}
+
+export function readContent(content: StoredDocument["content"]): string | null {
+  return content instanceof Uint8Array ? zstdDecompressSync(content).toString() : content;
+}
+
+export function encodeDocument({ content, metadata, vector }: StoredDocument): string {
+  const text =
+    content instanceof Uint8Array ? `"content_zstd":"${toBase64(content)}"` : `"content":${JSON.stringify(content)}`;
+  return `{${text},"metadata":${metadata},"vector":${vector === null ? "null" : `"${toBase64(vector)}"`}}`;
+}
+
+/** Returns the metadata both as text and parsed. */
+export function decodeDocument(value: string): StoredDocument & { readonly fields: Record<string, unknown> } {
+  const stored = JSON.parse(value) as {
+    content?: string | null;
+    content_zstd?: string;
+    metadata: Record<string, unknown>;
+    vector: string | null;
+  };
+  return {
+    content: stored.content_zstd === undefined ? (stored.content ?? null) : Buffer.from(stored.content_zstd, "base64"),
+    metadata: JSON.stringify(stored.metadata),
+    fields: stored.metadata,
+    vector: stored.vector === null ? null : toVector(Buffer.from(stored.vector, "base64")),
+  };
+}
+
+/** Shares the memory if it is aligned. */
+export function toVector(bytes: Uint8Array): Float32Array {
+  const aligned = bytes.byteOffset % 4 === 0 ? bytes : new Uint8Array(bytes);
+  return new Float32Array(aligned.buffer, aligned.byteOffset, aligned.byteLength / 4);
+}
+
+export function toBytes(view: ArrayBufferView): Buffer {
+  return Buffer.from(view.buffer, view.byteOffset, view.byteLength);
+}
+
+function toBase64(view: ArrayBufferView): string {
+  return toBytes(view).toString("base64");
+}

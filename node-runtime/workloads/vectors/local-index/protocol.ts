@@ -1,0 +1,85 @@
+/** The messages between the node and the thread of its search index. */
+import type { Collection, DocumentView, Filter } from "../types.ts";
+
+/** The options that determine how a graph is built. */
+export interface GraphShape {
+  readonly m: number;
+  readonly efConstruction: number;
+  readonly binary: boolean;
+}
+
+export interface IndexSettings {
+  /** Null for a flat index. */
+  readonly shape: GraphShape | null;
+  readonly rebuildThreshold: number;
+  readonly searchThreads: number;
+  /** Bytes for all graphs together. */
+  readonly memoryBudget: number;
+  readonly pageCacheBytes: number;
+}
+
+export interface DocumentChange {
+  readonly id: string;
+  /** The value in the store. Null if the document was deleted. */
+  readonly value: string | null;
+  readonly revision: number;
+}
+
+/** The store's documents with IDs from `start` (inclusive) to `end` (exclusive; null for no limit). */
+export interface DocumentPage {
+  readonly start: string;
+  readonly end: string | null;
+  readonly documents: readonly DocumentChange[];
+}
+
+export interface IndexQuery {
+  readonly uid: string;
+  readonly vector: Float32Array | null;
+  readonly text: string | null;
+  readonly filter: Filter | null;
+  readonly offset: number;
+  readonly limit: number;
+  /** How many documents are ranked. The pages of one search use the same depth, so that they do not overlap. */
+  readonly depth: number;
+  readonly ef: number;
+  /** The weight of the vector score if there is both a vector and text. */
+  readonly alpha: number;
+  readonly view: DocumentView;
+  /** In milliseconds since the epoch. */
+  readonly deadline: number;
+}
+
+export interface ListQuery {
+  readonly uid: string;
+  readonly filter: Filter | null;
+  /** Lists the documents with greater IDs. */
+  readonly after: string;
+  readonly limit: number;
+}
+
+export interface IndexTotals {
+  readonly documents: number;
+  /** The estimated memory of complete graphs. */
+  readonly memoryBytes: number;
+  /** The size of the documents in the store. */
+  readonly storedBytes: number;
+}
+
+export interface CollectionStats extends IndexTotals {
+  readonly collection: Collection;
+  readonly vectors: number;
+  /** Vectors that belong in a graph but are not in it yet. */
+  readonly backlog: number;
+  readonly rebuilding: boolean;
+}
+
+export interface IndexStats {
+  readonly collections: readonly CollectionStats[];
+  readonly diskBytes: number;
+  /** What has happened since the previous call. */
+  readonly events: readonly IndexEvent[];
+}
+
+export type IndexEvent =
+  | { readonly type: "rebuilt"; readonly collection: string }
+  | { readonly type: "warning"; readonly message: string };

@@ -1,0 +1,96 @@
+/**
+ * Saves graphs, so that a restart does not have to build them again. usearch neither syncs nor verifies its files, and may
+ * crash on a corrupted one, so the database records each file's SHA-256.
+ */
+import { createHash, randomUUID } from "node:crypto";
+import { open, readdir, rm, statfs } from "node:fs/promises";
+import { join } from "node:path";
+import { formatSize } from "../../../common/format-size.ts";
+import type { Collection } from "../types.ts";
+import type { IndexDatabase } from "./database.ts";
+import { Graph } from "./graph.ts";
+import type { GraphShape } from "./protocol.ts";
+
+interface SnapshotHeader {
+  file: string;
+  sha256: string;
+  shape: GraphShape;
+  tombstones: number;
+  memoryBytes: number;
+}
+
+const extension = ".usearch";
+
+export class Snapshots {
+  readonly #database: IndexDatabase;
+  readonly #directory: string;
+
+  constructor(database: IndexDatabase, directory: string) {
+    this.#database = database;
+    this.#directory = directory;
+  }
+
+  /** Returns undefined if there is no snapshot. @throws if it is corrupted, or needs more than `freeMemory` */
+  async load(number: number, collection: Collection, freeMemory: number): Promise<Graph | undefined> {
+    const sql = "SELECT watermark, header FROM snapshots WHERE collection = ?";
+    const row = this.#database.get<[number, string]>(sql, number);
+    if (row === undefined) return undefined;
+    const { file, sha256, shape, tombstones, memoryBytes } = JSON.parse(row[1]) as SnapshotHeader;
+    if (memoryBytes > freeMemory)
+      throw new Error(`it needs ${formatSize(memoryBytes)}, more than the memory limit allows`);
+    const path = join(this.#directory, file);
+    if ((await syncAndHash(path)) !== sha256) throw new Error(`the checksum of ${file} does not match`);
+    const graph = new Graph(collection, shape);
+    graph.load(path);
+    graph.watermark = row[0];
+    graph.tombstones = tombstones;
+    for (const key of this.#database.column<number>("SELECT key FROM removed WHERE collection = ?", number)) {
+      graph.remove(key);
+    }
+    return graph;
+  }
+
+  /** The previous snapshot stays valid until the new one is recorded. The caller must hold the index's mutex. */
+  async save(number: number, graph: Graph): Promise<void> {
+    const { shape, tombstones, memoryBytes, watermark } = graph;
+    const { bavail, bsize } = await statfs(this.#directory);
+    // A snapshot is only an optimization, and must not take the space that the store needs.
+    if (bavail * bsize < 2 * memoryBytes) throw new Error(`less than ${formatSize(2 * memoryBytes)} of disk is free`);
+    const file = randomUUID() + extension;
+    try {
+      graph.save(join(this.#directory, file));
+      const sha256 = await syncAndHash(join(this.#directory, file));
+      const header = JSON.stringify({ file, sha256, shape, tombstones, memoryBytes } satisfies SnapshotHeader);
+      await this.#database.transaction(() => {
+        this.forget(number);
+        this.#database.run("INSERT INTO snapshots VALUES (?, ?, ?)", number, watermark, header);
+      });
+    } finally {
+      await this.removeUnusedFiles();
+    }
+  }
+
+  forget(number: number): void {
+    this.#database.run("DELETE FROM snapshots WHERE collection = ?", number);
+    this.#database.run("DELETE FROM removed WHERE collection = ?", number);
+  }
+
+  async removeUnusedFiles(): Promise<void> {
+    const used = new Set(this.#database.column<string>("SELECT header ->> 'file' FROM snapshots"));
+    for (const file of await readdir(this.#directory)) {
+      if (file.endsWith(extension) && !used.has(file)) await rm(join(this.#directory, file));
+    }
+  }
+}
+
+async function syncAndHash(path: string): Promise<string> {
+  await using file = await open(path, "r+");
+  await file.sync();
+  const digest = createHash("sha256");
+  const buffer = Buffer.allocUnsafe(256 * 1024);
+  for (;;) {
+    const { bytesRead } = await file.read(buffer);
+    if (bytesRead === 0) return digest.digest("hex");
+    digest.update(buffer.subarray(0, bytesRead));
+  }
+}

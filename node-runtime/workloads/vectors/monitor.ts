@@ -1,0 +1,169 @@
+/** Reports the workload's state as gauges, health checks and activity. It polls the index, so that none of them waits for it. */
+import { workloadMetrics } from "@quorumkit/schema";
+import type { HealthCheck } from "../../common/health-check.ts";
+import { Loop } from "../../common/loop.ts";
+import type { Shard, WorkloadContext } from "../workload.ts";
+import type { Capacity, Shortage } from "./capacity.ts";
+import type { Embedder } from "./embedder.ts";
+import type { IndexFollower } from "./index-follower.ts";
+import type { CollectionStats } from "./local-index/protocol.ts";
+import type { VectorMetrics } from "./metrics.ts";
+import type { VectorSettings } from "./settings.ts";
+
+interface MonitorDeps {
+  readonly follower: IndexFollower;
+  readonly capacity: Capacity;
+  readonly embedder: Embedder;
+  readonly metrics: VectorMetrics;
+  readonly settings: () => VectorSettings;
+}
+
+const pollMilliseconds = 1_000;
+
+/** During ingestion, a few transactions are always waiting for the graph. */
+const normalBacklog = 2_000;
+
+/** The activity report lists the largest collections. */
+const maxCollectionsShown = 50;
+
+export class Monitor {
+  readonly #context: Pick<WorkloadContext, "store" | "metrics" | "log">;
+  readonly #deps: MonitorDeps;
+  #collections: readonly CollectionStats[] = [];
+  #diskBytes = 0;
+  #shortages: readonly Shortage[] = [];
+  #loop: Loop | undefined;
+
+  constructor(context: Pick<WorkloadContext, "store" | "metrics" | "log">, deps: MonitorDeps) {
+    this.#context = context;
+    this.#deps = deps;
+    this.#registerGauges();
+  }
+
+  async start(): Promise<void> {
+    await this.refresh().catch(() => undefined);
+    // The follower reports why the index is unavailable.
+    this.#loop = new Loop({ round: () => this.refresh().then(() => pollMilliseconds), onError: () => undefined });
+  }
+
+  async stop(): Promise<void> {
+    await this.#loop?.close();
+  }
+
+  /** @returns the current stats, sorted by name @throws ApiProblem `index-unavailable` */
+  async refresh(): Promise<readonly CollectionStats[]> {
+    const { follower, capacity, metrics } = this.#deps;
+    const { collections, diskBytes, events } = await follower.current.index.call("stats");
+    for (const event of events) {
+      if (event.type === "warning") {
+        this.#context.log.warn(event.message);
+      } else {
+        metrics.rebuilds.inc();
+        this.#context.log.info({ collection: event.collection }, "rebuilt the graph of a collection");
+      }
+    }
+    const sorted = collections.toSorted((left, right) => (left.collection.name < right.collection.name ? -1 : 1));
+    this.#collections = sorted;
+    this.#diskBytes = diskBytes;
+    this.#shortages = await capacity.listShortages();
+    return sorted;
+  }
+
+  health(): HealthCheck[] {
+    const { follower, embedder, settings } = this.#deps;
+    const backlog = this.#sum("backlog");
+    const building = `${backlog} vectors are not in a graph yet, so searches are slower`;
+    return [
+      follower.failure === null
+        ? check("vector_index", backlog > normalBacklog ? building : null)
+        : { name: "vector_index", status: follower.isOpen ? "degraded" : "unhealthy", reason: follower.failure },
+      check("vector_capacity", this.#shortages[0]?.detail ?? null),
+      ...(settings().embedding === null ? [] : [check("embedding", embedder.lastFailure)]),
+    ];
+  }
+
+  activity(): Record<string, unknown> {
+    const { maxDocuments, index, embedding } = this.#deps.settings();
+    const largest = this.#collections.toSorted((left, right) => right.documents - left.documents);
+    return {
+      documents: this.#sum("documents"),
+      vectors: this.#sum("vectors"),
+      max_documents: maxDocuments,
+      index_memory_bytes: this.#sum("memoryBytes"),
+      index_memory_limit_bytes: Math.floor(index.memoryBudget),
+      index_disk_bytes: this.#diskBytes,
+      index_backlog: this.#sum("backlog"),
+      embedding_model: embedding?.model ?? null,
+      collection_count: largest.length,
+      collections: largest.slice(0, maxCollectionsShown).map(describeCollection),
+    };
+  }
+
+  /** Each collection is one shard. */
+  async shards(): Promise<Shard[]> {
+    return (await this.refresh()).map((stats) => {
+      const { name, documents, vectors, size_bytes, status } = describeCollection(stats);
+      return { collection: name, shard: 0, documents, vectors, size_bytes, status };
+    });
+  }
+
+  #sum(field: "documents" | "vectors" | "memoryBytes" | "backlog"): number {
+    return this.#collections.reduce((sum, stats) => sum + stats[field], 0);
+  }
+
+  #registerGauges(): void {
+    const { metrics, store } = this.#context;
+    const { follower, settings } = this.#deps;
+    const definitions = workloadMetrics.vectors;
+    for (const [definition, read] of [
+      [definitions.documentLimit, () => settings().maxDocuments],
+      [definitions.indexUp, () => Number(follower.failure === null)],
+      [definitions.indexMemory, () => this.#sum("memoryBytes")],
+      [definitions.indexMemoryLimit, () => Math.floor(settings().index.memoryBudget)],
+      [definitions.indexBacklog, () => this.#sum("backlog")],
+    ] as const) {
+      metrics.gauge(definition, (gauge) => {
+        gauge.set(read());
+      });
+    }
+    metrics.gauge(definitions.documents, (gauge) => {
+      gauge.reset();
+      for (const { collection, documents } of this.#collections) gauge.set({ collection: collection.name }, documents);
+    });
+    metrics.gauge(definitions.blocked, (gauge) => {
+      for (const reason of ["documents", "memory", "disk", "store"]) {
+        gauge.set({ reason }, Number(this.#shortages.some((shortage) => shortage.reason === reason)));
+      }
+    });
+    metrics.gauge(definitions.diskUsage, async (gauge) => {
+      const status = await store.status().catch(() => undefined);
+      if (status !== undefined) gauge.set(this.#diskBytes + (status.sizeBytes ?? 0) + (status.walBytes ?? 0));
+    });
+  }
+}
+
+export interface CollectionDescription {
+  name: string;
+  dimension: number;
+  distance: CollectionStats["collection"]["distance"];
+  embedding_model: string | null;
+  created_at: string;
+  documents: number;
+  vectors: number;
+  size_bytes: number;
+  status: "ready" | "indexing" | "rebuilding";
+}
+
+export function describeCollection(stats: Omit<CollectionStats, "memoryBytes">): CollectionDescription {
+  const { collection, documents, vectors, storedBytes, backlog, rebuilding } = stats;
+  const { name, dimension, distance, embeddingModel, createdAt } = collection;
+  return {
+    ...{ name, dimension, distance, embedding_model: embeddingModel, created_at: createdAt },
+    ...{ documents, vectors, size_bytes: storedBytes },
+    status: backlog > 0 ? "indexing" : rebuilding ? "rebuilding" : "ready",
+  };
+}
+
+function check(name: string, reason: string | null): HealthCheck {
+  return reason === null ? { name, status: "healthy" } : { name, status: "degraded", reason };
+}

@@ -1,0 +1,27 @@
+/** The error codes of the `vectors` workload. They are stable, and clients may switch on them. */
+import { invalidFields } from "../../http/error-handlers.ts";
+import { ApiProblem, createProblemFactory } from "../../http/problem.ts";
+
+export const problemCodes = {
+  "collection-not-found": { status: 404, title: "The collection does not exist" },
+  "collection-exists": { status: 409, title: "The collection already exists" },
+  "embedding-failed": { status: 502, title: "The embedding endpoint failed" },
+  "index-unavailable": { status: 503, title: "The search index is unavailable" },
+  "insufficient-storage": { status: 507, title: "The node cannot store more" },
+};
+
+export const vectorProblem = createProblemFactory(problemCodes);
+
+export function collectionNotFound(name: string): ApiProblem {
+  const detail = `collection ${JSON.stringify(name)} does not exist; create it with POST /api/v1/collections`;
+  return vectorProblem("collection-not-found", detail);
+}
+
+/** @param field a dotted path in the request body */
+export function invalidBody(field: string, message: string): ApiProblem {
+  return invalidFields([{ in: "body", field, message }]);
+}
+
+export function searchTimedOut(): ApiProblem {
+  return new ApiProblem("deadline-exceeded", "the search did not finish within vectors.search.timeout");
+}

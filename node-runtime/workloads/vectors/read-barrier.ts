@@ -1,0 +1,59 @@
+/** Makes reads from the search index linearizable: a read waits until the index has every write acknowledged before it. */
+import { raceAbort } from "../../common/race-abort.ts";
+import type { WorkloadContext } from "../workload.ts";
+import type { IndexFollower } from "./index-follower.ts";
+import { collectionsPrefix } from "./layout.ts";
+import type { VectorSettings } from "./settings.ts";
+
+/** `stale` is the key-value API's name for `one`. */
+export const consistencyLevels = ["one", "quorum", "all", "stale"] as const;
+export type ConsistencyLevel = (typeof consistencyLevels)[number];
+
+export function allowsStale(level: ConsistencyLevel | undefined, settings: VectorSettings): boolean {
+  const chosen = level ?? settings.readConsistency;
+  return chosen === "one" || chosen === "stale";
+}
+
+export class ReadBarrier {
+  readonly #store: WorkloadContext["localStore"];
+  readonly #follower: IndexFollower;
+  readonly #settings: () => VectorSettings;
+  #acknowledged = 0;
+  #running: Promise<unknown> = Promise.resolve();
+  #next: Promise<number> | undefined;
+
+  constructor(store: WorkloadContext["localStore"], follower: IndexFollower, settings: () => VectorSettings) {
+    this.#store = store;
+    this.#follower = follower;
+    this.#settings = settings;
+  }
+
+  /** Must be called before a write is acknowledged. It waits for the index, which slows down writers that outrun it. */
+  async acknowledge(committed: number): Promise<void> {
+    const revision = committed - this.#store.revisionShift();
+    // The write is durable even if the index has failed. Reads then fail rather than miss it.
+    await this.#follower.reach(revision).catch(() => undefined);
+    this.#acknowledged = Math.max(this.#acknowledged, revision);
+  }
+
+  /** Returns undefined if there is nothing to wait for. @param createSignal called only if the read has to wait */
+  pass(level: ConsistencyLevel | undefined, createSignal?: () => AbortSignal): Promise<void> | undefined {
+    const settings = this.#settings();
+    if (allowsStale(level, settings)) return undefined;
+    if (settings.isOnlyWriter && this.#acknowledged <= this.#follower.revision) return undefined;
+    const signal = createSignal?.();
+    const latest = settings.isOnlyWriter ? Promise.resolve(this.#acknowledged) : this.#readRevision();
+    return raceAbort(latest, signal).then((revision) => this.#follower.reach(revision, signal));
+  }
+
+  /** Concurrent callers share a read, but never one that started before they arrived. */
+  #readRevision(): Promise<number> {
+    if (this.#next !== undefined) return this.#next;
+    const next = this.#running.then(async () => {
+      this.#next = undefined;
+      return (await this.#store.range({ start: collectionsPrefix, end: `${collectionsPrefix}\0` })).revision;
+    });
+    this.#running = next.catch(() => undefined);
+    return (this.#next = next);
+  }
+}

@@ -1,0 +1,146 @@
+/** Copies the store's collections and documents into an open search index, and keeps the copy current. */
+import { pagesWithPrefix } from "../../store/pages.ts";
+import type { Store, WatchEvent } from "../../store/store.ts";
+import {
+  collectionsPrefix,
+  decodeCollection,
+  documentKey,
+  documentsPrefix,
+  droppedPrefix,
+  parseDocumentKey,
+} from "./layout.ts";
+import type { LocalIndex } from "./local-index/local-index.ts";
+import type { DocumentChange, IndexTotals } from "./local-index/protocol.ts";
+import type { Collection } from "./types.ts";
+import type { WorkerClient } from "./worker-rpc.ts";
+
+export interface IndexedCollection {
+  readonly collection: Collection;
+  /** Changes after each change of its documents. */
+  version: number;
+}
+
+export interface ReconcileResult {
+  checked: number;
+  repaired: number;
+}
+
+/** The index holds its mutex while it applies this many changes. */
+const changesPerCall = 200;
+
+/** Versions are unique in the process, so cached results never match a different state. */
+let lastVersion = 0;
+
+export class Replicator {
+  /** By name. */
+  readonly collections = new Map<string, IndexedCollection>();
+  totals: IndexTotals = { documents: 0, memoryBytes: 0, storedBytes: 0 };
+  readonly index: WorkerClient<LocalIndex>;
+  readonly #store: Pick<Store, "range">;
+  readonly #onDropped: () => void;
+
+  /** @param onDropped called when a deleted collection needs cleanup */
+  constructor(store: Pick<Store, "range">, index: WorkerClient<LocalIndex>, onDropped: () => void) {
+    this.#store = store;
+    this.index = index;
+    this.#onDropped = onDropped;
+  }
+
+  async open(): Promise<void> {
+    for (const collection of await this.index.call("open")) this.#register(collection);
+  }
+
+  /**
+   * Compares every document with the store. Revisions alone cannot show what is missing, because a restore or a recovery
+   * can reuse them. @returns the revision after which {@link apply} must continue
+   */
+  async reconcile(trust: "digest" | "nothing", signal: AbortSignal): Promise<ReconcileResult & { revision: number }> {
+    const { entries, revision } = await this.#store.range({ prefix: collectionsPrefix });
+    const stored = entries.map(decodeCollection);
+    const uids = new Set(stored.map(({ uid }) => uid));
+    for (const [name, { collection }] of this.collections) if (!uids.has(collection.uid)) await this.#drop(name);
+    const result = { checked: 0, repaired: 0, revision };
+    for (const collection of stored) {
+      const { checked, repaired } = await this.#copy(collection, trust, signal);
+      result.checked += checked;
+      result.repaired += repaired;
+    }
+    return result;
+  }
+
+  async apply(events: readonly WatchEvent[], signal: AbortSignal): Promise<void> {
+    const pending = new Map<string, DocumentChange[]>();
+    for (const event of events) {
+      const { key, modRevision: revision } = event.type === "put" ? event.entry : event;
+      if (key.startsWith(documentsPrefix)) {
+        const { uid, id } = parseDocumentKey(key);
+        const changes = pending.get(uid) ?? [];
+        changes.push({ id, value: event.type === "put" ? event.entry.value : null, revision });
+        pending.set(uid, changes);
+      } else if (key.startsWith(collectionsPrefix)) {
+        const name = key.slice(collectionsPrefix.length);
+        const created = event.type === "put" ? decodeCollection(event.entry) : undefined;
+        if (created !== undefined && created.uid === this.collections.get(name)?.collection.uid) continue;
+        await this.#drop(name);
+        // A standby that copies the primary's keys may receive the documents before their collection.
+        if (created !== undefined) await this.#copy(created, "digest", signal);
+      } else if (key.startsWith(droppedPrefix) && event.type === "put") {
+        this.#onDropped();
+      }
+    }
+    if (pending.size === 0) return;
+    for (const indexed of this.collections.values()) {
+      const { uid } = indexed.collection;
+      const changes = pending.get(uid) ?? [];
+      for (let at = 0; at < changes.length; at += changesPerCall) {
+        signal.throwIfAborted();
+        this.totals = await this.index.call("apply", uid, changes.slice(at, at + changesPerCall));
+        indexed.version = lastVersion += 1;
+      }
+    }
+  }
+
+  async #copy(collection: Collection, trust: "digest" | "nothing", signal: AbortSignal): Promise<ReconcileResult> {
+    let indexed = this.collections.get(collection.name);
+    if (indexed === undefined) {
+      await this.index.call("addCollection", collection);
+      indexed = this.#register(collection);
+    }
+    const prefix = documentKey(collection.uid);
+    const result = { checked: 0, repaired: 0 };
+    // The index compares one page while the store reads the next.
+    let comparing = Promise.resolve(0);
+    for await (const { start, end, entries } of pagesWithPrefix(this.#store, prefix)) {
+      result.repaired += await comparing;
+      signal.throwIfAborted();
+      const documents = entries.map(({ key, value, modRevision }) => ({
+        ...{ id: key.slice(prefix.length), value, revision: modRevision },
+      }));
+      const range = {
+        start: start.slice(prefix.length),
+        end: end.startsWith(prefix) ? end.slice(prefix.length) : null,
+      };
+      comparing = this.index.call("reconcile", collection.uid, { ...range, documents }, trust);
+      comparing.catch(() => undefined);
+      result.checked += documents.length;
+    }
+    result.repaired += await comparing;
+    indexed.version = lastVersion += 1;
+    this.totals = await this.index.call("totals");
+    return result;
+  }
+
+  #register(collection: Collection): IndexedCollection {
+    const indexed = { collection, version: (lastVersion += 1) };
+    this.collections.set(collection.name, indexed);
+    return indexed;
+  }
+
+  async #drop(name: string): Promise<void> {
+    const indexed = this.collections.get(name);
+    if (indexed === undefined) return;
+    await this.index.call("dropCollection", indexed.collection.uid);
+    this.collections.delete(name);
+    this.totals = await this.index.call("totals");
+  }
+}

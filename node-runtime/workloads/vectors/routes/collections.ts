@@ -1,0 +1,113 @@
+/** Routes that create, list, read and delete collections. */
+import type { FastifyInstance } from "fastify";
+import type { ZodTypeProvider } from "fastify-type-provider-zod";
+import { z } from "zod";
+import { problemResponses } from "../../../http/problem.ts";
+import { collectionExists } from "../collections.ts";
+import { collectionName, consistencyField } from "../input/fields.ts";
+import { maxDimension } from "../input/vector.ts";
+import { type CollectionDescription, describeCollection } from "../monitor.ts";
+import { collectionNotFound } from "../problems.ts";
+import type { ConsistencyLevel } from "../read-barrier.ts";
+import { tags, type VectorRouteDeps } from "./common.ts";
+
+const base = "/api/v1/collections";
+const distance = z.enum(["cosine", "dot", "l2"]);
+
+const createBody = z.strictObject({
+  name: collectionName,
+  dimension: z
+    .int()
+    .min(1)
+    .max(maxDimension)
+    .describe("Default: the embedding model's, or vectors.dimension")
+    .optional(),
+  distance: distance.describe("Default: vectors.distance").optional(),
+  embed: z.boolean().describe("Whether the node embeds text. Default: true if vectors.embedding is set").optional(),
+});
+
+const collectionResponse = z.object({
+  name: z.string(),
+  dimension: z.int(),
+  distance,
+  embedding_model: z.string().nullable(),
+  created_at: z.iso.datetime(),
+  documents: z.int(),
+  vectors: z.int().describe("Documents that have a vector"),
+  size_bytes: z.int().describe("The size of the documents in the store"),
+  status: z.enum(["ready", "indexing", "rebuilding"]).describe("Of this node's graph. Searches work in every status"),
+});
+
+const params = z.object({ name: collectionName });
+const querystring = z.strictObject({ consistency: consistencyField });
+
+export function collectionRoutes(parent: FastifyInstance, { collections, barrier, monitor }: VectorRouteDeps): void {
+  const app = parent.withTypeProvider<ZodTypeProvider>();
+  const list = async (consistency: ConsistencyLevel | undefined): Promise<CollectionDescription[]> => {
+    await barrier.pass(consistency);
+    return (await monitor.refresh()).map(describeCollection);
+  };
+  app.post(
+    base,
+    {
+      schema: {
+        tags,
+        summary: "Create a collection",
+        body: createBody,
+        response: { 201: collectionResponse, ...problemResponses(400, 409, 502, 503, 507) },
+      },
+    },
+    async ({ body }, reply) => {
+      const collection = await collections.create(await collections.define(body));
+      if (collection === undefined) throw collectionExists(body.name);
+      void reply.code(201).header("location", `${base}/${body.name}`);
+      return describeCollection({
+        collection,
+        documents: 0,
+        vectors: 0,
+        storedBytes: 0,
+        backlog: 0,
+        rebuilding: false,
+      });
+    },
+  );
+  app.get(
+    base,
+    {
+      schema: {
+        tags,
+        summary: "List collections",
+        querystring,
+        response: { 200: z.object({ collections: z.array(collectionResponse) }), ...problemResponses(400, 503) },
+      },
+    },
+    async ({ query }) => ({ collections: await list(query.consistency) }),
+  );
+  app.get(
+    `${base}/:name`,
+    {
+      schema: {
+        ...{ tags, summary: "Get a collection", params, querystring },
+        response: { 200: collectionResponse, ...problemResponses(400, 404, 503) },
+      },
+    },
+    async ({ params: { name }, query }) => {
+      const found = (await list(query.consistency)).find((collection) => collection.name === name);
+      if (found === undefined) throw collectionNotFound(name);
+      return found;
+    },
+  );
+  app.delete(
+    `${base}/:name`,
+    {
+      schema: {
+        ...{ tags, summary: "Delete a collection and its documents", params },
+        response: { 200: z.object({ deleted: z.string() }), ...problemResponses(400, 404, 503) },
+      },
+    },
+    async ({ params: { name } }) => {
+      await collections.delete(name);
+      return { deleted: name };
+    },
+  );
+}

@@ -1,0 +1,63 @@
+/** Dependencies, schemas and helpers that the workload's routes share. */
+import type { FastifyRequest, FastifySchemaCompiler } from "fastify";
+import { validatorCompiler } from "fastify-type-provider-zod";
+import { z } from "zod";
+import type { Store } from "../../../store/store.ts";
+import { type Collections, defaultCollection } from "../collections.ts";
+import type { IndexFollower } from "../index-follower.ts";
+import { collectionField, consistencyField, objectField } from "../input/fields.ts";
+import type { WriteParser } from "../input/write-parser.ts";
+import type { Monitor } from "../monitor.ts";
+import { invalidBody } from "../problems.ts";
+import type { ReadBarrier } from "../read-barrier.ts";
+import type { Searcher } from "../searcher.ts";
+import type { VectorSettings } from "../settings.ts";
+import type { Writer } from "../writer.ts";
+
+export interface VectorRouteDeps {
+  readonly store: Store;
+  readonly settings: () => VectorSettings;
+  readonly collections: Collections;
+  readonly follower: IndexFollower;
+  readonly barrier: ReadBarrier;
+  readonly writer: Writer;
+  readonly searcher: Searcher;
+  readonly monitor: Monitor;
+  readonly parser: WriteParser;
+}
+
+export const tags = ["vectors"];
+
+export const flag = z.stringbool({ truthy: ["true"], falsy: ["false"] }).default(false);
+
+export const collectionQuery = z.strictObject({ collection: collectionField });
+export const readQuery = collectionQuery.extend({ consistency: consistencyField });
+
+const documentFields = {
+  id: z.string(),
+  content: z.string().nullable(),
+  vector: z.array(z.number()).nullable().optional().describe("Only with `include_vector`"),
+};
+
+/** By the name of the metadata field. */
+export const documentResponses = {
+  metadata: z.object({ ...documentFields, metadata: objectField }),
+  payload: z.object({ ...documentFields, payload: objectField }),
+};
+
+/** For routes that parse their body themselves. Their body schema only documents it. */
+export const skipBodyValidation: FastifySchemaCompiler<unknown> = (route) =>
+  route.httpPart === "body" ? () => true : validatorCompiler({ ...route, schema: route.schema as z.ZodType });
+
+/** Returns the unparsed body of a route in the scope of `acceptRawJson`. */
+export function getRawBody({ body }: Pick<FastifyRequest, "body">): Buffer {
+  return Buffer.isBuffer(body) ? body : Buffer.alloc(0);
+}
+
+/** A request may name its collection in the body or in the query string. */
+export function chooseCollection(inBody: string | undefined, inQuery: string | undefined): string {
+  if (inBody !== undefined && inQuery !== undefined && inBody !== inQuery) {
+    throw invalidBody("collection", `is ${inBody}, but the query string names ${inQuery}`);
+  }
+  return inBody ?? inQuery ?? defaultCollection;
+}

@@ -1,0 +1,44 @@
+/** The search routes. */
+import type { FastifyInstance } from "fastify";
+import type { ZodTypeProvider } from "fastify-type-provider-zod";
+import { z } from "zod";
+import { problemResponses } from "../../../http/problem.ts";
+import { sendJson } from "../../../http/send-json.ts";
+import { parseSearch, searchBodies } from "../input/search.ts";
+import * as common from "./common.ts";
+
+const scores = {
+  score: z.number().describe("Higher is better"),
+  distance: z.number().optional().describe("Only in mode `vector`. Lower is better"),
+};
+
+export function searchRoutes(parent: FastifyInstance, { searcher }: common.VectorRouteDeps): void {
+  const app = parent.withTypeProvider<ZodTypeProvider>();
+  for (const [path, metadataField, summary] of [
+    ["/api/v1/search", "metadata", "Search by text, by vector or by both"],
+    ["/api/v1/vectors/search", "payload", "Search by vector"],
+  ] as const) {
+    const response = z.object({
+      collection: z.string(),
+      mode: z.enum(["vector", "keyword", "hybrid"]),
+      results: z.array(common.documentResponses[metadataField].extend(scores)).describe("The best first"),
+    });
+    app.post(
+      path,
+      {
+        config: { permission: "search:execute", quota: "searches", bare: true, audited: false },
+        validatorCompiler: common.skipBodyValidation,
+        schema: {
+          ...{ tags: common.tags, summary, querystring: common.readQuery, body: searchBodies[metadataField] },
+          response: { 200: response, ...problemResponses(400, 404, 409, 413, 429, 502, 503, 504) },
+        },
+      },
+      async (request, reply) => {
+        const body = common.getRawBody(request);
+        const search = parseSearch(body, metadataField, request.query.consistency);
+        const name = common.chooseCollection(search.collection, request.query.collection);
+        return sendJson(reply, await searcher.search(name, search, body));
+      },
+    );
+  }
+}

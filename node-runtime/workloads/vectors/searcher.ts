@@ -1,0 +1,126 @@
+/** Runs searches: chooses the mode, embeds the query, and caches results. */
+import { hash } from "node:crypto";
+import { LRUCache } from "lru-cache";
+import { defaultCollection } from "./collections.ts";
+import type { Embedder } from "./embedder.ts";
+import type { IndexFollower } from "./index-follower.ts";
+import type { SearchRequest } from "./input/search.ts";
+import { checkVector } from "./input/vector.ts";
+import type { VectorMetrics } from "./metrics.ts";
+import { collectionNotFound, invalidBody, searchTimedOut } from "./problems.ts";
+import type { ReadBarrier } from "./read-barrier.ts";
+import type { VectorSettings } from "./settings.ts";
+import type { Collection, SearchMode } from "./types.ts";
+
+interface SearcherDeps {
+  readonly settings: () => VectorSettings;
+  readonly follower: IndexFollower;
+  readonly barrier: ReadBarrier;
+  readonly embedder: Embedder;
+  readonly metrics: VectorMetrics;
+}
+
+/** The key and the cache's own records. */
+const cacheEntryOverhead = 200;
+
+export class Searcher {
+  readonly #deps: SearcherDeps;
+  /** Replaced when the config changes, because results depend on it. */
+  #cache: { settings: VectorSettings; results: LRUCache<string, string> | undefined } | undefined;
+
+  constructor(deps: SearcherDeps) {
+    this.#deps = deps;
+  }
+
+  /** @param body the request body, which identifies the search in the cache @returns the response body */
+  async search(name: string, request: SearchRequest, body: Buffer): Promise<string> {
+    const began = performance.now();
+    const { follower, barrier, embedder, metrics } = this.#deps;
+    const settings = this.#deps.settings();
+    const { ef, timeout, maxResults } = settings.search;
+    const { offset, limit, view } = request;
+    if ((offset ?? 0) + limit > maxResults) {
+      const subject = offset === undefined ? "is" : "plus offset is";
+      throw invalidBody(
+        "top_k",
+        `${subject} ${(offset ?? 0) + limit}, more than vectors.search.max_results (${maxResults})`,
+      );
+    }
+    const deadline = Date.now() + timeout;
+    let signal: AbortSignal | undefined;
+    const getSignal = (): AbortSignal => (signal ??= AbortSignal.timeout(Math.max(0, deadline - Date.now())));
+    try {
+      await barrier.pass(request.consistency, getSignal);
+      const { collections, index } = follower.current;
+      const indexed = collections.get(name);
+      if (indexed === undefined && name !== defaultCollection) throw collectionNotFound(name);
+      const mode = chooseMode(request, indexed?.collection);
+      let results = "[]";
+      if (indexed !== undefined) {
+        const { collection, version } = indexed;
+        const cache = this.#getCache(settings);
+        const key = cache === undefined ? "" : `${version} ${view.metadataField} ${hash("sha256", body, "base64")}`;
+        const cached = cache?.get(key);
+        if (cached === undefined) {
+          let vector = mode === "keyword" ? null : request.vector;
+          if (vector === null && mode !== "keyword") {
+            [vector = null] = await embedder.embed(collection, [request.text ?? ""], getSignal());
+          }
+          results = await index.call("search", {
+            uid: collection.uid,
+            vector,
+            text: mode === "vector" ? null : request.text,
+            filter: request.filter,
+            offset: offset ?? 0,
+            limit,
+            depth: offset === undefined ? limit : maxResults,
+            ef: request.ef ?? ef,
+            alpha: request.alpha,
+            view,
+            deadline,
+          });
+          cache?.set(key, results);
+        } else {
+          results = cached;
+          metrics.cacheHits.inc();
+        }
+      }
+      metrics.searches[mode].inc();
+      metrics.searchDuration.observe((performance.now() - began) / 1000);
+      return `{"collection":"${name}","mode":"${mode}","results":${results}}`;
+    } catch (error) {
+      throw signal?.aborted === true ? searchTimedOut() : follower.inspect(error);
+    }
+  }
+
+  #getCache(settings: VectorSettings): LRUCache<string, string> | undefined {
+    if (this.#cache?.settings !== settings) {
+      const { resultCache: limits } = settings;
+      // A string takes two bytes per character if one of them is not Latin-1.
+      const sizeCalculation = (results: string): number => 2 * results.length + cacheEntryOverhead;
+      const results =
+        limits === null
+          ? undefined
+          : new LRUCache<string, string>({ maxSize: limits.bytes, ttl: limits.ttl, sizeCalculation });
+      this.#cache = { settings, results };
+    }
+    return this.#cache.results;
+  }
+}
+
+/** @param collection undefined if the default collection does not exist yet @throws ApiProblem if the search is impossible */
+function chooseMode({ mode: requested, text, vector }: SearchRequest, collection: Collection | undefined): SearchMode {
+  const canEmbed = collection !== undefined && collection.embeddingModel !== null;
+  const mode = requested ?? (vector === null ? (canEmbed ? "vector" : "keyword") : text === null ? "vector" : "hybrid");
+  if (mode !== "vector" && text === null) throw invalidBody("query", `is required for mode ${mode}`);
+  if (collection === undefined || mode === "keyword") return mode;
+  if (vector === null && !canEmbed) {
+    throw invalidBody(
+      "vector",
+      `is required for mode ${mode}, because collection ${collection.name} has no embedding model`,
+    );
+  }
+  const fault = vector === null ? undefined : checkVector(vector, collection);
+  if (fault !== undefined) throw invalidBody("vector", fault);
+  return mode;
+}

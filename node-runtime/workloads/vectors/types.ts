@@ -1,0 +1,38 @@
+/** The types that the API, the store and the search index share. */
+
+export type Distance = "cosine" | "dot" | "l2";
+
+export interface Collection {
+  readonly name: string;
+  /** Distinguishes the collection from an earlier one with the same name. */
+  readonly uid: string;
+  readonly dimension: number;
+  readonly distance: Distance;
+  /** Null if the node does not embed text for this collection. */
+  readonly embeddingModel: string | null;
+  readonly createdAt: string;
+}
+
+export type Scalar = string | number | boolean | null;
+
+/** A validated metadata filter. A condition on a field matches if any of the field's values does. */
+export type Filter =
+  | { readonly operator: "and" | "or"; readonly filters: readonly Filter[] }
+  | { readonly operator: "not"; readonly filter: Filter }
+  | { readonly operator: "exists"; readonly field: string }
+  | { readonly operator: "in"; readonly field: string; readonly values: readonly Scalar[] }
+  | { readonly operator: "range"; readonly field: string; readonly bounds: readonly Bound[] };
+
+export interface Bound {
+  readonly operator: "<" | "<=" | ">" | ">=";
+  readonly value: number;
+}
+
+/** How a response presents documents. */
+export interface DocumentView {
+  readonly includeVector: boolean;
+  /** The `/vectors` routes call the metadata `payload`. */
+  readonly metadataField: "metadata" | "payload";
+}
+
+export type SearchMode = "vector" | "keyword" | "hybrid";
