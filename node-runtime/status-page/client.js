@@ -89,12 +89,28 @@ export class Client {
    * @returns {Promise<ApiResult<Body>>}
    * @throws {NoResponseError}
    */
-  async get(path, extraStatuses = []) {
+  get(path, extraStatuses = []) {
+    return this.#send(path, extraStatuses, undefined);
+  }
+
+  /** @template Body @param {string} path @param {object} body @returns {Promise<ApiResult<Body>>} @throws {NoResponseError} */
+  post(path, body) {
+    return this.#send(path, [], JSON.stringify(body));
+  }
+
+  /**
+   * @template Body
+   * @param {string} path @param {readonly number[]} extraStatuses @param {string | undefined} json
+   * @returns {Promise<ApiResult<Body>>}
+   */
+  async #send(path, extraStatuses, json) {
     const credential = this.#credential;
     /** @type {Record<string, string>} */
     const headers = credential === undefined ? {} : { authorization: `Bearer ${credential}` };
+    if (json !== undefined) headers["content-type"] = "application/json";
     try {
       const response = await fetch(path, {
+        ...(json === undefined ? {} : { method: "POST", body: json }),
         headers,
         cache: "no-store",
         credentials: "omit",

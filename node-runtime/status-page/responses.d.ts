@@ -42,7 +42,28 @@ export interface Health {
   uptime_seconds: number;
   phase: string;
   checks: Check[];
-  activity: Partial<TasksActivity>;
+  activity: Partial<TasksActivity & VectorsActivity>;
+}
+
+export interface VectorsActivity {
+  documents: number;
+  index_memory_bytes: number;
+  index_memory_limit_bytes: number;
+  collection_count: number;
+  collections: {
+    name: string;
+    documents: number;
+    dimension: number;
+    distance: string;
+    embedding_model: string | null;
+    size_bytes: number;
+    status: string;
+  }[];
+}
+
+export interface SearchResults {
+  mode: string;
+  results: { id: string; score: number; content: string | null; metadata: unknown }[];
 }
 
 export interface Status {

@@ -10,6 +10,8 @@ import { folderFor } from "../support/temporary.ts";
 import { readPage } from "./page.ts";
 import { RunbookRunner } from "./runbook-runner.ts";
 
+const vectorPages = ["HighSearchLatency", "VectorCapacity", "VectorIndexDown", "EmbeddingFailing"];
+
 /** Runbooks that are not followed in their scenario, by reason. */
 const notFollowed: Readonly<Record<string, readonly string[]>> = {
   "has to last for minutes or hours": [
@@ -36,11 +38,7 @@ const notFollowed: Readonly<Record<string, readonly string[]>> = {
     ...["FaultToleranceFailure", "HealingRefused", "NginxDown", "PrometheusRuleFailures", "RedundancyReduced"],
     ...["VersionsDiffer", "Watchdog"],
   ],
-  "has a workload that this cluster doesn't run": [
-    "HighSearchLatency",
-    "ModelServerRestarting",
-    "ModelTransferFailing",
-  ],
+  "has a workload that this cluster doesn't run": [...vectorPages, "ModelServerRestarting", "ModelTransferFailing"],
 };
 
 /** Runbooks of the inference workload, which inference.test.ts covers. */
@@ -78,7 +76,7 @@ test("the commands and queries of every runbook", async (t) => {
   const backup = { enabled: true, storage: { path: folderFor(t), encryption: false } };
   const runner = await RunbookRunner.start(t, { nodes: { backup }, spec: { backup } });
   const failures: string[] = [];
-  for (const page of pages.filter((name) => !inferencePage.test(name) && name !== "HighSearchLatency")) {
+  for (const page of pages.filter((name) => !inferencePage.test(name) && !vectorPages.includes(name))) {
     const { blocks } = await readPage(page);
     const here = blocks.filter(({ text }) => !notHere.some((words) => text.includes(words)));
     for (const block of here) {

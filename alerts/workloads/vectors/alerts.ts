@@ -4,8 +4,11 @@ import { records } from "./recordings.ts";
 import type { RuleContext } from "../../input.ts";
 import type { AlertDefinitions } from "../../rule.ts";
 
-export function vectorAlerts({ recorded, input }: RuleContext) {
+export function vectorAlerts({ node, recorded, metrics, input, window }: RuleContext) {
   const { searchLatency } = input.thresholds;
+  const { indexMemory, indexMemoryLimit, blocked, indexUp, embeddings } = metrics.vectors;
+  const embedded = (labels: Record<string, string>) =>
+    `sum by (cluster) (rate(${node(embeddings, labels, window("5m"))}))`;
   return {
     "HighSearchLatency/warning": {
       expression: `${recorded(records.searchSeconds)} > ${seconds(searchLatency)}`,
@@ -13,6 +16,30 @@ export function vectorAlerts({ recorded, input }: RuleContext) {
       keepFiringFor: "5m",
       summary: "Searches of {{ $labels.cluster }} are slow",
       description: `1 of 20 searches takes longer than {{ $value | humanizeDuration }} (limit ${toPromDuration(searchLatency)}).`,
+    },
+    "VectorCapacity/warning": {
+      expression: `max by (cluster) (${node(indexMemory)} / ${node(indexMemoryLimit)}) > 0.9`,
+      for: "5m",
+      summary: "The vector index of {{ $labels.cluster }} is nearly full",
+      description: "The vectors need {{ $value | humanizePercentage }} of the memory that the index may use.",
+    },
+    "VectorCapacity/critical": {
+      expression: `max by (cluster, reason) (${node(blocked)}) == 1`,
+      for: "1m",
+      summary: "Cluster {{ $labels.cluster }} rejects new documents",
+      description: "A node has reached its {{ $labels.reason }} limit, and responds to writes with 507.",
+    },
+    "VectorIndexDown/critical": {
+      expression: `min by (cluster, instance) (${node(indexUp)}) == 0`,
+      for: "5m",
+      summary: "The search index of {{ $labels.instance }} is down",
+      description: "The index of {{ $labels.instance }} does not follow the store, so searches on that node fail.",
+    },
+    "EmbeddingFailing/warning": {
+      expression: `${embedded({ result: "error" })} / ${embedded({})} > 0.1`,
+      for: "5m",
+      summary: "The embedding endpoint of {{ $labels.cluster }} fails",
+      description: "{{ $value | humanizePercentage }} of the requests to the embedding endpoint fail.",
     },
   } satisfies AlertDefinitions;
 }

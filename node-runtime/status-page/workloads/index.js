@@ -1,6 +1,7 @@
 /** The panels of the workloads. To add one, create its folder, list it here, and add its section to index.html. */
 import { inferencePanel } from "./inference/panel.js";
 import { tasksPanel } from "./tasks/panel.js";
+import { vectorsPanel } from "./vectors/panel.js";
 
 /**
  * @import { Health, Ready } from "../responses.d.ts"
@@ -23,4 +24,4 @@ import { tasksPanel } from "./tasks/panel.js";
  */
 
 /** @type {readonly WorkloadPanel[]} */
-export const workloadPanels = [tasksPanel, inferencePanel];
+export const workloadPanels = [tasksPanel, inferencePanel, vectorsPanel];

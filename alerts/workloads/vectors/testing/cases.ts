@@ -4,7 +4,43 @@ import { histogram } from "../../../testing/sample.ts";
 export const vectorCases: CasesOf<"vectors"> = ({ node, metrics }) => {
   const searched = (suffix: string, labels: object) =>
     node(`${metrics.vectors.searchDuration}${suffix}`, { ...labels });
+  const { indexMemory, indexMemoryLimit, blocked, indexUp, embeddings } = metrics.vectors;
+  const memory = (percent: number) => ({ [node(indexMemory)]: `${percent}x20`, [node(indexMemoryLimit)]: "100x20" });
+  const embedded = (errors: number) => ({
+    [node(embeddings, { result: "error" })]: `0+${errors}x20`,
+    [node(embeddings, { result: "success" })]: `0+${100 - errors}x20`,
+  });
   return {
+    "VectorCapacity/warning": {
+      fires: [{ about: "the index uses 95%", series: memory(95), at: "10m", alerts: [{ value: "95%" }] }],
+      silent: [{ about: "the index uses 85%", series: memory(85), at: "10m" }],
+    },
+    "VectorCapacity/critical": {
+      fires: [
+        {
+          about: "the disk is full",
+          series: { [node(blocked, { reason: "disk" })]: "1x20" },
+          at: "5m",
+          alerts: [{ labels: { reason: "disk" } }],
+        },
+      ],
+      silent: [{ about: "no limit is reached", series: { [node(blocked, { reason: "disk" })]: "0x20" }, at: "5m" }],
+    },
+    "VectorIndexDown/critical": {
+      fires: [
+        {
+          about: "the index stays down",
+          series: { [node(indexUp)]: "0x20" },
+          at: "10m",
+          alerts: [{ labels: { instance: "orders-1" } }],
+        },
+      ],
+      silent: [{ about: "the index loads for three minutes", series: { [node(indexUp)]: "0x3 1x20" }, at: "6m" }],
+    },
+    "EmbeddingFailing/warning": {
+      fires: [{ about: "half of the requests fail", series: embedded(50), at: "12m", alerts: [{ value: "50%" }] }],
+      silent: [{ about: "one request in twenty fails", series: embedded(5), at: "12m" }],
+    },
     "HighSearchLatency/warning": {
       fires: [
         {

@@ -1,0 +1,145 @@
+/** The dashboard of the `vectors` workload: searches, writes, capacity and the index. */
+import { units, type DashboardDefinition, type DashboardContext, type Row } from "../../definition.ts";
+import { gauge, stat, timeSeries } from "../../kit/panel-kinds.ts";
+import { maximum, percentiles, rate, sum } from "../../kit/query.ts";
+import { badAbove, badFrom, neutral, toSeconds, yesOrNo } from "../../kit/thresholds.ts";
+
+export function vectorsDashboard(context: DashboardContext): DashboardDefinition {
+  return {
+    name: "vectors",
+    title: "Vector search",
+    description: "Search traffic and latency, ingestion, and how much capacity is left.",
+    rows: [overviewRow(context), searchRow(context), storageRow(context), resourceRow(context)],
+  };
+}
+
+function overviewRow({ metrics: { vectors }, select: { nodes } }: DashboardContext): Row {
+  // Every node has all documents.
+  const documents = sum(maximum(nodes(vectors.documents), "collection"));
+  return {
+    title: "Overview",
+    panels: [
+      stat("Documents", {
+        description: "Documents in all collections.",
+        unit: units.count,
+        trend: true,
+        queries: [{ expression: documents, legend: "documents" }],
+        thresholds: neutral(),
+      }),
+      gauge("Index memory", {
+        description: "The share of the graphs' memory that the vectors need. At 100%, new vectors are rejected.",
+        queries: [
+          {
+            expression: maximum(`${nodes(vectors.indexMemory)} / ${nodes(vectors.indexMemoryLimit)}`),
+            legend: "memory",
+          },
+        ],
+        thresholds: badAbove(0.9, 0.7),
+        alerts: ["VectorCapacity"],
+      }),
+      gauge("Document limit", {
+        description: "Documents as a share of vectors.max_documents.",
+        queries: [{ expression: `${documents} / ${maximum(nodes(vectors.documentLimit))}`, legend: "documents" }],
+        thresholds: badAbove(0.9, 0.7),
+      }),
+      stat("Writes", {
+        description: "Whether a node rejects new documents because of a capacity limit.",
+        queries: [{ expression: maximum(nodes(vectors.blocked)), legend: "writes" }],
+        meanings: yesOrNo({ text: "accepted", color: "green" }, { text: "blocked", color: "red" }),
+        alerts: ["VectorCapacity"],
+      }),
+      stat("Index", {
+        description: "Whether the search index of every node follows the store.",
+        queries: [{ expression: `min(${nodes(vectors.indexUp)})`, legend: "index" }],
+        meanings: yesOrNo({ text: "down", color: "red" }, { text: "up", color: "green" }),
+        alerts: ["VectorIndexDown"],
+      }),
+    ],
+  };
+}
+
+function searchRow({ metrics: { vectors }, select: { nodes }, alerts: { thresholds } }: DashboardContext): Row {
+  return {
+    title: "Search",
+    panels: [
+      timeSeries("Searches", {
+        description: "Successful searches per second by mode, and how many of them the result cache served.",
+        unit: units.perSecond,
+        queries: [
+          { expression: sum(rate(nodes(vectors.searches)), "mode"), legend: "{{mode}}" },
+          { expression: sum(rate(nodes(vectors.cacheHits))), legend: "cached" },
+        ],
+      }),
+      timeSeries("Search latency", {
+        description: "The latency of successful searches, including the embedding of the query.",
+        unit: units.seconds,
+        queries: percentiles(vectors.searchDuration, nodes),
+        thresholds: badFrom(toSeconds(thresholds.searchLatency)),
+        alerts: ["HighSearchLatency"],
+      }),
+      timeSeries("Embedding requests", {
+        description: "Requests per second to the embedding endpoint, by result.",
+        unit: units.perSecond,
+        queries: [{ expression: sum(rate(nodes(vectors.embeddings)), "result"), legend: "{{result}}" }],
+        alerts: ["EmbeddingFailing"],
+      }),
+      timeSeries("Embedding latency", {
+        description: "The latency of successful requests to the embedding endpoint.",
+        unit: units.seconds,
+        queries: percentiles(vectors.embeddingDuration, nodes),
+      }),
+    ],
+  };
+}
+
+function storageRow({ metrics: { vectors }, select: { nodes, chosen } }: DashboardContext): Row {
+  return {
+    title: "Ingestion",
+    panels: [
+      timeSeries("Document changes", {
+        description: "Documents written and deleted per second.",
+        unit: units.perSecond,
+        queries: [
+          { expression: sum(rate(nodes(vectors.written))), legend: "written" },
+          { expression: sum(rate(nodes(vectors.deleted))), legend: "deleted" },
+        ],
+      }),
+      timeSeries("Rejected writes", {
+        description: "Requests per second that got 507, by the limit that they reached.",
+        unit: units.perSecond,
+        queries: [{ expression: sum(rate(nodes(vectors.rejected)), "reason"), legend: "{{reason}}" }],
+      }),
+      timeSeries("Index backlog", {
+        description: "Vectors that are not in a node's graph yet. Searches scan them, which is slower.",
+        unit: units.count,
+        queries: [{ expression: maximum(chosen(vectors.indexBacklog), "instance"), legend: "{{instance}}" }],
+      }),
+    ],
+  };
+}
+
+function resourceRow({ metrics: { vectors }, select: { chosen } }: DashboardContext): Row {
+  return {
+    title: "Storage",
+    panels: [
+      timeSeries("Disk usage", {
+        description: "The size of the store and the search index on each node.",
+        unit: units.bytes,
+        queries: [{ expression: maximum(chosen(vectors.diskUsage), "instance"), legend: "{{instance}}" }],
+      }),
+      timeSeries("Disk I/O", {
+        description: "Bytes per second that the node processes read from and write to disk.",
+        unit: units.bytesPerSecond,
+        queries: [
+          { expression: `512 * ${sum(rate(chosen(vectors.diskReads)))}`, legend: "read" },
+          { expression: `512 * ${sum(rate(chosen(vectors.diskWrites)))}`, legend: "written" },
+        ],
+      }),
+      timeSeries("Graph rebuilds", {
+        description: "Graphs that each node has rebuilt since it started.",
+        unit: units.count,
+        queries: [{ expression: maximum(chosen(vectors.indexRebuilds), "instance"), legend: "{{instance}}" }],
+      }),
+    ],
+  };
+}
