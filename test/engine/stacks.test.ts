@@ -18,18 +18,18 @@ before(async () => {
 after(() => project.remove());
 
 /** These need Docker, and are previewed and deployed in test/docker. */
-const withDocker = ["coordinator-compose", "ollamamax-compose"];
+const withDocker = ["coordinator-compose", "ollamamax-compose", "grape-compose"];
 
 /** These need a Kubernetes cluster, and are previewed and deployed in test/kubernetes. */
 const withKubernetes = "prod-us-west";
-const alsoWithKubernetes = ["ollamamax-kubernetes", "prod-us-east", "prod-eu-west", "prod-global"];
+const alsoWithKubernetes = ["ollamamax-kubernetes", "grape-kubernetes", "prod-us-east", "prod-eu-west", "prod-global"];
 
 /** Clusters of local processes. */
 const clusters = ["dev-cluster", "ollamamax-dev"];
 
 test("there are stacks for each target, and one for each system and preset", () => {
   const wanted = systemNames.flatMap((system) => environmentNames.map((preset) => `${system}-${preset}`));
-  const others = ["dev", ...clusters, ...withDocker, withKubernetes, ...alsoWithKubernetes];
+  const others = ["dev", "grape-dev", ...clusters, ...withDocker, withKubernetes, ...alsoWithKubernetes];
   assert.deepEqual(stackFiles.toSorted(), [...others, ...wanted].toSorted());
 });
 
