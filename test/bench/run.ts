@@ -3,7 +3,7 @@
  * tables, or one JSON document with --json.
  * - `--seconds N`: duration of each measurement (default 5).
  * - `--kills N`: number of leader kills (default 20).
- * - `--only lone-node|cluster|growth|inference|fault-tolerance|kubernetes|inference-soak`: runs one benchmark. `kubernetes`
+ * - `--only lone-node|cluster|growth|inference|vectors|fault-tolerance|kubernetes|inference-soak`: runs one benchmark. `kubernetes`
  *   (needs root) and `inference-soak` (`--minutes N`, default 15) run only if selected. `fault-tolerance` takes 25 minutes.
  * - `--targets direct,nginx,litellm,quorumkit`: the proxies that `inference` compares.
  * - `--program FILE`: another build of the node, such as an earlier release, for `lone-node`, `cluster` and `growth`.
@@ -23,6 +23,7 @@ import { measureInference } from "./inference/inference.ts";
 import { targetNames } from "./inference/targets.ts";
 import { describeKubernetes, measureKubernetes } from "./kubernetes.ts";
 import { describeSingleNode, measureSingleNode } from "./single-node.ts";
+import { describeVectors, measureVectors } from "./vectors.ts";
 
 const { values } = parseArgs({
   options: {
@@ -74,6 +75,11 @@ if (values.only === undefined || values.only === "inference") {
   report["inference"] = comparison;
   if (comparison.targets.some(({ unavailable }) => unavailable !== null)) process.exitCode = 1;
   if (!values.json) process.stdout.write(`${describeInference(comparison)}\n`);
+}
+if (values.only === undefined || values.only === "vectors") {
+  const vectors = await measureVectors(seconds, program);
+  report["vectors"] = vectors;
+  if (!values.json) process.stdout.write(`${describeVectors(vectors)}\n`);
 }
 if (values.only === undefined || values.only === "fault-tolerance") {
   process.env["QUORUMKIT_ETCD"] ??= await ensureEtcd();
