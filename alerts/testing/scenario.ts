@@ -63,6 +63,7 @@ const healthy: Readonly<Record<string, ValueGenerator>> = {
   inference_requests_total: rising(600),
   inference_queue_limit: always(256),
   inference_backend_healthy: always(1),
+  index_up: always(1),
   inference_model_loaded: always(1),
   inference_model_copies: always(2),
   inference_model_copies_wanted: always(2),
