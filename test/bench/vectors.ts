@@ -4,7 +4,9 @@ import { Agent, request } from "node:http";
 import { text } from "node:stream/consumers";
 import { setImmediate, setTimeout as delay } from "node:timers/promises";
 import { exactSearch, Index, MetricKind, ScalarKind } from "usearch";
-import { seededRandom, seededVector } from "../../node-runtime/workloads/vectors/testing/client.ts";
+import { parseCpuTime } from "../../node-runtime/fault-tolerance/detection/usage.ts";
+import { seededVector } from "../../node-runtime/workloads/vectors/testing/client.ts";
+import { Random } from "../support/random.ts";
 import { createNodeSetup, spawnNode } from "../support/running-cluster.ts";
 import { percentile, readRssMegabytes } from "./measure.ts";
 
@@ -13,16 +15,14 @@ const targetRecall = 0.98;
 
 /** Returns a unit vector near one of the cluster centers. */
 function createVector(seed: number): Float32Array {
-  const center = seededVector(-1 - Math.floor(seededRandom(seed)() * clusters), dimension);
+  const center = seededVector(-1 - new Random(seed).below(clusters), dimension);
   const sum = seededVector(seed, dimension).map((noise, at) => noise + (center[at] ?? 0));
   const norm = Math.hypot(...sum);
   return Float32Array.from(sum, (value) => value / norm);
 }
 
-/** Linux counts a process's CPU time in hundredths of a second. */
 function readCpuSeconds(pid: number | undefined): number {
-  const fields = readFileSync(`/proc/${pid}/stat`, "utf8").split(") ")[1]?.split(" ") ?? [];
-  return (Number(fields[11]) + Number(fields[12])) / 100;
+  return (parseCpuTime(readFileSync(`/proc/${pid}/stat`, "utf8")) ?? NaN) / 1000;
 }
 
 export async function measureVectors(seconds: number, program: string): Promise<Record<string, unknown>> {

@@ -1,11 +1,11 @@
 /** A grape node from the bundle: crashes, limits and access. */
 import assert from "node:assert/strict";
-import { execFileSync } from "node:child_process";
 import { mkdir, rm, writeFile } from "node:fs/promises";
 import { join } from "node:path";
 import { test, type TestContext } from "node:test";
 import { setTimeout as delay } from "node:timers/promises";
 import { seededVector, VectorClient } from "../../node-runtime/workloads/vectors/testing/client.ts";
+import { mountDisk, unmountDisk } from "../support/disk.ts";
 import { createNodeSetup, type SpawnedNode, spawnNode } from "../support/running-cluster.ts";
 import { until } from "../support/until.ts";
 
@@ -85,8 +85,8 @@ test(
   async (t) => {
     const { start, client, data, cleanups } = await createNode(t, { vectors: { dimension: 4 } });
     await mkdir(data);
-    execFileSync("mount", ["-t", "tmpfs", "-o", "size=100m", "tmpfs", data]);
-    cleanups.push(() => Promise.resolve(void execFileSync("umount", [data])));
+    await mountDisk(data, "100m");
+    cleanups.push(() => unmountDisk(data));
     await start();
     for (const round of [0, 1]) {
       await client.post("documents/batch", batchOf(10 * round, 10, 4));

@@ -2,6 +2,7 @@
 import { existsSync, statfsSync, statSync } from "node:fs";
 import { dirname } from "node:path";
 import { DatabaseSync } from "node:sqlite";
+import { isCorruption } from "../../common/sqlite-errors.ts";
 import { StoreCorruptError, StoreFormatError, StoreUnavailableError } from "../errors.ts";
 
 /** "qkst", in the header of every store file. */
@@ -45,14 +46,6 @@ const migrations: readonly string[] = [
 ];
 
 const busyMilliseconds = 5000;
-const sqliteCorrupt = 11;
-const sqliteNotADatabase = 26;
-
-export function isCorruption(error: unknown): boolean {
-  if (!(error instanceof Error) || !("errcode" in error) || typeof error.errcode !== "number") return false;
-  const primaryCode = error.errcode & 0xff;
-  return primaryCode === sqliteCorrupt || primaryCode === sqliteNotADatabase;
-}
 
 /** Returns the single number that a statement yields, or 0 if there is none. */
 export function queryNumber(database: DatabaseSync, statement: string): number {

@@ -1,10 +1,11 @@
 /** The thread that owns the write connection, so that a slow fsync delays commits but never the API's event loop. */
 import type { DatabaseSync } from "node:sqlite";
 import { parentPort, workerData, type MessagePort } from "node:worker_threads";
+import { isCorruption } from "../../common/sqlite-errors.ts";
 import { StoreError } from "../errors.ts";
 import { BatchFailure, Executor } from "./executor.ts";
 import type { FromWorker, ToWorker, WorkerFailure, WorkerSettings, WriteRequest } from "./write-thread.ts";
-import { truncateWal, isCorruption, enableIncrementalVacuum, openForWriting } from "./schema.ts";
+import { truncateWal, enableIncrementalVacuum, openForWriting } from "./schema.ts";
 import { SpaceManager } from "./space.ts";
 
 /** Number of uncheckpointed WAL pages that triggers a checkpoint: 16 MiB of 4 KiB pages. */

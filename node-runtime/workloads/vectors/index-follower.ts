@@ -4,6 +4,7 @@ import { join } from "node:path";
 import type { Logger } from "pino";
 import { Loop } from "../../common/loop.ts";
 import { raceAbort } from "../../common/race-abort.ts";
+import { isCorruption } from "../../common/sqlite-errors.ts";
 import { workerUrl } from "../../common/worker-url.ts";
 import type { ApiProblem } from "../../http/problem.ts";
 import { RevisionCompactedError, StoreError } from "../../store/errors.ts";
@@ -19,13 +20,6 @@ export interface FollowerDeps {
   readonly log: Logger;
   readonly settings: () => VectorSettings;
   readonly onDropped: () => void;
-}
-
-/** SQLITE_CORRUPT and SQLITE_NOTADB. */
-const corruptionCodes = new Set([11, 26]);
-
-function isCorruption(error: unknown): boolean {
-  return corruptionCodes.has(Number((error as { errcode?: unknown } | undefined)?.errcode) & 0xff);
 }
 
 export class IndexFollower {

@@ -2,8 +2,9 @@ import assert from "node:assert/strict";
 import { readdir, truncate, writeFile } from "node:fs/promises";
 import { join } from "node:path";
 import { test, type TestContext } from "node:test";
+import { Random } from "../../../test/support/random.ts";
 import { startTestNode, temporaryDirectory } from "../../node/testing/in-process-node.ts";
-import { seededRandom, seededVector, VectorClient } from "./testing/client.ts";
+import { seededVector, VectorClient } from "./testing/client.ts";
 
 async function start(t: TestContext, vectors: object, dataDirectory?: string) {
   const config = { system: "grape", vectors };
@@ -20,8 +21,8 @@ for (const [distance, index] of [
   test(`filtered searches agree with a brute-force model: ${distance} ${JSON.stringify(index)}`, async (t) => {
     const dimension = 16;
     const { client } = await start(t, { dimension, distance, index });
-    const random = seededRandom(48);
-    const pick = (count: number) => Math.floor(random() * count);
+    const random = new Random(48);
+    const pick = (count: number) => random.below(count);
     const model = new Map<string, { vector: number[]; metadata: { n: number; tags: string[]; at?: { x: boolean } } }>();
     const sum = (values: number[]) => values.reduce((total, value) => total + value, 0);
     const dot = (a: number[], b: number[]) => sum(a.map((value, at) => value * (b[at] ?? 0)));

@@ -1,5 +1,6 @@
 /** Test helpers: a client for the workload's API, and seeded test data. */
 import assert from "node:assert/strict";
+import { Random } from "../../../../test/support/random.ts";
 import { call, type TestResponse } from "../../../node/testing/in-process-node.ts";
 
 export interface Result {
@@ -39,18 +40,7 @@ export class VectorClient {
   }
 }
 
-/** Returns a generator of numbers in [0, 1). */
-export function seededRandom(seed: number): () => number {
-  let state = seed;
-  return () => {
-    state = (state + 0x6d2b79f5) | 0;
-    const mixed = Math.imul(state ^ (state >>> 15), state | 1);
-    const twice = (mixed + Math.imul(mixed ^ (mixed >>> 7), mixed | 61)) ^ mixed;
-    return ((twice ^ (twice >>> 14)) >>> 0) / 2 ** 32;
-  };
-}
-
 export function seededVector(seed: number, dimension: number): number[] {
-  const random = seededRandom(seed);
-  return Array.from({ length: dimension }, () => Math.fround(random() - 0.5));
+  const random = new Random(seed);
+  return Array.from({ length: dimension }, () => Math.fround(random.number() - 0.5));
 }
