@@ -3,7 +3,7 @@ import type { ManagedEtcd } from "../etcd/supervisor.ts";
 import { LeaseNotFoundError } from "../store/errors.ts";
 import { hasAlarm } from "../store/etcd/alarms.ts";
 import type { EtcdClient } from "../store/etcd/client.ts";
-import { EtcdCallError, status as grpcStatus } from "../store/etcd/grpc/status.ts";
+import { GrpcError, status as grpcStatus } from "../grpc/status.ts";
 import { toEntry, toRequestOp, toResult } from "../store/etcd/convert.ts";
 import type { MemberMonitor } from "../store/etcd/monitor.ts";
 import type { Compare, Operation } from "../store/store.ts";
@@ -44,7 +44,7 @@ function createEtcdBudgetStore(client: BudgetClient): BudgetStore {
         const { header } = await client.leaseRevoke(id);
         return { revision: Number(header.revision) };
       } catch (error) {
-        if (error instanceof EtcdCallError && error.code === grpcStatus.NOT_FOUND) throw new LeaseNotFoundError(id);
+        if (error instanceof GrpcError && error.code === grpcStatus.NOT_FOUND) throw new LeaseNotFoundError(id);
         throw error;
       }
     },
@@ -131,7 +131,7 @@ export class EtcdMaintenance {
 
   /**
    * Returns the local member's database size.
-   * @throws EtcdCallError
+   * @throws GrpcError
    */
   async databaseSize(): Promise<DatabaseSize> {
     return getDatabaseSize(this.#options.client);
@@ -139,7 +139,7 @@ export class EtcdMaintenance {
 
   /**
    * Compacts the history before a revision.
-   * @throws EtcdCallError, StoreUnavailableError
+   * @throws GrpcError, StoreUnavailableError
    */
   compact(revision: number): Promise<void> {
     return this.#options.history.compactBefore(revision);
@@ -147,7 +147,7 @@ export class EtcdMaintenance {
 
   /**
    * Returns the local member's free pages to the file system. The member does not respond meanwhile.
-   * @throws EtcdCallError
+   * @throws GrpcError
    */
   async defragment(signal: AbortSignal): Promise<void> {
     await this.#options.client.defragment({ timeoutMilliseconds: defragmentTimeoutMilliseconds, signal });
@@ -157,7 +157,7 @@ export class EtcdMaintenance {
   /**
    * Frees space in every member's database and disarms the alarm.
    * @param assertMayContinue called before each member
-   * @throws Error explaining why no space could be freed; EtcdCallError
+   * @throws Error explaining why no space could be freed; GrpcError
    */
   async reclaimSpace(signal: AbortSignal, assertMayContinue: () => void): Promise<string> {
     const { latestPoll, monitor, openClient } = this.#options;

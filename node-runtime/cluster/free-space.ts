@@ -29,7 +29,7 @@ const compactionTimeoutMilliseconds = 60_000;
 /**
  * Compacts, defragments one member at a time (leader last), and disarms the alarm. An unreachable member is skipped and
  * reported; repeat the operation when it is back.
- * @throws Error with instructions if too little space was freed; EtcdCallError
+ * @throws Error with instructions if too little space was freed; GrpcError
  */
 export async function freeSpace(
   members: readonly FreeSpaceMember[],

@@ -1,7 +1,7 @@
 /** Compares the state of all members: etcd's HashKV at one revision. */
 import type { Logger } from "pino";
 import { hasAlarm } from "../store/etcd/alarms.ts";
-import { EtcdCallError } from "../store/etcd/grpc/status.ts";
+import { GrpcError } from "../grpc/status.ts";
 import type { EventRecorder, EventLog } from "./events/event-log.ts";
 import { type EtcdAdmin, noMemberId } from "./membership/etcd-admin.ts";
 import type { MemberClients } from "./membership/member-clients.ts";
@@ -155,7 +155,7 @@ export class IntegrityChecker {
       );
       return { ...base, hash: response.hash, compactRevision: Number(response.compact_revision), missing: null };
     } catch (failure) {
-      const message = failure instanceof EtcdCallError ? failure.details : String(failure);
+      const message = failure instanceof GrpcError ? failure.details : String(failure);
       return { ...base, missing: "unreachable", error: message };
     }
   }

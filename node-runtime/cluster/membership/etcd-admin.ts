@@ -2,7 +2,7 @@
 import { ConstantBackoff, handleWhen, retry } from "cockatiel";
 import { ApiProblem, type ProblemCode } from "../../http/problem.ts";
 import type { EtcdClient } from "../../store/etcd/client.ts";
-import { EtcdCallError, status as grpcStatus } from "../../store/etcd/grpc/status.ts";
+import { GrpcError, status as grpcStatus } from "../../grpc/status.ts";
 import type { AlarmMember, AlarmResponse, MemberListResponse } from "../../store/etcd/generated/messages.ts";
 import { type Member, type MemberList, toMemberList as membersOf } from "./members.ts";
 
@@ -26,7 +26,7 @@ export type EtcdAdmin = Pick<
  * @param context for example `remove node-3`
  */
 export function toApiProblem(error: unknown, context: string): unknown {
-  if (!(error instanceof EtcdCallError)) return error;
+  if (!(error instanceof GrpcError)) return error;
   const [code, fix] = classifyEtcdError(error);
   return new ApiProblem(code, `${context}: ${error.details.replace(/^etcdserver: /, "etcd says: ")}${fix}`, {
     cause: error,
@@ -36,15 +36,15 @@ export function toApiProblem(error: unknown, context: string): unknown {
 
 /** Returns true if etcd rejected a change because members are not connected. A restarted member counts only after 5 s. */
 function isUnhealthyClusterError(error: unknown): boolean {
-  return error instanceof EtcdCallError && error.details.includes("unhealthy cluster");
+  return error instanceof GrpcError && error.details.includes("unhealthy cluster");
 }
 
 /** Returns true if a learner could not be promoted because it has not caught up. */
 export function isLearnerNotReadyError(error: unknown): boolean {
-  return error instanceof EtcdCallError && error.details.includes("in sync with leader");
+  return error instanceof GrpcError && error.details.includes("in sync with leader");
 }
 
-function classifyEtcdError({ code, details }: EtcdCallError): [ProblemCode, string] {
+function classifyEtcdError({ code, details }: GrpcError): [ProblemCode, string] {
   if (/no leader|request timed out/.test(details))
     return ["no-quorum", "; nothing may have been changed, look at the members"];
   if (details.includes("too many learner"))
@@ -109,7 +109,7 @@ export class MemberDirectory {
 
   /**
    * Reads the list that a quorum agrees on.
-   * @throws EtcdCallError without a quorum
+   * @throws GrpcError without a quorum
    */
   async read(): Promise<MemberList> {
     return this.update(await this.#options.client.memberList(true));

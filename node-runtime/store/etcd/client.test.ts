@@ -14,8 +14,8 @@ import { setImmediate as turn } from "node:timers/promises";
 import { freePorts } from "../../../test/support/ports.ts";
 import { EtcdClient } from "./client.ts";
 import { classifyFailure } from "./failures.ts";
-import { type EtcdCallError, status } from "./grpc/status.ts";
-import { Writer } from "./grpc/wire.ts";
+import { type GrpcError, status } from "../../grpc/status.ts";
+import { Writer } from "../../grpc/wire.ts";
 
 type Serve = (stream: ServerHttp2Stream, headers: IncomingHttpHeaders) => unknown;
 
@@ -62,10 +62,10 @@ async function readSnapshotBlobs(client: EtcdClient): Promise<string[]> {
   return blobs;
 }
 
-function getFailure(call: Promise<unknown>): Promise<EtcdCallError> {
+function getFailure(call: Promise<unknown>): Promise<GrpcError> {
   return call.then(
     () => assert.fail("the call was answered"),
-    (error: unknown) => error as EtcdCallError,
+    (error: unknown) => error as GrpcError,
   );
 }
 

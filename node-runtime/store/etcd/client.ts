@@ -19,10 +19,10 @@ import type {
   WatchRequest,
   WatchResponse,
 } from "./generated/messages.ts";
-import { callUnary, StreamingCall, type CallTarget } from "./grpc/call.ts";
-import { Connection, type EtcdTls } from "./grpc/connection.ts";
-import { EtcdCallError, status } from "./grpc/status.ts";
-import type { Method } from "./grpc/wire.ts";
+import { callUnary, StreamingCall, type CallTarget } from "../../grpc/call.ts";
+import { Connection, type EtcdTls } from "../../grpc/connection.ts";
+import { GrpcError, status } from "../../grpc/status.ts";
+import type { Method } from "../../grpc/wire.ts";
 
 export type { EtcdTls };
 
@@ -204,7 +204,8 @@ export class EtcdClient {
       this.#connections.set(endpoint, connection);
     }
     if (this.#closed) connection.drop("the client was closed");
-    return { connection, method, needsLeader };
+    // With this header, a member without a leader rejects the call immediately instead of blocking.
+    return { connection, method, metadata: needsLeader ? { hasleader: "true" } : {} };
   }
 
   #stream<Request, Response>(method: Method<Request, Response>): StreamingCall<Request, Response> {
@@ -224,7 +225,7 @@ export class EtcdClient {
     try {
       return await callUnary(this.#target(method, needsLeader), request, timeoutMilliseconds, signal);
     } catch (error) {
-      if (error instanceof EtcdCallError && error.code === status.UNAVAILABLE && used === this.#current) this.rotate();
+      if (error instanceof GrpcError && error.code === status.UNAVAILABLE && used === this.#current) this.rotate();
       throw error;
     }
   }

@@ -1,6 +1,6 @@
 /** Classifies failed etcd calls and converts them to store errors. */
 import { NoQuorumError, StoreError, StoreUnavailableError, type WriteOutcome } from "../errors.ts";
-import { EtcdCallError, status } from "./grpc/status.ts";
+import { GrpcError, status } from "../../grpc/status.ts";
 
 /**
  * - `lease`: the lease does not exist; nothing was applied
@@ -25,7 +25,7 @@ const permanentCodes: ReadonlySet<number> = new Set([
 
 /** @param full whether the NOSPACE alarm was active before the call, in which case etcd rejects writes before proposing them */
 export function classifyFailure(error: unknown, full = false): FailureKind {
-  if (!(error instanceof EtcdCallError) || (isSpaceExceeded(error) && !full)) return "unknown";
+  if (!(error instanceof GrpcError) || (isSpaceExceeded(error) && !full)) return "unknown";
   const { code, details } = error;
   if (code === status.NOT_FOUND && details.includes("lease not found")) return "lease";
   // etcd's Raft node dropped it before it reached any log, during a leadership transfer or without a leader.
@@ -36,17 +36,17 @@ export function classifyFailure(error: unknown, full = false): FailureKind {
 }
 
 export function isCompacted(error: unknown): boolean {
-  return error instanceof EtcdCallError && error.details.includes("has been compacted");
+  return error instanceof GrpcError && error.details.includes("has been compacted");
 }
 
 export function isFutureRevision(error: unknown): boolean {
-  return error instanceof EtcdCallError && error.details.includes("future revision");
+  return error instanceof GrpcError && error.details.includes("future revision");
 }
 
 /** Converts a final failure to the error for the caller. @param full as in {@link classifyFailure} */
 export function toStoreError(error: unknown, full = false): StoreError {
   if (error instanceof StoreError) return error;
-  if (!(error instanceof EtcdCallError)) {
+  if (!(error instanceof GrpcError)) {
     return createUnavailableError(error instanceof Error ? error.message : "the store failed", "unknown", error);
   }
   const { code, details } = error;
@@ -77,15 +77,13 @@ export function toReadError(error: unknown): StoreError {
 
 export function getFailureCode(error: StoreError): string {
   const { cause } = error;
-  if (cause instanceof EtcdCallError && cause.code === status.DATA_LOSS) return "corrupt_alarm";
+  if (cause instanceof GrpcError && cause.code === status.DATA_LOSS) return "corrupt_alarm";
   return isSpaceExceeded(cause) ? "no_space" : error.code;
 }
 
 function isSpaceExceeded(error: unknown): boolean {
   return (
-    error instanceof EtcdCallError &&
-    error.code === status.RESOURCE_EXHAUSTED &&
-    error.details.includes("space exceeded")
+    error instanceof GrpcError && error.code === status.RESOURCE_EXHAUSTED && error.details.includes("space exceeded")
   );
 }
 

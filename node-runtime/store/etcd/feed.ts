@@ -20,14 +20,14 @@ interface KeySnapshot {
   readonly entries: readonly Entry[] | null;
 }
 
-/** Counts the endpoint's keys without loading them. Works without a leader. @throws EtcdCallError */
+/** Counts the endpoint's keys without loading them. Works without a leader. @throws GrpcError */
 async function countAll(client: EtcdClient): Promise<KeySnapshot> {
   const { header, count } = await client.range({ ...allKeys, count_only: true, serializable: true });
   return { revision: Number(header.revision), keys: Number(count), entries: null };
 }
 
 /**
- * Reads all of the endpoint's keys in pages, at one revision. Works without a leader. @throws EtcdCallError, also if the
+ * Reads all of the endpoint's keys in pages, at one revision. Works without a leader. @throws GrpcError, also if the
  * revision is compacted meanwhile, in which case start over
  */
 async function loadAll(client: EtcdClient, maximumBytes: number): Promise<KeySnapshot> {
@@ -110,7 +110,7 @@ export class ChangeFeed {
     this.#scheduleCacheRestore();
   }
 
-  /** @throws EtcdCallError if the endpoint cannot be read */
+  /** @throws GrpcError if the endpoint cannot be read */
   static async open(options: ChangeFeedOptions): Promise<ChangeFeed> {
     return new ChangeFeed(options, await loadAll(options.client, options.cacheBytes));
   }

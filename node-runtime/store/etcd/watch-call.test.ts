@@ -2,12 +2,12 @@ import assert from "node:assert/strict";
 import { EventEmitter } from "node:events";
 import { test } from "node:test";
 import type { EtcdClient } from "./client.ts";
-import { EtcdCallError } from "./grpc/status.ts";
+import { GrpcError } from "../../grpc/status.ts";
 import { CompactionProbe } from "./watch-call.ts";
 
 test("resolves a compact revision query while a concurrent query is in progress", async () => {
   const compacted = 500;
-  const rejection = new EtcdCallError("Range", { code: 11, details: "required revision has been compacted" });
+  const rejection = new GrpcError("etcd Range", { code: 11, details: "required revision has been compacted" });
   const reads: (() => void)[] = [];
   const client = {
     range: () =>

@@ -1,4 +1,4 @@
-// Made from ../etcd.proto by `npm run generate`.
+// Generated from ../etcd.proto by `npm run generate`.
 
 export interface RangeRequest {
   key?: Uint8Array | string;

@@ -1,5 +1,5 @@
-// Made from ../etcd.proto by `npm run generate`.
-import { type Method, noBytes, Reader, type Writer } from "../grpc/wire.ts";
+// Generated from ../etcd.proto by `npm run generate`.
+import { type Method, noBytes, Reader, type Writer } from "../../../grpc/wire.ts";
 import type * as types from "./messages.ts";
 
 function writeRangeRequest(writer: Writer, message: types.RangeRequest): void {
@@ -478,73 +478,73 @@ const noKeyValue = readKeyValue(new Reader(noBytes), 0);
 const noMember = readMember(new Reader(noBytes), 0);
 
 export const range: Method<types.RangeRequest, types.RangeResponse> = {
-  name: "Range", path: "/etcdserverpb.KV/Range", write: writeRangeRequest, read: readRangeResponse,
+  name: "etcd Range", path: "/etcdserverpb.KV/Range", write: writeRangeRequest, read: readRangeResponse,
 };
 
 export const txn: Method<types.TxnRequest, types.TxnResponse> = {
-  name: "Txn", path: "/etcdserverpb.KV/Txn", write: writeTxnRequest, read: readTxnResponse,
+  name: "etcd Txn", path: "/etcdserverpb.KV/Txn", write: writeTxnRequest, read: readTxnResponse,
 };
 
 export const compact: Method<types.CompactionRequest, types.CompactionResponse> = {
-  name: "Compact", path: "/etcdserverpb.KV/Compact", write: writeCompactionRequest, read: readCompactionResponse,
+  name: "etcd Compact", path: "/etcdserverpb.KV/Compact", write: writeCompactionRequest, read: readCompactionResponse,
 };
 
 export const watch: Method<types.WatchRequest, types.WatchResponse> = {
-  name: "Watch", path: "/etcdserverpb.Watch/Watch", write: writeWatchRequest, read: readWatchResponse,
+  name: "etcd Watch", path: "/etcdserverpb.Watch/Watch", write: writeWatchRequest, read: readWatchResponse,
 };
 
 export const leaseGrant: Method<types.LeaseGrantRequest, types.LeaseGrantResponse> = {
-  name: "LeaseGrant", path: "/etcdserverpb.Lease/LeaseGrant", write: writeLeaseGrantRequest, read: readLeaseGrantResponse,
+  name: "etcd LeaseGrant", path: "/etcdserverpb.Lease/LeaseGrant", write: writeLeaseGrantRequest, read: readLeaseGrantResponse,
 };
 
 export const leaseRevoke: Method<types.LeaseRevokeRequest, types.LeaseRevokeResponse> = {
-  name: "LeaseRevoke", path: "/etcdserverpb.Lease/LeaseRevoke", write: writeLeaseRevokeRequest, read: readLeaseRevokeResponse,
+  name: "etcd LeaseRevoke", path: "/etcdserverpb.Lease/LeaseRevoke", write: writeLeaseRevokeRequest, read: readLeaseRevokeResponse,
 };
 
 export const leaseKeepAlive: Method<types.LeaseKeepAliveRequest, types.LeaseKeepAliveResponse> = {
-  name: "LeaseKeepAlive", path: "/etcdserverpb.Lease/LeaseKeepAlive", write: writeLeaseKeepAliveRequest, read: readLeaseKeepAliveResponse,
+  name: "etcd LeaseKeepAlive", path: "/etcdserverpb.Lease/LeaseKeepAlive", write: writeLeaseKeepAliveRequest, read: readLeaseKeepAliveResponse,
 };
 
 export const memberAdd: Method<types.MemberAddRequest, types.MemberAddResponse> = {
-  name: "MemberAdd", path: "/etcdserverpb.Cluster/MemberAdd", write: writeMemberAddRequest, read: readMemberAddResponse,
+  name: "etcd MemberAdd", path: "/etcdserverpb.Cluster/MemberAdd", write: writeMemberAddRequest, read: readMemberAddResponse,
 };
 
 export const memberRemove: Method<types.MemberRemoveRequest, types.MemberListResponse> = {
-  name: "MemberRemove", path: "/etcdserverpb.Cluster/MemberRemove", write: writeMemberRemoveRequest, read: readMemberListResponse,
+  name: "etcd MemberRemove", path: "/etcdserverpb.Cluster/MemberRemove", write: writeMemberRemoveRequest, read: readMemberListResponse,
 };
 
 export const memberUpdate: Method<types.MemberUpdateRequest, types.MemberListResponse> = {
-  name: "MemberUpdate", path: "/etcdserverpb.Cluster/MemberUpdate", write: writeMemberUpdateRequest, read: readMemberListResponse,
+  name: "etcd MemberUpdate", path: "/etcdserverpb.Cluster/MemberUpdate", write: writeMemberUpdateRequest, read: readMemberListResponse,
 };
 
 export const memberList: Method<types.MemberListRequest, types.MemberListResponse> = {
-  name: "MemberList", path: "/etcdserverpb.Cluster/MemberList", write: writeMemberListRequest, read: readMemberListResponse,
+  name: "etcd MemberList", path: "/etcdserverpb.Cluster/MemberList", write: writeMemberListRequest, read: readMemberListResponse,
 };
 
 export const memberPromote: Method<types.MemberPromoteRequest, types.MemberListResponse> = {
-  name: "MemberPromote", path: "/etcdserverpb.Cluster/MemberPromote", write: writeMemberPromoteRequest, read: readMemberListResponse,
+  name: "etcd MemberPromote", path: "/etcdserverpb.Cluster/MemberPromote", write: writeMemberPromoteRequest, read: readMemberListResponse,
 };
 
 export const alarm: Method<types.AlarmRequest, types.AlarmResponse> = {
-  name: "Alarm", path: "/etcdserverpb.Maintenance/Alarm", write: writeAlarmRequest, read: readAlarmResponse,
+  name: "etcd Alarm", path: "/etcdserverpb.Maintenance/Alarm", write: writeAlarmRequest, read: readAlarmResponse,
 };
 
 export const status: Method<types.StatusRequest, types.StatusResponse> = {
-  name: "Status", path: "/etcdserverpb.Maintenance/Status", write: writeStatusRequest, read: readStatusResponse,
+  name: "etcd Status", path: "/etcdserverpb.Maintenance/Status", write: writeStatusRequest, read: readStatusResponse,
 };
 
 export const defragment: Method<types.DefragmentRequest, types.DefragmentResponse> = {
-  name: "Defragment", path: "/etcdserverpb.Maintenance/Defragment", write: writeDefragmentRequest, read: readDefragmentResponse,
+  name: "etcd Defragment", path: "/etcdserverpb.Maintenance/Defragment", write: writeDefragmentRequest, read: readDefragmentResponse,
 };
 
 export const hashKV: Method<types.HashKVRequest, types.HashKVResponse> = {
-  name: "HashKV", path: "/etcdserverpb.Maintenance/HashKV", write: writeHashKVRequest, read: readHashKVResponse,
+  name: "etcd HashKV", path: "/etcdserverpb.Maintenance/HashKV", write: writeHashKVRequest, read: readHashKVResponse,
 };
 
 export const snapshot: Method<types.SnapshotRequest, types.SnapshotResponse> = {
-  name: "Snapshot", path: "/etcdserverpb.Maintenance/Snapshot", write: writeSnapshotRequest, read: readSnapshotResponse,
+  name: "etcd Snapshot", path: "/etcdserverpb.Maintenance/Snapshot", write: writeSnapshotRequest, read: readSnapshotResponse,
 };
 
 export const moveLeader: Method<types.MoveLeaderRequest, types.MoveLeaderResponse> = {
-  name: "MoveLeader", path: "/etcdserverpb.Maintenance/MoveLeader", write: writeMoveLeaderRequest, read: readMoveLeaderResponse,
+  name: "etcd MoveLeader", path: "/etcdserverpb.Maintenance/MoveLeader", write: writeMoveLeaderRequest, read: readMoveLeaderResponse,
 };

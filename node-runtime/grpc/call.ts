@@ -5,25 +5,25 @@
 import { type ClientHttp2Session, type ClientHttp2Stream, constants, type IncomingHttpHeaders } from "node:http2";
 import { unescape } from "node:querystring";
 import { Readable } from "node:stream";
-import type { InFlightEntry } from "../../../common/in-flight.ts";
+import type { InFlightEntry } from "../common/in-flight.ts";
 import type { Connection, ConnectionCall } from "./connection.ts";
-import { EtcdCallError, status } from "./status.ts";
+import { GrpcError, status } from "./status.ts";
 import { type Method, noBytes, Reader, Writer } from "./wire.ts";
 
-/** Each message is prefixed by a compression flag (etcd compresses only on request) and its length. */
+/** Each message is prefixed by a compression flag (servers compress only on request) and its length. */
 const prefixBytes = 5;
 
 export interface CallTarget<Request, Response> {
   readonly connection: Connection;
   readonly method: Method<Request, Response>;
-  /** If true, a member without a leader rejects the call immediately instead of blocking. */
-  readonly needsLeader: boolean;
+  /** Sent as headers. */
+  readonly metadata: Readonly<Record<string, string>>;
 }
 
 interface Listener<Response> {
   message(response: Response): void;
   /** Called exactly once, as the last callback. */
-  ended(error: EtcdCallError | undefined): void;
+  ended(error: GrpcError | undefined): void;
 }
 
 class Call<Request, Response> implements ConnectionCall {
@@ -64,14 +64,14 @@ class Call<Request, Response> implements ConnectionCall {
 
   onConnected(session: ClientHttp2Session): void {
     if (this.#isEnded) return;
-    const { method, needsLeader } = this.#target;
+    const { method, metadata } = this.#target;
     const headers = { ":method": "POST", ":path": method.path, "content-type": "application/grpc", te: "trailers" };
     // The server sent GOAWAY before the first call.
     if (session.closed || session.destroyed) {
       this.onConnectionLost("the other side has closed it");
       return;
     }
-    const stream = session.request(needsLeader ? { ...headers, hasleader: "true" } : headers);
+    const stream = session.request(Object.assign(headers, metadata));
     this.#stream = stream;
     // A call that is rejected immediately has its status in the headers.
     const recordStatus = (received: IncomingHttpHeaders): void => {
@@ -93,11 +93,11 @@ class Call<Request, Response> implements ConnectionCall {
     this.fail(status.UNAVAILABLE, `${sent ? "the connection has ended" : "there is no connection"}: ${reason}`, sent);
   }
 
-  /** Fails the call locally and cancels it on etcd. */
+  /** Fails the call locally and cancels it on the server. */
   fail(code: number, details: string, sent = true): void {
     if (this.#isEnded) return;
     this.#stream?.close(constants.NGHTTP2_CANCEL);
-    this.#end(new EtcdCallError(this.#target.method.name, { code, details, sent }));
+    this.#end(new GrpcError(this.#target.method.name, { code, details, sent }));
   }
 
   pause(): void {
@@ -153,7 +153,7 @@ class Call<Request, Response> implements ConnectionCall {
     else this.#end(undefined);
   }
 
-  #end(error: EtcdCallError | undefined): void {
+  #end(error: GrpcError | undefined): void {
     const listener = this.#listener;
     this.#listener = undefined;
     // A stream is released only when both of its sides have ended.
@@ -164,7 +164,7 @@ class Call<Request, Response> implements ConnectionCall {
   }
 }
 
-/** Performs a unary call. @throws EtcdCallError */
+/** Performs a unary call. @throws GrpcError */
 export function callUnary<Request, Response>(
   target: CallTarget<Request, Response>,
   request: Request,
@@ -181,7 +181,7 @@ export function callUnary<Request, Response>(
         clearTimeout(timer);
         signal?.removeEventListener("abort", cancel);
         if (error === undefined && result !== undefined) resolve(result);
-        else reject(error ?? new EtcdCallError(target.method.name, { code: status.INTERNAL, details: "no answer" }));
+        else reject(error ?? new GrpcError(target.method.name, { code: status.INTERNAL, details: "no answer" }));
       },
     });
     call.send(request, true);
@@ -200,7 +200,7 @@ export function callUnary<Request, Response>(
   });
 }
 
-/** A bidirectional streaming call. Failures are emitted as an `error` event with an {@link EtcdCallError}. */
+/** A bidirectional streaming call. Failures are emitted as an `error` event with an {@link GrpcError}. */
 export class StreamingCall<Request, Response> extends Readable {
   readonly #call: Call<Request, Response>;
 

@@ -4,15 +4,15 @@ import { test } from "node:test";
 import fc from "fast-check";
 import protobuf from "protobufjs";
 import * as methods from "../../../node-runtime/store/etcd/generated/methods.ts";
-import { type Method, Reader, Writer } from "../../../node-runtime/store/etcd/grpc/wire.ts";
-import { generateEtcdFiles, protocolFile } from "./etcd-messages.ts";
+import { type Method, Reader, Writer } from "../../../node-runtime/grpc/wire.ts";
+import { generateFiles, protocols } from "./grpc-messages.ts";
 
-test("the code generated from etcd.proto is up to date", () => {
-  for (const [path, text] of generateEtcdFiles())
+test("the code generated from the .proto files is up to date", () => {
+  for (const [path, text] of Object.values(protocols).flatMap((protocol) => [...generateFiles(protocol)]))
     assert.equal(readFileSync(path, "utf8"), text, "run `npm run generate`");
 });
 
-const { root } = protobuf.parse(readFileSync(protocolFile, "utf8"), { keepCase: true });
+const { root } = protobuf.parse(readFileSync(protocols.etcd.file, "utf8"), { keepCase: true });
 root.resolveAll();
 const conversionOptions = { longs: String, enums: String, defaults: true, arrays: true };
 
@@ -51,7 +51,7 @@ function arbitraryMessage({ fieldsArray, oneofsArray }: protobuf.Type, depth = 0
 for (const { name, path, write, read } of Object.values(methods) as Method<object, object>[]) {
   test(`${name}: encodes requests and decodes responses like protobufjs`, () => {
     const { resolvedRequestType: requestType, resolvedResponseType: responseType } =
-      root.lookupService(path.split("/")[1] ?? "").methods[name] ?? {};
+      root.lookupService(path.split("/")[1] ?? "").methods[path.split("/")[2] ?? ""] ?? {};
     assert.ok(requestType && responseType);
     const property = fc.property(arbitraryMessage(requestType), arbitraryMessage(responseType), (request, response) => {
       const writer = new Writer(0);

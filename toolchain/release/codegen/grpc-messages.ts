@@ -1,18 +1,34 @@
 /**
- * Generates the message types of etcd.proto, and each method's request encoder and response decoder. 64-bit integers become
+ * Generates the message types of each `.proto` file, and each method's request encoder and response decoder. 64-bit integers become
  * decimal strings, bytes become Buffers and enums become names. Comments are copied. Run by `npm run generate`.
  */
 import { mkdirSync, readFileSync, writeFileSync } from "node:fs";
-import { dirname, join } from "node:path";
+import { basename, dirname, join, relative } from "node:path";
 import protobuf from "protobufjs";
 
-const folder = join(import.meta.dirname, "..", "..", "..", "node-runtime", "store", "etcd");
-export const protocolFile = join(folder, "etcd.proto");
+const runtime = join(import.meta.dirname, "..", "..", "..", "node-runtime");
+
+/** The `.proto` file of a server. */
+export interface Protocol {
+  /** The server's name in error messages. */
+  server: string;
+  file: string;
+  package: string;
+}
+
+export const protocols = {
+  etcd: { server: "etcd", file: join(runtime, "store/etcd/etcd.proto"), package: "etcdserverpb" },
+  weaviate: {
+    ...{ server: "Weaviate", package: "weaviate.v1" },
+    file: join(runtime, "workloads/vectors/weaviate/weaviate.proto"),
+  },
+} satisfies Record<string, Protocol>;
 
 /** Returns the generated sources by path. */
-export function generateEtcdFiles(): Map<string, string> {
-  const { root } = protobuf.parse(readFileSync(protocolFile, "utf8"), { keepCase: true, alternateCommentMode: true });
-  const services = (root.resolveAll().lookup("etcdserverpb") as protobuf.Namespace).nestedArray;
+export function generateFiles(protocol: Protocol): Map<string, string> {
+  const folder = join(dirname(protocol.file), "generated");
+  const { root } = protobuf.parse(readFileSync(protocol.file, "utf8"), { keepCase: true, alternateCommentMode: true });
+  const services = (root.resolveAll().lookup(protocol.package) as protobuf.Namespace).nestedArray;
   const methods = services.flatMap((service) => (service instanceof protobuf.Service ? service.methodsArray : []));
   /** The value is true for messages that belong to a request. */
   const messages = new Map<protobuf.Type, boolean>();
@@ -26,15 +42,15 @@ export function generateEtcdFiles(): Map<string, string> {
     add(method.resolvedRequestType, true);
     add(method.resolvedResponseType, false);
   }
-  const head = "// Made from ../etcd.proto by `npm run generate`.\n";
-  const imports = `import { type Method, noBytes, Reader, type Writer } from "../grpc/wire.ts";\nimport type * as types from "./messages.ts";\n`;
+  const head = `// Generated from ../${basename(protocol.file)} by \`npm run generate\`.\n`;
+  const imports = `import { type Method, noBytes, Reader, type Writer } from "${relative(folder, runtime)}/grpc/wire.ts";\nimport type * as types from "./messages.ts";\n`;
   const code = [...messages].map(([type, isRequest]) => (isRequest ? emitWriter(type) : emitReader(type)));
   const defaults = new Set([...messages].flatMap(([type, isRequest]) => (isRequest ? [] : emitEmptyMessages(type))));
   return new Map([
-    [join(folder, "generated", "messages.ts"), [head, ...[...messages].map(emitInterface)].join("\n")],
+    [join(folder, "messages.ts"), [head, ...[...messages].map(emitInterface)].join("\n")],
     [
-      join(folder, "generated", "methods.ts"),
-      [head + imports, ...code, ...defaults, ...methods.map(emitMethod)].join("\n"),
+      join(folder, "methods.ts"),
+      [head + imports, ...code, ...defaults, ...methods.map((method) => emitMethod(method, protocol))].join("\n"),
     ],
   ]);
 }
@@ -52,7 +68,10 @@ function emitInterface([type, isRequest]: [protobuf.Type, boolean]): string {
 const nullableField = "prev_kv";
 
 function emitType({ name, type, resolvedType, repeated }: protobuf.Field, isRequest: boolean): string {
-  const scalars: Readonly<Record<string, string>> = { bool: "boolean", uint32: "number", string: "string" };
+  const scalars: Readonly<Record<string, string>> = {
+    ...{ bool: "boolean", string: "string" },
+    ...{ uint32: "number", float: "number", double: "number" },
+  };
   let itemType = resolvedType?.name ?? scalars[type];
   if (resolvedType instanceof protobuf.Enum) itemType = Object.keys(resolvedType.values).map(quoted).join(" | ");
   else if (type === "bytes") itemType = isRequest ? "Uint8Array | string" : "Buffer";
@@ -69,6 +88,7 @@ function quoted(text: string): string {
 function computeTag({ id, name, type, resolvedType, repeated }: protobuf.Field): number {
   if (resolvedType instanceof protobuf.Type || type === "bytes" || type === "string") return id * 8 + 2;
   if (!repeated && (resolvedType !== null || /^(bool|uint32|u?int64)$/.test(type))) return id * 8;
+  if (!repeated && (type === "double" || type === "float")) return id * 8 + (type === "double" ? 1 : 5);
   throw new Error(`${name}: a field of the type ${repeated ? "repeated " : ""}${type} can't be encoded`);
 }
 
@@ -80,6 +100,8 @@ function emitWriter({ name, fieldsArray: fields }: protobuf.Type): string {
       if (inner instanceof protobuf.Type) return `writer.message(${tag}, ${value}, write${inner.name})`;
       if (inner !== null) return `writer.integer(${tag}, ${JSON.stringify(inner.values)}[${value}])`;
       if (type === "bool") return `writer.integer(${tag}, Number(${value}))`;
+      if (type === "double") return `writer.double(${tag}, ${value})`;
+      if (type === "float") throw new Error(`${field.name}: a request cannot have a float`);
       return `writer.${tag % 8 === 2 ? "bytes" : "integer"}(${tag}, ${value})`;
     };
     const written = field.repeated ? `for (const item of ${member}) ${write("item")}` : write(member);
@@ -110,12 +132,13 @@ ${cases.join("")}      default: reader.skip(tag);
 
 function emitReadValue({ type, resolvedType: inner }: protobuf.Field): string {
   if (inner instanceof protobuf.Type) return `read${inner.name}(reader, reader.end())`;
-  // An unknown enum value from a newer etcd is read as the first value, like an absent one.
+  // An unknown enum value from a newer server is read as the first value, like an absent one.
   if (inner !== null)
     return `(${JSON.stringify(inner.valuesById)} as const)[reader.number() as 0] ?? ${firstEnumName(inner)}`;
   const scalars: Readonly<Record<string, string>> = {
     bool: "reader.number() !== 0",
     uint32: "reader.number()",
+    float: "reader.float()",
     bytes: "reader.bytes()",
     string: "reader.bytes().toString()",
   };
@@ -130,29 +153,32 @@ function emitDefault({ name, type, resolvedType: inner, repeated }: protobuf.Fie
   if (repeated) return "[]";
   if (inner instanceof protobuf.Type) return name === nullableField ? "null" : `no${inner.name}`;
   if (inner !== null) return firstEnumName(inner);
-  const scalars: Readonly<Record<string, string>> = { bool: "false", uint32: "0", bytes: "noBytes", string: '""' };
+  const scalars: Readonly<Record<string, string>> = {
+    ...{ bool: "false", bytes: "noBytes", string: '""' },
+    ...{ uint32: "0", float: "0" },
+  };
   return scalars[type] ?? '"0"';
 }
 
-/** Emits the empty messages that are the defaults of a response's fields. */
+/** Emits the empty messages that are the defaults of a response's fields, the innermost first. */
 function emitEmptyMessages({ fieldsArray: fields }: protobuf.Type): string[] {
   return fields.flatMap(({ name, resolvedType: inner, repeated, partOf }) =>
     inner instanceof protobuf.Type && !repeated && partOf === null && name !== nullableField
-      ? [`const no${inner.name} = read${inner.name}(new Reader(noBytes), 0);\n`]
+      ? [...emitEmptyMessages(inner), `const no${inner.name} = read${inner.name}(new Reader(noBytes), 0);\n`]
       : [],
   );
 }
 
-function emitMethod({ name, parent, requestType, responseType }: protobuf.Method): string {
-  const path = `/etcdserverpb.${parent?.name ?? ""}/${name}`;
+function emitMethod({ name, parent, requestType, responseType }: protobuf.Method, protocol: Protocol): string {
+  const path = `/${protocol.package}.${parent?.name ?? ""}/${name}`;
   return `export const ${name.replace(/^./, (first) => first.toLowerCase())}: Method<types.${requestType}, types.${responseType}> = {
-  name: ${quoted(name)}, path: ${quoted(path)}, write: write${requestType}, read: read${responseType},
+  name: ${quoted(`${protocol.server} ${name}`)}, path: ${quoted(path)}, write: write${requestType}, read: read${responseType},
 };
 `;
 }
 
 if (import.meta.main) {
-  for (const [path, text] of generateEtcdFiles()) {
+  for (const [path, text] of Object.values(protocols).flatMap((protocol) => [...generateFiles(protocol)])) {
     mkdirSync(dirname(path), { recursive: true });
     writeFileSync(path, text);
   }

@@ -1,4 +1,4 @@
-/** The subset of the Protocol Buffers encoding that etcd's messages use. The per-message codecs are generated. */
+/** The subset of the Protocol Buffers encoding that the messages of etcd and Weaviate use. The per-message codecs are generated. */
 
 export const noBytes: Buffer = Buffer.alloc(0);
 
@@ -33,6 +33,11 @@ export class Reader {
     return String(signed ? BigInt.asIntN(64, combined) : combined);
   }
 
+  /** @throws RangeError */
+  float(): number {
+    return this.#bytes.readFloatLE((this.position += 4) - 4);
+  }
+
   /** Reads a length prefix and returns the end position of that field. @throws RangeError */
   end(): number {
     const end = this.number() + this.position;
@@ -48,7 +53,7 @@ export class Reader {
     return this.#bytes.subarray(start, end);
   }
 
-  /** Skips an unknown field from a newer etcd. @throws RangeError */
+  /** Skips an unknown field from a newer server. @throws RangeError */
   skip(tag: number): void {
     const type = tag % 8;
     if (type === 0) this.number();
@@ -86,6 +91,12 @@ export class Writer {
     let rest = BigInt.asUintN(64, BigInt(value));
     for (; rest >= 0x80n; rest >>= 7n) this.#byte(Number(rest & 0x7fn) + 0x80);
     this.#byte(Number(rest));
+  }
+
+  double(tag: number, value: number): void {
+    this.#reserve(maxVarintBytes + 8);
+    this.#number(tag);
+    this.#position = this.#bytes.writeDoubleLE(value, this.#position);
   }
 
   /** @param value a string is written as UTF-8 */
@@ -134,6 +145,7 @@ export class Writer {
 }
 
 export interface Method<Request, Response> {
+  /** For error messages, for example `etcd Range`. */
   readonly name: string;
   readonly path: string;
   readonly write: (writer: Writer, request: Request) => void;

@@ -17,16 +17,16 @@ export const status = {
   UNAUTHENTICATED: 16,
 } as const;
 
-/** A failed call. `code` is the gRPC status code and `details` is etcd's message. */
-export class EtcdCallError extends Error {
-  override readonly name = "EtcdCallError";
+/** A failed call. `code` is the gRPC status code and `details` is the server's message. */
+export class GrpcError extends Error {
+  override readonly name = "GrpcError";
   readonly code: number;
   readonly details: string;
-  /** False if the call never had a connection, so etcd cannot have received it. */
+  /** False if the call never had a connection, so the server cannot have received it. */
   readonly sent: boolean;
 
   constructor(method: string, { code, details, sent = true }: { code: number; details: string; sent?: boolean }) {
-    super(`etcd ${method}: ${details}`);
+    super(`${method}: ${details}`);
     this.code = code;
     this.details = details;
     this.sent = sent;

@@ -1,6 +1,6 @@
 /** One HTTP/2 connection to an endpoint, monitored by pings and closed when it is no longer needed. */
 import { type ClientHttp2Session, connect } from "node:http2";
-import { InFlightList, type InFlightEntry } from "../../../common/in-flight.ts";
+import { InFlightList, type InFlightEntry } from "../common/in-flight.ts";
 
 /** PEM certificates. Without `key` and `cert`, the client presents no certificate. */
 export interface EtcdTls {
@@ -36,7 +36,8 @@ export class Connection {
   #ready = false;
   #retired = false;
 
-  constructor(endpoint: string, tls: EtcdTls | undefined, onEnd: (connection: Connection) => void) {
+  /** @param pings false for a server that closes connections that ping */
+  constructor(endpoint: string, tls: EtcdTls | undefined, onEnd: (connection: Connection) => void, pings = true) {
     const session = connect(endpoint, {
       ...tls,
       settings: { enablePush: false, initialWindowSize: windowBytes },
@@ -58,7 +59,8 @@ export class Connection {
       if (session.destroyed) return;
       this.#ready = true;
       session.setLocalWindowSize(4 * windowBytes);
-      this.#schedulePing();
+      if (pings) this.#schedulePing();
+      else clearTimeout(this.#timer);
       for (const call of this.#calls.items) call.onConnected(session);
     });
   }
