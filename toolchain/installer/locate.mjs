@@ -152,6 +152,7 @@ async function checkEtcdVersion(path, minorVersion, env) {
  * @returns {Promise<string | undefined>} the executable
  */
 export function locateEngine({ name, variable, minimumVersion, versionCommand }, { env = process.env, onRejected }) {
+  if (!versionCommand) return Promise.resolve(env[variable] ? resolve(env[variable]) : undefined);
   const candidates = findOnPath(name, env);
   const { args, env: extraEnv } = versionCommand;
   return locateByVersion({ variable, candidates, args, env: { ...env, ...extraEnv }, minimumVersion, onRejected });

@@ -60,7 +60,7 @@ export function detectNeeds(text) {
     ...(mentions("local-cluster|etcd", "LocalCluster") ? ["etcd"] : []),
     // On container targets an engine comes with its image.
     ...(mentions("local-cluster|single-node|process", "LocalCluster|SingleNode") ? engineTools : [])
-      .filter(({ requestedBy }) => mentions(requestedBy.value, requestedBy.identifier))
+      .filter(({ requestedBy }) => requestedBy && mentions(requestedBy.value, requestedBy.identifier))
       .map(({ name }) => name),
   ];
 }

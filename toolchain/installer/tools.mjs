@@ -97,8 +97,10 @@ export const etcdTool = {
  * @property {string} title its display name
  * @property {string} variable the environment variable with its path, as the node reads it
  * @property {string} minimumVersion
- * @property {{ args: string[], env?: Record<string, string> }} versionCommand
- * @property {{ value: string, identifier: string }} requestedBy what a stack file or program contains if nodes run it
+ * @property {{ args: string[], env?: Record<string, string> }} [versionCommand] without it, PATH is not searched
+ * @property {{ value: string, identifier: string }} [requestedBy] what a stack file or program contains if nodes run it. Without
+ * it, the provider gets the executable when it starts a node that needs it
+ * @property {boolean} [inNodeImage] the node image contains it
  * @property {import("./releases.mjs").ReleaseResolver} release
  * @property {boolean} [preferBuild] build it if Go is installed, instead of downloading the release
  * @typedef {Tool & EngineDetails} EngineTool `name` is that of the executable

@@ -1,4 +1,5 @@
 import { ollamaTool } from "./inference/engine.mjs";
+import { weaviateTool } from "./vectors/engine.mjs";
 
 /**
  * The engines that the toolchain can download or build. Users install any other engine themselves. These are separate from
@@ -6,4 +7,4 @@ import { ollamaTool } from "./inference/engine.mjs";
  *
  * @type {readonly import("../tools.mjs").EngineTool[]}
  */
-export const engineTools = [ollamaTool];
+export const engineTools = [ollamaTool, weaviateTool];
