@@ -23,7 +23,6 @@ describe("no policy objects to", () => {
       gateways: 2,
       autoscaling: { enabled: true, maxGateways: 3 },
     },
-    "grape on Kubernetes": { ...kubernetes, system: "grape" },
     "maif on Kubernetes": { ...kubernetes, system: "maif" },
     "no network policies": {
       members: 3,
@@ -38,6 +37,12 @@ describe("no policy objects to", () => {
       assert.deepEqual(await collectWarnings(t, { ...orders, ...args }), []);
     });
   }
+});
+
+test("grape on Kubernetes only warns of Weaviate's unencrypted ports", async (t) => {
+  const warnings = await collectWarnings(t, { ...orders, ...kubernetes, system: "grape" });
+  assert.equal(warnings.length, 1, warnings.join("\n"));
+  assert.match(warnings.join(), /Weaviate has no TLS between members.*network policies admit only/);
 });
 
 test("intervals that no preset has are reported", async (t) => {

@@ -7,6 +7,7 @@ export {
   type EngineDeployment,
   type EngineLocation,
   engineProblem,
+  type EngineProgram,
   type EngineSpec,
   engineTitle,
   engineUrl,
@@ -16,8 +17,10 @@ export {
   type VolumeSpec,
 } from "./workloads/engine.ts";
 export {
+  canMigrateStore,
   type Engine,
   type EngineKind,
+  enginePrograms,
   engines,
   getWorkload,
   keyspaces,

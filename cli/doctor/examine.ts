@@ -1,7 +1,7 @@
 /** Checks a stack's prerequisites on this host and yields the findings one at a time. */
 import { existsSync, readdirSync } from "node:fs";
 import { join } from "node:path";
-import { type Engine, engineVariable } from "@quorumkit/schema/internal/workloads.ts";
+import { type EngineProgram, engineVariable } from "@quorumkit/schema/internal/workloads.ts";
 import { engine, type ExistingContainer } from "@quorumkit/components/internal/provider/docker/engine.ts";
 import { connectKubernetes } from "@quorumkit/components/internal/provider/kubernetes/connection.ts";
 import type { TargetPlan } from "../stack.ts";
@@ -112,7 +112,7 @@ async function* examinePrograms(
   }
 }
 
-async function examineEngine(declared: Engine, tools: string, env: NodeJS.ProcessEnv): Promise<Finding> {
+async function examineEngine(declared: EngineProgram, tools: string, env: NodeJS.ProcessEnv): Promise<Finding> {
   const { locateEngine, findOnPath } = await loadScript("locate.mjs");
   const { name, binary, installHint } = declared;
   const tool = engineTools.find((each) => each.name === binary);

@@ -1,6 +1,7 @@
 /** Derives a stack's requirements for the host that runs Pulumi. Pure. */
 import { coresOf, parseSize } from "@quorumkit/schema";
-import { type Engine, engines } from "@quorumkit/schema/internal/workloads.ts";
+import { findManagedEngine } from "@quorumkit/components/internal/plan/sidecar.ts";
+import type { EngineProgram } from "@quorumkit/schema/internal/workloads.ts";
 import type { TargetPlan } from "../stack.ts";
 
 /** A port that must be free. */
@@ -14,7 +15,7 @@ export interface RequiredPort {
 export interface HostRequirements {
   etcd: boolean;
   /** The workload's engine, if nodes on this host run it as a child process. */
-  engine: Engine | undefined;
+  engine: EngineProgram | undefined;
   /** Set if the stack creates containers. */
   docker: { host: string; images: string[] } | undefined;
   /** Set if the cluster runs on Kubernetes. */
@@ -41,7 +42,7 @@ export function getRequirements(plan: TargetPlan): HostRequirements {
   const here = processes || runOn === "container" || kind === "compose";
   return {
     etcd: processes && purposes.has("consensus-client"),
-    engine: engines.find((engine) => processes && purposes.has(engine.kind)),
+    engine: processes ? nodes.map(({ config }) => findManagedEngine(config)).find(Boolean) : undefined,
     docker:
       kind === "compose"
         ? { host: compose.dockerHost, images: [...new Set(services.map(({ image }) => image.name))] }

@@ -1201,7 +1201,7 @@ export interface VectorsArgs {
   maxCollections?: Input<number>;
   /** Compresses content of 1 KiB or more with zstd. A change applies to later writes. Default: true. A change is applied: hot. Since 0.1.0. */
   compression?: Input<boolean>;
-  /** Planned, no effect yet: Replicas of each shard, each on a different member. For now collections are not sharded, and every member has all documents. Range: 1 to 7. Unit: copies. A change is applied: hot. Since 0.1.0. */
+  /** Replicas of each shard in Weaviate, each on a different member. The default is 3, or the number of members if that is less. After a change, replicas are added or removed in the background. Range: 1 to 7. Unit: copies. A change is applied: hot. Since 0.1.0. */
   replicationFactor?: Input<number>;
   /** Default consistency of reads and searches. `quorum` and `all` see every acknowledged write. `one` uses the node's own data, which may be stale, and works without a quorum. Default: "quorum". A change is applied: hot. Since 0.1.0. */
   readConsistency?: Input<"one" | "quorum" | "all">;
@@ -1211,6 +1211,7 @@ export interface VectorsArgs {
   index?: Input<VectorsIndexArgs>;
   search?: Input<VectorsSearchArgs>;
   embedding?: Input<VectorsEmbeddingArgs>;
+  weaviate?: Input<VectorsWeaviateArgs>;
 }
 
 /** The caches of one node. Together they must fit into `size`. */
@@ -1223,7 +1224,7 @@ export interface VectorsCacheArgs {
   metadata?: Input<string>;
   /** Memory for cached search results. The default is 32Mi, or a quarter of `size` if that is less. Range: 1Mi to 1Ti. A change is applied: hot. Since 0.1.0. */
   queries?: Input<string>;
-  /** Caches search results. A write through any node invalidates the cached results of its collection. Default: true. A change is applied: hot. Since 0.1.0. */
+  /** Caches search results. A write invalidates the cached results of its collection. Results from Weaviate are not cached, because a replica can catch up without a write. Default: true. A change is applied: hot. Since 0.1.0. */
   queryResults?: Input<boolean>;
   /** How long a cached result is used. Default: "10m". Range: 1s to 24h. A change is applied: hot. Since 0.1.0. */
   queryTtl?: Input<string>;
@@ -1243,44 +1244,44 @@ export interface VectorsWritesArgs {
   maxConcurrent?: Input<number>;
 }
 
-/** Planned, no effect yet: How collections are split between members. For now collections are not sharded, and every member has all documents. */
+/** How Weaviate splits collections between members. A single node has one shard per collection. */
 export interface VectorsShardsArgs {
-  /** Planned, no effect yet: Shards of a collection. A document's ID determines its shard, so a change moves data. For now collections are not sharded, and every member has all documents. Default: 16. Range: 1 to 1024. Unit: shards. A change is applied: hot. Since 0.1.0. */
+  /** Shards of a new collection. Existing collections keep theirs. Every search queries all shards, so raise it only if a collection may outgrow one member and there will be more members than replicas. Default: 1. Range: 1 to 1024. Unit: shards. A change is applied: hot. Since 0.1.0. */
   count?: Input<number>;
-  /** Planned, no effect yet: Size at which a shard counts as full. For now collections are not sharded, and every member has all documents. Default: "1024Mi". Range: 16Mi to 1Ti. A change is applied: hot. Since 0.1.0. */
+  /** Planned, no effect yet: Size at which a shard counts as full. For now shards are never split; the memory and disk limits apply instead. Default: "1024Mi". Range: 16Mi to 1Ti. A change is applied: hot. Since 0.1.0. */
   sizeLimit?: Input<string>;
-  /** Planned, no effect yet: Compresses a shard's files when they are moved to another node or backed up. For now collections are not sharded, and every member has all documents. Default: true. A change is applied: hot. Since 0.1.0. */
+  /** Planned, no effect yet: Compresses a shard's files when they are moved to another node or backed up. For now Weaviate moves the files uncompressed, and backups are always compressed. Default: true. A change is applied: hot. Since 0.1.0. */
   compression?: Input<boolean>;
 }
 
-/** The index that each node derives from the stored vectors. */
+/** The index of the vectors. If `type`, `quantization`, `hnsw.m` or `hnsw.ef_construction` changes, a single node rebuilds its graphs in the background. Weaviate applies them only to new collections. */
 export interface VectorsIndexArgs {
   /** The kind of index. `hnsw` searches a graph in memory, and is fast and approximate. `flat` reads every vector from disk, and is exact. Default: "hnsw". A change is applied: hot. Since 0.1.0. */
   type?: Input<"hnsw" | "flat">;
-  /** Shrinks the vectors in memory. `binary` keeps one bit per dimension and rescores the results with the full vectors; it suits 1,000 dimensions or more. `product` is not supported by usearch and acts like `none`. A change rebuilds the graphs in the background. Default: "none". A change is applied: hot. Since 0.1.0. */
+  /** Shrinks the vectors in memory. `binary` keeps one bit per dimension and rescores the results with the full vectors; it suits 1,000 dimensions or more. `product` acts like `none`. Default: "none". A change is applied: hot. Since 0.1.0. */
   quantization?: Input<"none" | "binary" | "product">;
-  /** Planned, no effect yet: Segments per vector for product quantization. The number must divide the dimension. For now usearch has no product quantization. Default: 8. Range: 1 to 4096. Unit: segments. A change is applied: hot. Since 0.1.0. */
+  /** Planned, no effect yet: Segments per vector for product quantization. The number must divide the dimension. For now usearch has no product quantization, and Weaviate blocks writes while it trains one. Default: 8. Range: 1 to 4096. Unit: segments. A change is applied: hot. Since 0.1.0. */
   pqSegments?: Input<number>;
-  /** Deleted and replaced vectors after which a collection's graph is rebuilt in the background. Default: 100000. Range: 1000 to 1000000000. Unit: vectors. A change is applied: hot. Since 0.1.0. */
+  /** Deleted and replaced vectors after which a collection's graph is rebuilt in the background. Weaviate cleans up continuously instead. Default: 100000. Range: 1000 to 1000000000. Unit: vectors. A change is applied: hot. Since 0.1.0. */
   rebuildThreshold?: Input<number>;
-  /** Planned, no effect yet: Threads that build the index. For now one thread builds it, because parallel inserts in usearch can leave vectors unreachable. Range: 1 to 256. Unit: threads. A change is applied: hot. Since 0.1.0. */
+  /** Planned, no effect yet: Threads that build the index. For now parallel inserts in usearch can leave vectors unreachable, and Weaviate uses all cores. Range: 1 to 256. Unit: threads. A change is applied: hot. Since 0.1.0. */
   constructionThreads?: Input<number>;
   hnsw?: Input<VectorsIndexHnswArgs>;
 }
 
 /** The graph for approximate search. More links and more candidates raise both recall and cost. */
 export interface VectorsIndexHnswArgs {
-  /** Links per vector and graph level. A change rebuilds the graphs in the background. Default: 32. Range: 4 to 128. Unit: links. A change is applied: hot. Since 0.1.0. */
+  /** Links per vector and graph level. Default: 32. Range: 4 to 128. Unit: links. A change is applied: hot. Since 0.1.0. */
   m?: Input<number>;
-  /** Candidates considered when a vector is added. A change rebuilds the graphs in the background. Default: 400. Range: 8 to 4096. Unit: candidates. A change is applied: hot. Since 0.1.0. */
+  /** Candidates considered when a vector is added. Default: 400. Range: 8 to 4096. Unit: candidates. A change is applied: hot. Since 0.1.0. */
   efConstruction?: Input<number>;
-  /** Candidates considered in a search. A request can override it with `ef`. Default: 128. Range: 1 to 4096. Unit: candidates. A change is applied: hot. Since 0.1.0. */
+  /** Candidates considered in a search. A request can override it with `ef`; on Weaviate, it can only raise it. Default: 128. Range: 1 to 4096. Unit: candidates. A change is applied: hot. Since 0.1.0. */
   efSearch?: Input<number>;
 }
 
 /** Limits for searches. */
 export interface VectorsSearchArgs {
-  /** Maximum threads for concurrent graph searches. The default is the number of cores minus one, and at most 8. Range: 1 to 256. Unit: threads. A change is applied: hot. Since 0.1.0. */
+  /** Maximum threads for concurrent graph searches. The default is the number of cores minus one, and at most 8. Weaviate uses all cores. Range: 1 to 256. Unit: threads. A change is applied: hot. Since 0.1.0. */
   threads?: Input<number>;
   /** Time limit of a search. `api.request_timeout` applies too. Default: "10s". Range: 10ms to 10m. A change is applied: hot. Since 0.1.0. */
   timeout?: Input<string>;
@@ -1302,6 +1303,22 @@ export interface VectorsEmbeddingArgs {
   batchSize?: Input<number>;
   /** Time limit of one request to the endpoint. Default: "1m". Range: 100ms to 10m. A change is applied: hot. Since 0.1.0. */
   timeout?: Input<string>;
+}
+
+/** The engine that stores and indexes the documents of a cluster. Each member runs it as a child process. */
+export interface VectorsWeaviateArgs {
+  /** Uses Weaviate if the members run their own etcd and the cluster is not stretched across regions. Otherwise all documents stay in etcd, and every node indexes them with usearch. Default: true. A change is applied: migrate. Since 0.1.0. */
+  enabled?: Input<boolean>;
+  /** The executable. The default is QUORUMKIT_WEAVIATE, or else `weaviate` on the PATH. The node image contains it, and `pulumi up` provides it for local processes. A change is applied: rolling. Since 0.1.0. */
+  binary?: Input<string>;
+  /** The first of four consecutive ports: HTTP, gRPC, gossip and replication. Default: 8380. Range: 1 to 65532. A change is applied: rolling. Since 0.1.0. */
+  port?: Input<number>;
+  /** The first of two consecutive ports for Weaviate's Raft. All members must use the same. Default: 8300. Range: 1 to 65534. A change is applied: restart. Since 0.1.0. */
+  raftPort?: Input<number>;
+  /** How long the process may take to accept connections. Loading the shards afterwards has no time limit. Default: "5m". Range: 1s to 1h. A change is applied: rolling. Since 0.1.0. */
+  startTimeout?: Input<string>;
+  /** How long etcd keeps its copy of a written document. Weaviate does not fsync writes, so a value below the 35 seconds in which Linux flushes them risks data loss in a power failure. Default: "1m". Range: 1s to 10m. A change is applied: hot. Since 0.1.0. */
+  offloadAfter?: Input<string>;
 }
 
 /** Planned, no effect yet: The workload of system maif: content-addressed artifacts. */

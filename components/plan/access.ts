@@ -44,7 +44,11 @@ export function getNodeListeners(
 ): Listener[] {
   return nodes.flatMap(({ config, endpoints }) =>
     endpoints.flatMap((endpoint) => {
-      const listener = nodeListeners[endpoint.purpose]?.(config);
+      const { engine, purpose } = endpoint;
+      const listener =
+        engine === undefined
+          ? nodeListeners[purpose]?.(config)
+          : { what: purpose.replace("engine-", `${engine.name} `), needs: engine.needs };
       return listener === undefined ? [] : [{ ...listener, host: getAddress(endpoint), port: endpoint.port }];
     }),
   );

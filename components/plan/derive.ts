@@ -7,7 +7,7 @@ import {
   type ClusterSpec,
   type NodeConfig,
 } from "@quorumkit/schema";
-import { engines } from "@quorumkit/schema/internal/workloads.ts";
+import { enginePrograms } from "@quorumkit/schema/internal/workloads.ts";
 import { type ModelServerPlacement, toSidecarPlacement } from "../workloads/inference/placement.ts";
 import { withBackups, type BackupPlacement } from "./backups.ts";
 import { isClustered } from "./clustered.ts";
@@ -84,7 +84,7 @@ export const targetOptions = [
   "security.admin_token_file",
   "security.local_admin",
   "storage.data_dir",
-  ...engines.flatMap(({ options }) => [options.settings, options.url]),
+  ...enginePrograms.flatMap(({ options }) => [options.settings, options.url ?? []].flat()),
 ] as const;
 
 /** Sections that are derived per node. All others are copied from the spec. */

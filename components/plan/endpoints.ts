@@ -9,17 +9,27 @@ import {
   systems,
   tlsPortOf,
 } from "@quorumkit/schema";
-import type { EngineKind } from "@quorumkit/schema/internal/workloads.ts";
+import { type EngineKind, getWorkload } from "@quorumkit/schema/internal/workloads.ts";
 import type { PlannedNode } from "./plan.ts";
-import { findManagedEngine } from "./sidecar.ts";
 
 export interface Endpoint {
   /** The option (snake_case) that sets the port. */
   option: string;
-  purpose: "api" | "api-tls" | "metrics" | "p2p" | "p2p-discovery" | "consensus-client" | "consensus-peer" | EngineKind;
+  purpose:
+    | "api"
+    | "api-tls"
+    | "metrics"
+    | "p2p"
+    | "p2p-discovery"
+    | "consensus-client"
+    | "consensus-peer"
+    | EngineKind
+    | `engine-${string}`;
   /** The bind address. */
   host: string;
   port: number;
+  /** Only for the ports of a cluster engine. */
+  engine?: { name: string; needs: string; udp: boolean };
 }
 
 export const wildcardAddresses = new Set(["0.0.0.0", "::", "[::]"]);
@@ -43,9 +53,14 @@ export function listEndpoints(config: NodeConfig): Endpoint[] {
     add("consensus.client_port", "consensus-client", config.consensus.clientPort ?? defaultEnginePorts.client);
     add("consensus.peer_port", "consensus-peer", config.consensus.peerPort ?? defaultEnginePorts.peer);
   }
-  const engine = findManagedEngine(config);
-  if (engine !== undefined)
+  const { engine, clusterEngine } = getWorkload(config.system);
+  if (engine?.settings(config).managed === true)
     add(`${engine.options.settings}.port`, engine.kind, engine.settings(config).port, "127.0.0.1");
+  if (clusterEngine?.settings(config).managed === true) {
+    for (const { name, needs, udp = false, ...address } of clusterEngine.listeners(config)) {
+      endpoints.push({ ...address, purpose: `engine-${name}`, engine: { name: clusterEngine.name, needs, udp } });
+    }
+  }
   return endpoints;
 }
 

@@ -5,6 +5,7 @@ import {
   type EngineDeployment,
   type EngineKind,
   type EngineLocation,
+  type EngineProgram,
   engines,
   engineUrl,
   getWorkload,
@@ -39,9 +40,9 @@ export function findSidecar(spec: ClusterSpec, role: Role = "member"): Sidecar |
 }
 
 /** The engine that a node with this config runs as its child process, if any. */
-export function findManagedEngine(config: NodeConfig): Engine | undefined {
-  const { engine } = getWorkload(config.system);
-  return engine?.settings(config).managed === true ? engine : undefined;
+export function findManagedEngine(config: NodeConfig): EngineProgram | undefined {
+  const { engine, clusterEngine } = getWorkload(config.system);
+  return [engine, clusterEngine].find((each) => each?.settings(config).managed);
 }
 
 export function isEngineKind(kind: string): kind is EngineKind {
@@ -79,8 +80,8 @@ export function withEngine(
   placement: SidecarPlacement | undefined,
   portShift: number,
 ): NodeConfig {
-  const { engine } = getWorkload(spec.system);
-  if (engine === undefined) return config;
+  const { engine, clusterEngine } = getWorkload(spec.system);
+  if (engine === undefined) return clusterEngine?.shiftPorts(config, portShift) ?? config;
   const sidecar = findSidecar(spec, config.node.role) === undefined ? undefined : placement;
   const { managed, port } = engine.settings(config);
   if (managed || sidecar === "process") {

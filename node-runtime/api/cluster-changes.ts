@@ -96,7 +96,7 @@ export function clusterChangeRoutes(parent: FastifyInstance, deps: AppDeps): voi
         tags,
         summary: "Remove a node",
         description:
-          "Any node can be asked. A leader hands the leadership over first. Refused where the quorum would be lost; with force only etcd judges that. The last member stays.",
+          "Any node can be asked. A leader hands the leadership over first. Refused where the quorum would be lost; with force only etcd judges that. The last member stays. If the member has shards, the response is 409 member-draining until they have moved; force skips that.",
         body: z.strictObject({ node_id: nodeId, force: z.boolean().default(false) }),
         response,
       },
@@ -119,7 +119,7 @@ export function clusterChangeRoutes(parent: FastifyInstance, deps: AppDeps): voi
         tags,
         summary: "Take this node out of the cluster",
         description:
-          "A leader hands the leadership over first. The state is whole on the others: there is nothing to move.",
+          "A leader transfers the leadership first. If the node has shards, the response is 409 member-draining until they have moved.",
         response,
       },
     },

@@ -1,4 +1,4 @@
-/** The shard routes under `/admin`. Every node has a replica of every shard, so shards never have to move. */
+/** The shard routes under `/admin`. Shards are rebalanced automatically, so these routes only report. */
 import type { FastifyInstance } from "fastify";
 import type { ZodTypeProvider } from "fastify-type-provider-zod";
 import { z } from "zod";
@@ -11,41 +11,44 @@ export const shardDistribution = z.record(z.string(), z.object({ shards: z.int()
 const layoutResponse = z.object({
   node_id: z.string(),
   shard_distribution: shardDistribution.describe("Shards by node"),
-  shards: z
-    .array(
-      z.object({
-        collection: z.string(),
-        shard: z.int(),
-        documents: z.int(),
-        vectors: z.int(),
-        size_bytes: z.int(),
-        status: z.string(),
-        replicas: z.array(z.string()).describe("The nodes that the shard is assigned to"),
-      }),
-    )
-    .describe("The figures and the status are those of this node's replica"),
+  shards: z.array(
+    z.object({
+      collection: z.string(),
+      shard: z.int(),
+      documents: z.int(),
+      vectors: z.int().nullable().describe("Null if the collection has several shards"),
+      size_bytes: z.int().nullable(),
+      status: z.string(),
+      replicas: z.array(z.string()).describe("The nodes that the shard is assigned to"),
+    }),
+  ),
+  pending_moves: z.int().describe("Replicas that still have to be copied, moved or removed"),
 });
 
 const balanceResponse = z.object({
-  state: z.literal("balanced"),
+  state: z.enum(["balanced", "rebalancing"]),
+  pending_moves: z.int(),
   detail: z.string(),
   shard_distribution: shardDistribution,
 });
 
 /** Returns undefined if the workload has no shards. */
 export async function readShardLayout(deps: AppDeps): Promise<z.input<typeof layoutResponse> | undefined> {
-  const shards = deps.slot.available ? await deps.slot.workload.shards?.() : undefined;
-  if (shards === undefined) return undefined;
+  const layout = deps.slot.available ? await deps.slot.workload.shards?.() : undefined;
+  if (layout === undefined) return undefined;
   const nodes = getCluster(deps)
     .nodes()
     .filter(({ status }) => status !== "removed");
-  const replicas = nodes.map(({ nodeId }) => nodeId).sort();
+  const everyNode = nodes.map(({ nodeId }) => nodeId).sort();
+  const shards = layout.shards.map(({ replicas = everyNode, ...shard }) => ({ ...shard, replicas }));
+  const count = (nodeId: string): number => shards.filter(({ replicas }) => replicas.includes(nodeId)).length;
   return {
     node_id: deps.identity.nodeId,
     shard_distribution: Object.fromEntries(
-      nodes.map(({ nodeId, status }) => [nodeId, { shards: shards.length, status }]),
+      nodes.map(({ nodeId, status }) => [nodeId, { shards: count(nodeId), status }]),
     ),
-    shards: shards.map((shard) => ({ ...shard, replicas })),
+    shards,
+    pending_moves: layout.pendingMoves,
   };
 }
 
@@ -56,16 +59,20 @@ export function shardRoutes(parent: FastifyInstance, deps: AppDeps): void {
   const readLayout = async (): Promise<z.input<typeof layoutResponse>> => {
     const layout = await readShardLayout(deps);
     if (layout !== undefined) return layout;
-    throw new ApiProblem(
-      "workload-unavailable",
-      "shards are of the vectors workload, which this node does not have: its state is whole on every member, so there is nothing to balance",
-    );
+    throw new ApiProblem("workload-unavailable", "this system has no shards, because every member has the whole state");
   };
-  const readBalance = async (): Promise<z.input<typeof balanceResponse>> => ({
-    state: "balanced",
-    detail: "every node has a replica of every shard, so there is nothing to move",
-    shard_distribution: (await readLayout()).shard_distribution,
-  });
+  const readBalance = async (): Promise<z.input<typeof balanceResponse>> => {
+    const { pending_moves: pending, shard_distribution } = await readLayout();
+    return {
+      state: pending === 0 ? "balanced" : "rebalancing",
+      detail:
+        pending === 0
+          ? "every shard has its replicas, and there is nothing to move"
+          : `${pending} replicas still have to be copied, moved or removed, which happens automatically`,
+      pending_moves: pending,
+      shard_distribution,
+    };
+  };
   app.get(
     "/admin/stats/shards",
     {

@@ -69,7 +69,8 @@ export async function branchTimeline(store: IdentityStore, origin?: Origin): Pro
   await store.txn({ then });
 }
 
-async function getCurrentOrigin(store: IdentityStore): Promise<Origin> {
+/** Returns the origin of a timeline that continues the store's current one. */
+export async function getCurrentOrigin(store: IdentityStore): Promise<Origin> {
   const { id, ancestors, backup } = await ensureTimeline(store, Date.now());
   return { ancestors: [id, ...ancestors], backup };
 }

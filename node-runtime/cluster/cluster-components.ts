@@ -43,6 +43,8 @@ export interface EtcdClusterOptions {
   queryClock?: QueryPeerClock | undefined;
   /** Awaited after the intent to transfer leadership is recorded and before the transfer. */
   beforeTransfer?: ((poll: MemberStatusPoll) => Promise<void>) | undefined;
+  /** Moves the workload's data off a member before its removal. */
+  drain?: ((nodeId: string) => Promise<void>) | undefined;
   now?: () => number;
   /** Timing overrides for tests. */
   timing?: Partial<ClusterTiming>;
@@ -180,6 +182,7 @@ export function createClusterComponents(options: EtcdClusterOptions) {
     leadership,
     admissions,
     presence: keeper,
+    drain: options.drain,
   });
   const onChange = (): void => {
     promoter.wake();

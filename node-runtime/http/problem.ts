@@ -27,6 +27,7 @@ export const problemCodes = {
   "not-leader": { status: 409, title: "This node does not lead" },
   "not-a-member": { status: 409, title: "The node is not a member of the cluster" },
   "quorum-would-be-lost": { status: 409, title: "The cluster would lose its quorum" },
+  "member-draining": { status: 409, title: "The member's data is still moving to the other members" },
   "lone-node": { status: 409, title: "The node is alone: it has no cluster to change" },
   "no-standbys": { status: 409, title: "The cluster has no standbys in other regions" },
   "backups-off": { status: 409, title: "The cluster makes no backups" },

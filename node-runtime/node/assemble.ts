@@ -1,9 +1,9 @@
 /** Creates a node's components and wires them together, without opening or listening on anything. */
 import { setTimeout as delay } from "node:timers/promises";
-import { engineOfNode, nodeMetrics, parseDuration, quotaOf, systems } from "@quorumkit/schema";
+import { engineOfNode, type NodeConfig, nodeMetrics, parseDuration, quotaOf, systems } from "@quorumkit/schema";
 import { getWorkload, hasReplicatedData } from "@quorumkit/schema/internal/workloads.ts";
 import type { Logger } from "pino";
-import { type AppDeps, getCluster } from "../api/deps.ts";
+import { type AppDeps, type WorkloadSlot, getCluster } from "../api/deps.ts";
 import { NodeState } from "../api/node-state.ts";
 import { registerBackupGauges } from "../backup/gauges.ts";
 import type { DrillResult } from "../backup/status.ts";
@@ -36,6 +36,9 @@ import type { MetricsServer } from "../metrics/server.ts";
 import { createPeerToPeer, restartPeerToPeer } from "../p2p/phase.ts";
 import { ConditionMonitor } from "../fault-tolerance/reconciler/diagnosis/condition-monitor.ts";
 import { DeferredStore } from "../store/deferred-store.ts";
+import { StoreUnavailableError } from "../store/errors.ts";
+import { importKey, type Offload, offloadedStore } from "../store/offloaded-store.ts";
+import type { Store } from "../store/store.ts";
 import { restrictWrites } from "../store/restricted-store.ts";
 import { CertificateSet } from "../tls/certificates.ts";
 import type { RunningApi } from "./api.ts";
@@ -100,6 +103,8 @@ export interface NodeComponents {
   peer: { peerId: string; addresses: readonly string[] } | null;
   /** Admits other nodes to the cluster; undefined while this node cannot. */
   membership?: MembershipPort;
+  /** The view of the store that resolves offloaded values. Undefined if the store cannot have any. */
+  offloaded: { store: Store; prefix: string } | undefined;
   /** The storage engine; undefined until it is open. */
   engine?: Engine;
   api?: RunningApi;
@@ -143,23 +148,32 @@ export async function assemble(loaded: LoadedConfig, options: StartOptions): Pro
   const isLeader = (): boolean =>
     node.engine !== undefined && (node.engine.cluster?.raftStatus().role ?? "leader") === "leader";
   const term = (): number => node.engine?.term() ?? 0;
+  const { data } = getWorkload(config.system);
+  const offloaded = openOffloaded(config, store, () => (slot.available ? slot.workload.offload : undefined));
+  const values: Store = offloaded?.store ?? store;
   const regions =
     config.multiRegion?.mode === "standby"
-      ? await (await import("../regions/index.ts")).createRegions({ config: live, store, metrics, log, isLeader, now })
+      ? await (
+          await import("../regions/index.ts")
+        ).createRegions({ config: live, store: values, metrics, log, isLeader, now })
       : undefined;
-  const { data } = getWorkload(config.system);
   const fenced = hasReplicatedData(data) ? regions : undefined;
-  const workloadStore = restrictWrites(
-    fenced?.store ?? store,
-    data.keyspaces.map(({ prefix }) => prefix),
-  );
-  const slot = createWorkload(() => ({
+  const prefixes = data.keyspaces.map(({ prefix }) => prefix);
+  const workloadStore = restrictWrites(fenced?.store ?? values, prefixes);
+  const stop = options.stop ?? new AbortController().signal;
+  const slot: WorkloadSlot = createWorkload(() => ({
     ...{ nodeId, config: () => live.current, store: workloadStore, metrics, log, quotas, term },
     localStore: {
-      range: (range) => store.range(range),
-      watch: (watch) => store.watch(watch),
+      range: (range) => values.range(range),
+      watch: (watch) => values.watch(watch),
       revisionShift: () => fenced?.region.standing.shift() ?? 0,
     },
+    rawStore: restrictWrites(store, [...prefixes, importKey]),
+    cluster: {
+      isLeader,
+      members: () => cluster?.current?.nodes().flatMap((each) => (each.member === null ? [] : [each.nodeId])) ?? [],
+    },
+    startup: { signal: stop, report: state.starting.bind(state) },
     now: () => now() - clockOffset(),
     outOfStep: () =>
       clockOffset() !== 0 || (fenced !== undefined && fenced.region.standing.primaryRevision() === undefined),
@@ -241,7 +255,8 @@ export async function assemble(loaded: LoadedConfig, options: StartOptions): Pro
   };
   const node: NodeComponents = {
     ...{ deps, metrics, loop, drain, formation, openPeerClient: openPeers, breakers, healing, recovery, peer: null },
-    stop: options.stop ?? new AbortController().signal,
+    stop,
+    offloaded,
     ports: options.ports ?? {},
     drainNoticeMilliseconds: options.drainNoticeMilliseconds ?? 0,
     idleGraceMilliseconds: options.idleGraceMilliseconds ?? 1_000,
@@ -254,6 +269,22 @@ export async function assemble(loaded: LoadedConfig, options: StartOptions): Pro
   for (const warning of loaded.warnings) log.warn({ path: warning.path }, describeLocated(warning));
   if (!slot.available) log.warn({ workload: slot.name }, slot.reason);
   return node;
+}
+
+/** Applies even if the workload's engine is disabled, so that a reference is never mistaken for a value. */
+function openOffloaded(
+  config: NodeConfig,
+  store: Store,
+  engine: () => Offload | undefined,
+): NodeComponents["offloaded"] {
+  const prefix = getWorkload(config.system).data.offload?.prefix;
+  if (prefix === undefined || engineOfNode(config) !== "etcd") return undefined;
+  const disabled = `the values under ${prefix} are in the workload's engine, which this node's config disables`;
+  const offload: Offload = {
+    read: (values) => engine()?.read(values) ?? Promise.reject(new StoreUnavailableError(disabled, "not-applied")),
+    admit: () => engine()?.admit() ?? Promise.resolve(),
+  };
+  return { prefix, store: offloadedStore(store, prefix, offload) };
 }
 
 /** Undefined until the node has joined its cluster. */

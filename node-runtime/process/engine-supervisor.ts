@@ -1,9 +1,10 @@
-/** Runs a workload's declared engine as a child process that serves HTTP on a loopback port. */
+/** Runs a workload's declared engine as a child process that serves HTTP on a port. */
 import { mkdir, readdir, readFile, realpath, rm } from "node:fs/promises";
 import { join } from "node:path";
 import { setTimeout as delay } from "node:timers/promises";
 import { type NodeConfig, parseDuration } from "@quorumkit/schema";
 import {
+  type EngineProgram,
   type EngineSpec,
   engineTitle,
   engineUrl,
@@ -22,8 +23,16 @@ import {
 import { terminateProcess, identifyProcess, readPidFile, writePidFile, signalAndWait } from "./process-identity.ts";
 import { ProcessSupervisor } from "./supervisor.ts";
 
+/** An engine whose arguments and environment are computed before each start. */
+type SupervisedProgram = EngineProgram &
+  Pick<EngineSpec, "volumes"> & {
+    /** `host` is the address of its HTTP server, if that is not the suggested one. */
+    command: (...args: Parameters<EngineSpec["command"]>) => Command | Promise<Command>;
+  };
+type Command = ReturnType<EngineSpec["command"]> & { host?: string };
+
 interface EngineOptions {
-  engine: EngineSpec;
+  engine: SupervisedProgram;
   /** Read before every start, so that a restart applies config changes. */
   config: () => NodeConfig;
   /** The node's environment. */
@@ -48,7 +57,7 @@ export class EngineSupervisor extends ProcessSupervisor {
   readonly #home: string;
   readonly #pidFile: string;
   /** The executable and the settings of the current process. */
-  #current!: { binary: string; port: number; startTimeout: string };
+  #current!: { binary: string; host: string; port: number; startTimeout: string };
 
   constructor(options: EngineOptions) {
     const { engine, log, backoff = { first: 500, most: 30_000 }, stopMilliseconds = defaultStopMilliseconds } = options;
@@ -76,11 +85,12 @@ export class EngineSupervisor extends ProcessSupervisor {
     const { binary: configured, port, startTimeout } = engine.settings(config);
     // Workers are started with the resolved path, and are recognized by it.
     const binary = await realpath(await locateEngine(engine, configured, environment));
-    this.#current = { binary, port, startTimeout };
     const dataDirectory = config.storage.dataDir;
     for (const volume of engine.volumes)
       await mkdir(volumePath(volume, dataDirectory), { recursive: true, mode: 0o750 });
-    const { args, env } = engine.command(config, { host: "127.0.0.1", port, home, dataDirectory });
+    const context = { host: "127.0.0.1", port, home, dataDirectory };
+    const { args, env, host = context.host } = await engine.command(config, context);
+    this.#current = { binary, host, port, startTimeout };
     const inherited = Object.entries(environment).filter(([name]) => inheritedVariables.includes(name));
     if (this.isStopping()) throw new Error("the node is stopping");
     return startProcess([binary, ...args], {
@@ -96,7 +106,7 @@ export class EngineSupervisor extends ProcessSupervisor {
 
   protected async probe({ pid }: ChildProcess, exited: AbortSignal): Promise<void> {
     const { probe, options } = this.#options.engine;
-    const { binary, port, startTimeout } = this.#current;
+    const { binary, host, port, startTimeout } = this.#current;
     const timeout = parseDuration(startTimeout);
     const deadline = performance.now() + timeout;
     this.setState({ phase: "starting", serving: false, pid });
@@ -104,7 +114,7 @@ export class EngineSupervisor extends ProcessSupervisor {
       this.log.warn({ reason: (error as Error).message }, `the process of ${this.#name} can't be noted`);
     });
     for (let ready = false; !ready;) {
-      ready = await responds(`${engineUrl(port)}${probe.path}`, exited);
+      ready = await responds(`${engineUrl(port, host)}${probe.path}`, exited);
       if (!ready && performance.now() > deadline) {
         throw new Error(`it did not answer within ${timeout} ms (${options.settings}.start_timeout)`);
       }
@@ -163,15 +173,17 @@ export class EngineSupervisor extends ProcessSupervisor {
 
 /** Finds the executable: the configured one, else the one in the engine's variable, else the one on the PATH. */
 export function locateEngine(
-  engine: EngineSpec,
+  engine: EngineProgram,
   configured: string | undefined,
   environment: Environment,
 ): Promise<string> {
   const { settings, url } = engine.options;
   const variable = engineVariable(engine);
   const fix =
-    `${engine.installHint}, and name it in ${settings}.binary or ${variable} or put it on the PATH; ` +
-    `or set ${settings}.managed: false and name the ${engineTitle(engine)}s that are there in ${url}`;
+    `${engine.installHint}, and name it in ${settings}.binary or ${variable} or put it on the PATH` +
+    (url === undefined
+      ? ""
+      : `; or set ${settings}.managed: false and name the ${engineTitle(engine)}s that are there in ${url}`);
   const refuse = (problem: string): Error => new Error(`${problem}. ${fix}`);
   return locateProgram(engine.binary, {
     configured,
@@ -183,7 +195,7 @@ export function locateEngine(
 }
 
 /** Logs a line of the engine's output. @returns the line if it may explain an exit */
-export function logEngineLine(engine: EngineSpec, line: string, log: Logger): string | undefined {
+export function logEngineLine(engine: EngineProgram, line: string, log: Logger): string | undefined {
   const text = line.slice(0, maxLineLength);
   const record = engine.parseLog?.(text);
   const level = record?.level ?? "debug";

@@ -104,6 +104,12 @@ export abstract class ProcessSupervisor<Failure extends Error = Error> {
       this.setState({ phase: "stopped", serving: false, reason: this.#state.reason });
   }
 
+  /** Like `stop`, but sends SIGKILL at once. */
+  kill(): Promise<void> {
+    this.#child?.kill();
+    return this.stop();
+  }
+
   /** Starts the restart loop. Idempotent. */
   protected supervise(): void {
     this.#loop ??= this.#run();

@@ -9,6 +9,7 @@ import type { Quotas } from "../http/access/quotas.ts";
 import type { Metrics } from "../metrics/metrics.ts";
 import type { P2pView } from "../p2p/view.ts";
 import type { ProcessSupervisor } from "../process/supervisor.ts";
+import type { Offload } from "../store/offloaded-store.ts";
 import type { Store } from "../store/store.ts";
 
 /** Credentials for a workload's requests to other nodes. */
@@ -32,6 +33,12 @@ export interface WorkloadContext {
    * not. Adding `revisionShift()` converts one of them to a revision of `store`.
    */
   localStore: Pick<Store, "range" | "watch"> & { revisionShift: () => number };
+  /** For maintaining offloaded values: it shows references instead of resolving them, and a standby can write to it too. */
+  rawStore: Store;
+  /** Whether this node leads its cluster, and the IDs of the members. The list is empty until the node has joined. */
+  cluster: { isLeader: () => boolean; members: () => readonly string[] };
+  /** For a start that may take long: `signal` aborts if the node stops, and `report` sets the readiness reason. */
+  startup: { signal: AbortSignal; report: (step: string) => void };
   metrics: Metrics;
   log: Logger;
   /** Undefined if the node has no join token, and therefore no peers. */
@@ -60,14 +67,22 @@ export interface SupervisedEngine {
   isUnresponsive(): boolean;
 }
 
-/** A shard as this node's replica sees it. Every node has a replica of every shard. */
 export interface Shard {
   collection: string;
   shard: number;
   documents: number;
-  vectors: number;
-  size_bytes: number;
+  /** Null if the engine reports it only for the whole collection. */
+  vectors: number | null;
+  size_bytes: number | null;
   status: string;
+  /** Node IDs. Default: all nodes. */
+  replicas?: string[];
+}
+
+export interface ShardLayout {
+  shards: Shard[];
+  /** Replicas that still have to be copied, moved or removed. */
+  pendingMoves: number;
 }
 
 export interface Workload {
@@ -91,7 +106,11 @@ export interface Workload {
   /** Returns the current activity with snake_case keys, for the status page and `/api/health/operations`. */
   activity(): Promise<Record<string, unknown>>;
   /** For the shard routes under `/admin`, which respond with 501 without it. */
-  shards?(): Promise<Shard[]>;
+  shards?(): Promise<ShardLayout>;
   /** Compares the node's derived data with the store and corrects it, for `POST /admin/cluster/repair`. */
   repairIndex?(): Promise<{ checked: number; repaired: number }>;
+  /** Serves the keyspace that the workload declares as offloaded. Undefined if this node has no engine for it. */
+  readonly offload?: Offload | undefined;
+  /** Moves the workload's data off a member before it is removed. @throws ApiProblem, for example `member-draining` */
+  drain?(nodeId: string): Promise<void>;
 }

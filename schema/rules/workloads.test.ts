@@ -129,7 +129,7 @@ describe("problem messages", () => {
     },
     {
       name: "as many copies as members",
-      spec: { system: "grape", members: 3, vectors: { replication_factor: 3 } },
+      spec: { system: "grape", members: 3, vectors: { replication_factor: 3, weaviate: { enabled: false } } },
       lines: [],
     },
     {

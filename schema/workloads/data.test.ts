@@ -8,7 +8,7 @@ import { keyspaces, workloads } from "./index.ts";
 
 /** The node's own key prefixes and directories. */
 const reservedPrefixes = /^(kv|node|cluster|backups|fault-tolerance|regions|quotas|logins)\//;
-const reservedDirectories = /^(store|etcd|recovery|restoring-.*)$/;
+const reservedDirectories = /^(store|etcd|import|recovery|restoring-.*)$/;
 
 test("keyspaces are named after their workload and do not overlap", () => {
   for (const { name, data } of workloads) {

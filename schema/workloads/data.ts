@@ -1,4 +1,5 @@
 /** Types for declaring a workload's data. Nothing has a default, so that no data is left out of backups by accident. */
+import type { NodeConfig } from "../node-config.ts";
 
 interface KeyspaceBase {
   /** Starts with the workload's name and a slash, and does not overlap the prefix of another keyspace. */
@@ -47,6 +48,11 @@ export type Dataset = {
 export interface WorkloadData {
   /** The workload can write no other keys. */
   keyspaces: readonly Keyspace[];
+  /**
+   * The keyspace whose values the workload moves from etcd to its cluster engine. Backups and standby regions still see the
+   * values. With it, a single node can also grow into a cluster: its state moves from SQLite to etcd and the engine.
+   */
+  offload?: { prefix: KeyspaceBase["prefix"]; isEnabled: (config: NodeConfig) => boolean };
   datasets: readonly Dataset[];
   /** The workload's section (snake_case) for the temporary node of a restore drill, which must not use the real node's engine. */
   drillOptions: Readonly<Record<string, unknown>>;

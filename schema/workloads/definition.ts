@@ -2,7 +2,7 @@
 import type { z } from "zod";
 import type { ClusterSpec } from "../cluster-spec.ts";
 import type { MetricDefinition } from "../metrics/definition.ts";
-import type { EngineSpec, VolumeSpec } from "./engine.ts";
+import type { ClusterEngineSpec, EngineSpec, VolumeSpec } from "./engine.ts";
 import type { Rule } from "../rules/rule.ts";
 import type { SharedConfig } from "../sections.ts";
 import type { WorkloadRoutes } from "./routes.ts";
@@ -62,6 +62,8 @@ export interface WorkloadDefinition extends WorkloadShape {
   data: WorkloadData;
   /** The server that runs as a sidecar of each member. */
   engine?: EngineSpec;
+  /** The distributed server that the members run together. */
+  clusterEngine?: ClusterEngineSpec;
   /** The volumes of each member, in addition to its data volume and those of its engine. */
   volumes?: readonly VolumeSpec[];
   /** Validation rules for cluster specs and node configs. They run on every system. */

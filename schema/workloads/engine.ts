@@ -74,8 +74,8 @@ export interface EngineLogRecord {
   message: string;
 }
 
-/** An engine. Each target renders this declaration: as a child process, a Docker container or a container of the pod. */
-export interface EngineSpec<Kind extends string = string> {
+/** What a node needs to run an engine as its child process. */
+export interface EngineProgram<Kind extends string = string> {
   /** The product, as a DNS label, for example `ollama`. It names the containers. */
   name: string;
   /** Its role, for example `model-server`. It names the override key, the child and the port, and appears in messages. */
@@ -84,6 +84,43 @@ export interface EngineSpec<Kind extends string = string> {
   binary: string;
   /** How to get the executable, for the error that says it is missing. */
   installHint: string;
+  /** The HTTP path of its health check. */
+  probe: { path: string };
+  /** The snake_case paths of {@link settings}, and of the option that names external instances, if there is one. */
+  options: { settings: string; url?: string };
+  settings: (config: NodeConfig) => EngineSettings;
+  /** The argument that identifies worker processes of the executable. The node kills them when the engine exits. */
+  workerArgument?: string;
+  /** Default: every line is a debug record. */
+  parseLog?: (line: string) => EngineLogRecord;
+}
+
+/** A port on which a cluster engine accepts connections from other nodes. */
+export interface EngineListener {
+  /** At most 8 characters, because it becomes part of a Kubernetes port name. */
+  name: string;
+  /** The snake_case path of the option that sets the port. */
+  option: string;
+  host: string;
+  port: number;
+  /** It uses the port for UDP too. */
+  udp?: true;
+  /** What a client needs to connect, for the list of listeners. */
+  needs: string;
+}
+
+/**
+ * An engine whose instances form their own cluster. Its configuration follows the membership, so on every target it is a child
+ * process that the workload starts, and the node image contains it.
+ */
+export interface ClusterEngineSpec extends EngineProgram {
+  listeners: (config: NodeConfig) => EngineListener[];
+  /** Separates nodes on one host. */
+  shiftPorts: (config: NodeConfig, offset: number) => NodeConfig;
+}
+
+/** A sidecar engine. Each target renders this declaration: as a child process, a Docker container or a container of the pod. */
+export interface EngineSpec<Kind extends string = string> extends EngineProgram<Kind> {
   /** The port that it listens on in a container. */
   port: number;
   /** Its health check: an HTTP path for the node, and a command for container runtimes. */
@@ -100,10 +137,6 @@ export interface EngineSpec<Kind extends string = string> {
   configure: (config: NodeConfig, location: EngineLocation, spec: ClusterSpec) => NodeConfig;
   /** Additional validation of a spec whose target deploys the engine. */
   validate?: (spec: ClusterSpec) => Problem[];
-  /** The argument that identifies worker processes of the executable. The node kills them when the engine exits. */
-  workerArgument?: string;
-  /** Default: every line is a debug record. */
-  parseLog?: (line: string) => EngineLogRecord;
 }
 
 /** The data directory of a node in a container. Its engine sees the shared volumes at the same paths. */

@@ -13,11 +13,15 @@ import { root as directory } from "../support/toolchain.ts";
 async function stackWarnings(t: TestContext, path: string, text: string): Promise<string[]> {
   const { plan, problems } = await readStack(loadStackSource(path, text, directory));
   assert.ok(plan);
-  const rules = problems.map(({ rule }) => rule).filter((rule) => rule !== "regions-share-a-secret");
+  // Every cluster with Weaviate gets this warning, and no option resolves it.
+  const isExpected = (warning: string): boolean => /weaviate-traffic-is-unencrypted|Weaviate has no TLS/.test(warning);
+  const rules = problems
+    .map(({ rule }) => rule)
+    .filter((rule) => rule !== "regions-share-a-secret" && !isExpected(rule));
   if (isGlobal(plan.spec)) return rules;
   const { cluster } = readPlainStack(path, text, directory);
   const secret = plan.spec.regions.mode === undefined ? {} : { regions: { secret: "0123456789abcdef".repeat(4) } };
-  return [...rules, ...(await collectWarnings(t, layer(cluster, secret)))];
+  return [...rules, ...(await collectWarnings(t, layer(cluster, secret))).filter((warning) => !isExpected(warning))];
 }
 
 describe("no warnings for", () => {

@@ -10,7 +10,7 @@ import { createInterface } from "node:readline";
 import type { TestContext } from "node:test";
 import { stringify } from "yaml";
 import { type JsonResponse, requestJson, type JsonRequestOptions } from "./json-request.ts";
-import { freePorts } from "./ports.ts";
+import { freePortBlock, freePorts } from "./ports.ts";
 import { nodeCommand } from "./runtime.ts";
 import { until } from "./until.ts";
 
@@ -161,6 +161,7 @@ interface Ports {
   p2p: number;
   client: number;
   peer: number;
+  weaviate: number;
 }
 
 /** Creates setups for `count` members. `more` is merged into each node's config, section by section. */
@@ -215,7 +216,12 @@ export async function createCluster(
         for (const [section, values] of [...Object.entries(more), ...Object.entries(changes)]) {
           if (section !== "system") config[section] = { ...config[section], ...(values as object) };
         }
-        await writeFile(file, stringify({ system: changes["system"] ?? more["system"] ?? "coordinator", ...config }));
+        const system = changes["system"] ?? more["system"] ?? "coordinator";
+        if (system === "grape") {
+          const { weaviate, ...vectors } = config["vectors"] ?? {};
+          config["vectors"] = { ...vectors, weaviate: { port: own.weaviate, ...(weaviate as object | undefined) } };
+        }
+        await writeFile(file, stringify({ system, ...config }));
       },
       remove: () => rm(home, { recursive: true, force: true }),
     };
@@ -223,7 +229,7 @@ export async function createCluster(
   };
   const addPorts = async () => {
     const [api = 0, metrics = 0, p2p = 0, client = 0, peerPort = 0] = await freePorts(5);
-    ports.push({ api, metrics, p2p, client, peer: peerPort });
+    ports.push({ api, metrics, p2p, client, peer: peerPort, weaviate: await freePortBlock(4, 0, 1) });
   };
   for (let position = 0; position < count; position += 1) await addPorts();
   for (let position = 0; position < count; position += 1) members.push(createNodeSetup(position));
@@ -246,16 +252,18 @@ export function startMembers(members: readonly NodeSetup[]): Promise<SpawnedNode
   return Promise.all(members.map((member) => spawnNode(member)));
 }
 
-/** Returns the minimal environment for a node or its CLI, including the etcd path. */
+/** Returns the minimal environment for a node or its CLI, including the paths of the engines. */
 export function nodeEnvironment(): Record<string, string> {
-  const { PATH = "", HOME = "", QUORUMKIT_ETCD: etcd } = process.env;
-  return { PATH, HOME, ...(etcd === undefined ? {} : { QUORUMKIT_ETCD: etcd }) };
+  const names = ["PATH", "HOME", "QUORUMKIT_ETCD", "QUORUMKIT_WEAVIATE"];
+  return Object.fromEntries(
+    names.flatMap((name) => (process.env[name] === undefined ? [] : [[name, process.env[name]]])),
+  );
 }
 
 type RunningNode = ReturnType<typeof launch>;
 
 /** How long nodes may take to reach a state, in ms. Allows for two busy cores. */
-const timeout = 30_000;
+const timeout = 60_000;
 
 /** A node's readiness response. */
 interface Readiness {

@@ -1,4 +1,4 @@
-/** Three grape members from the bundle. */
+/** Members without Weaviate, which keep their documents in etcd. */
 import assert from "node:assert/strict";
 import { test } from "node:test";
 import { seededVector, VectorClient } from "../../node-runtime/workloads/vectors/testing/client.ts";
@@ -6,7 +6,10 @@ import { RunningCluster } from "../support/running-cluster.ts";
 import { until } from "../support/until.ts";
 
 test("every member finds acknowledged writes at once, also after it was down", async (t) => {
-  const running = await RunningCluster.start(t, 3, { system: "grape", vectors: { dimension: 8 } });
+  const running = await RunningCluster.start(t, 3, {
+    system: "grape",
+    vectors: { dimension: 8, weaviate: { enabled: false } },
+  });
   const [first, second, third] = running.cluster.members.map(({ url }) => new VectorClient(url));
   assert.ok(first && second && third);
   const batch = (count: number, content: string) => ({
@@ -50,7 +53,7 @@ test("documents get 507 before etcd reaches its quota", async (t) => {
   const running = await RunningCluster.start(t, 1, {
     system: "grape",
     consensus: { quota: "64Mi" },
-    vectors: { compression: false },
+    vectors: { compression: false, weaviate: { enabled: false } },
   });
   const client = new VectorClient(running.setup("node-1").url);
   const batch = (first: number) => ({

@@ -81,7 +81,13 @@ export const parts = {
     folders: ["test/support/mock-ollama", "test/support/ollama", "node-runtime/workloads/inference"],
     needs: ["etcd", "ollama"],
   },
-  vectors: { folders: ["node-runtime/workloads/vectors"], needs: ["etcd"] },
+  // Two ports of Weaviate listen on all addresses.
+  vectors: {
+    folders: ["node-runtime/workloads/vectors"],
+    needs: ["etcd", "weaviate"],
+    debian: ["nginx", "curl", "iproute2"],
+    ownNetwork: true,
+  },
   // Chromium aborts all requests when the host gains a network interface, and other tests create them constantly.
   browser: { folders: ["node-runtime/status-page"], debian: ["chromium", "iproute2"], ownNetwork: true },
   engine: {

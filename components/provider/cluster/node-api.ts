@@ -147,10 +147,15 @@ export const nodeApi: ConnectNodes<NodeApi> = (cluster, joinToken, previousToken
         path: "/api/v1/cluster/remove-node",
         body: JSON.stringify({ node_id: id }),
       } as const;
-      const { status, body } = await sendSigned({ ...via, limit: timeoutsMs.removal }, request, signal);
-      // A member that is already removed counts as success.
-      if (status < 300 || (isMap(body) && body["code"] === "not-a-member")) return;
-      throw new Error(`${via.id} refused to remove ${id}: ${getErrorDetail(body) ?? `status ${status}`}`);
+      for (;;) {
+        const { status, body } = await sendSigned({ ...via, limit: timeoutsMs.removal }, request, signal);
+        const code = isMap(body) ? body["code"] : undefined;
+        // A member that is already removed counts as success.
+        if (status < 300 || code === "not-a-member") return;
+        // The node has already waited for some seconds, and responds with another code if the data cannot move.
+        if (code === "member-draining") continue;
+        throw new Error(`${via.id} refused to remove ${id}: ${getErrorDetail(body) ?? `status ${status}`}`);
+      }
     },
   };
 };

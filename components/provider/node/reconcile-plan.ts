@@ -8,6 +8,7 @@ import {
   nodeConfigSchema,
   shellQuote,
 } from "@quorumkit/schema";
+import { canMigrateStore } from "@quorumkit/schema/internal/workloads.ts";
 import { diffIds, indexById } from "../../plan/list-items.ts";
 import { fromJson } from "../../plan/stack-file/config.ts";
 
@@ -148,7 +149,7 @@ export function rejectMigrations(recorded: NodeConfig, desired: NodeConfig): { p
   // If the config does not set the engine, the number of nodes determines it.
   const isImplicitEngineChange = engines[0] !== engines[1] && changes.every(({ path }) => path !== "consensus.engine");
   return [
-    ...(isImplicitEngineChange ? [rejectEngineChange(...engines)] : []),
+    ...(isImplicitEngineChange ? [rejectEngineChange(...engines, canMigrateStore(desired))] : []),
     ...changes.map(({ path, before, after }) => ({
       path,
       reason:
@@ -158,14 +159,16 @@ export function rejectMigrations(recorded: NodeConfig, desired: NodeConfig): { p
   ];
 }
 
-function rejectEngineChange(before: string, after: string): { path: string; reason: string } {
+function rejectEngineChange(before: string, after: string, migratesAtStart: boolean): { path: string; reason: string } {
   return {
     path: "consensus.engine",
     reason:
       `consensus.engine would change from ${before} to ${after} with the number of nodes (migrate), and no update moves the state from one to the other. ` +
       (before === "etcd"
         ? "Set consensus.engine to etcd: a lone member can keep it."
-        : "Set the number of nodes back. A lone member that is to become more starts with consensus.engine: etcd."),
+        : migratesAtStart
+          ? "The first member moves it when all members start together: 1. pulumi destroy (keeps the data unless keep_data is false); 2. pulumi up."
+          : "Set the number of nodes back. A lone member that is to become more starts with consensus.engine: etcd."),
   };
 }
 

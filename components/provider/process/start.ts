@@ -4,8 +4,9 @@ import { existsSync } from "node:fs";
 import { mkdir, open } from "node:fs/promises";
 import { dirname, join } from "node:path";
 import { configChecksum, type NodeConfig } from "@quorumkit/schema";
-import { engines, engineVariable } from "@quorumkit/schema/internal/workloads.ts";
+import { enginePrograms, engineVariable } from "@quorumkit/schema/internal/workloads.ts";
 import { apiAddress, listEndpoints, type Endpoint } from "../../plan/endpoints.ts";
+import { findManagedEngine } from "../../plan/sidecar.ts";
 import { readIfExists } from "../core/files.ts";
 import { fetchReadiness, type ReadyResponse } from "../node/ready.ts";
 import { requireFreePorts } from "../core/ports.ts";
@@ -34,7 +35,7 @@ const inheritedVariables = [
   "NODE_EXTRA_CA_CERTS",
   // Program paths do not affect the node's config.
   "QUORUMKIT_ETCD",
-  ...engines.map(engineVariable),
+  ...enginePrograms.map(engineVariable),
 ];
 
 interface StartRequest {
@@ -133,12 +134,13 @@ async function spawnDetached({ runtime, files, config, programs }: StartRequest)
  */
 export function portsToCheck(config: NodeConfig): Endpoint[] {
   const startedBefore = (directory: string) => existsSync(join(config.storage.dataDir, directory));
+  // An engine's home directory is named after its kind.
+  const kind = findManagedEngine(config)?.kind;
   const adoptable = [
-    ...(startedBefore("etcd") ? ["consensus-client", "consensus-peer"] : []),
-    // An engine's home directory is named after its kind.
-    ...engines.map(({ kind }) => kind).filter(startedBefore),
+    ...(startedBefore("etcd") ? ["consensus-"] : []),
+    ...(kind !== undefined && startedBefore(kind) ? [kind, "engine-"] : []),
   ];
-  return listEndpoints(config).filter(({ purpose }) => !adoptable.includes(purpose));
+  return listEndpoints(config).filter(({ purpose }) => !adoptable.some((start) => purpose.startsWith(start)));
 }
 
 /** Resolves to undefined once the node runs this config in the required state, or else to an error message. */

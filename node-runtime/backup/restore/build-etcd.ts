@@ -89,7 +89,7 @@ async function restoreSnapshot(request: SnapshotRestore): Promise<void> {
 const batchOperations = 128;
 const batchBytes = 1024 * 1024;
 
-interface EtcdBuildRequest extends BuildRequest {
+export interface EtcdBuildRequest extends BuildRequest {
   /** Config of the node that will start on the data. */
   readonly config: NodeConfig;
   /** A new directory for the WAL, if `storage.wal_dir` is set. */

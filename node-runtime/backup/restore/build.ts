@@ -3,6 +3,7 @@ import { randomBytes } from "node:crypto";
 import { mkdir, rm } from "node:fs/promises";
 import { join } from "node:path";
 import { engineOfNode, type NodeConfig } from "@quorumkit/schema";
+import { getWorkload } from "@quorumkit/schema/internal/workloads.ts";
 import { EventLog } from "../../cluster/events/event-log.ts";
 import type { ClusterEvent } from "../../cluster/events/event.ts";
 import { eventIdsPrefix } from "../../cluster/keys.ts";
@@ -16,7 +17,8 @@ import { branchTimeline, type Origin } from "../identity.ts";
 import { lastBackup } from "../repository/chain.ts";
 import { allEntries, type StateSummary, StateSummarizer, summarizeState } from "../repository/state-digest.ts";
 import type { RestoredState, StateEntry } from "../types.ts";
-import { buildEtcd } from "./build-etcd.ts";
+import { buildEtcd, type EtcdBuildRequest } from "./build-etcd.ts";
+import { buildOffloaded } from "./build-offloaded.ts";
 
 export interface BuildRequest {
   /** Ascending by key. Read once. */
@@ -53,6 +55,14 @@ async function buildEmbedded({ entries, directory, revisionBeyond, finish, signa
   } finally {
     await store.close();
   }
+}
+
+/** Builds the data for the engine that the config selects. */
+export function buildData(request: EtcdBuildRequest): Promise<void> {
+  const { config } = request;
+  const { offload } = getWorkload(config.system).data;
+  if (offload?.isEnabled(config) === true) return buildOffloaded(request, offload.prefix);
+  return engineOfNode(config) === "etcd" ? buildEtcd(request) : buildEmbedded(request);
 }
 
 /**
@@ -97,8 +107,7 @@ export async function buildState(build: StateBuild): Promise<BuiltState> {
   try {
     const entries = withProgress(state.entries(), build.onKeys ?? (() => undefined), finish.source);
     const request = { entries, directory, revisionBeyond, finish: finish.run, signal };
-    if (engineOfNode(config) === "etcd") await buildEtcd({ ...request, config, walDirectory });
-    else await buildEmbedded(request);
+    await buildData({ ...request, config, walDirectory });
     return result();
   } catch (error) {
     await rm(directory, { recursive: true, force: true });

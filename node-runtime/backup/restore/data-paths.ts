@@ -4,6 +4,7 @@ import { dirname, join } from "node:path";
 import type { NodeConfig } from "@quorumkit/schema";
 import { formationPath, memberPath } from "../../cluster/formation/records.ts";
 import { ignoreMissing } from "../../common/files.ts";
+import { importDirectory } from "../../store/offloaded-store.ts";
 import { BackupError } from "../errors.ts";
 import { recoveryDirectory } from "../settings.ts";
 import type { RestorePoint } from "../types.ts";
@@ -32,7 +33,7 @@ export function getDataPaths(config: Pick<NodeConfig, "storage" | "recovery">): 
 export const workPrefix = "restoring-";
 
 /** Names in the data directory that hold state. */
-export const stateNames = ["store", "etcd", "formation.json", "member.json"] as const;
+export const stateNames = ["store", "etcd", importDirectory, "formation.json", "member.json"] as const;
 /** Name of etcd's entry in the WAL directory. */
 export const walName = "etcd";
 

@@ -116,9 +116,10 @@ export function throwawayConfig(
   ports: ThrowawayPorts,
 ): { wire: Record<string, unknown>; config: NodeConfig } {
   const { consensus } = config;
-  // This node does not run an external etcd, and any engine can verify the backup.
-  const engine = consensus.mode === "external" ? "embedded" : engineOfNode(config);
   const workload = workloads.find(({ system }) => system.name === owner.system);
+  // Any engine can verify the backup. This node does not run an external etcd, and has no memory for a second cluster engine.
+  const usesEmbedded = consensus.mode === "external" || workload?.data.offload !== undefined;
+  const engine = usesEmbedded ? "embedded" : engineOfNode(config);
   const wire = {
     system: owner.system,
     node: { id: throwawayId },

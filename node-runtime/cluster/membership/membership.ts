@@ -33,6 +33,8 @@ interface MemberRemoverOptions {
   leadership: LeadershipTransferer;
   admissions: Admissions;
   presence: Pick<PresencePublisher, "withdraw" | "start">;
+  /** Moves the workload's data off a member. @throws ApiProblem if the member cannot be removed yet */
+  drain?: ((nodeId: string) => Promise<void>) | undefined;
 }
 
 interface RemovalResult {
@@ -52,7 +54,7 @@ export class MemberRemover {
   /**
    * Removes a node. A leader transfers leadership first. With `force`, only etcd's own safety check applies. The last member
    * is never removed.
-   * @throws ApiProblem `not-a-member`, `quorum-would-be-lost`, `no-quorum`
+   * @throws ApiProblem `not-a-member`, `quorum-would-be-lost`, `no-quorum`, `member-draining`
    */
   async remove(nodeId: string, force: boolean): Promise<RemovalResult> {
     const { client, directory, admissions } = this.#options;
@@ -106,6 +108,7 @@ export class MemberRemover {
       evaluateMembershipChange(voters, change, force),
       `${getMemberName(member)} can't be removed`,
     );
+    if (!force) await this.#options.drain?.(getMemberName(member));
     if (leaderId === member.id) await leadership.transfer({ kind: "transfer" });
     return warnings;
   }

@@ -3,6 +3,7 @@ import { readFile } from "node:fs/promises";
 import { type NodeConfig, parseDuration, parseSize } from "@quorumkit/schema";
 import type { Logger } from "pino";
 import { etcdSource } from "../../backup/writer/etcd-source.ts";
+import { offloadedSource } from "../../backup/writer/offloaded-source.ts";
 import { DisruptionBudget } from "../../cluster/disruption-budget.ts";
 import { claimCluster } from "../../cluster/data-ownership.ts";
 import { createClockQuery } from "../../cluster/clock-skew.ts";
@@ -114,6 +115,7 @@ async function open(node: NodeComponents, cleanup: CleanupStack): Promise<Engine
             retrier: deps.faultTolerance.retrier,
           }),
     beforeTransfer: stretched ? waitForWritesToQuiesce : undefined,
+    drain: async (nodeId) => (deps.slot.available ? deps.slot.workload.drain?.(nodeId) : undefined),
     now: deps.now,
   });
   cleanup.add(() => cluster.close());
@@ -152,9 +154,12 @@ async function open(node: NodeComponents, cleanup: CleanupStack): Promise<Engine
     log,
   });
   cleanup.add(() => rotator.close());
+  const { offloaded } = node;
+  const now = (): number => deps.now() - Math.round(cluster.clockOffset());
+  const source = etcdSource({ store: offloaded?.store ?? store, client, now });
   return {
     store,
-    source: etcdSource({ store, client, now: () => deps.now() - Math.round(cluster.clockOffset()) }),
+    source: offloaded === undefined ? source : offloadedSource(source, offloaded.store, offloaded.prefix),
     cluster,
     care: maintenance,
     term: () => monitor.current?.term ?? 0,

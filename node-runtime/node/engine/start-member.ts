@@ -1,4 +1,5 @@
 /** Bootstraps, joins or resumes a member's cluster, and starts its etcd. */
+import { canMigrateStore } from "@quorumkit/schema/internal/workloads.ts";
 import { getLastMembershipTime } from "../../cluster/formation/records.ts";
 import { formCluster, markRemoved } from "../../cluster/formation/form-cluster.ts";
 import type { PeerClient } from "../../cluster/peer-auth/peer-client.ts";
@@ -28,6 +29,9 @@ export async function startMember(
   const { deps, formation, stop } = node;
   // Report a missing binary immediately, not after the other members have arrived.
   await locateEtcd(deps.config.current.consensus.binary);
+  // Loaded lazily, because other members do not need SQLite.
+  if (canMigrateStore(deps.config.current))
+    await (await import("./migrate-store.ts")).migrateStore(node, peers, onWaiting);
   for (;;) {
     const { storage } = deps.config.current;
     const until = await getLastMembershipTime(storage);

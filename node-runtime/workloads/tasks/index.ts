@@ -35,7 +35,7 @@ export interface TasksWorkload extends Workload {
 }
 
 export function createTasksWorkload(
-  context: Omit<WorkloadContext, "onConfig" | "peers" | "p2p" | "quotas" | "engine" | "localStore">,
+  context: Pick<WorkloadContext, "nodeId" | "config" | "store" | "metrics" | "log" | "now" | "outOfStep" | "term">,
 ): TasksWorkload {
   const { nodeId, store, now, term, outOfStep, log } = context;
   const settings = liveSettings(context.config, taskSettings);

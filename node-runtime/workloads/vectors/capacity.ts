@@ -3,7 +3,7 @@ import { statfs } from "node:fs/promises";
 import { estimateVectorMemory } from "@quorumkit/schema/internal/workloads/vectors/memory.ts";
 import { formatSize } from "../../common/format-size.ts";
 import type { ApiProblem } from "../../http/problem.ts";
-import type { IndexFollower } from "./index-follower.ts";
+import type { VectorEngine } from "./engine.ts";
 import type { IndexTotals } from "./local-index/protocol.ts";
 import type { VectorMetrics } from "./metrics.ts";
 import { vectorProblem } from "./problems.ts";
@@ -25,13 +25,13 @@ export interface Reservation extends Disposable {
 const diskWatermark = { usedShare: 0.88, freeBytes: 10 * 1024 ** 3 };
 
 export class Capacity {
-  readonly #follower: IndexFollower;
+  readonly #engine: VectorEngine;
   readonly #settings: () => VectorSettings;
   readonly #metrics: VectorMetrics;
   readonly #reserved = new Set<IndexTotals>();
 
-  constructor(follower: IndexFollower, settings: () => VectorSettings, metrics: VectorMetrics) {
-    this.#follower = follower;
+  constructor(engine: VectorEngine, settings: () => VectorSettings, metrics: VectorMetrics) {
+    this.#engine = engine;
     this.#settings = settings;
     this.#metrics = metrics;
   }
@@ -46,7 +46,7 @@ export class Capacity {
     const perDocument = bytes / ids.length;
     if (this.#checkTotals(needed).length > 0) {
       // Replacing a document needs no additional capacity. That is only worth a lookup near the limit.
-      needed.documents -= await this.#follower.current.index.call("countExisting", collection.uid, ids);
+      needed.documents -= await this.#engine.countExisting(collection.uid, ids);
       needed.memoryBytes = Math.min(vectors, needed.documents) * perVector;
       needed.storedBytes = needed.documents * perDocument;
       const [shortage] = this.#checkTotals(needed);
@@ -76,7 +76,7 @@ export class Capacity {
 
   /** Returns the limits that one more document of average size would exceed. */
   async listShortages(): Promise<Shortage[]> {
-    const { documents, memoryBytes, storedBytes } = this.#follower.current.totals;
+    const { documents, memoryBytes, storedBytes } = this.#engine.totals;
     const disk = await this.#checkDisk(0);
     const next = {
       documents: 1,
@@ -93,7 +93,7 @@ export class Capacity {
 
   #checkTotals(needed: IndexTotals): Shortage[] {
     const { maxDocuments, maxStoredBytes, index } = this.#settings();
-    let { documents, memoryBytes, storedBytes } = this.#follower.current.totals;
+    let { documents, memoryBytes, storedBytes } = this.#engine.totals;
     for (const reserved of this.#reserved) {
       documents += reserved.documents;
       memoryBytes += reserved.memoryBytes;
@@ -110,20 +110,24 @@ export class Capacity {
       shortages.push({ reason: "memory", detail: `${figures}; ${advice}` });
     }
     if (needed.storedBytes > 0 && storedBytes + needed.storedBytes > maxStoredBytes) {
-      const figures = `the documents use ${formatSize(storedBytes)}, and this write would exceed half of etcd's quota (${formatSize(maxStoredBytes)})`;
+      const figures = `the documents use ${formatSize(storedBytes)} of etcd, and this write would exceed half of etcd's quota (${formatSize(maxStoredBytes)})`;
       shortages.push({ reason: "store", detail: `${figures}; raise consensus.quota, or delete documents` });
     }
     return shortages;
   }
 
   async #checkDisk(documentBytes: number): Promise<Shortage | undefined> {
-    const { bsize, blocks, bfree, bavail } = await statfs(this.#settings().dataDirectory);
-    const total = (blocks - bfree + bavail) * bsize;
-    // A document is written to the store, the store's history and the index.
-    const free = bavail * bsize - 3 * documentBytes;
-    if (free >= Math.min(diskWatermark.freeBytes, (1 - diskWatermark.usedShare) * total)) return undefined;
-    const figures = `${formatSize(bavail * bsize)} of ${formatSize(total)} is free`;
-    const detail = `the write would fill the data disk beyond ${100 * diskWatermark.usedShare}% (${figures}); free disk space or grow the volume`;
-    return { reason: "disk", detail };
+    return (await checkDisk(this.#settings().dataDirectory, documentBytes)) ?? this.#engine.remoteShortage?.();
   }
+}
+
+export async function checkDisk(directory: string, documentBytes: number): Promise<Shortage | undefined> {
+  const { bsize, blocks, bfree, bavail } = await statfs(directory);
+  const total = (blocks - bfree + bavail) * bsize;
+  // A document is written to the store, the store's history and the index.
+  const free = bavail * bsize - 3 * documentBytes;
+  if (free >= Math.min(diskWatermark.freeBytes, (1 - diskWatermark.usedShare) * total)) return undefined;
+  const figures = `${formatSize(bavail * bsize)} of ${formatSize(total)} is free`;
+  const detail = `the write would fill the data disk beyond ${100 * diskWatermark.usedShare}% (${figures}); free disk space or grow the volume`;
+  return { reason: "disk", detail };
 }

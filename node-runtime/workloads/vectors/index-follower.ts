@@ -3,16 +3,19 @@ import { readdir, rm } from "node:fs/promises";
 import { join } from "node:path";
 import type { Logger } from "pino";
 import { Loop } from "../../common/loop.ts";
-import { raceAbort } from "../../common/race-abort.ts";
 import { isCorruption } from "../../common/sqlite-errors.ts";
 import { workerUrl } from "../../common/worker-url.ts";
 import type { ApiProblem } from "../../http/problem.ts";
 import { RevisionCompactedError, StoreError } from "../../store/errors.ts";
 import type { Store } from "../../store/store.ts";
+import type { IndexedCollection, VectorEngine } from "./engine.ts";
 import type { LocalIndex } from "./local-index/local-index.ts";
+import type { IndexQuery, IndexStats, IndexTotals, ListQuery } from "./local-index/protocol.ts";
 import { vectorProblem } from "./problems.ts";
 import { type ReconcileResult, Replicator } from "./replicator.ts";
 import type { VectorSettings } from "./settings.ts";
+import type { DocumentView } from "./types.ts";
+import { Watermark } from "./watermark.ts";
 import { WorkerClient } from "./worker-rpc.ts";
 
 export interface FollowerDeps {
@@ -22,13 +25,12 @@ export interface FollowerDeps {
   readonly onDropped: () => void;
 }
 
-export class IndexFollower {
-  /** The index contains all changes up to this revision of the local store. */
-  revision = 0;
-  /** Why the index does not follow the store. Null if it does. */
+export class IndexFollower implements VectorEngine {
+  readonly name = "usearch";
   failure: string | null = "the index is loading";
   readonly #deps: FollowerDeps;
-  readonly #waiters = new Set<{ revision: number; result: PromiseWithResolvers<undefined> }>();
+  /** The index contains all changes up to this revision. */
+  readonly #indexed = new Watermark();
   #replicator: Replicator | undefined;
   /** Whether the open index has been compared with the store. */
   #isReconciled = false;
@@ -45,8 +47,20 @@ export class IndexFollower {
     return this.#isReconciled && this.#replicator?.index.exited.aborted === false;
   }
 
+  get revision(): number {
+    return this.#indexed.value;
+  }
+
+  get collections(): ReadonlyMap<string, IndexedCollection> {
+    return this.#current.collections;
+  }
+
+  get totals(): IndexTotals {
+    return this.#current.totals;
+  }
+
   /** An open index can be behind the store; see {@link reach}. @throws ApiProblem `index-unavailable` */
-  get current(): Replicator {
+  get #current(): Replicator {
     if (this.#replicator === undefined || !this.isOpen) throw this.#unavailable();
     return this.#replicator;
   }
@@ -54,7 +68,7 @@ export class IndexFollower {
   /** Resolves when the index has caught up, or has failed and will be retried. @throws store errors */
   async start(): Promise<void> {
     const failure = Promise.withResolvers<unknown>();
-    const caughtUp = this.#wait(1).catch(() => failure.promise);
+    const caughtUp = this.#indexed.reach(1).catch(() => failure.promise);
     this.#loop = new Loop({
       round: (signal) => this.#follow(signal),
       onError: (error) => {
@@ -86,15 +100,40 @@ export class IndexFollower {
   async reach(revision: number, signal?: AbortSignal): Promise<void> {
     if (revision <= this.revision) return;
     if (this.failure !== null) throw this.#unavailable();
-    await this.#wait(revision, signal);
+    await this.#indexed.reach(revision, signal);
+  }
+
+  /** The write is durable even if the index has failed. Reads then fail rather than miss it. */
+  awaitIndexed(revision: number): Promise<void> {
+    return this.reach(revision).catch(() => undefined);
+  }
+
+  search(query: IndexQuery): Promise<string> {
+    return this.#current.index.call("search", query).catch(this.#inspect);
+  }
+
+  list(query: ListQuery, view: DocumentView): Promise<{ documents: string; last: string | null }> {
+    return this.#current.index.call("list", query, view).catch(this.#inspect);
+  }
+
+  listRevisions(query: ListQuery): Promise<{ id: string; revision: number }[]> {
+    return this.#current.index.call("listRevisions", query).catch(this.#inspect);
+  }
+
+  countExisting(uid: string, ids: readonly string[]): Promise<number> {
+    return this.#current.index.call("countExisting", uid, ids);
+  }
+
+  stats(): Promise<IndexStats> {
+    return this.#current.index.call("stats");
   }
 
   /** Rebuilds the index from the store if the error of a read shows that its file is corrupted. */
-  inspect(error: unknown): unknown {
-    if (!isCorruption(error)) return error;
+  readonly #inspect = (error: unknown): never => {
+    if (!isCorruption(error)) throw error;
     this.#round.abort(error);
-    return vectorProblem("index-unavailable", "the search index is corrupted, and the node is rebuilding it");
-  }
+    throw vectorProblem("index-unavailable", "the search index is corrupted, and the node is rebuilding it");
+  };
 
   /** Compares every indexed document with the store, corrects it, and then rebuilds the graphs in the background. */
   repair(): Promise<ReconcileResult> {
@@ -103,12 +142,6 @@ export class IndexFollower {
       this.#round.abort(null);
     }
     return this.#repair.promise;
-  }
-
-  async #wait(revision: number, signal?: AbortSignal): Promise<void> {
-    const waiter = { revision, result: Promise.withResolvers<undefined>() };
-    this.#waiters.add(waiter);
-    await raceAbort(waiter.result.promise, signal).finally(() => this.#waiters.delete(waiter));
   }
 
   async #follow(stop: AbortSignal): Promise<number> {
@@ -132,11 +165,11 @@ export class IndexFollower {
       }
       this.#isReconciled = true;
       this.failure = null;
-      this.#advance(revision);
+      this.#indexed.advance(revision);
       // Watching all keys keeps `revision` at the store's, so a reader can wait for any revision that it has seen.
       for await (const batch of store.watch({ prefix: "", fromRevision: revision + 1, joined: true, signal })) {
         await replicator.apply(batch.events, signal);
-        this.#advance(batch.revision);
+        this.#indexed.advance(batch.revision);
       }
       signal.throwIfAborted();
     } catch (error) {
@@ -168,11 +201,6 @@ export class IndexFollower {
     return this.#replicator;
   }
 
-  #advance(revision: number): void {
-    this.revision = revision;
-    for (const waiter of this.#waiters) if (waiter.revision <= Math.max(revision, 1)) waiter.result.resolve(undefined);
-  }
-
   #fail(error: unknown): void {
     const reason = error instanceof Error ? error.message : String(error);
     if (reason !== this.failure) this.#deps.log.error({ err: error }, "the search index cannot follow the store");
@@ -182,7 +210,7 @@ export class IndexFollower {
 
   #rejectWaiters(reason: string): void {
     this.failure = reason;
-    for (const { result } of this.#waiters) result.reject(this.#unavailable());
+    this.#indexed.rejectWaiters(this.#unavailable());
     this.#repair?.reject(this.#unavailable());
     this.#repair = undefined;
   }

@@ -1,7 +1,8 @@
 /**
- * The `vectors` workload of system grape. The cluster's store is the source of truth for collections and documents. Each node
- * derives a search index from it (`local-index/`).
+ * The `vectors` workload of system grape. Every write is committed to the cluster's store first. A single node derives a
+ * search index from it (`local-index/`), and a cluster moves the documents on to Weaviate (`weaviate/`).
  */
+import { usesWeaviate } from "@quorumkit/schema/internal/workloads/vectors/engine.ts";
 import type { Loop } from "../../common/loop.ts";
 import { liveSettings } from "../live-settings.ts";
 import type { Workload, WorkloadContext } from "../workload.ts";
@@ -9,6 +10,7 @@ import { Capacity } from "./capacity.ts";
 import { startCleanup } from "./cleanup.ts";
 import { Collections } from "./collections.ts";
 import { Embedder } from "./embedder.ts";
+import type { VectorEngine } from "./engine.ts";
 import { IndexFollower } from "./index-follower.ts";
 import { WriteParser } from "./input/write-parser.ts";
 import { documentsPrefix } from "./layout.ts";
@@ -18,6 +20,7 @@ import { ReadBarrier } from "./read-barrier.ts";
 import { vectorRoutes } from "./routes/index.ts";
 import { Searcher } from "./searcher.ts";
 import { vectorSettings } from "./settings.ts";
+import { WeaviateEngine } from "./weaviate/engine.ts";
 import { Writer } from "./writer.ts";
 
 export function createVectorsWorkload(context: WorkloadContext): Workload {
@@ -25,11 +28,14 @@ export function createVectorsWorkload(context: WorkloadContext): Workload {
   const settings = liveSettings(context.config, vectorSettings);
   const metrics = createVectorMetrics(context.metrics);
   let cleanup: Loop | undefined;
-  const follower = new IndexFollower({ store: localStore, log, settings, onDropped: () => cleanup?.wake() });
-  const barrier = new ReadBarrier(localStore, follower, settings);
-  const capacity = new Capacity(follower, settings, metrics);
+  const onDropped = (): void => cleanup?.wake();
+  const engine: VectorEngine = usesWeaviate(context.config())
+    ? new WeaviateEngine(context, settings, onDropped)
+    : new IndexFollower({ store: localStore, log, settings, onDropped });
+  const barrier = new ReadBarrier(localStore, engine, settings);
+  const capacity = new Capacity(engine, settings, metrics);
   const embedder = new Embedder(settings, metrics);
-  const shared = { store, settings, metrics, follower, barrier, capacity, embedder, quotas, now };
+  const shared = { store, settings, metrics, engine, barrier, capacity, embedder, quotas, now };
   const collections = new Collections(shared);
   const writer = new Writer({ ...shared, collections, revisionShift: localStore.revisionShift });
   const searcher = new Searcher(shared);
@@ -40,18 +46,18 @@ export function createVectorsWorkload(context: WorkloadContext): Workload {
     name: "vectors",
     quotaPrefixes: [documentsPrefix],
     start: async () => {
-      await follower.start();
+      await engine.start();
       unsubscribe = context.onConfig(() => {
-        follower.configure();
+        engine.configure();
       });
-      follower.configure();
+      engine.configure();
       cleanup = startCleanup(context);
       await monitor.start();
     },
     stop: async () => {
       unsubscribe?.();
       await Promise.all([cleanup?.close(), monitor.stop(), parser.close(), embedder.close()]);
-      await follower.stop();
+      await engine.stop();
     },
     routes: (app) => {
       vectorRoutes(app, { ...shared, collections, writer, searcher, monitor, parser });
@@ -59,6 +65,8 @@ export function createVectorsWorkload(context: WorkloadContext): Workload {
     health: () => Promise.resolve(monitor.health()),
     activity: () => Promise.resolve(monitor.activity()),
     shards: () => monitor.shards(),
-    repairIndex: () => follower.repair(),
+    repairIndex: () => engine.repair(),
+    offload: engine.offload,
+    drain: async (nodeId) => engine.drain?.(nodeId),
   };
 }

@@ -1,8 +1,10 @@
 /**
- * The workload's keys and values in the store (format version 1):
+ * The workload's keys and values in the store (format version 2):
  * - `vectors/collections/NAME`: `{format, uid, dimension, distance, embedding_model, created_at}`
- * - `vectors/documents/UID/ID`: `{content | content_zstd, metadata, vector}`; a vector is little-endian float32 in base64
+ * - `vectors/documents/UID/ID`: `{content | content_zstd, metadata, vector}`; a vector is little-endian float32 in base64.
+ *   With Weaviate, the value is later replaced by `@REVISION:DIGEST`. Version 1 is the same without such references
  * - `vectors/dropped/UID`: marks a deleted collection whose documents still have to be removed
+ * - `vectors/weaviate/`: see `weaviate/records.ts`
  */
 import { zstdCompressSync, zstdDecompressSync } from "node:zlib";
 import { z } from "zod";

@@ -2,16 +2,16 @@
 import { workloadMetrics } from "@quorumkit/schema";
 import type { HealthCheck } from "../../common/health-check.ts";
 import { Loop } from "../../common/loop.ts";
-import type { Shard, WorkloadContext } from "../workload.ts";
+import type { ShardLayout, WorkloadContext } from "../workload.ts";
 import type { Capacity, Shortage } from "./capacity.ts";
 import type { Embedder } from "./embedder.ts";
-import type { IndexFollower } from "./index-follower.ts";
+import type { VectorEngine } from "./engine.ts";
 import type { CollectionStats } from "./local-index/protocol.ts";
 import type { VectorMetrics } from "./metrics.ts";
 import type { VectorSettings } from "./settings.ts";
 
 interface MonitorDeps {
-  readonly follower: IndexFollower;
+  readonly engine: VectorEngine;
   readonly capacity: Capacity;
   readonly embedder: Embedder;
   readonly metrics: VectorMetrics;
@@ -41,9 +41,9 @@ export class Monitor {
   }
 
   async start(): Promise<void> {
-    await this.refresh().catch(() => undefined);
-    // The follower reports why the index is unavailable.
-    this.#loop = new Loop({ round: () => this.refresh().then(() => pollMilliseconds), onError: () => undefined });
+    await this.refresh(false).catch(() => undefined);
+    // The engine reports why the index is unavailable.
+    this.#loop = new Loop({ round: () => this.refresh(false).then(() => pollMilliseconds), onError: () => undefined });
   }
 
   async stop(): Promise<void> {
@@ -51,9 +51,9 @@ export class Monitor {
   }
 
   /** @returns the current stats, sorted by name @throws ApiProblem `index-unavailable` */
-  async refresh(): Promise<readonly CollectionStats[]> {
-    const { follower, capacity, metrics } = this.#deps;
-    const { collections, diskBytes, events } = await follower.current.index.call("stats");
+  async refresh(exact: boolean): Promise<readonly CollectionStats[]> {
+    const { engine, capacity, metrics } = this.#deps;
+    const { collections, diskBytes, events } = await engine.stats(exact);
     for (const event of events) {
       if (event.type === "warning") {
         this.#context.log.warn(event.message);
@@ -65,18 +65,19 @@ export class Monitor {
     const sorted = collections.toSorted((left, right) => (left.collection.name < right.collection.name ? -1 : 1));
     this.#collections = sorted;
     this.#diskBytes = diskBytes;
-    this.#shortages = await capacity.listShortages();
+    this.#shortages = await capacity.listShortages().catch(() => this.#shortages);
     return sorted;
   }
 
   health(): HealthCheck[] {
-    const { follower, embedder, settings } = this.#deps;
+    const { engine, embedder, settings } = this.#deps;
     const backlog = this.#sum("backlog");
     const building = `${backlog} vectors are not in a graph yet, so searches are slower`;
     return [
-      follower.failure === null
+      engine.failure === null
         ? check("vector_index", backlog > normalBacklog ? building : null)
-        : { name: "vector_index", status: follower.isOpen ? "degraded" : "unhealthy", reason: follower.failure },
+        : { name: "vector_index", status: engine.isOpen ? "degraded" : "unhealthy", reason: engine.failure },
+      ...(engine.checkReplicas === undefined ? [] : [engine.checkReplicas()]),
       check("vector_capacity", this.#shortages[0]?.detail ?? null),
       ...(settings().embedding === null ? [] : [check("embedding", embedder.lastFailure)]),
     ];
@@ -86,6 +87,7 @@ export class Monitor {
     const { maxDocuments, index, embedding } = this.#deps.settings();
     const largest = this.#collections.toSorted((left, right) => right.documents - left.documents);
     return {
+      engine: this.#deps.engine.name,
       documents: this.#sum("documents"),
       vectors: this.#sum("vectors"),
       max_documents: maxDocuments,
@@ -99,12 +101,15 @@ export class Monitor {
     };
   }
 
-  /** Each collection is one shard. */
-  async shards(): Promise<Shard[]> {
-    return (await this.refresh()).map((stats) => {
+  /** In an engine without shards, each collection counts as one. */
+  async shards(): Promise<ShardLayout> {
+    const { engine } = this.#deps;
+    if (engine.shards !== undefined) return engine.shards();
+    const shards = (await this.refresh(true)).map((stats) => {
       const { name, documents, vectors, size_bytes, status } = describeCollection(stats);
       return { collection: name, shard: 0, documents, vectors, size_bytes, status };
     });
+    return { shards, pendingMoves: 0 };
   }
 
   #sum(field: "documents" | "vectors" | "memoryBytes" | "backlog"): number {
@@ -113,11 +118,11 @@ export class Monitor {
 
   #registerGauges(): void {
     const { metrics, store } = this.#context;
-    const { follower, settings } = this.#deps;
+    const { engine, settings } = this.#deps;
     const definitions = workloadMetrics.vectors;
     for (const [definition, read] of [
       [definitions.documentLimit, () => settings().maxDocuments],
-      [definitions.indexUp, () => Number(follower.failure === null)],
+      [definitions.indexUp, () => Number(engine.failure === null)],
       [definitions.indexMemory, () => this.#sum("memoryBytes")],
       [definitions.indexMemoryLimit, () => Math.floor(settings().index.memoryBudget)],
       [definitions.indexBacklog, () => this.#sum("backlog")],

@@ -1,7 +1,7 @@
 /** Makes reads from the search index linearizable: a read waits until the index has every write acknowledged before it. */
 import { raceAbort } from "../../common/race-abort.ts";
 import type { WorkloadContext } from "../workload.ts";
-import type { IndexFollower } from "./index-follower.ts";
+import type { VectorEngine } from "./engine.ts";
 import { collectionsPrefix } from "./layout.ts";
 import type { VectorSettings } from "./settings.ts";
 
@@ -16,23 +16,22 @@ export function allowsStale(level: ConsistencyLevel | undefined, settings: Vecto
 
 export class ReadBarrier {
   readonly #store: WorkloadContext["localStore"];
-  readonly #follower: IndexFollower;
+  readonly #engine: VectorEngine;
   readonly #settings: () => VectorSettings;
   #acknowledged = 0;
   #running: Promise<unknown> = Promise.resolve();
   #next: Promise<number> | undefined;
 
-  constructor(store: WorkloadContext["localStore"], follower: IndexFollower, settings: () => VectorSettings) {
+  constructor(store: WorkloadContext["localStore"], engine: VectorEngine, settings: () => VectorSettings) {
     this.#store = store;
-    this.#follower = follower;
+    this.#engine = engine;
     this.#settings = settings;
   }
 
   /** Must be called before a write is acknowledged. It waits for the index, which slows down writers that outrun it. */
   async acknowledge(committed: number): Promise<void> {
     const revision = committed - this.#store.revisionShift();
-    // The write is durable even if the index has failed. Reads then fail rather than miss it.
-    await this.#follower.reach(revision).catch(() => undefined);
+    await this.#engine.awaitIndexed(revision);
     this.#acknowledged = Math.max(this.#acknowledged, revision);
   }
 
@@ -40,10 +39,10 @@ export class ReadBarrier {
   pass(level: ConsistencyLevel | undefined, createSignal?: () => AbortSignal): Promise<void> | undefined {
     const settings = this.#settings();
     if (allowsStale(level, settings)) return undefined;
-    if (settings.isOnlyWriter && this.#acknowledged <= this.#follower.revision) return undefined;
+    if (settings.isOnlyWriter && this.#acknowledged <= this.#engine.revision) return undefined;
     const signal = createSignal?.();
     const latest = settings.isOnlyWriter ? Promise.resolve(this.#acknowledged) : this.#readRevision();
-    return raceAbort(latest, signal).then((revision) => this.#follower.reach(revision, signal));
+    return raceAbort(latest, signal).then((revision) => this.#engine.reach(revision, signal));
   }
 
   /** Concurrent callers share a read, but never one that started before they arrived. */

@@ -1,6 +1,7 @@
 /** Copies the store's collections and documents into an open search index, and keeps the copy current. */
 import { pagesWithPrefix } from "../../store/pages.ts";
 import type { Store, WatchEvent } from "../../store/store.ts";
+import type { IndexedCollection } from "./engine.ts";
 import {
   collectionsPrefix,
   decodeCollection,
@@ -13,12 +14,6 @@ import type { LocalIndex } from "./local-index/local-index.ts";
 import type { DocumentChange, IndexTotals } from "./local-index/protocol.ts";
 import type { Collection } from "./types.ts";
 import type { WorkerClient } from "./worker-rpc.ts";
-
-export interface IndexedCollection {
-  readonly collection: Collection;
-  /** Changes after each change of its documents. */
-  version: number;
-}
 
 export interface ReconcileResult {
   checked: number;

@@ -3,7 +3,7 @@ import { hash } from "node:crypto";
 import { LRUCache } from "lru-cache";
 import { defaultCollection } from "./collections.ts";
 import type { Embedder } from "./embedder.ts";
-import type { IndexFollower } from "./index-follower.ts";
+import type { VectorEngine } from "./engine.ts";
 import type { SearchRequest } from "./input/search.ts";
 import { checkVector } from "./input/vector.ts";
 import type { VectorMetrics } from "./metrics.ts";
@@ -14,7 +14,7 @@ import type { Collection, SearchMode } from "./types.ts";
 
 interface SearcherDeps {
   readonly settings: () => VectorSettings;
-  readonly follower: IndexFollower;
+  readonly engine: VectorEngine;
   readonly barrier: ReadBarrier;
   readonly embedder: Embedder;
   readonly metrics: VectorMetrics;
@@ -35,7 +35,7 @@ export class Searcher {
   /** @param body the request body, which identifies the search in the cache @returns the response body */
   async search(name: string, request: SearchRequest, body: Buffer): Promise<string> {
     const began = performance.now();
-    const { follower, barrier, embedder, metrics } = this.#deps;
+    const { engine, barrier, embedder, metrics } = this.#deps;
     const settings = this.#deps.settings();
     const { ef, timeout, maxResults } = settings.search;
     const { offset, limit, view } = request;
@@ -51,8 +51,7 @@ export class Searcher {
     const getSignal = (): AbortSignal => (signal ??= AbortSignal.timeout(Math.max(0, deadline - Date.now())));
     try {
       await barrier.pass(request.consistency, getSignal);
-      const { collections, index } = follower.current;
-      const indexed = collections.get(name);
+      const indexed = engine.collections.get(name);
       if (indexed === undefined && name !== defaultCollection) throw collectionNotFound(name);
       const mode = chooseMode(request, indexed?.collection);
       let results = "[]";
@@ -66,7 +65,7 @@ export class Searcher {
           if (vector === null && mode !== "keyword") {
             [vector = null] = await embedder.embed(collection, [request.text ?? ""], getSignal());
           }
-          results = await index.call("search", {
+          results = await engine.search({
             uid: collection.uid,
             vector,
             text: mode === "vector" ? null : request.text,
@@ -89,7 +88,7 @@ export class Searcher {
       metrics.searchDuration.observe((performance.now() - began) / 1000);
       return `{"collection":"${name}","mode":"${mode}","results":${results}}`;
     } catch (error) {
-      throw signal?.aborted === true ? searchTimedOut() : follower.inspect(error);
+      throw signal?.aborted === true ? searchTimedOut() : error;
     }
   }
 

@@ -2,6 +2,7 @@
 import { availableParallelism, totalmem } from "node:os";
 import { join } from "node:path";
 import { engineOfNode, type NodeConfig, parseDuration, parseSize, quotaOf } from "@quorumkit/schema";
+import { usesWeaviate } from "@quorumkit/schema/internal/workloads/vectors/engine.ts";
 import { computeIndexBudget } from "@quorumkit/schema/internal/workloads/vectors/memory.ts";
 import type { IndexSettings } from "./local-index/protocol.ts";
 import type { Distance } from "./types.ts";
@@ -41,12 +42,24 @@ export interface VectorSettings {
   readonly resultCache: { readonly bytes: number; readonly ttl: number } | null;
   readonly index: IndexSettings;
   readonly embedding: EmbeddingSettings | null;
+  readonly weaviate: {
+    readonly shards: number;
+    readonly replicationFactor: number;
+    readonly offloadAfter: number;
+    /** Writes wait while etcd has this many bytes of documents in full. */
+    readonly maxBacklogBytes: number;
+    readonly memoryLimit: number;
+  };
 }
 
 /** Larger transactions would delay other writes, and etcd limits their operations. */
 const maxTransactionSize = 100;
 
 const defaultCacheBytes = 32 * 1024 * 1024;
+
+/** The rest is for its memtables and for Go's garbage. */
+const weaviateGraphShare = 0.6;
+const minWeaviateMemory = 384 * 1024 * 1024;
 
 export function vectorSettings(config: NodeConfig): VectorSettings {
   const { vectors } = config;
@@ -59,6 +72,7 @@ export function vectorSettings(config: NodeConfig): VectorSettings {
   const cacheBytes = (size: string | undefined): number =>
     size === undefined ? Math.min(defaultCacheBytes, Math.floor(parseSize(cache.size) / 4)) : parseSize(size);
   const { m, efConstruction, efSearch } = index.hnsw;
+  const memoryBudget = computeIndexBudget(memory);
   return {
     dataDirectory: config.storage.dataDir,
     indexDirectory: join(config.storage.dataDir, "vector-index"),
@@ -79,14 +93,24 @@ export function vectorSettings(config: NodeConfig): VectorSettings {
       maxConcurrent: writes.maxConcurrent,
     },
     search: { ef: efSearch, timeout: parseDuration(search.timeout), maxResults: search.maxResults },
-    resultCache: cache.queryResults ? { bytes: cacheBytes(cache.queries), ttl: parseDuration(cache.queryTtl) } : null,
+    resultCache:
+      cache.queryResults && !usesWeaviate(config)
+        ? { bytes: cacheBytes(cache.queries), ttl: parseDuration(cache.queryTtl) }
+        : null,
     index: {
       shape: index.type === "flat" ? null : { m, efConstruction, binary: index.quantization === "binary" },
       rebuildThreshold: index.rebuildThreshold,
       // One core is left for the thread that serves HTTP.
       searchThreads: search.threads ?? Math.max(1, Math.min(8, availableParallelism() - 1)),
-      memoryBudget: computeIndexBudget(memory),
+      memoryBudget: usesWeaviate(config) ? weaviateGraphShare * memoryBudget : memoryBudget,
       pageCacheBytes: cacheBytes(cache.metadata),
+    },
+    weaviate: {
+      shards: vectors.shards.count,
+      replicationFactor: vectors.replicationFactor ?? 3,
+      offloadAfter: parseDuration(vectors.weaviate.offloadAfter),
+      maxBacklogBytes: quotaOf(config) / 8,
+      memoryLimit: Math.max(memoryBudget, minWeaviateMemory),
     },
     embedding:
       embedding.url === undefined || embedding.model === undefined

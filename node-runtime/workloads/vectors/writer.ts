@@ -7,7 +7,7 @@ import type { Compare, Operation, Store, TxnResult } from "../../store/store.ts"
 import type { Capacity } from "./capacity.ts";
 import type { Collections, StoredCollection } from "./collections.ts";
 import type { Embedder } from "./embedder.ts";
-import type { IndexFollower } from "./index-follower.ts";
+import type { VectorEngine } from "./engine.ts";
 import { type DocumentError, type DocumentInput, type ParsedWrite, rejectDocuments } from "./input/documents.ts";
 import { checkVector } from "./input/vector.ts";
 import { documentKey, encodeDocument, readContent } from "./layout.ts";
@@ -23,7 +23,7 @@ interface WriterDeps {
   readonly revisionShift: () => number;
   readonly settings: () => VectorSettings;
   readonly collections: Collections;
-  readonly follower: IndexFollower;
+  readonly engine: VectorEngine;
   readonly barrier: ReadBarrier;
   readonly capacity: Capacity;
   readonly embedder: Embedder;
@@ -48,6 +48,8 @@ export interface WriteResult {
 
 /** Below the limits of both stores, and of the replication to standbys. */
 const maxTransactionBytes = 1024 * 1024;
+
+const maxDeletePasses = 3;
 
 export class Writer {
   readonly #deps: WriterDeps;
@@ -89,6 +91,8 @@ export class Writer {
           indexed = this.#deps.barrier.acknowledge(revision).then(() => {
             reservation.settle(chunk.length);
           });
+          // It is awaited after the next commit.
+          indexed.catch(() => undefined);
         }
         await indexed;
         return { written, ids, errors };
@@ -115,26 +119,40 @@ export class Writer {
     return deleted;
   }
 
-  /** A document that is rewritten during the request is kept, because it may no longer match. */
+  /** A document that is rewritten during a pass may no longer match, so it is left to the next pass. */
   async deleteMatching(name: string, filter: Filter, signal: AbortSignal): Promise<number> {
-    const { collections, barrier, follower, revisionShift } = this.#deps;
-    const collection = await collections.resolve(name);
+    const collection = await this.#deps.collections.resolve(name);
     if (collection === undefined) return 0;
-    const { uid } = collection;
+    let total = 0;
+    for (let pass = 0; pass < maxDeletePasses; pass += 1) {
+      const { matched, deleted } = await this.#deletePass(collection, filter, signal);
+      total += deleted;
+      if (deleted === matched) break;
+    }
+    return total;
+  }
+
+  async #deletePass(
+    { uid }: Collection,
+    filter: Filter,
+    signal: AbortSignal,
+  ): Promise<{ matched: number; deleted: number }> {
+    const { barrier, engine, revisionShift } = this.#deps;
     await barrier.pass("quorum", () => signal);
-    let deleted = 0;
+    let [matched, deleted] = [0, 0];
     for (let after: string | undefined = ""; after !== undefined;) {
       const query = { uid, filter, after, limit: 10_000 };
-      const matches: { id: string; revision: number }[] = await follower.current.index.call("listRevisions", query);
+      const matches: { id: string; revision: number }[] = await engine.listRevisions(query);
       for (const chunk of this.#slice(matches)) {
         signal.throwIfAborted();
         deleted += await this.#deleteUnchanged(
           chunk.map(({ id, revision }) => ({ key: documentKey(uid, id), revision: revision + revisionShift() })),
         );
       }
+      matched += matches.length;
       after = matches.at(-1)?.id;
     }
-    return deleted;
+    return { matched, deleted };
   }
 
   async #deleteUnchanged(documents: readonly { key: string; revision: number }[]): Promise<number> {
@@ -147,8 +165,7 @@ export class Writer {
       })),
       then: documents.map(({ key }): Operation => ({ operation: "delete", key })),
     });
-    if (result.succeeded) return this.#countDeleted(result);
-    if (documents.length === 1) return 0;
+    if (result.succeeded || documents.length === 1) return this.#countDeleted(result);
     const counts = await Promise.all(documents.map((document) => this.#deleteUnchanged([document])));
     return counts.reduce((sum, count) => sum + count, 0);
   }

@@ -1,15 +1,15 @@
 import type { WorkloadData } from "../data.ts";
+import { usesWeaviate } from "./engine.ts";
 
 export const data: WorkloadData = {
   keyspaces: [
-    {
-      prefix: "vectors/",
-      backup: true,
-      replication: "standby",
-      // These keys only schedule the cleanup of a deleted collection.
-      isClientWrite: (key) => !key.startsWith("vectors/dropped/"),
-    },
+    { prefix: "vectors/collections/", backup: true, replication: "standby", isClientWrite: () => true },
+    { prefix: "vectors/documents/", backup: true, replication: "standby", isClientWrite: () => true },
+    // These keys only schedule the cleanup of a deleted collection.
+    { prefix: "vectors/dropped/", backup: true, replication: "standby", isClientWrite: () => false },
+    { prefix: "vectors/weaviate/", backup: false, replication: "regional" },
   ],
+  offload: { prefix: "vectors/documents/", isEnabled: usesWeaviate },
   datasets: [{ name: "vector-index", kind: "derived", backup: false, replication: "regional" }],
   // A drill runs beside the real node, which needs the memory for its own graphs.
   drillOptions: { index: { type: "flat" } },

@@ -1,5 +1,6 @@
 import type { TypedWorkload } from "../definition.ts";
 import { data } from "./data.ts";
+import { weaviate } from "./engine.ts";
 import { vectorMetrics } from "./metrics.ts";
 import { vectors } from "./options.ts";
 import { routes } from "./routes.ts";
@@ -12,6 +13,7 @@ const shape = { name: "vectors", system, options: vectors, metrics: vectorMetric
 export const vectorsWorkload: TypedWorkload<typeof shape> = {
   ...shape,
   data,
+  clusterEngine: weaviate,
   routes,
   rules,
   clusterRules,

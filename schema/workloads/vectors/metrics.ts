@@ -1,7 +1,7 @@
 /** Metrics of the `vectors` workload. */
 import { counter, gauge, histogram, requestSeconds } from "../../metrics/definition.ts";
 
-/** All metrics of the workload. Every node has all documents, so aggregate the gauges with `max`, not `sum`. */
+/** All metrics of the workload. Every node reports the whole cluster, so aggregate the gauges with `max`, not `sum`. */
 export const vectorMetrics = {
   searchDuration: histogram(
     "search_duration_seconds",
@@ -11,7 +11,7 @@ export const vectorMetrics = {
   ),
   searches: counter("search_requests_total", "Successful searches, by mode (vector, keyword, hybrid).", ["mode"]),
   cacheHits: counter("search_cache_hits_total", "Searches served from the result cache."),
-  documents: gauge("db_documents_total", "Documents in this node's index, by collection.", ["collection"]),
+  documents: gauge("db_documents_total", "Documents, by collection.", ["collection"]),
   documentLimit: gauge("db_documents_limit", "The value of vectors.max_documents."),
   written: counter("db_documents_written_total", "Documents written through this node."),
   deleted: counter("db_documents_deleted_total", "Documents deleted through this node."),

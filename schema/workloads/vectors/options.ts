@@ -4,6 +4,7 @@ import { httpUrl } from "../../kit/address.ts";
 import { duration } from "../../kit/duration.ts";
 import { option, section } from "../../kit/option.ts";
 import { size } from "../../kit/size.ts";
+import { absolutePath } from "../../kit/string-formats.ts";
 
 const cacheSize = () => size({ min: "1Mi", max: "1Ti" });
 
@@ -32,7 +33,8 @@ const cache = section(
       example: "1024Mi",
     }),
     queryResults: option(z.boolean().default(true), {
-      description: "Caches search results. A write through any node invalidates the cached results of its collection.",
+      description:
+        "Caches search results. A write invalidates the cached results of its collection. Results from Weaviate are not cached, because a replica can catch up without a write.",
       apply: "hot",
     }),
     queryTtl: option(duration({ min: "1s", max: "24h" }).default("10m"), {
@@ -74,26 +76,33 @@ const writes = section(
   },
 );
 
-const notSharded = "collections are not sharded, and every member has all documents";
-
 const shards = section(
-  { title: "Shards", description: "How collections are split between members.", planned: notSharded },
   {
-    count: option(z.int().min(1).max(1_024).default(16), {
-      description: "Shards of a collection. A document's ID determines its shard, so a change moves data.",
+    title: "Shards",
+    description: "How Weaviate splits collections between members. A single node has one shard per collection.",
+  },
+  {
+    count: option(z.int().min(1).max(1_024).default(1), {
+      description:
+        "Shards of a new collection. Existing collections keep theirs. Every search queries all shards, so raise it only if a collection may outgrow one member and there will be more members than replicas.",
       unit: "shards",
-      apply: "migrate",
+      apply: "hot",
     }),
     sizeLimit: option(size({ min: "16Mi", max: "1Ti" }).default("1024Mi"), {
       description: "Size at which a shard counts as full.",
       apply: "hot",
+      planned: "shards are never split; the memory and disk limits apply instead",
     }),
     compression: option(z.boolean().default(true), {
       description: "Compresses a shard's files when they are moved to another node or backed up.",
       apply: "hot",
+      planned: "Weaviate moves the files uncompressed, and backups are always compressed",
     }),
   },
 );
+
+export const noProductQuantization =
+  "usearch has no product quantization, and Weaviate blocks writes while it trains one";
 
 const hnsw = section(
   {
@@ -102,17 +111,18 @@ const hnsw = section(
   },
   {
     m: option(z.int().min(4).max(128).default(32), {
-      description: "Links per vector and graph level. A change rebuilds the graphs in the background.",
+      description: "Links per vector and graph level.",
       unit: "links",
       apply: "hot",
     }),
     efConstruction: option(z.int().min(8).max(4_096).default(400), {
-      description: "Candidates considered when a vector is added. A change rebuilds the graphs in the background.",
+      description: "Candidates considered when a vector is added.",
       unit: "candidates",
       apply: "hot",
     }),
     efSearch: option(z.int().min(1).max(4_096).default(128), {
-      description: "Candidates considered in a search. A request can override it with `ef`.",
+      description:
+        "Candidates considered in a search. A request can override it with `ef`; on Weaviate, it can only raise it.",
       unit: "candidates",
       apply: "hot",
     }),
@@ -120,7 +130,11 @@ const hnsw = section(
 );
 
 const index = section(
-  { title: "Vector index", description: "The index that each node derives from the stored vectors." },
+  {
+    title: "Vector index",
+    description:
+      "The index of the vectors. If `type`, `quantization`, `hnsw.m` or `hnsw.ef_construction` changes, a single node rebuilds its graphs in the background. Weaviate applies them only to new collections.",
+  },
   {
     type: option(z.enum(["hnsw", "flat"]).default("hnsw"), {
       description:
@@ -129,17 +143,18 @@ const index = section(
     }),
     quantization: option(z.enum(["none", "binary", "product"]).default("none"), {
       description:
-        "Shrinks the vectors in memory. `binary` keeps one bit per dimension and rescores the results with the full vectors; it suits 1,000 dimensions or more. `product` is not supported by usearch and acts like `none`. A change rebuilds the graphs in the background.",
+        "Shrinks the vectors in memory. `binary` keeps one bit per dimension and rescores the results with the full vectors; it suits 1,000 dimensions or more. `product` acts like `none`.",
       apply: "hot",
     }),
     pqSegments: option(z.int().min(1).max(4_096).default(8), {
       description: "Segments per vector for product quantization. The number must divide the dimension.",
       unit: "segments",
       apply: "migrate",
-      planned: "usearch has no product quantization",
+      planned: noProductQuantization,
     }),
     rebuildThreshold: option(z.int().min(1_000).max(1_000_000_000).default(100_000), {
-      description: "Deleted and replaced vectors after which a collection's graph is rebuilt in the background.",
+      description:
+        "Deleted and replaced vectors after which a collection's graph is rebuilt in the background. Weaviate cleans up continuously instead.",
       unit: "vectors",
       apply: "hot",
     }),
@@ -148,7 +163,7 @@ const index = section(
       unit: "threads",
       apply: "rolling",
       example: 8,
-      planned: "one thread builds it, because parallel inserts in usearch can leave vectors unreachable",
+      planned: "parallel inserts in usearch can leave vectors unreachable, and Weaviate uses all cores",
     }),
     hnsw: hnsw.prefault({}),
   },
@@ -159,7 +174,7 @@ const search = section(
   {
     threads: option(z.int().min(1).max(256).optional(), {
       description:
-        "Maximum threads for concurrent graph searches. The default is the number of cores minus one, and at most 8.",
+        "Maximum threads for concurrent graph searches. The default is the number of cores minus one, and at most 8. Weaviate uses all cores.",
       unit: "threads",
       apply: "hot",
       example: 8,
@@ -223,6 +238,45 @@ const embedding = section(
   },
 );
 
+const weaviate = section(
+  {
+    title: "Weaviate",
+    description:
+      "The engine that stores and indexes the documents of a cluster. Each member runs it as a child process.",
+  },
+  {
+    enabled: option(z.boolean().default(true), {
+      description:
+        "Uses Weaviate if the members run their own etcd and the cluster is not stretched across regions. Otherwise all documents stay in etcd, and every node indexes them with usearch.",
+      apply: "migrate",
+    }),
+    binary: option(absolutePath().optional(), {
+      description:
+        "The executable. The default is QUORUMKIT_WEAVIATE, or else `weaviate` on the PATH. The node image contains it, and `pulumi up` provides it for local processes.",
+      apply: "rolling",
+      example: "/usr/local/bin/weaviate",
+    }),
+    port: option(z.int().min(1).max(65_532).default(8380), {
+      description: "The first of four consecutive ports: HTTP, gRPC, gossip and replication.",
+      apply: "rolling",
+    }),
+    raftPort: option(z.int().min(1).max(65_534).default(8300), {
+      description: "The first of two consecutive ports for Weaviate's Raft. All members must use the same.",
+      apply: "restart",
+    }),
+    startTimeout: option(duration({ min: "1s", max: "1h" }).default("5m"), {
+      description:
+        "How long the process may take to accept connections. Loading the shards afterwards has no time limit.",
+      apply: "rolling",
+    }),
+    offloadAfter: option(duration({ min: "1s", max: "10m" }).default("1m"), {
+      description:
+        "How long etcd keeps its copy of a written document. Weaviate does not fsync writes, so a value below the 35 seconds in which Linux flushes them risks data loss in a power failure.",
+      apply: "hot",
+    }),
+  },
+);
+
 export const vectors = section(
   { title: "Vectors", description: "The workload of system grape: collections, documents and search." },
   {
@@ -251,11 +305,11 @@ export const vectors = section(
       apply: "hot",
     }),
     replicationFactor: option(z.int().min(1).max(7).optional(), {
-      description: "Replicas of each shard, each on a different member.",
+      description:
+        "Replicas of each shard in Weaviate, each on a different member. The default is 3, or the number of members if that is less. After a change, replicas are added or removed in the background.",
       unit: "copies",
-      apply: "migrate",
+      apply: "hot",
       example: 3,
-      planned: notSharded,
     }),
     readConsistency: option(z.enum(["one", "quorum", "all"]).default("quorum"), {
       description:
@@ -268,5 +322,6 @@ export const vectors = section(
     index: index.prefault({}),
     search: search.prefault({}),
     embedding: embedding.prefault({}),
+    weaviate: weaviate.prefault({}),
   },
 );

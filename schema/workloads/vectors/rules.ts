@@ -4,7 +4,7 @@ import { parseSize } from "../../kit/size.ts";
 import { type Rule, violationIf } from "../../rules/rule.ts";
 import type { SharedConfig } from "../../sections.ts";
 import { computeIndexBudget, estimateVectorMemory } from "./memory.ts";
-import { vectors } from "./options.ts";
+import { noProductQuantization, vectors } from "./options.ts";
 
 export const rules: readonly Rule<SharedConfig>[] = [
   {
@@ -66,14 +66,13 @@ export const rules: readonly Rule<SharedConfig>[] = [
   {
     id: "product-quantization-unsupported",
     severity: "warning",
-    description: "usearch has no product quantization.",
+    description: "Product quantization has no effect.",
     reads: ["vectors.index.quantization"],
     // If the segments do not divide the dimension, the spec has an error instead.
     check: ({ vectors: { dimension, index } }) =>
       violationIf(index.quantization === "product" && dimension % index.pqSegments === 0, {
         path: "vectors.index.quantization",
-        message:
-          "product quantization has no effect, because usearch does not support it; the full vectors stay in memory",
+        message: `product quantization has no effect, so the full vectors stay in memory: ${noProductQuantization}`,
         want: "none or binary",
       }),
     counterexample: { vectors: { index: { quantization: "product" } } },
@@ -129,5 +128,29 @@ export const clusterRules: readonly Rule<ClusterSpec>[] = [
         want: `at most ${members}, the number of members`,
       }),
     counterexample: { system: "grape", vectors: { replication_factor: 3 } },
+  },
+  {
+    id: "weaviate-traffic-is-unencrypted",
+    severity: "warning",
+    description: "Weaviate has no TLS between members, so its ports must be closed to everyone else.",
+    reads: ["system", "members", "consensus.mode", "vectors.weaviate", "target"],
+    check: ({ system, members, consensus, vectors: { weaviate }, target }) => {
+      const { enabled, port, raftPort } = weaviate;
+      const isolation = {
+        kubernetes: target.kubernetes.networkPolicies.enabled
+          ? "network policies admit only this cluster's nodes, if the CNI enforces them"
+          : "every pod can reach them, because target.kubernetes.network_policies is disabled",
+        compose: "they are not published, and only the containers of this stack's network can reach them",
+        "local-cluster":
+          "the traffic stays on loopback, but the password-protected gRPC and replication ports listen on all addresses",
+        "single-node": "a firewall must close them to everyone else",
+      }[target.kind];
+      return violationIf(system === "grape" && enabled && members > 1 && consensus.mode === "managed", {
+        path: "vectors.weaviate.enabled",
+        message: `Weaviate has no TLS between members (ports ${port}-${port + 3} and ${raftPort}-${raftPort + 1}), and its gossip and Raft are unauthenticated; ${isolation}`,
+        want: "a trusted or encrypted network between the members",
+      });
+    },
+    counterexample: { system: "grape", members: 3, target: { kind: "compose" } },
   },
 ];

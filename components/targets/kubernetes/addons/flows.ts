@@ -46,6 +46,7 @@ const dnsPort = 53;
 export function listFlows(layout: Layout): Flow[] {
   return [
     ...nodeFlows(layout),
+    ...engineFlows(layout),
     ...(witnessClientFlows(layout) ?? clientFlows(layout)),
     ...regionFlows(layout),
     ...metricsFlows(layout),
@@ -65,6 +66,17 @@ function nodeFlows(layout: Layout): Flow[] {
     to: { pods: [component] },
     ports: toPorts(nodePorts(layout, component, peerPurposes)),
   }));
+}
+
+/** A cluster engine has no TLS, so its ports are open to no other pods and no other regions. */
+function engineFlows(layout: Layout): Flow[] {
+  const { nodes } = layout.plan;
+  const ports = (nodes.find(({ role }) => role === "member")?.endpoints ?? []).flatMap(({ port, engine }): FlowPort[] =>
+    engine === undefined ? [] : [{ port }, ...(engine.udp ? [{ port, protocol: "UDP" } as const] : [])],
+  );
+  if (nodes.length < 2 || ports.length === 0) return [];
+  const description = "nodes reach the workload's engine on the members";
+  return [{ name: "engine", description, from: [{ pods: nodeComponents(layout) }], to: { pods: ["node"] }, ports }];
 }
 
 /** API clients: those that the spec lists, or anyone if it lists none. */

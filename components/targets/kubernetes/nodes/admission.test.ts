@@ -67,6 +67,7 @@ test("finds each checked option at the right position in a node's file", () => {
       "restore.copied",
       "tasks.default_deadline",
       "inference.limits.max_output_tokens",
+      "vectors.replication_factor",
       "vectors.cache.metadata",
       "vectors.cache.queries",
       "vectors.search.threads",

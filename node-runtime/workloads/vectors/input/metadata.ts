@@ -1,4 +1,5 @@
-/** Validates the metadata of a document. */
+/** Validates the metadata of a document, and lists its fields. */
+import type { Scalar } from "../types.ts";
 import { describeValue, type FieldFault, isObject } from "./fields.ts";
 
 const maxBytes = 64 * 1024;
@@ -39,4 +40,21 @@ export function parseMetadata(metadata: unknown): string | FieldFault {
   const json = JSON.stringify(metadata);
   const bytes = Buffer.byteLength(json);
   return bytes <= maxBytes ? json : { field: "", message: `has ${bytes} bytes, more than the limit of ${maxBytes}` };
+}
+
+/**
+ * Calls `visit` for each value, with undefined for an object or an array. Nested fields have dotted names, and the elements of
+ * an array have the array's name.
+ */
+export function visitFields(
+  metadata: object,
+  visit: (field: string, value: Scalar | undefined) => void,
+  parent?: string,
+): void {
+  for (const [name, value] of Object.entries(metadata) as [string, Scalar | object][]) {
+    const field = parent === undefined ? name : Array.isArray(metadata) ? parent : `${parent}.${name}`;
+    const isNested = typeof value === "object" && value !== null;
+    visit(field, isNested ? undefined : value);
+    if (isNested) visitFields(value, visit, field);
+  }
 }

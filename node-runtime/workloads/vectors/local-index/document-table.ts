@@ -5,7 +5,7 @@ import type { Filter } from "../types.ts";
 import type { IndexDatabase } from "./database.ts";
 import type { DocumentChange, ListQuery } from "./protocol.ts";
 import { listTerms, toCondition } from "./terms.ts";
-import { toMatchExpression, tokenize } from "./tokenizer.ts";
+import { toMatchExpression, tokenize } from "../tokenizer.ts";
 
 /** What a series of changes did to the vectors, which the graph must follow. */
 export interface VectorChanges {

@@ -3,7 +3,7 @@ import { availableParallelism } from "node:os";
 import { estimateVectorMemory } from "@quorumkit/schema/internal/workloads/vectors/memory.ts";
 import { type BatchMatches, Index, type Matches, MetricKind, ScalarKind } from "usearch";
 import type { Collection } from "../types.ts";
-import { type Neighbor, prepareVector } from "./distance.ts";
+import { type Neighbor, prepareVector } from "../distance.ts";
 import type { GraphShape } from "./protocol.ts";
 
 /** `add` reserves this many search contexts whenever the graph grows. It inserts a single vector on the calling thread. */

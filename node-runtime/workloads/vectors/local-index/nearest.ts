@@ -2,7 +2,7 @@
 import { searchTimedOut } from "../problems.ts";
 import type { Filter } from "../types.ts";
 import type { CollectionIndex } from "./collection-index.ts";
-import { byDistance, measureDistance, type Neighbor, prepareVector } from "./distance.ts";
+import { byDistance, measureDistance, type Neighbor, prepareVector } from "../distance.ts";
 import type { Graph } from "./graph.ts";
 import type { IndexQuery } from "./protocol.ts";
 import { TimeSlice } from "./time-slice.ts";

@@ -1,5 +1,6 @@
 /** Converts metadata to rows of the table `terms`, and filters to SQL conditions on that table. */
 import { hash } from "node:crypto";
+import { visitFields } from "../input/metadata.ts";
 import type { Filter, Scalar } from "../types.ts";
 
 type Term = string | number | Uint8Array;
@@ -15,16 +16,12 @@ function toTerm(value: Scalar): Term {
   return value === null ? tags.null : value ? tags.true : tags.false;
 }
 
-/** Returns a pair for each value. Nested fields have dotted names, and the elements of an array have the array's name. */
+/** Returns a pair for each value. */
 export function listTerms(metadata: Readonly<Record<string, unknown>>): [field: Term, value: Term][] {
   const terms: [Term, Term][] = [];
-  const visit = (field: string, value: unknown): void => {
-    const isScalar = typeof value !== "object" || value === null;
-    terms.push([toTerm(field), isScalar ? toTerm(value as Scalar) : tags.nested]);
-    if (isScalar) return;
-    for (const [name, inner] of Object.entries(value)) visit(Array.isArray(value) ? field : `${field}.${name}`, inner);
-  };
-  for (const [field, value] of Object.entries(metadata)) visit(field, value);
+  visitFields(metadata, (field, value) =>
+    terms.push([toTerm(field), value === undefined ? tags.nested : toTerm(value)]),
+  );
   return terms;
 }
 

@@ -45,7 +45,7 @@ export function collectionRoutes(parent: FastifyInstance, { collections, barrier
   const app = parent.withTypeProvider<ZodTypeProvider>();
   const list = async (consistency: ConsistencyLevel | undefined): Promise<CollectionDescription[]> => {
     await barrier.pass(consistency);
-    return (await monitor.refresh()).map(describeCollection);
+    return (await monitor.refresh(true)).map(describeCollection);
   };
   app.post(
     base,

@@ -4,7 +4,7 @@ import { validatorCompiler } from "fastify-type-provider-zod";
 import { z } from "zod";
 import type { Store } from "../../../store/store.ts";
 import { type Collections, defaultCollection } from "../collections.ts";
-import type { IndexFollower } from "../index-follower.ts";
+import type { VectorEngine } from "../engine.ts";
 import { collectionField, consistencyField, objectField } from "../input/fields.ts";
 import type { WriteParser } from "../input/write-parser.ts";
 import type { Monitor } from "../monitor.ts";
@@ -18,7 +18,7 @@ export interface VectorRouteDeps {
   readonly store: Store;
   readonly settings: () => VectorSettings;
   readonly collections: Collections;
-  readonly follower: IndexFollower;
+  readonly engine: VectorEngine;
   readonly barrier: ReadBarrier;
   readonly writer: Writer;
   readonly searcher: Searcher;

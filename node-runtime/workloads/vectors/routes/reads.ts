@@ -31,7 +31,7 @@ export function documentNotFound(collection: string, id: string): ApiProblem {
 
 export function readRoutes(parent: FastifyInstance, deps: VectorRouteDeps): void {
   const app = parent.withTypeProvider<ZodTypeProvider>();
-  const { store, settings, collections, barrier, follower } = deps;
+  const { store, settings, collections, barrier, engine } = deps;
   for (const [path, metadataField] of [
     ["documents", "metadata"],
     ["vectors", "payload"],
@@ -76,17 +76,12 @@ export function readRoutes(parent: FastifyInstance, deps: VectorRouteDeps): void
       const { collection: name = defaultCollection, limit, cursor = "" } = query;
       const filter = parseFilter(parseJson(query.filter ?? "null"), "query");
       await barrier.pass(query.consistency);
-      const { collections: indexed, index } = follower.current;
-      const uid = indexed.get(name)?.collection.uid;
+      const uid = engine.collections.get(name)?.collection.uid;
       if (uid === undefined && name !== defaultCollection) throw collectionNotFound(name);
       if (uid === undefined) return sendJson(reply, { documents: [], next_cursor: null });
       const after = Buffer.from(cursor, "base64url").toString();
       const view = { includeVector: query.include_vector, metadataField: "metadata" } as const;
-      const { documents, last } = await index
-        .call("list", { uid, filter, after, limit }, view)
-        .catch((error: unknown) => {
-          throw follower.inspect(error);
-        });
+      const { documents, last } = await engine.list({ uid, filter, after, limit }, view);
       const next = last === null ? null : Buffer.from(last).toString("base64url");
       return sendJson(reply, `{"documents":${documents},"next_cursor":${JSON.stringify(next)}}`);
     },

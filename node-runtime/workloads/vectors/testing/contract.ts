@@ -10,7 +10,7 @@ function vectorOf(item: string): number[] {
 }
 
 export const fixture: WorkloadFixture = {
-  keyspace: "vectors/",
+  keyspace: "vectors/documents/",
   write: async (client, item) => {
     const body = { id: item, content: `about ${item}`, metadata: { item }, vector: vectorOf(item) };
     const created = await client("/api/v1/documents", { method: "POST", body });

@@ -29,10 +29,13 @@ export function tokenize(text: string): string[] {
   return tokens;
 }
 
+export function tokenizeQuery(query: string): string[] {
+  return [...new Set(tokenize(query))].slice(0, maxQueryTerms);
+}
+
 /** Returns an FTS5 expression that matches any word of the query, or "" if it has none. Quoting disables FTS5's operators. */
 export function toMatchExpression(query: string): string {
-  return [...new Set(tokenize(query))]
-    .slice(0, maxQueryTerms)
+  return tokenizeQuery(query)
     .map((token) => `"${token}"`)
     .join(" OR ");
 }

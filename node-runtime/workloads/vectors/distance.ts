@@ -1,5 +1,5 @@
 /** Distances in usearch's units, so that results from a graph and from an exact scan can be merged. */
-import type { Distance } from "../types.ts";
+import type { Distance } from "./types.ts";
 
 /** A document's key, and its distance from the query. */
 export interface Neighbor {

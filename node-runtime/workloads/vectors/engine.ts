@@ -1,0 +1,51 @@
+/** The interface of the two search engines: `index-follower.ts` (usearch in this process) and `weaviate/engine.ts`. */
+import type { HealthCheck } from "../../common/health-check.ts";
+import type { Workload } from "../workload.ts";
+import type { Shortage } from "./capacity.ts";
+import type { IndexQuery, IndexStats, IndexTotals, ListQuery } from "./local-index/protocol.ts";
+import type { Collection, DocumentView } from "./types.ts";
+
+export interface IndexedCollection {
+  readonly collection: Collection;
+  /** Changes after each change of its documents, if the engine's results may be cached. */
+  version: number;
+}
+
+/** Revisions are those of the local store. Reads throw ApiProblem `index-unavailable` if the engine cannot serve them. */
+export interface VectorEngine extends Pick<Workload, "shards" | "offload" | "drain"> {
+  readonly name: "usearch" | "weaviate";
+  /** The revision up to which this node has followed the store. */
+  readonly revision: number;
+  /** Why the engine does not follow the store. Null if it does. */
+  readonly failure: string | null;
+  /** Whether it can serve reads, although they may be stale. */
+  readonly isOpen: boolean;
+  /** By name. */
+  readonly collections: ReadonlyMap<string, IndexedCollection>;
+  /** What counts toward the limits of this node. */
+  readonly totals: IndexTotals;
+  /** @throws store errors */
+  start(): Promise<void>;
+  stop(): Promise<void>;
+  /** Applies changed settings. */
+  configure(): void;
+  /** Resolves when reads on this node reflect every write that was acknowledged up to this revision. */
+  reach(revision: number, signal?: AbortSignal): Promise<void>;
+  /** Resolves when a write at this revision may be acknowledged. */
+  awaitIndexed(revision: number): Promise<void>;
+  /** @returns a JSON array */
+  search(query: IndexQuery): Promise<string>;
+  /** @returns a JSON array, and the last ID in it if there are more documents */
+  list(query: ListQuery, view: DocumentView): Promise<{ documents: string; last: string | null }>;
+  listRevisions(query: ListQuery): Promise<{ id: string; revision: number }[]>;
+  /** Also makes {@link totals} exact. */
+  countExisting(uid: string, ids: readonly string[]): Promise<number>;
+  /** @param exact false allows figures that are a few seconds old */
+  stats(exact: boolean): Promise<IndexStats>;
+  /** Compares every indexed document with the store, and corrects it. */
+  repair(): Promise<{ checked: number; repaired: number }>;
+  /** A limit that another member has reached. */
+  remoteShortage?(): Shortage | undefined;
+  /** The state of the replicas on all members. */
+  checkReplicas?(): HealthCheck;
+}

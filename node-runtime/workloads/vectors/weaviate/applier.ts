@@ -1,0 +1,258 @@
+/** Applies the changes of documents from etcd to Weaviate, in order. It runs on the leader, for one term. */
+import { setTimeout as delay } from "node:timers/promises";
+import { Mutex } from "../../../common/mutex.ts";
+import { RevisionCompactedError } from "../../../store/errors.ts";
+import { getValueRevision, parseReference } from "../../../store/offloaded-store.ts";
+import { pagesWithPrefix } from "../../../store/pages.ts";
+import type { WatchEvent } from "../../../store/store.ts";
+import { getEventKey, getEventRevision } from "../../../store/watcher.ts";
+import { collectionsPrefix, decodeCollection, documentKey, documentsPrefix, parseDocumentKey } from "../layout.ts";
+import type { Collection } from "../types.ts";
+import type { WeaviateDeps } from "./deps.ts";
+import { type ObjectStore, toChunks, type VersionedValue } from "./object-store.ts";
+import type { Version } from "./objects.ts";
+import type { AppliedChanges, Offloader } from "./offloader.ts";
+import { type Reconciler, toVersionedValue } from "./reconcile.ts";
+import { type Progress, progressKey } from "./records.ts";
+
+interface ApplierDeps extends WeaviateDeps {
+  readonly objects: ObjectStore;
+  readonly reconciler: Reconciler;
+  readonly offloader: Offloader;
+  /** Aborts at the end of the term. */
+  readonly signal: AbortSignal;
+}
+
+/** Writers are acknowledged after about this many changes. */
+const eventsPerStep = 200;
+
+/** Progress is also recorded after this many revisions of other keys, so that compaction does not pass it. */
+const maxIdleRevisions = 500;
+
+const unknownOutage = AbortSignal.abort();
+
+export class Applier {
+  readonly #deps: ApplierDeps;
+  readonly #saving = new Mutex();
+  #applied = 0;
+  #isFollowing = false;
+  /** The changes after this revision have not all been queued yet. */
+  #unqueuedAfter = Infinity;
+  /** The record as this applier has last read or written it. */
+  #saved: { progress: Progress; modRevision: number } = {
+    progress: { applied: 0, settled: 0, backlogBytes: 0 },
+    modRevision: 0,
+  };
+
+  constructor(deps: ApplierDeps) {
+    this.#deps = deps;
+  }
+
+  /** Returns the tasks of the term. They reject if another node takes over, or if the store fails. */
+  async start(): Promise<Promise<void>[]> {
+    const { store, mirror, signal } = this.#deps;
+    const { entries, revision } = await store.range({ prefix: progressKey });
+    const [entry] = entries;
+    if (entry !== undefined)
+      this.#saved = { progress: JSON.parse(entry.value) as Progress, modRevision: entry.modRevision };
+    const { applied, settled } = this.#saved.progress;
+    this.#applied = applied;
+    this.#unqueuedAfter = settled;
+    await mirror.seen.reach(revision, signal);
+    const offloading = this.#offload();
+    offloading.catch(() => undefined);
+    return [offloading, this.#catchUp(revision)];
+  }
+
+  async #catchUp(revision: number): Promise<void> {
+    const { applied, settled } = this.#saved.progress;
+    if (applied > 0 && (await this.#hasHistory(applied))) {
+      const requeue = async (): Promise<void> => {
+        await ((await this.#hasHistory(settled)) ? this.#requeue(settled, applied) : this.#reconcileAll());
+        this.#unqueuedAfter = Infinity;
+      };
+      await Promise.all([this.#follow(revision), requeue()]);
+      return;
+    }
+    await this.#reconcileAll();
+    [this.#applied, this.#unqueuedAfter] = [revision, Infinity];
+    await this.#save(true);
+    await this.#follow(revision);
+  }
+
+  #watch(after: number, signal = this.#deps.signal): ReturnType<WeaviateDeps["store"]["watch"]> {
+    return this.#deps.store.watch({ prefix: "", fromRevision: after + 1, previousValue: true, joined: true, signal });
+  }
+
+  async #hasHistory(after: number): Promise<boolean> {
+    try {
+      const batches = this.#watch(after)[Symbol.asyncIterator]();
+      await batches.next();
+      await batches.return?.();
+      return after > 0;
+    } catch (error) {
+      if (error instanceof RevisionCompactedError) return false;
+      throw error;
+    }
+  }
+
+  /** @param inherited an earlier leader may have sent the changes up to this revision */
+  async #follow(inherited: number): Promise<void> {
+    const { mirror, pool, objects, offloader, signal } = this.#deps;
+    this.#isFollowing = true;
+    for await (const batch of this.#watch(this.#applied)) {
+      await mirror.seen.reach(batch.revision, signal);
+      const steps = [...toChunks(batch.events.filter(isRelevant), eventsPerStep)];
+      for (const [at, events] of steps.entries()) {
+        for (const event of events) {
+          // A standby may receive documents before their collection.
+          if (event.type === "put" && event.entry.key.startsWith(collectionsPrefix))
+            await this.#sweep(decodeCollection(event.entry), true);
+        }
+        for (const { changes, documents, hasGap } of summarize(events)) {
+          const outage = changes.since > inherited ? pool.outage : unknownOutage;
+          await this.#retry(changes.uid, async (collection) => {
+            await objects.put(collection, documents);
+            await objects.delete(collection, changes.obsolete);
+            if (hasGap) await this.#deps.reconciler.deleteObsolete(collection, signal);
+            offloader.add(changes, outage);
+          });
+        }
+        const next = steps[at + 1]?.[0];
+        this.#applied = next === undefined ? batch.revision : getEventRevision(next) - 1;
+        await this.#save(true);
+      }
+      this.#applied = batch.revision;
+      await this.#save(false);
+    }
+  }
+
+  /** Queues the changes that the previous leader has applied, but not offloaded. */
+  async #requeue(after: number, last: number): Promise<void> {
+    if (after >= last) return;
+    for await (const { events, revision } of this.#watch(after)) {
+      const relevant = events.filter((event) => isRelevant(event) && getEventRevision(event) <= last);
+      for (const step of toChunks(relevant, eventsPerStep)) {
+        for (const { changes, hasGap } of summarize(step)) {
+          if (hasGap) return this.#reconcileAll();
+          this.#deps.offloader.add(changes, unknownOutage);
+        }
+      }
+      if (revision >= last) return;
+    }
+    this.#deps.signal.throwIfAborted();
+  }
+
+  /** Needed if the history is gone, and for the documents of a release without Weaviate. */
+  async #reconcileAll(): Promise<void> {
+    const { mirror, reconciler, signal } = this.#deps;
+    for (const collection of Array.from(mirror.collectionsByUid.values())) {
+      await this.#sweep(collection, this.#applied === 0);
+      await this.#retry(collection.uid, () => reconciler.deleteObsolete(collection, signal));
+    }
+  }
+
+  /** Writes and queues the documents of a collection that etcd has in full. @param isNew Weaviate has none of them */
+  async #sweep({ uid }: Collection, isNew: boolean): Promise<void> {
+    const { store, pool, objects, offloader } = this.#deps;
+    await this.#retry(uid, (collection) => objects.ensureClass(collection));
+    for await (const { entries } of pagesWithPrefix(store, documentKey(uid))) {
+      const documents = entries.filter(({ value }) => parseReference(value) === undefined).map(toVersionedValue);
+      if (documents.length === 0) continue;
+      const outage = isNew ? pool.outage : unknownOutage;
+      // If another task follows the changes, this write could revive a replaced document.
+      if (!this.#isFollowing || isNew) await this.#retry(uid, (collection) => objects.put(collection, documents));
+      // The changes may be older than the history, so a new leader has to sweep again.
+      offloader.add({ uid, since: 0, obsolete: [], ...describeWritten(documents) }, outage);
+    }
+  }
+
+  /** Repeats the work until it succeeds or its collection is deleted. */
+  async #retry(uid: string, work: (collection: Collection) => Promise<unknown>): Promise<void> {
+    const { mirror, log, signal } = this.#deps;
+    for (let failures = 0; ; failures += 1) {
+      signal.throwIfAborted();
+      const collection = mirror.collectionsByUid.get(uid);
+      if (collection === undefined) return;
+      try {
+        await work(collection);
+        return;
+      } catch (error) {
+        if (failures % 30 === 3)
+          log.warn({ err: error, collection: collection.name }, "cannot write to Weaviate; retrying");
+      }
+      await delay(Math.min(1_000, 100 * 2 ** failures), undefined, { signal });
+    }
+  }
+
+  async #offload(): Promise<void> {
+    const { offloader, log, signal } = this.#deps;
+    for (let failures = 0; ;) {
+      await delay(500, undefined, { signal });
+      try {
+        await offloader.run(signal, () => this.#save(false));
+        failures = 0;
+      } catch (error) {
+        signal.throwIfAborted();
+        failures += 1;
+        if (failures % 60 === 10) log.warn({ err: error }, "cannot offload documents from etcd; retrying");
+      }
+    }
+  }
+
+  /** @param isAwaited whether a writer waits for the new revision @throws if another node has recorded progress */
+  #save(isAwaited: boolean): Promise<void> {
+    const { store, offloader } = this.#deps;
+    return this.#saving.runExclusive(async () => {
+      const { progress: saved, modRevision } = this.#saved;
+      const applied = this.#applied;
+      if (!isAwaited && offloader.bytes === saved.backlogBytes && applied - saved.applied < maxIdleRevisions) return;
+      const settled = Math.max(0, Math.min(applied, offloader.oldest - 1, this.#unqueuedAfter));
+      const progress: Progress = { applied, settled, backlogBytes: offloader.bytes };
+      const { succeeded, revision } = await store.txn({
+        compare: [{ key: progressKey, target: "modRevision", operator: "=", value: modRevision }],
+        then: [{ operation: "put", key: progressKey, value: JSON.stringify(progress) }],
+      });
+      if (!succeeded) throw new Error("another node has applied changes to Weaviate");
+      this.#saved = { progress, modRevision: revision };
+    });
+  }
+}
+
+function isRelevant(event: WatchEvent): boolean {
+  const key = getEventKey(event);
+  if (key.startsWith(collectionsPrefix)) return true;
+  return (
+    key.startsWith(documentsPrefix) && (event.type === "delete" || parseReference(event.entry.value) === undefined)
+  );
+}
+
+function describeWritten(documents: readonly VersionedValue[]): Pick<AppliedChanges, "written" | "bytes"> {
+  const bytes = documents.reduce((sum, { value }) => sum + value.length, 0);
+  return { written: documents.map(({ id, revision }) => ({ id, revision })), bytes };
+}
+
+/** Returns the net effect on each collection. `hasGap`: compaction has removed a previous value. */
+function summarize(
+  events: readonly WatchEvent[],
+): { changes: AppliedChanges; documents: VersionedValue[]; hasGap: boolean }[] {
+  const changes = events.filter((event) => getEventKey(event).startsWith(documentsPrefix));
+  return Array.from(
+    Map.groupBy(changes, (event) => parseDocumentKey(getEventKey(event)).uid),
+    ([uid, group]) => {
+      const latest = new Map<string, VersionedValue>();
+      const obsolete: Version[] = [];
+      let hasGap = false;
+      for (const event of group) {
+        const { id } = parseDocumentKey(getEventKey(event));
+        if (event.previous !== null) obsolete.push({ id, revision: getValueRevision(event.previous) });
+        else hasGap ||= event.type === "delete" || event.entry.version > 1;
+        if (event.type === "put") latest.set(id, toVersionedValue(event.entry));
+        else latest.delete(id);
+      }
+      const documents = [...latest.values()];
+      const since = getEventRevision(group[0] as WatchEvent);
+      return { changes: { uid, since, obsolete, ...describeWritten(documents) }, documents, hasGap };
+    },
+  );
+}

@@ -1,0 +1,315 @@
+/**
+ * The engine of a cluster. etcd orders and commits every write, and keeps a reference to each document. Weaviate stores,
+ * replicates and searches the documents. docs/grape.md, "Storage and consistency", has the guarantees.
+ */
+import { existsSync } from "node:fs";
+import { join } from "node:path";
+import { setTimeout as delay } from "node:timers/promises";
+import { weaviate } from "@quorumkit/schema/internal/workloads/vectors/engine.ts";
+import type { HealthCheck } from "../../../common/health-check.ts";
+import { Loop } from "../../../common/loop.ts";
+import { GrpcError, status } from "../../../grpc/status.ts";
+import { ApiProblem } from "../../../http/problem.ts";
+import { StoreUnavailableError } from "../../../store/errors.ts";
+import { importDirectory, type Offload, type ReferencedValue } from "../../../store/offloaded-store.ts";
+import type { ShardLayout, WorkloadContext } from "../../workload.ts";
+import type { Shortage } from "../capacity.ts";
+import type { IndexedCollection, VectorEngine } from "../engine.ts";
+import { parseDocumentKey } from "../layout.ts";
+import type { IndexQuery, IndexStats, IndexTotals, ListQuery } from "../local-index/protocol.ts";
+import { searchTimedOut, vectorProblem } from "../problems.ts";
+import type { VectorSettings } from "../settings.ts";
+import type { DocumentView } from "../types.ts";
+import { Counts } from "./counts.ts";
+import type { WeaviateDeps } from "./deps.ts";
+import { readEntries } from "./entries.ts";
+import { lead } from "./leader.ts";
+import { LocalInstance } from "./local-instance.ts";
+import { Mirror } from "./mirror.ts";
+import { ObjectStore } from "./object-store.ts";
+import type { Version } from "./objects.ts";
+import { InstancePool } from "./pool.ts";
+import { Queries } from "./queries.ts";
+import { Reconciler } from "./reconcile.ts";
+import { describeShards } from "./shards.ts";
+import { Topology } from "./topology.ts";
+
+/** A change that has waited this long shows that Weaviate does not accept writes. */
+const maxLagMilliseconds = 60_000;
+
+/** How long a new cluster waits for all configured members. Copying replicas to them later would take longer. */
+const gatherMilliseconds = 60_000;
+
+export class WeaviateEngine implements VectorEngine {
+  readonly name = "weaviate";
+  readonly offload: Offload = { read: (values) => this.#readValues(values), admit: () => this.#admit() };
+  readonly #deps: WeaviateDeps;
+  readonly #startup: WorkloadContext["startup"];
+  readonly #local: LocalInstance | undefined;
+  readonly #objects: ObjectStore;
+  readonly #reconciler: Reconciler;
+  readonly #topology: Topology;
+  readonly #queries: Queries;
+  readonly #counts: Counts;
+  readonly #stop = new AbortController();
+  readonly #loops: Loop[] = [];
+  #isStarted = false;
+  #importProgress = "";
+
+  constructor(
+    { nodeId, config, cluster, log, rawStore: store, startup }: WorkloadContext,
+    settings: () => VectorSettings,
+    onDropped: () => void,
+  ) {
+    const mirror = new Mirror(store, log, onDropped);
+    const deps = { nodeId, config, cluster, log, store, settings, mirror, pool: new InstancePool(mirror, nodeId) };
+    this.#deps = deps;
+    this.#startup = startup;
+    this.#local = weaviate.settings(config()).managed ? new LocalInstance(deps) : undefined;
+    this.#objects = new ObjectStore(deps);
+    this.#reconciler = new Reconciler(deps, this.#objects);
+    this.#topology = new Topology(deps);
+    this.#queries = new Queries(deps.pool);
+    this.#counts = new Counts(deps);
+  }
+
+  get revision(): number {
+    return this.#deps.mirror.seen.value;
+  }
+
+  get isOpen(): boolean {
+    return this.#deps.pool.ready.length > 0;
+  }
+
+  get failure(): string | null {
+    const { mirror } = this.#deps;
+    if (!this.isOpen) return "no Weaviate instance is ready";
+    return mirror.lag > maxLagMilliseconds ? "Weaviate does not accept writes; see the leader's log" : mirror.failure;
+  }
+
+  get collections(): ReadonlyMap<string, IndexedCollection> {
+    return this.#deps.mirror.collections;
+  }
+
+  /** @throws ApiProblem, so that writes do not pile up in etcd while Weaviate cannot take them */
+  get totals(): IndexTotals {
+    const { failure } = this;
+    if (failure !== null) throw unavailable(failure);
+    return this.#counts.totals;
+  }
+
+  /** Waits without a time limit, because large shards take long to load. */
+  async start(): Promise<void> {
+    const { mirror, pool } = this.#deps;
+    const { signal, report } = this.#startup;
+    try {
+      mirror.start();
+      await mirror.seen.reach(1, signal);
+      pool.start();
+      await this.#local?.start();
+      this.#startLoops();
+      for (let obstacle; (obstacle = this.#findObstacle()) !== undefined;) {
+        report(obstacle);
+        await delay(100, undefined, { signal });
+      }
+      this.#isStarted = true;
+    } catch (error) {
+      await this.stop();
+      throw signal.aborted ? signal.reason : error;
+    }
+  }
+
+  async stop(): Promise<void> {
+    const { mirror, pool } = this.#deps;
+    this.#stop.abort();
+    const closing = this.#loops.map((loop) => loop.close());
+    await pool.stop();
+    await Promise.all([...closing, this.#local?.stop()]);
+    await mirror.stop();
+  }
+
+  configure(): void {
+    // The leader's next round applies the settings.
+  }
+
+  reach(revision: number, signal?: AbortSignal): Promise<void> {
+    return this.#deps.mirror.seen.reach(revision, signal);
+  }
+
+  async awaitIndexed(revision: number): Promise<void> {
+    const signal = AbortSignal.any([this.#stop.signal, AbortSignal.timeout(maxLagMilliseconds)]);
+    await this.#deps.mirror.awaitApplied(revision, signal).catch(() => {
+      const detail = "the write is stored, but Weaviate has not accepted it yet, so searches may miss it";
+      throw vectorProblem("index-unavailable", detail, { members: { outcome: "unknown" } });
+    });
+  }
+
+  async search(query: IndexQuery): Promise<string> {
+    const { mirror, settings } = this.#deps;
+    const collection = mirror.collectionsByUid.get(query.uid);
+    if (collection === undefined)
+      throw vectorProblem("collection-not-found", "the collection was deleted during the request");
+    return this.#queries.search(collection, query, settings().search.ef).catch(rethrow);
+  }
+
+  list(query: ListQuery, view: DocumentView): Promise<{ documents: string; last: string | null }> {
+    return this.#queries.list(query, view).catch(rethrow);
+  }
+
+  listRevisions(query: ListQuery): Promise<Version[]> {
+    return this.#queries.listVersions(query).catch(rethrow);
+  }
+
+  async countExisting(uid: string, ids: readonly string[]): Promise<number> {
+    await this.#counts.refresh(true).catch(rethrow);
+    return (
+      await readEntries(
+        this.#deps.store,
+        uid,
+        ids.map((id) => ({ id, revision: 0 })),
+      )
+    ).filter(Boolean).length;
+  }
+
+  async stats(exact: boolean): Promise<IndexStats> {
+    await this.#counts.refresh(exact).catch(rethrow);
+    return { collections: this.#counts.list(), diskBytes: (await this.#local?.measureDiskUsage()) ?? 0, events: [] };
+  }
+
+  /** @throws if documents are lost */
+  async repair(): Promise<{ checked: number; repaired: number }> {
+    const total = { checked: 0, repaired: 0 };
+    const losses: string[] = [];
+    for (const collection of Array.from(this.#deps.mirror.collectionsByUid.values())) {
+      const { checked, repaired, lost } = await this.#reconciler.repair(collection, this.#stop.signal);
+      total.checked += checked;
+      total.repaired += repaired;
+      const examples = lost.slice(0, 10).map(({ id }) => JSON.stringify(id));
+      if (lost.length > 0) losses.push(`${lost.length} in collection ${collection.name} (${examples.join(", ")})`);
+    }
+    if (losses.length === 0) return total;
+    throw new Error(
+      `no reachable replica has these documents: ${losses.join("; ")}. Start the members that are down, write or delete the documents, or restore a backup`,
+    );
+  }
+
+  async shards(): Promise<ShardLayout> {
+    await this.#counts.refresh(true).catch(rethrow);
+    return describeShards(this.#deps, await this.#topology.inspect().catch(rethrow), this.#counts.list()).catch(
+      rethrow,
+    );
+  }
+
+  drain(nodeId: string): Promise<void> {
+    return this.#topology.drain(nodeId);
+  }
+
+  remoteShortage(): Shortage | undefined {
+    const { pool, nodeId } = this.#deps;
+    const full = pool.expected.find(
+      (each) => each.diskFull && each.nodeId !== nodeId && pool.readiness(each.name) !== "down",
+    );
+    return (
+      full && {
+        reason: "disk",
+        detail: `the data disk of ${full.nodeId} is nearly full; free disk space or grow the volume`,
+      }
+    );
+  }
+
+  checkReplicas(): HealthCheck {
+    const { pool, mirror } = this.#deps;
+    const down = pool.expected.filter(({ name }) => pool.readiness(name) !== "ready").map(({ nodeId }) => nodeId);
+    const name = "vector_replicas";
+    if (down.length > 0) return { name, status: "degraded", reason: `Weaviate is not ready on ${down.join(", ")}` };
+    if (mirror.pendingMoves === 0) return { name, status: "healthy" };
+    return {
+      name,
+      status: "degraded",
+      reason: `${mirror.pendingMoves} replicas still have to be copied, moved or removed`,
+    };
+  }
+
+  #findObstacle(): string | undefined {
+    const { mirror } = this.#deps;
+    const obstacle = this.#local?.obstacle ?? (this.isOpen ? undefined : "no member's Weaviate is ready");
+    if (obstacle !== undefined || mirror.importer === undefined) return obstacle;
+    return `${mirror.importer} is importing the documents into Weaviate${this.#importProgress}`;
+  }
+
+  #startLoops(): void {
+    const { cluster, settings, log, pool, config, mirror } = this.#deps;
+    const parts = { ...this.#deps, objects: this.#objects, reconciler: this.#reconciler, topology: this.#topology };
+    const gatherUntil = performance.now() + gatherMilliseconds;
+    const isGathered = (): boolean => {
+      const members = 1 + config().cluster.peers.filter(({ role }) => role === "member").length;
+      const isNew = mirror.applied.value === 0 && performance.now() < gatherUntil;
+      return pool.expected.filter(({ name }) => pool.readiness(name) === "ready").length >= (isNew ? members : 1);
+    };
+    const startLoop = (task: string, round: (signal: AbortSignal) => Promise<number>): void => {
+      const onError = (error: unknown): void => {
+        log.warn({ reason: (error as Error).message }, `${task} was interrupted, and starts again`);
+      };
+      this.#loops.push(new Loop({ round: (signal) => (isGathered() ? round(signal) : Promise.resolve(100)), onError }));
+    };
+    startLoop("applying changes to Weaviate", async (signal) => {
+      if (cluster.isLeader()) await lead(parts, signal);
+      return 100;
+    });
+    const directory = join(settings().dataDirectory, importDirectory);
+    startLoop("the import into Weaviate", async (signal) => {
+      if (!existsSync(directory)) return Infinity;
+      const { importDocuments } = await import("./importer.ts");
+      await importDocuments({
+        ...parts,
+        directory,
+        signal,
+        onProgress: (text) => (this.#importProgress = ` (${text})`),
+      });
+      return Infinity;
+    });
+  }
+
+  /** Polls, because backups and standby regions start before the workload. */
+  async #waitUntil(isMet: () => boolean, limit: number, reason: string): Promise<void> {
+    const deadline = performance.now() + limit;
+    while (!this.#isStarted || !isMet()) {
+      const isStopping = this.#stop.signal.aborted || this.#startup.signal.aborted;
+      if (isStopping || performance.now() > deadline) throw new StoreUnavailableError(reason, "not-applied");
+      await delay(100);
+    }
+  }
+
+  async #admit(): Promise<void> {
+    const { mirror, settings } = this.#deps;
+    const { maxBacklogBytes, offloadAfter } = settings().weaviate;
+    const reason = "etcd holds too many documents that Weaviate has not stored on a majority of their replicas yet";
+    await this.#waitUntil(() => mirror.backlogBytes < maxBacklogBytes, 2 * offloadAfter + maxLagMilliseconds, reason);
+  }
+
+  async #readValues(values: readonly ReferencedValue[]): Promise<(string | undefined)[]> {
+    await this.#waitUntil(() => true, 10 * 60_000, "Weaviate has not started yet");
+    const wanted = values.map((value) => ({ ...value, ...parseDocumentKey(value.key) }));
+    const found = new Map<string, string | undefined>();
+    for (const [uid, group] of Map.groupBy(wanted, (each) => each.uid)) {
+      const read = await this.#objects.read(uid, group).catch((error: unknown) => {
+        throw new StoreUnavailableError(`cannot read from Weaviate: ${(error as Error).message}`, "not-applied");
+      });
+      for (const [at, { key }] of group.entries()) found.set(key, read[at]);
+    }
+    return values.map(({ key }) => found.get(key));
+  }
+}
+
+function unavailable(reason: string): ApiProblem {
+  return vectorProblem("index-unavailable", reason, { headers: { "retry-after": "1" } });
+}
+
+function rethrow(error: unknown): never {
+  if (error instanceof ApiProblem) throw error;
+  if (error instanceof GrpcError && error.code === status.DEADLINE_EXCEEDED) throw searchTimedOut();
+  if (error instanceof GrpcError && error.code === status.RESOURCE_EXHAUSTED) {
+    throw new ApiProblem("invalid-request", "the response would exceed 64 MiB; request fewer documents");
+  }
+  throw unavailable((error as Error).message);
+}

@@ -1,0 +1,64 @@
+/** Reads and replaces the entries of particular revisions of documents in etcd. */
+import { getValueRevision } from "../../../store/offloaded-store.ts";
+import type { Compare, Entry, Operation, Store } from "../../../store/store.ts";
+import { documentKey } from "../layout.ts";
+import { toChunks, type VersionedValue } from "./object-store.ts";
+import type { Version } from "./objects.ts";
+
+/** Below etcd's limit for a request, at three bytes per character. A single document always fits. */
+const maxTransactionCharacters = 300_000;
+
+/** Returns the entries in the same order, and undefined for a revision that is not the current one. A revision of 0 matches any. */
+export async function readEntries(
+  store: Store,
+  uid: string,
+  versions: readonly Version[],
+): Promise<(Entry | undefined)[]> {
+  const entries: (Entry | undefined)[] = [];
+  for (const chunk of toChunks(versions)) {
+    const { results } = await store.txn({
+      then: chunk.map(({ id }) => ({ operation: "get", key: documentKey(uid, id) })),
+    });
+    for (const [at, result] of results.entries()) {
+      const entry = result.operation === "get" ? result.entry : null;
+      entries.push(
+        entry !== null && [0, getValueRevision(entry)].includes(chunk[at]?.revision ?? NaN) ? entry : undefined,
+      );
+    }
+  }
+  return entries;
+}
+
+/** Puts a value for each document whose revision is still the current one. @returns the last revision that it wrote, or 0 */
+export async function replaceValues(
+  store: Store,
+  uid: string,
+  documents: readonly VersionedValue[],
+  toValue: (document: VersionedValue) => string,
+): Promise<number> {
+  let last = 0;
+  for (let rest = documents; rest.length > 0;) {
+    const values: string[] = [];
+    let characters = 0;
+    for (const document of rest.slice(0, 100)) {
+      const value = toValue(document);
+      if ((characters += value.length + document.id.length) > maxTransactionCharacters && values.length > 0) break;
+      values.push(value);
+    }
+    const entries = await readEntries(store, uid, rest.slice(0, values.length));
+    const puts = entries.flatMap((entry, at) => (entry === undefined ? [] : [{ ...entry, value: values[at] ?? "" }]));
+    const { succeeded, revision } = await store.txn({
+      compare: puts.map(({ key, modRevision }): Compare => ({
+        key,
+        target: "modRevision",
+        operator: "=",
+        value: modRevision,
+      })),
+      then: puts.map(({ key, value }): Operation => ({ operation: "put", key, value })),
+    });
+    if (!succeeded) continue;
+    if (puts.length > 0) last = revision;
+    rest = rest.slice(values.length);
+  }
+  return last;
+}

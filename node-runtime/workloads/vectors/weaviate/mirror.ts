@@ -1,0 +1,159 @@
+/** Every node's copy of the collections and of the records, kept current by a watch. */
+import type { Logger } from "pino";
+import { Loop } from "../../../common/loop.ts";
+import { importKey, parseReference } from "../../../store/offloaded-store.ts";
+import type { Store, WatchEvent } from "../../../store/store.ts";
+import type { IndexedCollection } from "../engine.ts";
+import { collectionsPrefix, decodeCollection, documentsPrefix, droppedPrefix, parseDocumentKey } from "../layout.ts";
+import type { Collection } from "../types.ts";
+import { Watermark } from "../watermark.ts";
+import * as records from "./records.ts";
+
+export class Mirror {
+  /** By name. */
+  readonly collections = new Map<string, IndexedCollection>();
+  readonly collectionsByUid = new Map<string, Collection>();
+  /** By name. */
+  readonly instances = new Map<string, records.Instance>();
+  secret: string | undefined;
+  pendingMoves = 0;
+  /** The node that is importing restored documents. */
+  importer: string | undefined;
+  readonly seen = new Watermark();
+  readonly applied = new Watermark();
+  /** The latest revision that changed a document, by the UID of its collection. The reader removes entries. */
+  readonly changed = new Map<string, number>();
+  /** The number of documents that were created since the start. */
+  created = 0;
+  failure: string | null = null;
+  readonly #store: Store;
+  readonly #log: Logger;
+  readonly #onDropped: () => void;
+  #backlogBytes = 0;
+  /** Changes that the leader has not applied yet, oldest first. */
+  #unapplied: { revision: number; bytes: number; at: number }[] = [];
+  /** Earlier changes are not in that list. */
+  #watchedSince = 0;
+  #loop: Loop | undefined;
+
+  /** @param onDropped called when a deleted collection needs cleanup */
+  constructor(store: Store, log: Logger, onDropped: () => void) {
+    this.#onDropped = onDropped;
+    this.#store = store;
+    this.#log = log;
+  }
+
+  /** The size of the documents that etcd still has in full. */
+  get backlogBytes(): number {
+    return this.#unapplied.reduce((sum, { bytes }) => sum + bytes, this.#backlogBytes);
+  }
+
+  /** How long the oldest change has waited for Weaviate, in milliseconds. */
+  get lag(): number {
+    const [oldest] = this.#unapplied;
+    return oldest === undefined ? 0 : performance.now() - oldest.at;
+  }
+
+  start(): void {
+    this.#loop ??= new Loop({
+      round: (signal) => this.#follow(signal),
+      onError: (error, failures) => {
+        if (failures === 1) this.#log.warn({ err: error }, "cannot follow the collections; retrying");
+        this.failure = (error as Error).message;
+      },
+    });
+  }
+
+  async stop(): Promise<void> {
+    await this.#loop?.close();
+  }
+
+  /** Resolves when Weaviate has all changes up to a revision. */
+  async awaitApplied(revision: number, signal: AbortSignal): Promise<void> {
+    await this.seen.reach(revision, signal);
+    // The leader does not record its progress for revisions that change no document.
+    const last = this.#unapplied.findLast((change) => change.revision <= revision)?.revision ?? 0;
+    await this.applied.reach(revision > this.#watchedSince ? last : revision, signal);
+  }
+
+  /** Changes a record unless it is gone. `change` returns undefined to leave it. */
+  async updateInstance(
+    name: string,
+    change: (current: records.Instance) => Partial<records.Instance> | undefined,
+  ): Promise<void> {
+    const key = records.instancesPrefix + name;
+    for (;;) {
+      const entry = await this.#store.get(key);
+      if (entry === null) return;
+      const current = JSON.parse(entry.value) as records.Instance;
+      const changes = change(current);
+      if (changes === undefined) return;
+      const { succeeded, revision } = await this.#store.txn({
+        compare: [{ key, target: "modRevision", operator: "=", value: entry.modRevision }],
+        then: [records.putInstance({ ...current, ...changes })],
+      });
+      if (succeeded) return this.seen.reach(revision, AbortSignal.timeout(10_000));
+    }
+  }
+
+  async #follow(signal: AbortSignal): Promise<number> {
+    const prefixes = [collectionsPrefix, records.recordsPrefix, importKey];
+    const { results, revision } = await this.#store.txn({
+      then: prefixes.map((prefix) => ({ operation: "range", prefix })),
+    });
+    const entries = results.flatMap((result) => (result.operation === "range" ? result.entries : []));
+    for (const map of [this.collections, this.collectionsByUid, this.instances]) map.clear();
+    this.importer = undefined;
+    for (const { key, value } of entries) this.#set(key, value, revision);
+    this.failure = null;
+    this.#watchedSince = revision;
+    this.seen.advance(revision);
+    // Watching all keys keeps `seen` at the store's revision, so a reader can wait for any revision that it has seen.
+    for await (const batch of this.#store.watch({ prefix: "", fromRevision: revision + 1, joined: true, signal })) {
+      for (const event of batch.events) this.#apply(event);
+      this.seen.advance(batch.revision);
+    }
+    return 0;
+  }
+
+  #apply(event: WatchEvent): void {
+    const { key, modRevision: revision } = event.type === "put" ? event.entry : event;
+    const value = event.type === "put" ? event.entry.value : undefined;
+    if (!key.startsWith(documentsPrefix)) {
+      this.#set(key, value, revision);
+      if (key.startsWith(collectionsPrefix)) this.#unapplied.push({ revision, bytes: 0, at: performance.now() });
+      return;
+    }
+    if (value !== undefined && parseReference(value) !== undefined) return;
+    this.changed.set(parseDocumentKey(key).uid, revision);
+    if (event.type === "put" && event.entry.version === 1) this.created += 1;
+    const last = this.#unapplied.at(-1);
+    if (last?.revision === revision) last.bytes += value?.length ?? 0;
+    else this.#unapplied.push({ revision, bytes: value?.length ?? 0, at: performance.now() });
+  }
+
+  #set(key: string, value: string | undefined, revision: number): void {
+    if (key.startsWith(collectionsPrefix)) {
+      const name = key.slice(collectionsPrefix.length);
+      this.collectionsByUid.delete(this.collections.get(name)?.collection.uid ?? "");
+      this.collections.delete(name);
+      if (value === undefined) return;
+      const collection = decodeCollection({ key, value });
+      this.collections.set(name, { collection, version: 0 });
+      this.collectionsByUid.set(collection.uid, collection);
+      this.changed.set(collection.uid, revision);
+    } else if (key.startsWith(records.instancesPrefix)) {
+      const name = key.slice(records.instancesPrefix.length);
+      if (value === undefined) this.instances.delete(name);
+      else this.instances.set(name, JSON.parse(value) as records.Instance);
+    } else if (key === records.progressKey && value !== undefined) {
+      const { applied, backlogBytes } = JSON.parse(value) as records.Progress;
+      this.#backlogBytes = backlogBytes;
+      this.#unapplied = this.#unapplied.filter((change) => change.revision > applied);
+      this.applied.advance(applied);
+    } else if (key === records.secretKey) this.secret = value;
+    else if (key === records.pendingMovesKey) this.pendingMoves = Number(value ?? 0);
+    else if (key === importKey) this.importer = value;
+    else if (key.startsWith(droppedPrefix)) this.#onDropped();
+  }
+}

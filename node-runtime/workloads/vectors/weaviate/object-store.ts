@@ -1,0 +1,189 @@
+/** Writes, deletes and reads the objects of documents. Every operation is idempotent. */
+import { digestValue } from "../../../store/offloaded-store.ts";
+import { decodeDocument, toBytes } from "../layout.ts";
+import type { Collection } from "../types.ts";
+import { RestError, type WeaviateClient } from "./client.ts";
+import type { WeaviateDeps } from "./deps.ts";
+import { containsAny } from "./filters.ts";
+import type { SearchRequest } from "./generated/messages.ts";
+import * as methods from "./generated/methods.ts";
+import { defineClass, readValue, readVersion, toClassName, toObject, toUuid, type Version } from "./objects.ts";
+
+export interface VersionedValue extends Version {
+  readonly value: string;
+}
+
+export interface ExpectedValue extends Version {
+  readonly digest: string;
+}
+
+/** 100 of the largest documents fit into one gRPC message. */
+const objectsPerCall = 100;
+const timeoutMilliseconds = 60_000;
+
+export function* toChunks<Item>(items: readonly Item[], size = objectsPerCall): Generator<Item[]> {
+  for (let at = 0; at < items.length; at += size) yield items.slice(at, at + size);
+}
+
+function select(uid: string, uuids: readonly string[]): SearchRequest {
+  return {
+    collection: toClassName(uid),
+    consistency_level: "ONE",
+    uses_127_api: true,
+    limit: uuids.length,
+    filters: containsAny("_id", uuids),
+  };
+}
+
+export class ObjectStore {
+  readonly #deps: WeaviateDeps;
+  /** The UIDs of the collections whose class is known to exist. */
+  readonly #classes = new Set<string>();
+
+  constructor(deps: WeaviateDeps) {
+    this.#deps = deps;
+  }
+
+  /** A class starts with the replicas that the running instances can hold. The others are added later. */
+  async ensureClass(collection: Collection): Promise<void> {
+    if (this.#classes.has(collection.uid)) return;
+    const { pool, settings } = this.#deps;
+    const candidates = pool.expected.filter(({ name, state }) => state === "active" && pool.readiness(name) !== "down");
+    const factor = Math.max(1, Math.min(settings().weaviate.replicationFactor, candidates.length));
+    await pool.use((client) =>
+      client.rest("POST", "schema", defineClass(collection, settings(), factor)).catch((error: unknown) => {
+        if (!(error instanceof RestError && error.message.includes("already exists"))) throw error;
+      }),
+    );
+    this.#classes.add(collection.uid);
+  }
+
+  async put(collection: Collection, documents: readonly VersionedValue[]): Promise<void> {
+    for (const chunk of toChunks(documents)) {
+      await this.ensureClass(collection);
+      const objects = chunk.map((document) => toObject(collection.uid, document, document.value));
+      await this.#write(collection.uid, async (client, level, signal) => {
+        const request = { objects, consistency_level: level };
+        const [failure] = (await client.call(methods.batchObjects, request, timeoutMilliseconds, signal)).errors;
+        if (failure !== undefined) throw new Error(`Weaviate rejected a document: ${failure.error}`);
+      });
+    }
+  }
+
+  async delete(collection: Collection, versions: readonly Version[]): Promise<void> {
+    for (const chunk of toChunks(versions, 500)) {
+      await this.ensureClass(collection);
+      const request = { collection: toClassName(collection.uid), filters: containsAny("_id", chunk.map(toUuid)) };
+      await this.#write(collection.uid, async (client, level, signal) => {
+        const { failed } = await client.call(
+          methods.batchDelete,
+          { ...request, consistency_level: level },
+          timeoutMilliseconds,
+          signal,
+        );
+        if (failed !== "0") throw new Error(`Weaviate could not delete ${failed} documents`);
+      });
+    }
+  }
+
+  /** Returns the values that the replicas behind one instance have, and undefined for missing or corrupted ones. */
+  async readFrom(
+    client: WeaviateClient,
+    uid: string,
+    wanted: readonly ExpectedValue[],
+  ): Promise<(string | undefined)[]> {
+    const values: (string | undefined)[] = [];
+    for (const chunk of toChunks(wanted)) {
+      const uuids = chunk.map(toUuid);
+      const request = {
+        ...select(uid, uuids),
+        properties: { non_ref_properties: ["head"] },
+        metadata: { uuid: true, vector: true },
+      };
+      const { results } = await client.call(methods.search, request, timeoutMilliseconds);
+      const found = new Map(results.map((result) => [result.metadata.id, readValue(result)]));
+      for (const [at, { digest }] of chunk.entries()) {
+        const value = found.get(uuids[at] ?? "");
+        values.push(value !== undefined && digestValue(value) === digest ? value : undefined);
+      }
+    }
+    return values;
+  }
+
+  /** Like {@link readFrom}, and also checks that each vector is in the index. */
+  async inspect(
+    client: WeaviateClient,
+    uid: string,
+    wanted: readonly ExpectedValue[],
+  ): Promise<({ value: string; isIndexed: boolean } | undefined)[]> {
+    const values = await this.readFrom(client, uid, wanted);
+    const vectors = values.map((value) => (value === undefined ? null : decodeDocument(value).vector));
+    const unindexed = new Set(wanted.filter((_, at) => vectors[at] !== null).map(toUuid));
+    // A search with a narrow filter compares every match that the index has, so any query vector finds them all.
+    const near = { vector_bytes: toBytes(vectors.find(Boolean) ?? new Float32Array()) };
+    for (const uuids of toChunks([...unindexed])) {
+      const request = {
+        ...select(uid, uuids),
+        near_vector: near,
+        properties: { non_ref_properties: ["key"] },
+        metadata: { uuid: true },
+      };
+      for (const { metadata } of (await client.call(methods.search, request, timeoutMilliseconds)).results)
+        unindexed.delete(metadata.id);
+    }
+    return wanted.map((each, at) =>
+      values[at] === undefined ? undefined : { value: values[at], isIndexed: !unindexed.has(toUuid(each)) },
+    );
+  }
+
+  /** Asks the instances in turn, because a replica may be behind. @throws if none of them responds */
+  async read(uid: string, wanted: readonly ExpectedValue[]): Promise<(string | undefined)[]> {
+    const values = new Map<ExpectedValue, string | undefined>();
+    let failure = new Error("no Weaviate instance is ready");
+    for (const client of this.#deps.pool.ready) {
+      const missing = wanted.filter((each) => values.get(each) === undefined);
+      if (missing.length === 0) break;
+      try {
+        for (const [at, value] of (await this.readFrom(client, uid, missing)).entries()) {
+          values.set(missing[at] as ExpectedValue, value);
+        }
+      } catch (error) {
+        failure = error as Error;
+      }
+    }
+    if (values.size < wanted.length) throw failure;
+    return wanted.map((each) => values.get(each));
+  }
+
+  /** Lists all objects of a collection. */
+  async *scan(uid: string): AsyncGenerator<Version[], void> {
+    const request: SearchRequest = {
+      ...{ collection: toClassName(uid), consistency_level: "ONE", uses_127_api: true, limit: objectsPerCall },
+      ...{ properties: { non_ref_properties: ["key"] }, metadata: { uuid: true } },
+    };
+    for (let after = "00000000-0000-0000-0000-000000000000"; ;) {
+      const page = { ...request, after };
+      const { results } = await this.#deps.pool.use((client) => client.call(methods.search, page, timeoutMilliseconds));
+      const last = results.at(-1);
+      if (last === undefined) return;
+      yield results.map(readVersion);
+      after = last.metadata.id;
+    }
+  }
+
+  /** A search reads one replica, so a write waits for all replicas unless one of them is down. */
+  async #write(
+    uid: string,
+    work: (client: WeaviateClient, level: "ALL" | "QUORUM", signal: AbortSignal) => Promise<void>,
+  ): Promise<void> {
+    const { pool } = this.#deps;
+    try {
+      await pool.use((client) =>
+        work(client, pool.expected.length <= pool.ready.length ? "ALL" : "QUORUM", pool.outage),
+      );
+    } catch (error) {
+      this.#classes.delete(uid);
+      throw error;
+    }
+  }
+}

@@ -1,0 +1,119 @@
+/**
+ * Replaces documents in etcd with references, once Weaviate has them on disk. Weaviate acknowledges writes without fsync, so a
+ * change first waits for `vectors.weaviate.offload_after`, and is then read back.
+ *
+ * A crash can leave a replica with an object that is missing from its indexes. Weaviate neither detects that, nor indexes the
+ * same object again. So if an instance fails while changes are queued, their documents are written again as new revisions.
+ */
+import { formatReference, parseReference } from "../../../store/offloaded-store.ts";
+import type { Collection } from "../types.ts";
+import type { WeaviateDeps } from "./deps.ts";
+import { readEntries, replaceValues } from "./entries.ts";
+import type { ObjectStore } from "./object-store.ts";
+import type { Version } from "./objects.ts";
+import { toExpected, toVersionedValue } from "./reconcile.ts";
+
+/** Changes of one collection that have been sent to Weaviate. */
+export interface AppliedChanges {
+  readonly uid: string;
+  /** None of the changes is older. */
+  readonly since: number;
+  readonly written: readonly Version[];
+  readonly obsolete: readonly Version[];
+  readonly bytes: number;
+}
+
+interface Queued extends AppliedChanges {
+  readonly sentAt: number;
+  /** Aborted if an instance may have crashed since. */
+  readonly outage: AbortSignal;
+}
+
+export class Offloader {
+  /** The size of the queued documents. */
+  bytes = 0;
+  readonly #deps: WeaviateDeps;
+  readonly #objects: ObjectStore;
+  readonly #isReplicated: (uid: string) => boolean;
+  readonly #queue = new Set<Queued>();
+
+  /** @param isReplicated whether a majority of the replicas of each shard of a collection is up */
+  constructor(deps: WeaviateDeps, objects: ObjectStore, isReplicated: (uid: string) => boolean) {
+    this.#deps = deps;
+    this.#objects = objects;
+    this.#isReplicated = isReplicated;
+  }
+
+  /** The revision of the oldest queued change. Infinity if there is none. */
+  get oldest(): number {
+    let oldest = Infinity;
+    for (const { since } of this.#queue) oldest = Math.min(oldest, since);
+    return oldest;
+  }
+
+  /** @param outage the pool's signal from before the changes were sent, or an aborted one if that is unknown */
+  add(changes: AppliedChanges, outage: AbortSignal): void {
+    this.#queue.add({ ...changes, outage, sentAt: performance.now() });
+    this.bytes += changes.bytes;
+  }
+
+  /** Processes the changes that are due. @param onProgress called after each step */
+  async run(signal: AbortSignal, onProgress: () => Promise<void>): Promise<void> {
+    const { mirror, settings, pool } = this.#deps;
+    const dueBefore = performance.now() - settings().weaviate.offloadAfter;
+    const due = [...this.#queue].filter(({ sentAt, outage }) => sentAt <= dueBefore || outage.aborted);
+    for (const [uid, all] of Map.groupBy(due, (changes) => changes.uid)) {
+      for (const group of toGroups(all)) {
+        signal.throwIfAborted();
+        const collection = mirror.collectionsByUid.get(uid);
+        if (collection !== undefined && !this.#isReplicated(uid)) break;
+        const { outage } = pool;
+        if (collection !== undefined) await this.#settle(collection, group);
+        for (const changes of group) {
+          this.#queue.delete(changes);
+          this.bytes -= changes.bytes;
+          // These deletions have not waited yet.
+          if (changes.outage.aborted && changes.obsolete.length > 0)
+            this.add({ ...changes, written: [], bytes: 0 }, outage);
+        }
+        await onProgress();
+      }
+    }
+  }
+
+  async #settle(collection: Collection, group: readonly Queued[]): Promise<void> {
+    const { store, pool } = this.#deps;
+    const { uid } = collection;
+    // Deletes again, because a write that timed out may have arrived after the deletion.
+    await this.#objects.delete(
+      collection,
+      group.flatMap(({ obsolete }) => obsolete),
+    );
+    const written = new Map(
+      group.flatMap((changes) => changes.written).map((each) => [`${each.revision} ${each.id}`, each]),
+    );
+    const documents = (await readEntries(store, uid, [...written.values()])).flatMap((entry) =>
+      entry === undefined || parseReference(entry.value) !== undefined ? [] : [toVersionedValue(entry)],
+    );
+    const found = await pool.use((client) => this.#objects.readFrom(client, uid, documents.map(toExpected)));
+    const isSuspect = group.some(({ outage }) => outage.aborted);
+    const stored = new Set(isSuspect ? [] : documents.filter((_, at) => found[at] !== undefined));
+    await replaceValues(store, uid, documents, (document) =>
+      stored.has(document) ? formatReference(document.revision, document.value) : document.value,
+    );
+  }
+}
+
+/** Combines small changes, so that single writes are offloaded in batches. */
+function* toGroups(all: readonly Queued[]): Generator<Queued[]> {
+  let group: Queued[] = [];
+  let count = 0;
+  for (const changes of all) {
+    group.push(changes);
+    count += changes.written.length + changes.obsolete.length;
+    if (count < 100) continue;
+    yield group;
+    [group, count] = [[], 0];
+  }
+  if (group.length > 0) yield group;
+}

@@ -1,0 +1,40 @@
+/**
+ * The keys through which members coordinate their Weaviate instances (format version 2). They describe one cluster's hosts,
+ * so they are neither backed up nor replicated.
+ */
+import type { PutOperation } from "../../../store/store.ts";
+
+export const recordsPrefix = "vectors/weaviate/";
+
+/** The password of all instances. It exists once the first instance has bootstrapped Weaviate's Raft. */
+export const secretKey = `${recordsPrefix}secret`;
+export const progressKey = `${recordsPrefix}progress`;
+/** The number of replicas that still have to be copied, moved or removed. */
+export const pendingMovesKey = `${recordsPrefix}pending-moves`;
+export const instancesPrefix = `${recordsPrefix}instances/`;
+
+/** A Weaviate process with one data directory. A member that has lost the directory registers a new instance. */
+export interface Instance {
+  /** Its node name in Weaviate, and the name of its directory. */
+  readonly name: string;
+  readonly nodeId: string;
+  readonly host: string;
+  readonly port: number;
+  /** `joining`: not in Weaviate's Raft yet. `draining`: its replicas move away. `retired`: it never runs again. */
+  readonly state: "joining" | "active" | "draining" | "retired";
+  readonly diskFull: boolean;
+}
+
+/** How far the leader has got with the changes of documents. */
+export interface Progress {
+  /** Weaviate has all changes up to this revision. */
+  readonly applied: number;
+  /** The changes up to this revision have been verified and offloaded. */
+  readonly settled: number;
+  /** The size of the documents between the two. */
+  readonly backlogBytes: number;
+}
+
+export function putInstance(instance: Instance): PutOperation {
+  return { operation: "put", key: instancesPrefix + instance.name, value: JSON.stringify(instance) };
+}

@@ -1,0 +1,261 @@
+/** Makes Weaviate's members, replicas and classes follow the cluster. The leader runs `reconcile`; any node can read. */
+import { setTimeout as delay } from "node:timers/promises";
+import { ApiProblem } from "../../../http/problem.ts";
+import { documentKey } from "../layout.ts";
+import type { WeaviateDeps } from "./deps.ts";
+import { parseClassName, toClassName } from "./objects.ts";
+import { type Plan, planPlacement, type ShardReplicas, type Step } from "./placement.ts";
+import { type Instance, instancesPrefix, pendingMovesKey } from "./records.ts";
+
+interface ClassDefinition {
+  class: string;
+  replicationConfig: { factor: number };
+  vectorIndexConfig: { ef?: number };
+}
+
+/** A copy or a move that Weaviate is carrying out. */
+interface Transfer {
+  id: string;
+  collection: string;
+  shard: string;
+  sourceNode: string;
+  targetNode: string;
+  status: { state: string };
+}
+
+/** More would compete with searches and writes for the disks. */
+const maxTransfers = 8;
+
+/** Below the time limits of the request and of its callers. */
+const drainWaitMilliseconds = 10_000;
+
+export class Topology {
+  readonly #deps: WeaviateDeps;
+  /** The leader's copy of the shards, by class. An entry is dropped while its replicas change. */
+  readonly #shards = new Map<string, readonly ShardReplicas[]>();
+  /** The inputs of the last round that had nothing to do. */
+  #settledInputs = "";
+
+  constructor(deps: WeaviateDeps) {
+    this.#deps = deps;
+  }
+
+  /** Whether every member can read references, and a majority of the replicas of each shard is up. */
+  isReplicated(uid: string): boolean {
+    const { pool, cluster, settings } = this.#deps;
+    const members = cluster.members();
+    const majority = Math.floor(Math.min(settings().weaviate.replicationFactor, members.length) / 2) + 1;
+    const isUp = ({ replicas }: ShardReplicas): boolean =>
+      replicas.filter((name) => pool.readiness(name) === "ready").length >= majority;
+    const allRegistered = members.every((id) => pool.expected.some(({ nodeId }) => nodeId === id));
+    return allRegistered && this.#shards.get(toClassName(uid))?.every(isUp) === true;
+  }
+
+  /** Reads the shards of all collections, and plans the next steps. */
+  async inspect(): Promise<Plan & { shards: ShardReplicas[] }> {
+    const shards: ShardReplicas[] = [];
+    for (const definition of await this.#listClasses()) {
+      if (this.#isInUse(definition.class)) shards.push(...(await this.#readShards(definition.class)));
+    }
+    return { shards, ...this.#plan(shards) };
+  }
+
+  /** @throws ApiProblem unless the member can be removed without losing a replica that nothing replaces */
+  async drain(nodeId: string): Promise<void> {
+    const { mirror, pool } = this.#deps;
+    const instance = pool.expected.find((each) => each.nodeId === nodeId);
+    if (instance === undefined) return;
+    const { name } = instance;
+    const refuse = (reason: string): ApiProblem =>
+      new ApiProblem(
+        "conflict",
+        `${nodeId} cannot be removed: ${reason}. Start the members that are down, or set force to accept the loss of documents`,
+      );
+    const inspect = (): ReturnType<Topology["inspect"]> =>
+      this.inspect().catch((error: unknown) => {
+        throw refuse(`the replicas cannot be listed (${(error as Error).message})`);
+      });
+    if (pool.readiness(name) !== "ready") {
+      const isLast = ({ replicas }: ShardReplicas): boolean =>
+        replicas.includes(name) && !replicas.some((other) => pool.readiness(other) === "ready");
+      const count = (await inspect()).shards.filter(isLast).length;
+      if (count > 0) throw refuse(`it is down, and ${count} of its shards have no other replica that is up`);
+      return;
+    }
+    await mirror.updateInstance(name, ({ state }) => (state === "active" ? { state: "draining" } : undefined));
+    const deadline = performance.now() + drainWaitMilliseconds;
+    while (mirror.instances.has(name) && performance.now() < deadline) await delay(100);
+    if (!mirror.instances.has(name)) return;
+    const { shards, blocked } = await inspect();
+    const count = (list: readonly ShardReplicas[]): number =>
+      list.filter(({ replicas }) => replicas.includes(name)).length;
+    if (count(blocked) > 0) throw refuse(`${count(blocked)} of its replicas have no member to move to`);
+    const detail = `${nodeId} still has ${count(shards)} replicas, which are moving to the other members; repeat the request`;
+    throw new ApiProblem("member-draining", detail, { headers: { "retry-after": "1" } });
+  }
+
+  /** Forgets what another leader may have changed. */
+  reset(): void {
+    this.#shards.clear();
+    this.#settledInputs = "";
+  }
+
+  async reconcile(): Promise<void> {
+    const { mirror, pool, cluster, settings, store } = this.#deps;
+    const instances = [...mirror.instances.values()];
+    const inputs = JSON.stringify([
+      ...[instances.map(({ name, state }) => [name, state, pool.readiness(name)]), cluster.members()],
+      ...[[...mirror.collectionsByUid.keys()], settings().weaviate, settings().search.ef],
+    ]);
+    if (inputs === this.#settledInputs) return;
+    // A lost voter goes first, because it counts toward Weaviate's quorum.
+    for (const instance of instances)
+      if (this.#isGone(instance) && pool.readiness(instance.name) === "down") await this.#remove(instance);
+    const { classes, hasUnused } = await this.#deleteUnusedClasses();
+    const transfers = await this.#listTransfers();
+    for (const { class: name } of classes) {
+      if (!this.#shards.has(name) || transfers.changed.has(name)) this.#shards.set(name, await this.#readShards(name));
+    }
+    for (const definition of classes) await this.#configure(definition);
+    const shards = [...this.#shards.values()].flat();
+    const { running } = transfers;
+    const { steps, blocked } = this.#plan(shards);
+    const isFree = ({ className, shard }: Step): boolean =>
+      !running.some((each) => each.collection === className && each.shard === shard);
+    const next = steps.filter(isFree);
+    const pending = running.length + next.length + blocked.length;
+    if (pending !== mirror.pendingMoves)
+      await store.txn({ then: [{ operation: "put", key: pendingMovesKey, value: String(pending) }] });
+    // A plan that ignores transfers in flight would balance the same imbalance twice.
+    if (running.length === 0) for (const step of next.slice(0, maxTransfers)) await this.#start(step);
+    for (const instance of instances) {
+      const isEmpty = running.length === 0 && !shards.some(({ replicas }) => replicas.includes(instance.name));
+      if (isEmpty && (instance.state === "draining" || this.#isGone(instance))) await this.#remove(instance);
+    }
+    const isComplete = !hasUnused && classes.length === mirror.collectionsByUid.size;
+    if (isComplete && running.length + next.length === 0) this.#settledInputs = inputs;
+  }
+
+  #plan(shards: readonly ShardReplicas[]): Plan {
+    const { pool, settings } = this.#deps;
+    const ready = new Set(pool.expected.map(({ name }) => name).filter((name) => pool.readiness(name) === "ready"));
+    return planPlacement({
+      shards,
+      ready,
+      active: this.#listActive(),
+      replicationFactor: settings().weaviate.replicationFactor,
+    });
+  }
+
+  #listActive(): string[] {
+    // A joining instance may already have been given replicas of a new class.
+    const stays = (instance: Instance): boolean => instance.state !== "draining" && !this.#isGone(instance);
+    return [...this.#deps.mirror.instances.values()].filter(stays).map(({ name }) => name);
+  }
+
+  #isGone({ state, nodeId }: Instance): boolean {
+    return state === "retired" || !this.#deps.cluster.members().includes(nodeId);
+  }
+
+  #isInUse(className: string): boolean {
+    return this.#deps.mirror.collectionsByUid.has(parseClassName(className) ?? "");
+  }
+
+  #rest<Response>(method: string, path: string, body?: object): Promise<Response> {
+    return this.#deps.pool.use((client) => client.rest<Response>(method, path, body));
+  }
+
+  async #listClasses(): Promise<ClassDefinition[]> {
+    return (await this.#rest<{ classes: ClassDefinition[] | null }>("GET", "schema")).classes ?? [];
+  }
+
+  async #readShards(className: string): Promise<ShardReplicas[]> {
+    type Response = { shardingState: { shards: Omit<ShardReplicas, "className">[] } };
+    const { shardingState } = await this.#rest<Response>("GET", `replication/sharding-state?collection=${className}`);
+    return shardingState.shards
+      .map((shard) => ({ ...shard, className }))
+      .sort((left, right) => (left.shard < right.shard ? -1 : 1));
+  }
+
+  /** A class outlives its collection until the references to its objects have been deleted too. */
+  async #deleteUnusedClasses(): Promise<{ classes: ClassDefinition[]; hasUnused: boolean }> {
+    const { store, mirror } = this.#deps;
+    const all = await this.#listClasses();
+    const classes = all.filter((definition) => this.#isInUse(definition.class));
+    for (const definition of all) {
+      const uid = parseClassName(definition.class);
+      if (uid === undefined || classes.includes(definition)) continue;
+      this.#shards.delete(definition.class);
+      const { entries, revision } = await store.range({ prefix: documentKey(uid), keysOnly: true, limit: 1 });
+      await mirror.seen.reach(revision, AbortSignal.timeout(10_000));
+      if (entries.length === 0 && !this.#isInUse(definition.class))
+        await this.#rest("DELETE", `schema/${definition.class}`);
+    }
+    return {
+      classes,
+      hasUnused: all.some((each) => !classes.includes(each) && parseClassName(each.class) !== undefined),
+    };
+  }
+
+  /** Deletes the finished transfers, and those that cannot finish. @returns `changed`: the classes that had any */
+  async #listTransfers(): Promise<{ running: Transfer[]; changed: Set<string> }> {
+    const { pool } = this.#deps;
+    const all = (await this.#rest<Transfer[] | null>("GET", "replication/replicate/list")) ?? [];
+    const running: Transfer[] = [];
+    for (const transfer of all) {
+      const isOver = ["READY", "CANCELLED"].includes(transfer.status.state);
+      const isStuck = [transfer.sourceNode, transfer.targetNode].some((name) => pool.readiness(name) === "down");
+      if (!isOver && !isStuck) running.push(transfer);
+      else {
+        this.#shards.delete(transfer.collection);
+        await this.#rest("POST", "replication/replicate/force-delete", { id: transfer.id });
+      }
+    }
+    return { running, changed: new Set(all.map(({ collection }) => collection)) };
+  }
+
+  /** Weaviate's factor is the least number of replicas that it lets a shard have. */
+  async #configure(definition: ClassDefinition): Promise<void> {
+    const { weaviate, search } = this.#deps.settings();
+    const { class: name, replicationConfig, vectorIndexConfig } = definition;
+    const counts = this.#shards.get(name)?.map(({ replicas }) => replicas.length) ?? [];
+    const factor = Math.max(1, Math.min(weaviate.replicationFactor, this.#listActive().length, ...counts));
+    const ef = vectorIndexConfig.ef === undefined ? undefined : search.ef;
+    if (factor === replicationConfig.factor && ef === vectorIndexConfig.ef) return;
+    await this.#rest("PUT", `schema/${name}`, {
+      ...definition,
+      replicationConfig: { ...replicationConfig, factor },
+      vectorIndexConfig: { ...vectorIndexConfig, ef },
+    });
+  }
+
+  async #start(step: Step): Promise<void> {
+    const { className: collection, shard, source, type } = step;
+    this.#deps.log.info(step, "changing the replicas of a shard");
+    this.#shards.delete(collection);
+    if (type === "REMOVE") {
+      const plan = {
+        planId: crypto.randomUUID(),
+        collection,
+        shardScaleActions: { [shard]: { removeNodes: [source] } },
+      };
+      await this.#rest("POST", "replication/scale", plan);
+    } else
+      await this.#rest("POST", "replication/replicate", {
+        collection,
+        shard,
+        type,
+        sourceNode: source,
+        targetNode: step.target,
+      });
+  }
+
+  async #remove({ name }: Instance): Promise<void> {
+    const { pool, config, store, mirror, log } = this.#deps;
+    if (!mirror.instances.has(name)) return;
+    await pool.changePeer({ type: "RemovePeer", name }, config().vectors.weaviate.raftPort);
+    const { revision } = await store.txn({ then: [{ operation: "delete", key: instancesPrefix + name }] });
+    await mirror.seen.reach(revision, AbortSignal.timeout(10_000));
+    log.info({ instance: name }, "removed an instance from Weaviate's cluster");
+  }
+}

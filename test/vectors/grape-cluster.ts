@@ -1,0 +1,190 @@
+/** Test helpers: grape members with Weaviate from the bundle, and writers that remember what was acknowledged. */
+import assert from "node:assert/strict";
+import { readdir, readFile } from "node:fs/promises";
+import { join } from "node:path";
+import type { TestContext } from "node:test";
+import { setTimeout as delay } from "node:timers/promises";
+import { EtcdClient } from "../../node-runtime/store/etcd/client.ts";
+import { seededVector, VectorClient } from "../../node-runtime/workloads/vectors/testing/client.ts";
+import { WeaviateClient } from "../../node-runtime/workloads/vectors/weaviate/client.ts";
+import { RunningCluster } from "../support/running-cluster.ts";
+import { until } from "../support/until.ts";
+
+export const dimension = 16;
+
+export const documentOf = (seed: number) => ({
+  id: `d${seed}`,
+  content: `document ${seed}`,
+  metadata: { seed },
+  vector: seededVector(seed, dimension),
+});
+
+export const seedsOf = (first: number, count: number) => Array.from({ length: count }, (_, at) => first + at);
+
+export const batchOf = (first: number, count: number) => ({
+  documents: seedsOf(first, count).map(documentOf),
+});
+
+type Config = Record<string, object>;
+
+export interface ShardReport {
+  pending_moves: number;
+  shard_distribution: Record<string, { shards: number }>;
+  shards: { replicas: string[]; status: string; documents: number }[];
+}
+
+export class GrapeCluster {
+  readonly running: RunningCluster;
+
+  private constructor(running: RunningCluster) {
+    this.running = running;
+  }
+
+  /** Documents are offloaded after a second, so that the tests read them from Weaviate. */
+  static async create(t: TestContext, members: number, { vectors, ...config }: Config = {}): Promise<GrapeCluster> {
+    const options = { dimension, weaviate: { offload_after: "1s" }, ...vectors };
+    return new GrapeCluster(await RunningCluster.create(t, members, { system: "grape", vectors: options, ...config }));
+  }
+
+  static async start(t: TestContext, members: number, config?: Config): Promise<GrapeCluster> {
+    const cluster = await GrapeCluster.create(t, members, config);
+    await cluster.launch(...cluster.running.others());
+    return cluster;
+  }
+
+  async launch(...ids: string[]): Promise<void> {
+    for (const id of ids) this.running.launch(id);
+    await this.running.ready(ids);
+  }
+
+  client(id: string): VectorClient {
+    return new VectorClient(this.running.setup(id).url);
+  }
+
+  async shards(id: string): Promise<ShardReport> {
+    return (await this.running.expectOk(id, "/admin/stats/shards")) as unknown as ShardReport;
+  }
+
+  /** Waits until every shard has this many ready replicas, and nothing moves. */
+  untilPlaced(id: string, replicas: number): Promise<ShardReport> {
+    return until(`every shard has ${replicas} replicas`, 200_000, async () => {
+      const report = await this.shards(id);
+      const isPlaced = report.shards.every((shard) => shard.status === "ready" && shard.replicas.length === replicas);
+      return isPlaced && report.pending_moves === 0 ? report : assert.fail(JSON.stringify(report));
+    });
+  }
+
+  /** Reads keys directly from a member's etcd. */
+  async readEtcd(id: string, prefix: string): Promise<string[]> {
+    const client = new EtcdClient({ endpoints: [this.running.setup(id).engineUrl], timeoutMilliseconds: 5_000 });
+    try {
+      return (await client.range({ key: prefix, range_end: `${prefix}\u00ff` })).kvs.map(({ value }) =>
+        value.toString(),
+      );
+    } finally {
+      client.close();
+    }
+  }
+
+  /** Waits until etcd has only references, so that Weaviate has the only copies. */
+  async untilOffloaded(id: string): Promise<void> {
+    await until("all documents are offloaded", 120_000, async () => {
+      const values = await this.readEtcd(id, "vectors/documents/");
+      return (values.length > 0 && values.every((value) => value.startsWith("@"))) || undefined;
+    });
+  }
+
+  /** @param password default: the cluster's */
+  async connectWeaviate(id: string, password?: string): Promise<WeaviateClient> {
+    const port = this.running.setup(id).ports.weaviate;
+    const [secret = ""] = await this.readEtcd(id, "vectors/weaviate/secret");
+    return new WeaviateClient({ host: `127.1.${port >> 8}.${port & 255}`, port }, password ?? secret);
+  }
+
+  async weaviatePid(id: string): Promise<number> {
+    const text = await readFile(join(this.running.setup(id).dataDirectory, "vector-store", "server.pid"), "utf8");
+    return Number(/\d+/.exec(text)?.[0]);
+  }
+
+  async weaviateDirectory(id: string): Promise<string> {
+    const home = join(this.running.setup(id).dataDirectory, "vector-store");
+    return join(home, (await readdir(home)).find((name) => name.startsWith(id)) ?? "");
+  }
+
+  async repair(id: string): Promise<{ state: string; checked?: number; repaired?: number; error?: string }> {
+    await this.running.expectOk(id, "/admin/cluster/repair", { method: "POST", body: { repair_type: "full_sync" } });
+    return until("the repair ends", 120_000, async () => {
+      const index = (await this.running.expectOk(id, "/admin/cluster/repair-status"))["index"] as { state: string };
+      return index.state === "running" ? undefined : index;
+    });
+  }
+}
+
+/** Clients that write batches to any of the nodes until they are stopped. */
+export class Writers {
+  readonly acknowledged: number[] = [];
+  readonly #stop = new AbortController();
+  readonly #loops: Promise<void>[];
+  #next: number;
+
+  constructor(t: TestContext, clients: () => VectorClient[], count: number, pause: number, first = 1_000_000) {
+    this.#next = first;
+    this.#loops = Array.from({ length: count }, (_, writer) => this.#write(clients, writer, pause));
+    t.after(() => {
+      this.#stop.abort();
+    });
+  }
+
+  /** Waits for this many further documents. */
+  async untilWritten(count: number): Promise<void> {
+    const goal = this.acknowledged.length + count;
+    await until(`${count} documents are acknowledged`, 120_000, () =>
+      Promise.resolve(this.acknowledged.length >= goal || undefined),
+    );
+  }
+
+  async stop(): Promise<number[]> {
+    this.#stop.abort();
+    await Promise.all(this.#loops);
+    return this.acknowledged;
+  }
+
+  async #write(clients: () => VectorClient[], writer: number, pause: number): Promise<void> {
+    for (let round = writer; !this.#stop.signal.aborted; round += 1) {
+      const size = writer === 0 ? 20 : 2;
+      const batch = batchOf((this.#next += size) - size, size);
+      const all = clients();
+      const response = await all[round % all.length]?.send("POST", "documents/batch", batch).catch(() => undefined);
+      if (response?.status === 200) this.acknowledged.push(...batch.documents.map(({ metadata }) => metadata.seed));
+      await delay(pause);
+    }
+  }
+}
+
+/** Each document must be found by its own vector. A replica that was down may take a minute to catch up. */
+export async function assertFound(client: VectorClient, seeds: readonly number[]): Promise<void> {
+  let missing = seeds;
+  await until("every document is found by its own vector", 60_000, async () => {
+    const still: number[] = [];
+    for (let at = 0; at < missing.length; at += 8) {
+      const chunk = missing.slice(at, at + 8);
+      const found = await Promise.all(
+        chunk.map((seed) => client.searchIds({ vector: documentOf(seed).vector, top_k: 1 }).catch((): string[] => [])),
+      );
+      still.push(...chunk.filter((seed, index) => found[index]?.[0] !== `d${seed}`));
+    }
+    missing = still;
+    return (
+      missing.length === 0 ||
+      assert.fail(`${missing.length} of ${seeds.length} are missing: ${missing.slice(0, 5).join()}`)
+    );
+  });
+  for (const seed of seeds.filter((_, at) => at % 50 === 0)) {
+    // A load balancer may still be limiting the rate.
+    const { body } = await until("a response", 30_000, async () => {
+      const response = await client.send("GET", `documents/d${seed}`);
+      return response.status === 429 ? undefined : response;
+    });
+    assert.equal(body["content"], `document ${seed}`);
+  }
+}

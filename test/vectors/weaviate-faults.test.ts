@@ -1,0 +1,181 @@
+/** Three members with Weaviate: crashes, a stale replica, a power failure, and the ports. */
+import assert from "node:assert/strict";
+import { cp, readFile, rename, rm } from "node:fs/promises";
+import { test } from "node:test";
+import { setTimeout as delay } from "node:timers/promises";
+import * as methods from "../../node-runtime/workloads/vectors/weaviate/generated/methods.ts";
+import { runProcess } from "../backups/restore-support.ts";
+import { run } from "../support/command.ts";
+import { timed, until } from "../support/until.ts";
+import { assertFound, batchOf, documentOf, GrapeCluster, seedsOf, Writers } from "./grape-cluster.ts";
+
+const ids = ["node-1", "node-2", "node-3"];
+
+test("every acknowledged document is found by its own vector after 20 kills in the middle of batches", async (t) => {
+  const cluster = await GrapeCluster.start(t, 3);
+  const { running } = cluster;
+  const writers = new Writers(t, () => ids.map((id) => cluster.client(id)), 8, 600);
+  for (let kill = 0; kill < 20; kill += 1) {
+    await writers.untilWritten(50);
+    const id = ids[kill % 3] ?? "";
+    if (kill % 4 === 1) {
+      process.kill(await cluster.weaviatePid(id), "SIGKILL");
+      await writers.untilWritten(20);
+      await cluster.untilPlaced(id, 3);
+      continue;
+    }
+    const victims = kill % 4 === 3 ? ids : [kill % 4 === 0 ? await running.leader() : id];
+    await Promise.all(victims.map((victim) => running.kill(victim)));
+    if (victims.length === 1) await timed(t, `writes resume without ${victims.join()}`, () => writers.untilWritten(40));
+    await cluster.launch(...victims);
+  }
+  const acknowledged = await writers.stop();
+  await cluster.untilOffloaded("node-1");
+  for (const id of ids) await assertFound(cluster.client(id), acknowledged);
+  assert.equal((await cluster.repair("node-1")).state, "completed");
+  t.diagnostic(`${acknowledged.length} documents acknowledged`);
+});
+
+test("a member that was down or frozen catches up, and deleted documents stay deleted", async (t) => {
+  const cluster = await GrapeCluster.start(t, 3);
+  const { running } = cluster;
+  const [first, third] = [cluster.client("node-1"), cluster.client("node-3")];
+  await first.post("documents/batch", batchOf(0, 300));
+  for (let round = 0; round < 20; round += 1) {
+    await first.post("documents", { id: "latest", content: `marker ${round}` });
+    assert.deepEqual(await third.searchIds({ query: `marker` }), ["latest"]);
+    assert.deepEqual(await third.searchIds({ query: `${round}`, filter: { seed: { $exists: false } } }), ["latest"]);
+  }
+  await cluster.untilOffloaded("node-1");
+
+  await running.kill("node-3");
+  await until(
+    "a leader",
+    30_000,
+    async () => (await first.send("DELETE", "documents/latest")).status < 500 || undefined,
+  );
+  assert.equal((await first.post("documents/delete", { filter: { seed: { $lt: 100 } } }))["deleted"], 100);
+  await first.post("documents/batch", batchOf(0, 50));
+  await cluster.untilOffloaded("node-1");
+  await cluster.launch("node-3");
+  // A read by ID is never stale.
+  assert.equal((await third.send("GET", "documents/d70")).status, 404);
+  assert.equal((await third.send("GET", "documents/d7")).status, 200);
+  const expected = seedsOf(0, 50)
+    .map((seed) => `d${seed}`)
+    .sort();
+  const search = { query: "document", filter: { seed: { $lt: 100 } }, top_k: 200 };
+  await timed(t, "searches on the returned member are current", () =>
+    until("node-3 has caught up", 60_000, async () => {
+      for (const id of ids) {
+        assert.deepEqual((await cluster.client(id).searchIds({ ...search, consistency: "all" })).sort(), expected);
+        assert.equal((await cluster.client(id).send("GET", "collections/default")).body["documents"], 250);
+      }
+      return true;
+    }),
+  );
+  assert.deepEqual(await cluster.repair("node-3"), {
+    node_id: "node-3",
+    state: "completed",
+    checked: 250,
+    repaired: 0,
+  });
+
+  const frozen = await cluster.weaviatePid("node-2");
+  process.kill(frozen, "SIGSTOP");
+  await timed(t, "a write while a replica is frozen", () => first.post("documents/batch", batchOf(1_000, 10)));
+  await assertFound(cluster.client("node-2"), seedsOf(1_000, 10));
+  await delay(10_000);
+  process.kill(frozen, "SIGCONT");
+  await cluster.untilPlaced("node-2", 3);
+  await assertFound(cluster.client("node-2"), seedsOf(1_000, 10));
+
+  await Promise.all([running.kill("node-1"), running.kill("node-2")]);
+  await delay(10_000);
+  const nearest = { vector: documentOf(7).vector, top_k: 1 };
+  assert.ok((await third.send("POST", "search", nearest)).status >= 503);
+  assert.deepEqual(await third.searchIds({ ...nearest, consistency: "one" }), ["d7"]);
+
+  await running.stop("node-3");
+  const recovery = await runProcess(
+    "recover",
+    "force-single",
+    "--config",
+    running.setup("node-3").file,
+    "--no-start",
+    "--yes",
+  );
+  assert.equal(recovery.code, 0, recovery.errors);
+  await cluster.launch("node-3");
+  await cluster.untilPlaced("node-3", 1);
+  await third.post("documents/batch", batchOf(2_000, 10));
+  await assertFound(third, [...seedsOf(0, 50), ...seedsOf(100, 200), ...seedsOf(2_000, 10)]);
+});
+
+test("acknowledged writes survive a power failure that discards what Weaviate has not synced", async (t) => {
+  const cluster = await GrapeCluster.start(t, 3, { vectors: { weaviate: { offload_after: "10m" } } });
+  const { running } = cluster;
+  const client = cluster.client("node-1");
+  await client.post("documents/batch", batchOf(0, 100));
+  const directories = await Promise.all(ids.map((id) => cluster.weaviateDirectory(id)));
+  await timed(t, "graceful stop", () => Promise.all(ids.map((id) => running.stop(id))));
+  for (const directory of directories) await cp(directory, `${directory}.synced`, { recursive: true });
+  await cluster.launch(...ids);
+  await client.post("documents/batch", batchOf(100, 100));
+  await client.post("documents/delete", { ids: ["d0"] });
+  await Promise.all(ids.map((id) => running.kill(id)));
+  for (const directory of directories) {
+    await rm(directory, { recursive: true });
+    await rename(`${directory}.synced`, directory);
+  }
+  await cluster.launch(...ids);
+  await assertFound(client, seedsOf(1, 199));
+  assert.notDeepEqual(await client.searchIds({ vector: documentOf(0).vector, top_k: 1 }), ["d0"]);
+});
+
+test("only the documented ports are open, none serves documents without the password, and lost documents are reported", async (t) => {
+  const cluster = await GrapeCluster.start(t, 1);
+  const client = cluster.client("node-1");
+  await client.post("documents/batch", batchOf(0, 3));
+  await cluster.untilOffloaded("node-1");
+  const pid = await cluster.weaviatePid("node-1");
+  const [owner, stranger] = [await cluster.connectWeaviate("node-1"), await cluster.connectWeaviate("node-1", "wrong")];
+  const { host, port } = owner;
+  const sockets = (await run("ss", ["-Hltunp"])).split("\n").filter((line) => line.includes(`pid=${pid},`));
+  assert.deepEqual(
+    sockets
+      .map((line) =>
+        line
+          .split(/\s+/)
+          .filter((_, at) => at === 0 || at === 4)
+          .join(" "),
+      )
+      .sort(),
+    [
+      ...[`tcp ${host}:${port}`, `tcp *:${port + 1}`, `tcp ${host}:${port + 2}`, `udp ${host}:${port + 2}`],
+      ...[`tcp *:${port + 3}`, `tcp ${host}:8300`, `tcp ${host}:8301`],
+    ].sort(),
+  );
+  const [secret = ""] = await cluster.readEtcd("node-1", "vectors/weaviate/secret");
+  const { objects } = await owner.rest<{ objects: { class: string; id: string }[] }>("GET", "objects");
+  const [{ class: collection, id } = { class: "", id: "" }] = objects;
+  assert.equal((await fetch(`http://${host}:${port}/v1/objects`)).status, 401);
+  assert.equal((await fetch(`http://${host}:${port + 3}/indices/${collection}/shards/x/objects/${id}`)).status, 401);
+  await assert.rejects(stranger.call(methods.search, { collection, uses_127_api: true }, 5_000), /auth/i);
+  assert.ok(!(await readFile(`/proc/${pid}/cmdline`, "utf8")).includes(secret));
+
+  await owner.rest("DELETE", `objects/${collection}/${id}`);
+  const statuses = await Promise.all(
+    [0, 1, 2].map(async (seed) => (await client.send("GET", `documents/d${seed}`)).status),
+  );
+  assert.deepEqual(
+    statuses.toSorted((left, right) => left - right),
+    [200, 200, 503],
+  );
+  assert.match(
+    (await cluster.repair("node-1")).error ?? "",
+    /no reachable replica has these documents: 1 in collection default \("d\d"\)/,
+  );
+  await client.post("documents/batch", batchOf(0, 3));
+  assert.equal((await cluster.repair("node-1")).state, "completed");
+});

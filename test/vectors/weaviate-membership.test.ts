@@ -1,0 +1,131 @@
+/** Members with Weaviate are replaced, added and removed while clients write and search. */
+import assert from "node:assert/strict";
+import { rm } from "node:fs/promises";
+import { test, type TestContext } from "node:test";
+import { setTimeout as delay } from "node:timers/promises";
+import { timed, until } from "../support/until.ts";
+import { assertFound, batchOf, documentOf, GrapeCluster, Writers } from "./grape-cluster.ts";
+
+const initial = Array.from({ length: 500 }, (_, seed) => seed);
+
+/** Searches for old documents until the test ends. @returns the counts so far */
+function searchContinuously(t: TestContext, cluster: GrapeCluster, id: string) {
+  const counts = { found: 0, failed: 0, wrong: 0 };
+  const stop = new AbortController();
+  t.after(() => {
+    stop.abort();
+  });
+  void (async () => {
+    for (let seed = 0; !stop.signal.aborted; seed = (seed + 7) % initial.length) {
+      const search = { vector: documentOf(seed).vector, top_k: 1 };
+      const found = await cluster
+        .client(id)
+        .searchIds(search)
+        .catch(() => undefined);
+      counts[found === undefined ? "failed" : found[0] === `d${seed}` ? "found" : "wrong"] += 1;
+      await delay(100);
+    }
+  })();
+  return counts;
+}
+
+async function remove(cluster: GrapeCluster, through: string, id: string): Promise<void> {
+  await until(`${id} is removed`, 200_000, async () => {
+    const request = { method: "POST", body: { node_id: id }, timeout: 30_000 };
+    const { status, body } = await cluster.running.request(through, "/admin/cluster/remove-node", request);
+    return status === 200 || assert.fail(JSON.stringify(body));
+  });
+  await cluster.running.kill(id);
+}
+
+async function add(cluster: GrapeCluster, through: string): Promise<void> {
+  const { running } = cluster;
+  const setup = await running.cluster.addSetup();
+  const body = { node_id: setup.id, address: `127.0.0.1:${setup.ports.peer}` };
+  await running.expectOk(through, "/admin/cluster/add-node", { method: "POST", body });
+  await setup.write({ cluster: { peers: [], join_address: running.setup(through).url } });
+  await cluster.launch(setup.id);
+}
+
+test("a member that has lost its disk gets its replicas back, and the cluster shrinks to one member", async (t) => {
+  const cluster = await GrapeCluster.start(t, 3);
+  const { running } = cluster;
+  await cluster.client("node-1").post("documents/batch", batchOf(0, initial.length));
+  await cluster.untilOffloaded("node-1");
+  const writers = new Writers(t, () => [cluster.client("node-1")], 8, 1_500);
+  const searches = searchContinuously(t, cluster, "node-1");
+  await running.kill("node-2");
+  await rm(running.setup("node-2").dataDirectory, { recursive: true });
+  await until("a collection is created", 60_000, () =>
+    cluster.client("node-1").post("collections", { name: "meanwhile" }),
+  );
+  await cluster.launch("node-2");
+  // Its searches go to the other replicas until it has its own.
+  for (const seed of initial.slice(0, 50)) {
+    assert.deepEqual(await cluster.client("node-2").searchIds({ vector: documentOf(seed).vector, top_k: 1 }), [
+      `d${seed}`,
+    ]);
+  }
+  await timed(t, "the replicas are back", () => cluster.untilPlaced("node-1", 3));
+
+  await timed(t, "two members are removed", async () => {
+    await remove(cluster, "node-2", "node-3");
+    await remove(cluster, "node-2", "node-1");
+  });
+  assert.ok(searches.found > 0 && searches.wrong === 0, JSON.stringify(searches));
+  const acknowledged = await writers.stop();
+  await cluster.untilPlaced("node-2", 1);
+  await running.kill("node-2");
+  await cluster.launch("node-2");
+  await assertFound(cluster.client("node-2"), [...initial, ...acknowledged]);
+  await cluster.client("node-2").post("collections", { name: "afterwards" });
+  assert.equal((await cluster.repair("node-2")).state, "completed");
+});
+
+for (const replicas of [1, 3]) {
+  test(`shards with ${replicas} replicas spread to a new member, and move off a removed one`, async (t) => {
+    const cluster = await GrapeCluster.start(t, 3, { vectors: { shards: { count: 4 }, replication_factor: replicas } });
+    const { running } = cluster;
+    await cluster.client("node-2").post("documents/batch", batchOf(0, initial.length));
+    await cluster.untilOffloaded("node-2");
+    const writers = new Writers(t, () => [cluster.client("node-2"), cluster.client("node-3")], 8, 1_500);
+    const searches = searchContinuously(t, cluster, "node-3");
+    await add(cluster, "node-2");
+    const body = { strategy: "even_distribution" };
+    assert.equal(
+      (await running.expectOk("node-2", "/admin/cluster/rebalance", { method: "POST", body }))["state"],
+      "rebalancing",
+    );
+    const { shard_distribution: distribution } = await timed(t, "rebalancing", () =>
+      cluster.untilPlaced("node-2", replicas),
+    );
+    assert.deepEqual(
+      Object.values(distribution).map(({ shards }) => shards),
+      [replicas, replicas, replicas, replicas],
+    );
+    assert.equal((await running.expectOk("node-4", "/admin/cluster/rebalance-status"))["state"], "balanced");
+
+    await timed(t, "draining", () => remove(cluster, "node-2", "node-1"));
+    await cluster.untilPlaced("node-2", replicas);
+    const acknowledged = await writers.stop();
+    t.diagnostic(`searches: ${JSON.stringify(searches)}`);
+    assert.equal(searches.wrong, 0);
+    await cluster.untilOffloaded("node-2");
+    await assertFound(cluster.client("node-4"), [...initial, ...acknowledged]);
+    assert.equal((await cluster.repair("node-4")).state, "completed");
+    if (replicas > 1) return;
+
+    await running.kill("node-4");
+    await running.leader(["node-2", "node-3"]);
+    await until("the removal is refused", 30_000, async () => {
+      const { detail } = await running.expectError("node-2", "/admin/cluster/remove-node", {
+        method: "POST",
+        body: { node_id: "node-4" },
+      });
+      return detail.includes("no other replica") || assert.fail(detail);
+    });
+    // A search that cannot reach a shard must not return the results of the others.
+    await delay(10_000);
+    assert.equal((await cluster.client("node-2").send("POST", "search", { vector: documentOf(1).vector })).status, 503);
+  });
+}
