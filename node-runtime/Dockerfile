@@ -1,4 +1,4 @@
-# The images of quorumkit: `node` with etcd inside, and `load-balancer` with nginx. `npx quorumkit images` makes both; it puts
+# The images of quorumkit: `node` with etcd and Weaviate, and `load-balancer` with nginx. `npx quorumkit images` makes both; it puts
 # together what they are built from (toolchain/image/context.ts) and runs, for each of them:
 #
 #   docker build --target node -t quorumkit/node:0.1.0 dist/image
@@ -16,9 +16,10 @@
 # name the base by its digest, and an archive of one day: --build-arg BASE=debian@sha256:… --build-arg SNAPSHOT=20260901T000000Z
 ARG BASE=debian:bookworm-slim
 
-# What changes seldom: Debian, Node.js and etcd, a layer each.
+# What changes seldom: Debian, Node.js, etcd and the cluster engines, a layer each.
 FROM ${BASE} AS system
 COPY bin /build/bin
+COPY engines /build/engines
 COPY scripts /build/scripts
 # setpriv lets etcd end with its node. There is no useradd in here because it writes the day into /etc/shadow.
 RUN layer=/build/layers/debian \
@@ -29,6 +30,7 @@ RUN install -D --mode=0755 /build/bin/node /build/layers/node/usr/local/bin/node
  && for name in etcd etcdctl etcdutl; do \
       install -D --mode=0755 "/build/bin/$name" "/build/layers/etcd/usr/local/bin/$name"; \
     done \
+ && install -D --mode=0755 --target-directory=/build/layers/engines/usr/local/bin /build/engines/* \
  && sh /build/scripts/fix-times.sh 0 /build/layers
 
 # What changes with each version of the program.
@@ -59,6 +61,7 @@ LABEL org.opencontainers.image.title="quorumkit node" \
 COPY --from=system /build/layers/debian/ /
 COPY --from=system /build/layers/node/ /
 COPY --from=system /build/layers/etcd/ /
+COPY --from=system /build/layers/engines/ /
 COPY --from=application /build/layers/application/ /
 ENV PATH=/usr/local/bin:/usr/bin:/bin NODE_ENV=production
 USER 10001:10001

@@ -14,7 +14,14 @@ import {
 import { dirname, join } from "node:path";
 import process from "node:process";
 import { pathToFileURL } from "node:url";
-import { Problem, ensureEtcd, ensureNode, toolchainDirectory } from "../installer/scripts.ts";
+import {
+  Problem,
+  engineTools,
+  ensureEngine,
+  ensureEtcd,
+  ensureNode,
+  toolchainDirectory,
+} from "../installer/scripts.ts";
 import type { Inventory } from "./sbom/cyclonedx.ts";
 import { mergeInventories } from "./sbom/document.ts";
 import { describeGoProgram, describeNode } from "./sbom/programs.ts";
@@ -54,7 +61,14 @@ export async function createBuildContext(folder: string, parts: string = package
     linkOrCopy(program.file, join(folder, "bin", program.name));
     return describeGoProgram(program.name, program.file, program.version, program.description);
   });
-  writeInventory(join(folder, "node.json"), [...common, ...etcd]);
+  mkdirSync(join(folder, "engines"));
+  const engines: Inventory[] = [];
+  for (const tool of engineTools.filter(({ inNodeImage }) => inNodeImage === true)) {
+    const file = await ensureEngine(tool);
+    linkOrCopy(file, join(folder, "engines", tool.name));
+    engines.push(describeGoProgram(tool.name, file, tool.version, `${tool.title}, the cluster engine of a workload`));
+  }
+  writeInventory(join(folder, "node.json"), [...common, ...etcd, ...engines]);
 }
 
 /** Copies the prebuilt parts in the published package, or builds them in a checkout. */

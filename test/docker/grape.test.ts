@@ -1,0 +1,50 @@
+/** The grape-compose stack on a real Docker daemon: a single node grows to three members with Weaviate. */
+import { layer } from "@quorumkit/schema";
+import assert from "node:assert/strict";
+import { test } from "node:test";
+import { VectorClient } from "../../node-runtime/workloads/vectors/testing/client.ts";
+import { buildImages, provideDocker } from "../support/docker.ts";
+import { imageKinds, provideImages } from "../support/images.ts";
+import { timed, until } from "../support/until.ts";
+import { assertFound, batchOf, dimension, seedsOf } from "../vectors/grape-cluster.ts";
+import { ComposeStack } from "./compose-stack.ts";
+
+/** Monitoring is off, because the coordinator tests cover it. */
+const options = {
+  observability: Object.fromEntries(
+    ["prometheus", "alertmanager", "grafana", "node_exporter", "nginx_exporter"].map((name) => [
+      name,
+      { enabled: false },
+    ]),
+  ),
+  vectors: { dimension, weaviate: { offload_after: "1s" } },
+};
+
+test("documents written through the load balancer survive the growth to three members, and the loss of one", async (t) => {
+  await using resources = new AsyncDisposableStack();
+  const docker = await provideDocker();
+  resources.defer(() => docker.stop());
+  await buildImages(docker);
+  await provideImages(docker, [...imageKinds]);
+  const compose = await ComposeStack.open(docker, {
+    name: "grape-compose",
+    subnet: "10.213.97.0/24",
+    gateway: "10.213.97.1",
+  });
+  resources.defer(() => compose.remove());
+  const client = new VectorClient(compose.balancer);
+  const write = (first: number) =>
+    until("a batch is written", 30_000, () => client.post("documents/batch", batchOf(first, 100)));
+
+  await timed(t, "one member", () => compose.up(layer(options, { members: 1 })));
+  await write(0);
+  await compose.stack.destroy();
+  assert.match(await compose.preview(options), /Weaviate has no TLS between members/);
+  await timed(t, "three members", () => compose.up(options));
+  await write(100);
+  await assertFound(client, seedsOf(0, 200));
+
+  await docker.docker("kill", compose.container("grape-1"));
+  await write(200);
+  await assertFound(client, seedsOf(0, 300));
+});
