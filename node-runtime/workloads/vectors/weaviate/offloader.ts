@@ -3,7 +3,8 @@
  * change first waits for `vectors.weaviate.offload_after`, and is then read back.
  *
  * A crash can leave a replica with an object that is missing from its indexes. Weaviate neither detects that, nor indexes the
- * same object again. So if an instance fails while changes are queued, their documents are written again as new revisions.
+ * same object again. So if an instance fails or a replica moves while changes are queued, their documents are written again as new
+ * revisions.
  */
 import { formatReference, parseReference } from "../../../store/offloaded-store.ts";
 import type { Collection } from "../types.ts";

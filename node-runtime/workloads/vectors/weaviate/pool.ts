@@ -27,7 +27,7 @@ export class InstancePool {
     this.#nodeId = nodeId;
   }
 
-  /** Aborts when the next instance stops responding. */
+  /** Aborts at the next event after which a replica may lack recent writes. */
   get outage(): AbortSignal {
     return this.#outage.signal;
   }
@@ -35,6 +35,11 @@ export class InstancePool {
   /** The instances that have joined Weaviate's Raft and are expected to run. */
   get expected(): Instance[] {
     return [...this.#mirror.instances.values()].filter(({ state }) => state === "active" || state === "draining");
+  }
+
+  reportOutage(): void {
+    this.#outage.abort();
+    this.#outage = new AbortController();
   }
 
   start(): void {
@@ -105,8 +110,7 @@ export class InstancePool {
     for (const [name, { client, readiness }] of before) {
       if (readiness === "down" || this.readiness(name) !== "down") continue;
       client.disconnect("the instance does not respond to health checks");
-      this.#outage.abort();
-      this.#outage = new AbortController();
+      this.reportOutage();
     }
   }
 }

@@ -18,6 +18,7 @@ interface Transfer {
   id: string;
   collection: string;
   shard: string;
+  type: string;
   sourceNode: string;
   targetNode: string;
   status: { state: string };
@@ -33,6 +34,8 @@ export class Topology {
   readonly #deps: WeaviateDeps;
   /** The leader's copy of the shards, by class. An entry is dropped while its replicas change. */
   readonly #shards = new Map<string, readonly ShardReplicas[]>();
+  /** The classes that have a replica in a `MOVE` transfer. */
+  #moving = new Set<string>();
   /** The inputs of the last round that had nothing to do. */
   #settledInputs = "";
 
@@ -40,13 +43,19 @@ export class Topology {
     this.#deps = deps;
   }
 
-  /** Whether every member can read references, and a majority of the replicas of each shard is up. */
+  /**
+   * Whether every member can read references, and a majority of the replicas of each shard is up. Weaviate can lose the writes
+   * that reach a replica while it moves, so that replica does not count.
+   */
   isReplicated(uid: string): boolean {
     const { pool, cluster, settings } = this.#deps;
     const members = cluster.members();
-    const majority = Math.floor(Math.min(settings().weaviate.replicationFactor, members.length) / 2) + 1;
+    const wanted = Math.min(settings().weaviate.replicationFactor, members.length);
+    const majority = Math.floor(wanted / 2) + 1;
+    const isMoving = this.#moving.has(toClassName(uid));
     const isUp = ({ replicas }: ShardReplicas): boolean =>
-      replicas.filter((name) => pool.readiness(name) === "ready").length >= majority;
+      replicas.filter((name) => pool.readiness(name) === "ready").length >= majority &&
+      !(isMoving && (wanted < 3 || replicas.length < 3));
     const allRegistered = members.every((id) => pool.expected.some(({ nodeId }) => nodeId === id));
     return allRegistered && this.#shards.get(toClassName(uid))?.every(isUp) === true;
   }
@@ -207,10 +216,12 @@ export class Topology {
       const isStuck = [transfer.sourceNode, transfer.targetNode].some((name) => pool.readiness(name) === "down");
       if (!isOver && !isStuck) running.push(transfer);
       else {
+        pool.reportOutage();
         this.#shards.delete(transfer.collection);
         await this.#rest("POST", "replication/replicate/force-delete", { id: transfer.id });
       }
     }
+    this.#moving = new Set(running.flatMap(({ type, collection }) => (type === "MOVE" ? [collection] : [])));
     return { running, changed: new Set(all.map(({ collection }) => collection)) };
   }
 
@@ -233,6 +244,7 @@ export class Topology {
     const { className: collection, shard, source, type } = step;
     this.#deps.log.info(step, "changing the replicas of a shard");
     this.#shards.delete(collection);
+    if (type === "MOVE") this.#moving.add(collection);
     if (type === "REMOVE") {
       const plan = {
         planId: crypto.randomUUID(),
