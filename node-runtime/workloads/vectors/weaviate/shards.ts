@@ -44,5 +44,5 @@ export async function describeShards(
       };
     });
   });
-  return { shards: described, pendingMoves: Math.max(mirror.pendingMoves, steps.length + blocked.length) };
+  return { shards: described, pendingMoves: Math.max(mirror.pendingMoves, steps.length, blocked.length) };
 }

@@ -66,7 +66,9 @@ export class Topology {
     for (const definition of await this.#listClasses()) {
       if (this.#isInUse(definition.class)) shards.push(...(await this.#readShards(definition.class)));
     }
-    return { shards, ...this.#plan(shards) };
+    // The steps include those that wait for an instance to become ready.
+    const { steps } = this.#plan(shards, () => true);
+    return { shards, steps, blocked: this.#plan(shards).blocked };
   }
 
   /** @throws ApiProblem unless the member can be removed without losing a replica that nothing replaces */
@@ -145,15 +147,19 @@ export class Topology {
     if (isComplete && running.length + next.length === 0) this.#settledInputs = inputs;
   }
 
-  #plan(shards: readonly ShardReplicas[]): Plan {
-    const { pool, settings } = this.#deps;
-    const ready = new Set(pool.expected.map(({ name }) => name).filter((name) => pool.readiness(name) === "ready"));
+  #plan(shards: readonly ShardReplicas[], isReady = (instance: Instance): boolean => this.#isReady(instance)): Plan {
+    const { mirror, settings } = this.#deps;
+    const ready = new Set([...mirror.instances.values()].filter(isReady).map(({ name }) => name));
     return planPlacement({
       shards,
       ready,
       active: this.#listActive(),
       replicationFactor: settings().weaviate.replicationFactor,
     });
+  }
+
+  #isReady({ name, state }: Instance): boolean {
+    return state !== "joining" && this.#deps.pool.readiness(name) === "ready";
   }
 
   #listActive(): string[] {
