@@ -20,6 +20,7 @@ import type { IndexQuery, IndexStats, IndexTotals, ListQuery } from "../local-in
 import { searchTimedOut, vectorProblem } from "../problems.ts";
 import type { VectorSettings } from "../settings.ts";
 import type { DocumentView } from "../types.ts";
+import { Availability } from "./availability.ts";
 import { Counts } from "./counts.ts";
 import type { WeaviateDeps } from "./deps.ts";
 import { readEntries } from "./entries.ts";
@@ -69,7 +70,7 @@ export class WeaviateEngine implements VectorEngine {
     this.#objects = new ObjectStore(deps);
     this.#reconciler = new Reconciler(deps, this.#objects);
     this.#topology = new Topology(deps);
-    this.#queries = new Queries(deps.pool);
+    this.#queries = new Queries(deps.pool, new Availability(deps, this.#topology));
     this.#counts = new Counts(deps);
   }
 

@@ -6,6 +6,7 @@ import { type Hit, rank, renderScores } from "../ranking.ts";
 import { DocumentList, renderDocument } from "../render.ts";
 import { tokenizeQuery } from "../tokenizer.ts";
 import type { Collection, DocumentView } from "../types.ts";
+import type { Availability } from "./availability.ts";
 import { containsAny, toFilters } from "./filters.ts";
 import type { Filters, SearchRequest, SearchResult } from "./generated/messages.ts";
 import * as methods from "./generated/methods.ts";
@@ -20,9 +21,11 @@ const keyAndHead = { non_ref_properties: ["key", "head"] };
 
 export class Queries {
   readonly #pool: InstancePool;
+  readonly #availability: Availability;
 
-  constructor(pool: InstancePool) {
+  constructor(pool: InstancePool, availability: Availability) {
     this.#pool = pool;
+    this.#availability = availability;
   }
 
   /** @param classEf the width that Weaviate uses unless more results are requested @returns a JSON array */
@@ -145,6 +148,7 @@ export class Queries {
   }
 
   async #run(uid: string, request: SearchRequest, timeout: number): Promise<SearchResult[]> {
+    await this.#availability.require(uid);
     request.collection = toClassName(uid);
     request.consistency_level = "ONE";
     request.uses_127_api = true;

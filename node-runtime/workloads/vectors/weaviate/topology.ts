@@ -64,7 +64,7 @@ export class Topology {
   async inspect(): Promise<Plan & { shards: ShardReplicas[] }> {
     const shards: ShardReplicas[] = [];
     for (const definition of await this.#listClasses()) {
-      if (this.#isInUse(definition.class)) shards.push(...(await this.#readShards(definition.class)));
+      if (this.#isInUse(definition.class)) shards.push(...(await this.readShards(definition.class)));
     }
     // The steps include those that wait for an instance to become ready.
     const { steps } = this.#plan(shards, () => true);
@@ -125,7 +125,7 @@ export class Topology {
     const { classes, hasUnused } = await this.#deleteUnusedClasses();
     const transfers = await this.#listTransfers();
     for (const { class: name } of classes) {
-      if (!this.#shards.has(name) || transfers.changed.has(name)) this.#shards.set(name, await this.#readShards(name));
+      if (!this.#shards.has(name) || transfers.changed.has(name)) this.#shards.set(name, await this.readShards(name));
     }
     for (const definition of classes) await this.#configure(definition);
     const shards = [...this.#shards.values()].flat();
@@ -184,7 +184,7 @@ export class Topology {
     return (await this.#rest<{ classes: ClassDefinition[] | null }>("GET", "schema")).classes ?? [];
   }
 
-  async #readShards(className: string): Promise<ShardReplicas[]> {
+  async readShards(className: string): Promise<ShardReplicas[]> {
     type Response = { shardingState: { shards: Omit<ShardReplicas, "className">[] } };
     const { shardingState } = await this.#rest<Response>("GET", `replication/sharding-state?collection=${className}`);
     return shardingState.shards
