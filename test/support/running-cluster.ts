@@ -387,7 +387,13 @@ export class RunningCluster {
     if (pid !== undefined && node.process.exitCode === null && node.process.signalCode === null) {
       const children = (await readFile(`/proc/${pid}/task/${pid}/children`, "utf8").catch(() => "")).split(" ");
       node.process.kill("SIGKILL");
-      for (const child of children.filter(Boolean)) process.kill(Number(child), "SIGKILL");
+      for (const child of children.filter(Boolean)) {
+        try {
+          process.kill(Number(child), "SIGKILL");
+        } catch {
+          // The etcd of a removed member exits on its own.
+        }
+      }
     }
     await node.ended;
     this.#nodes.delete(id);
