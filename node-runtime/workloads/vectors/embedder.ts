@@ -1,5 +1,5 @@
 /** The client of the OpenAI-compatible embedding endpoint. */
-import type { Agent } from "undici";
+import { Agent, request } from "undici";
 import { z } from "zod";
 import { parseJson } from "@quorumkit/schema/internal/kit/json.ts";
 import { ApiProblem } from "../../http/problem.ts";
@@ -83,7 +83,6 @@ export class Embedder {
   async #post(settings: EmbeddingSettings, input: readonly string[], signal: AbortSignal): Promise<unknown> {
     const { url, model, apiKey, caCertificate: ca } = settings;
     // Nodes without an embedding endpoint do not load the HTTP client.
-    const { Agent, request } = await import("undici");
     if (this.#connection === undefined || this.#connection.ca !== ca) {
       this.#connection?.agent.close().catch(() => undefined);
       const limits = { maxResponseSize, headersTimeout: 0, bodyTimeout: 0 };
