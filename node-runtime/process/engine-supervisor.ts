@@ -42,6 +42,8 @@ interface EngineOptions {
   backoff?: BackoffLimits;
   /** The time between SIGTERM and SIGKILL. Default: 10,000. */
   stopMilliseconds?: number;
+  /** Called after the engine has exited with code 0. It must not reject. */
+  onCleanExit?: () => Promise<void>;
 }
 
 const defaultStopMilliseconds = 10_000;
@@ -127,6 +129,7 @@ export class EngineSupervisor extends ProcessSupervisor {
 
   protected async diagnose({ code, signal, lastLines }: ProcessExit): Promise<Error> {
     await rm(this.#pidFile, { force: true }).catch(() => undefined);
+    if (code === 0) await this.#options.onCleanExit?.();
     const status = signal === null ? `code ${code ?? "?"}` : `signal ${signal}`;
     const message = [`it ended with ${status}`, ...lastLines.slice(-1)].join(": ");
     if (!/address already in use/.test(message)) return new Error(message);

@@ -41,7 +41,11 @@ export class GrapeCluster {
   }
 
   /** Documents are offloaded after a second, so that the tests read them from Weaviate. */
-  static async create(t: TestContext, members: number, { vectors, ...config }: Config = {}): Promise<GrapeCluster> {
+  static async create(
+    t: Pick<TestContext, "after">,
+    members: number,
+    { vectors, ...config }: Config = {},
+  ): Promise<GrapeCluster> {
     const options = { dimension, weaviate: { offload_after: "1s" }, ...vectors };
     return new GrapeCluster(await RunningCluster.create(t, members, { system: "grape", vectors: options, ...config }));
   }
@@ -71,6 +75,15 @@ export class GrapeCluster {
       const report = await this.shards(id);
       const isPlaced = report.shards.every((shard) => shard.status === "ready" && shard.replicas.length === replicas);
       return isPlaced && report.pending_moves === 0 ? report : assert.fail(JSON.stringify(report));
+    });
+  }
+
+  /** Waits until all replicas are up, and those that have crashed are repaired. */
+  async untilRepaired(id: string): Promise<void> {
+    await until("the replicas are healthy", 60_000, async () => {
+      const health = JSON.stringify((await this.running.request(id, "/api/v1/health/detailed")).body);
+      assert.match(health, /"vector_replicas","status":"healthy"/);
+      return true;
     });
   }
 

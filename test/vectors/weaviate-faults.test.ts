@@ -1,6 +1,7 @@
 /** Three members with Weaviate: crashes, a stale replica, a power failure, and the ports. */
 import assert from "node:assert/strict";
-import { cp, readFile, rename, rm } from "node:fs/promises";
+import { globSync } from "node:fs";
+import { cp, readFile, rename, rm, truncate } from "node:fs/promises";
 import { test } from "node:test";
 import { setTimeout as delay } from "node:timers/promises";
 import * as methods from "../../node-runtime/workloads/vectors/weaviate/generated/methods.ts";
@@ -11,7 +12,7 @@ import { assertFound, batchOf, documentOf, GrapeCluster, seedsOf, Writers } from
 
 const ids = ["node-1", "node-2", "node-3"];
 
-test("every acknowledged document is found by its own vector after 20 kills in the middle of batches and a repair", async (t) => {
+test("every acknowledged document is found by its own vector after 20 kills in the middle of batches", async (t) => {
   const cluster = await GrapeCluster.start(t, 3);
   const { running } = cluster;
   const writers = new Writers(t, () => ids.map((id) => cluster.client(id)), 8, 600);
@@ -31,11 +32,28 @@ test("every acknowledged document is found by its own vector after 20 kills in t
   }
   const acknowledged = await writers.stop();
   await cluster.untilOffloaded("node-1");
-  // A crash can leave documents out of one replica's index until a repair. The repair fails if a document is lost.
-  const repair = await cluster.repair("node-1");
-  t.diagnostic(`${acknowledged.length} documents acknowledged; repair: ${JSON.stringify(repair)}`);
-  assert.equal(repair.state, "completed");
+  await timed(t, "the automatic repair", () => cluster.untilRepaired("node-1"));
+  t.diagnostic(`${acknowledged.length} documents acknowledged`);
   for (const id of ids) await assertFound(cluster.client(id), acknowledged);
+});
+
+test("a vector that a crash has left without links in the graph is repaired automatically", async (t) => {
+  const cluster = await GrapeCluster.start(t, 1);
+  const client = cluster.client("node-1");
+  await client.post("documents/batch", batchOf(0, 299));
+  // Weaviate flushes the graph's log of one write during the next.
+  for (const seed of [299, 300]) await client.post("documents", documentOf(seed));
+  await cluster.untilOffloaded("node-1");
+  await cluster.running.kill("node-1");
+  // Cuts the graph's log after the record that adds vector 299: its number (8 bytes), and its level (2 bytes).
+  const [log = ""] = globSync(`${await cluster.weaviateDirectory("node-1")}/*/*/main.hnsw.commitlog.d/*`);
+  const at = (await readFile(log)).indexOf(Buffer.from(BigUint64Array.of(299n).buffer));
+  assert.ok(at > 0);
+  await truncate(log, at + 10);
+  const node = cluster.running.launch("node-1");
+  const { checked, repaired } = await node.logged("repaired Weaviate's indexes after a crash");
+  assert.deepEqual([checked, repaired], [301, 2]);
+  await assertFound(client, seedsOf(0, 301));
 });
 
 test("a member that was down or frozen catches up, and deleted documents stay deleted", async (t) => {
@@ -76,6 +94,7 @@ test("a member that was down or frozen catches up, and deleted documents stay de
       return true;
     }),
   );
+  await cluster.untilRepaired("node-3");
   assert.deepEqual(await cluster.repair("node-3"), {
     node_id: "node-3",
     state: "completed",
@@ -123,6 +142,7 @@ test("acknowledged writes survive a power failure that discards what Weaviate ha
   await timed(t, "graceful stop", () => Promise.all(ids.map((id) => running.stop(id))));
   for (const directory of directories) await cp(directory, `${directory}.synced`, { recursive: true });
   await cluster.launch(...ids);
+  assert.doesNotMatch((await cluster.readEtcd("node-1", "vectors/weaviate/instances/")).join(), /unrepairedCrashes/);
   await client.post("documents/batch", batchOf(100, 100));
   await client.post("documents/delete", { ids: ["d0"] });
   await Promise.all(ids.map((id) => running.kill(id)));

@@ -14,6 +14,7 @@ import type { Version } from "./objects.ts";
 import type { AppliedChanges, Offloader } from "./offloader.ts";
 import { type Reconciler, toVersionedValue } from "./reconcile.ts";
 import { type Progress, progressKey } from "./records.ts";
+import { repeat } from "./repeat.ts";
 
 interface ApplierDeps extends WeaviateDeps {
   readonly objects: ObjectStore;
@@ -50,7 +51,7 @@ export class Applier {
 
   /** Returns the tasks of the term. They reject if another node takes over, or if the store fails. */
   async start(): Promise<Promise<void>[]> {
-    const { store, mirror, signal } = this.#deps;
+    const { store, mirror, offloader, log, signal } = this.#deps;
     const { entries, revision } = await store.range({ prefix: progressKey });
     const [entry] = entries;
     if (entry !== undefined)
@@ -59,7 +60,8 @@ export class Applier {
     this.#applied = applied;
     this.#unqueuedAfter = settled;
     await mirror.seen.reach(revision, signal);
-    const offloading = this.#offload();
+    const offload = (): Promise<void> => offloader.run(signal, () => this.#save(false));
+    const offloading = repeat("offload documents from etcd", offload, { log, signal });
     offloading.catch(() => undefined);
     return [offloading, this.#catchUp(revision)];
   }
@@ -182,21 +184,6 @@ export class Applier {
           log.warn({ err: error, collection: collection.name }, "cannot write to Weaviate; retrying");
       }
       await delay(Math.min(1_000, 100 * 2 ** failures), undefined, { signal });
-    }
-  }
-
-  async #offload(): Promise<void> {
-    const { offloader, log, signal } = this.#deps;
-    for (let failures = 0; ;) {
-      await delay(500, undefined, { signal });
-      try {
-        await offloader.run(signal, () => this.#save(false));
-        failures = 0;
-      } catch (error) {
-        signal.throwIfAborted();
-        failures += 1;
-        if (failures % 60 === 10) log.warn({ err: error }, "cannot offload documents from etcd; retrying");
-      }
     }
   }
 

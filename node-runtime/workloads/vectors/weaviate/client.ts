@@ -74,6 +74,14 @@ export class WeaviateClient {
     return (text === "" ? undefined : JSON.parse(text)) as Response;
   }
 
+  /** Asks Weaviate's Raft leader. @throws if that does not respond promptly */
+  async hasClass(name: string): Promise<boolean> {
+    const options = { headers: this.#metadata, signal: AbortSignal.timeout(2_000) };
+    const response = await fetch(this.#url(`schema/${name}`), options);
+    await response.body?.cancel();
+    return response.ok;
+  }
+
   /** `starting`: it responds, but has no Raft leader or is loading its shards. */
   async probe(): Promise<"ready" | "starting" | "down"> {
     try {

@@ -177,21 +177,8 @@ export class WeaviateEngine implements VectorEngine {
     return { collections: this.#counts.list(), diskBytes: (await this.#local?.measureDiskUsage()) ?? 0, events: [] };
   }
 
-  /** @throws if documents are lost */
-  async repair(): Promise<{ checked: number; repaired: number }> {
-    const total = { checked: 0, repaired: 0 };
-    const losses: string[] = [];
-    for (const collection of Array.from(this.#deps.mirror.collectionsByUid.values())) {
-      const { checked, repaired, lost } = await this.#reconciler.repair(collection, this.#stop.signal);
-      total.checked += checked;
-      total.repaired += repaired;
-      const examples = lost.slice(0, 10).map(({ id }) => JSON.stringify(id));
-      if (lost.length > 0) losses.push(`${lost.length} in collection ${collection.name} (${examples.join(", ")})`);
-    }
-    if (losses.length === 0) return total;
-    throw new Error(
-      `no reachable replica has these documents: ${losses.join("; ")}. Start the members that are down, write or delete the documents, or restore a backup`,
-    );
+  repair(): Promise<{ checked: number; repaired: number }> {
+    return this.#reconciler.repairAll(this.#deps.pool.ready, this.#stop.signal);
   }
 
   async shards(): Promise<ShardLayout> {
@@ -223,6 +210,11 @@ export class WeaviateEngine implements VectorEngine {
     const down = pool.expected.filter(({ name }) => pool.readiness(name) !== "ready").map(({ nodeId }) => nodeId);
     const name = "vector_replicas";
     if (down.length > 0) return { name, status: "degraded", reason: `Weaviate is not ready on ${down.join(", ")}` };
+    const crashed = pool.expected.filter((each) => each.unrepairedCrashes !== undefined).map(({ nodeId }) => nodeId);
+    if (crashed.length > 0) {
+      const reason = `Weaviate has crashed on ${crashed.join(", ")}, and searches can miss documents until the leader has repaired it`;
+      return { name, status: "degraded", reason };
+    }
     if (mirror.pendingMoves === 0) return { name, status: "healthy" };
     return {
       name,

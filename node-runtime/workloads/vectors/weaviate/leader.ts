@@ -1,10 +1,12 @@
-/** The work that one node does for the whole cluster: applying changes, offloading them, and placing replicas. */
+/** The work that one node does for the whole cluster: applying changes, offloading them, placing replicas, and repairs. */
 import { setTimeout as delay } from "node:timers/promises";
 import { Applier } from "./applier.ts";
+import { repairCrashed } from "./crash-repair.ts";
 import type { WeaviateDeps } from "./deps.ts";
 import type { ObjectStore } from "./object-store.ts";
 import { Offloader } from "./offloader.ts";
 import type { Reconciler } from "./reconcile.ts";
+import { repeat } from "./repeat.ts";
 import type { Topology } from "./topology.ts";
 
 interface LeaderDeps extends WeaviateDeps {
@@ -21,21 +23,15 @@ export async function lead(deps: LeaderDeps, stop: AbortSignal): Promise<void> {
   const watchLeadership = async (): Promise<void> => {
     while (cluster.isLeader()) await delay(100, undefined, { signal });
   };
-  const placeReplicas = async (): Promise<void> => {
-    topology.reset();
-    for (let failures = 0; ;) {
-      try {
-        await topology.reconcile();
-        failures = 0;
-      } catch (error) {
-        failures += 1;
-        if (failures % 60 === 10) log.warn({ err: error }, "cannot place Weaviate's replicas; retrying");
-      }
-      await delay(500, undefined, { signal });
-    }
-  };
+  topology.reset();
   const offloader = new Offloader(deps, objects, (uid) => topology.isReplicated(uid));
-  const tasks = [...(await new Applier({ ...deps, offloader, signal }).start()), watchLeadership(), placeReplicas()];
+  const tasks = [
+    ...(await new Applier({ ...deps, offloader, signal }).start()),
+    watchLeadership(),
+    repeat("place Weaviate's replicas", () => topology.reconcile(), { log, signal }),
+    // Each attempt reads all documents.
+    repeat("repair Weaviate after a crash", () => repairCrashed(deps, signal), { log, signal, maxBackoff: 600_000 }),
+  ];
   try {
     await Promise.race(tasks);
   } finally {

@@ -10,6 +10,7 @@ import { Loop } from "../../../common/loop.ts";
 import { EngineSupervisor, locateEngine } from "../../../process/engine-supervisor.ts";
 import { checkDisk } from "../capacity.ts";
 import { WeaviateClient } from "./client.ts";
+import { markCleanShutdown, recordCrashIfUnclean } from "./crash-repair.ts";
 import type { WeaviateDeps } from "./deps.ts";
 import { describeLaunch, type Launch } from "./environment.ts";
 import { type Instance, putInstance, secretKey } from "./records.ts";
@@ -171,6 +172,7 @@ export class LocalInstance {
 
   async #supervise(name: string, secret: string): Promise<EngineSupervisor> {
     const { mirror, config, settings, log } = this.#deps;
+    const directory = join(this.#home, name);
     const command = async (): Promise<ReturnType<typeof describeLaunch> & { host: string }> => {
       const { address } = await lookup(this.#address().host, { family: 4 });
       const lost = this.#listLostMajority(name);
@@ -178,8 +180,9 @@ export class LocalInstance {
       for (const other of lost) await mirror.updateInstance(other.name, () => ({ state: "retired" }));
       if (lost.length > 0) log.warn("all other Weaviate instances are gone, so this one continues alone");
       const isRegistered = mirror.secret === secret;
+      if (isRegistered) await recordCrashIfUnclean(mirror, name, directory);
       const launch: Launch = {
-        ...{ name, address, secret, directory: join(this.#home, name), memoryLimit: settings().weaviate.memoryLimit },
+        ...{ name, address, secret, directory, memoryLimit: settings().weaviate.memoryLimit },
         peers: isRegistered
           ? [...mirror.instances.values()].filter((each) => each.name !== name && each.state !== "retired")
           : [],
@@ -194,6 +197,7 @@ export class LocalInstance {
       log,
       environment: process.env,
       stopMilliseconds: 25_000,
+      onCleanExit: () => markCleanShutdown(directory),
     });
     await supervisor.start();
     return supervisor;

@@ -25,7 +25,7 @@ export function* toChunks<Item>(items: readonly Item[], size = objectsPerCall): 
   for (let at = 0; at < items.length; at += size) yield items.slice(at, at + size);
 }
 
-function select(uid: string, uuids: readonly string[]): SearchRequest {
+export function selectObjects(uid: string, uuids: readonly string[]): SearchRequest {
   return {
     collection: toClassName(uid),
     consistency_level: "ONE",
@@ -37,25 +37,32 @@ function select(uid: string, uuids: readonly string[]): SearchRequest {
 
 export class ObjectStore {
   readonly #deps: WeaviateDeps;
-  /** The UIDs of the collections whose class is known to exist. */
-  readonly #classes = new Set<string>();
+  /** The classes that are known to exist, by UID, with the pool's outage signal from before the check. */
+  readonly #classes = new Map<string, AbortSignal>();
 
   constructor(deps: WeaviateDeps) {
     this.#deps = deps;
   }
 
-  /** A class starts with the replicas that the running instances can hold. The others are added later. */
+  /**
+   * A class starts with the replicas that the running instances can hold. The others are added later.
+   *
+   * The check is repeated after an outage. A write would hang until its timeout if it started before Weaviate has replaced a
+   * failed Raft leader.
+   */
   async ensureClass(collection: Collection): Promise<void> {
-    if (this.#classes.has(collection.uid)) return;
+    if (this.#classes.get(collection.uid)?.aborted === false) return;
     const { pool, settings } = this.#deps;
+    const { outage } = pool;
     const candidates = pool.expected.filter(({ name, state }) => state === "active" && pool.readiness(name) !== "down");
     const factor = Math.max(1, Math.min(settings().weaviate.replicationFactor, candidates.length));
-    await pool.use((client) =>
-      client.rest("POST", "schema", defineClass(collection, settings(), factor)).catch((error: unknown) => {
+    await pool.use(async (client) => {
+      if (await client.hasClass(toClassName(collection.uid))) return;
+      await client.rest("POST", "schema", defineClass(collection, settings(), factor)).catch((error: unknown) => {
         if (!(error instanceof RestError && error.message.includes("already exists"))) throw error;
-      }),
-    );
-    this.#classes.add(collection.uid);
+      });
+    });
+    this.#classes.set(collection.uid, outage);
   }
 
   async put(collection: Collection, documents: readonly VersionedValue[]): Promise<void> {
@@ -96,7 +103,7 @@ export class ObjectStore {
     for (const chunk of toChunks(wanted)) {
       const uuids = chunk.map(toUuid);
       const request = {
-        ...select(uid, uuids),
+        ...selectObjects(uid, uuids),
         properties: { non_ref_properties: ["head"] },
         metadata: { uuid: true, vector: true },
       };
@@ -123,7 +130,7 @@ export class ObjectStore {
     const near = { vector_bytes: toBytes(vectors.find(Boolean) ?? new Float32Array()) };
     for (const uuids of toChunks([...unindexed])) {
       const request = {
-        ...select(uid, uuids),
+        ...selectObjects(uid, uuids),
         near_vector: near,
         properties: { non_ref_properties: ["key"] },
         metadata: { uuid: true },

@@ -7,9 +7,10 @@ import { DocumentList, renderDocument } from "../render.ts";
 import { tokenizeQuery } from "../tokenizer.ts";
 import type { Collection, DocumentView } from "../types.ts";
 import type { Availability } from "./availability.ts";
-import { containsAny, toFilters } from "./filters.ts";
+import { toFilters } from "./filters.ts";
 import type { Filters, SearchRequest, SearchResult } from "./generated/messages.ts";
 import * as methods from "./generated/methods.ts";
+import { selectObjects } from "./object-store.ts";
 import { encodeId, joinKeywords, readValue, readVersion, toClassName, type Version } from "./objects.ts";
 import type { InstancePool } from "./pool.ts";
 
@@ -139,8 +140,7 @@ export class Queries {
   ): Promise<Map<string, SearchResult>> {
     if (uuids.length === 0) return new Map();
     const request = {
-      filters: containsAny("_id", uuids),
-      limit: uuids.length,
+      ...selectObjects(uid, uuids),
       properties: keyAndHead,
       metadata: { uuid: true, vector: view.includeVector },
     };

@@ -3,12 +3,14 @@ import { setTimeout as delay } from "node:timers/promises";
 import { digestValue, getValueRevision, parseReference } from "../../../store/offloaded-store.ts";
 import { pagesWithPrefix } from "../../../store/pages.ts";
 import type { Entry } from "../../../store/store.ts";
-import { documentKey, parseDocumentKey } from "../layout.ts";
+import { decodeDocument, documentKey, parseDocumentKey } from "../layout.ts";
 import type { Collection } from "../types.ts";
+import type { WeaviateClient } from "./client.ts";
 import type { WeaviateDeps } from "./deps.ts";
 import { readEntries, replaceValues } from "./entries.ts";
 import type { ExpectedValue, ObjectStore, VersionedValue } from "./object-store.ts";
 import type { Version } from "./objects.ts";
+import { isReachable } from "./reachability.ts";
 
 /** `value` may be a reference. */
 export function toVersionedValue(entry: Entry): VersionedValue {
@@ -41,16 +43,53 @@ export class Reconciler {
     return deleted;
   }
 
-  async repair(
+  /** @param suspects the instances whose graphs are searched for every vector @throws if documents are lost */
+  async repairAll(
+    suspects: readonly WeaviateClient[],
+    signal: AbortSignal,
+  ): Promise<{ checked: number; repaired: number }> {
+    const total = { checked: 0, repaired: 0 };
+    const losses: string[] = [];
+    for (const collection of Array.from(this.#deps.mirror.collectionsByUid.values())) {
+      const { checked, repaired, lost } = await this.#repair(collection, suspects, signal);
+      total.checked += checked;
+      total.repaired += repaired;
+      const examples = lost.slice(0, 10).map(({ id }) => JSON.stringify(id));
+      if (lost.length > 0) losses.push(`${lost.length} in collection ${collection.name} (${examples.join(", ")})`);
+    }
+    if (losses.length === 0) return total;
+    throw new Error(
+      `no reachable replica has these documents: ${losses.join("; ")}. Start the members that are down, write or delete the documents, or restore a backup`,
+    );
+  }
+
+  async #repair(
     collection: Collection,
+    suspects: readonly WeaviateClient[],
     signal: AbortSignal,
   ): Promise<{ checked: number; repaired: number; lost: Version[] }> {
     const result = { checked: 0, repaired: await this.deleteObsolete(collection, signal), lost: [] as Version[] };
     for await (const { entries } of pagesWithPrefix(this.#deps.store, documentKey(collection.uid))) {
-      const { repaired, lost } = await this.repairDocuments(collection, entries.map(toVersionedValue), signal);
+      // Documents that are still on their way to Weaviate need no repair.
+      const recent = entries.filter(({ value }) => parseReference(value) === undefined);
+      await this.#deps.mirror.awaitApplied(Math.max(0, ...recent.map(getValueRevision)), signal);
+      const { repaired, lost } = await this.repairDocuments(
+        collection,
+        entries.map(toVersionedValue),
+        signal,
+        suspects,
+      );
       result.checked += entries.length;
-      result.repaired += repaired;
+      result.repaired += repaired.length;
       result.lost.push(...lost);
+      // A new revision may have been linked only to its unreachable predecessor, which is now deleted.
+      const rewritten = await readEntries(
+        this.#deps.store,
+        collection.uid,
+        repaired.map(({ id }) => ({ id, revision: 0 })),
+      );
+      const documents = rewritten.flatMap((entry) => (entry === undefined ? [] : toVersionedValue(entry)));
+      if (documents.length > 0) await this.repairDocuments(collection, documents, signal, suspects);
     }
     return result;
   }
@@ -63,7 +102,8 @@ export class Reconciler {
     collection: Collection,
     documents: readonly VersionedValue[],
     signal: AbortSignal,
-  ): Promise<{ repaired: number; lost: Version[] }> {
+    suspects: readonly WeaviateClient[] = [],
+  ): Promise<{ repaired: Version[]; lost: Version[] }> {
     const { store, pool, mirror, settings } = this.#deps;
     signal.throwIfAborted();
     const expected = documents.map(toExpected);
@@ -74,17 +114,34 @@ export class Reconciler {
     const [damaged, absent]: [VersionedValue[], Version[]] = [[], []];
     for (const [at, document] of documents.entries()) {
       const found = copies.map((copy) => copy[at]);
-      if (found.every((each) => each?.isIndexed === true)) continue;
       const value = parseReference(document.value) === undefined ? document.value : found.find(Boolean)?.value;
       if (value === undefined) absent.push(document);
-      else damaged.push({ ...document, value });
+      else if (
+        !found.every((each) => each?.isIndexed) ||
+        !(await this.#isReachable(collection, { ...document, value }, suspects))
+      )
+        damaged.push({ ...document, value });
+      signal.throwIfAborted();
     }
     if (damaged.length > 0) {
       while (mirror.backlogBytes >= settings().weaviate.maxBacklogBytes) await delay(500, undefined, { signal });
       await mirror.awaitApplied(await replaceValues(store, collection.uid, damaged, ({ value }) => value), signal);
     }
     const replaced = await this.#selectObsolete(collection, absent);
-    return { repaired: damaged.length, lost: absent.filter((version) => !replaced.includes(version)) };
+    return { repaired: damaged, lost: absent.filter((version) => !replaced.includes(version)) };
+  }
+
+  async #isReachable(
+    collection: Collection,
+    document: VersionedValue,
+    clients: readonly WeaviateClient[],
+  ): Promise<boolean> {
+    if (clients.length === 0 || this.#deps.settings().index.shape === null) return true;
+    const { vector } = decodeDocument(document.value);
+    if (vector === null) return true;
+    return (await Promise.all(clients.map((client) => isReachable(client, collection, document, vector)))).every(
+      Boolean,
+    );
   }
 
   async #selectObsolete({ uid }: Collection, versions: readonly Version[]): Promise<Version[]> {

@@ -23,6 +23,8 @@ export interface Instance {
   /** `joining`: not in Weaviate's Raft yet. `draining`: its replicas move away. `retired`: it never runs again. */
   readonly state: "joining" | "active" | "draining" | "retired";
   readonly diskFull: boolean;
+  /** The number of crashes since its last repair, if there were any. */
+  readonly unrepairedCrashes?: number | undefined;
 }
 
 /** How far the leader has got with the changes of documents. */
