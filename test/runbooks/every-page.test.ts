@@ -10,8 +10,6 @@ import { folderFor } from "../support/temporary.ts";
 import { readPage } from "./page.ts";
 import { RunbookRunner } from "./runbook-runner.ts";
 
-const vectorPages = ["HighSearchLatency", "VectorCapacity", "VectorIndexDown", "EmbeddingFailing"];
-
 /** Runbooks that are not followed in their scenario, by reason. */
 const notFollowed: Readonly<Record<string, readonly string[]>> = {
   "has to last for minutes or hours": [
@@ -38,11 +36,11 @@ const notFollowed: Readonly<Record<string, readonly string[]>> = {
     ...["FaultToleranceFailure", "HealingRefused", "NginxDown", "PrometheusRuleFailures", "RedundancyReduced"],
     ...["VersionsDiffer", "Watchdog"],
   ],
-  "has a workload that this cluster doesn't run": [...vectorPages, "ModelServerRestarting", "ModelTransferFailing"],
+  "has a workload that this cluster doesn't run": ["ModelServerRestarting", "ModelTransferFailing"],
 };
 
-/** Runbooks of the inference workload, which inference.test.ts covers. */
-const inferencePage = /^Inference/;
+/** Runbooks of other workloads, which inference.test.ts and vectors.test.ts cover. */
+const workloadPage = /^(?:Inference|Vector|Embedding|HighSearchLatency)/;
 
 /** Commands for things that this cluster lacks, and commands that other files run. */
 const notHere = [
@@ -76,7 +74,7 @@ test("the commands and queries of every runbook", async (t) => {
   const backup = { enabled: true, storage: { path: folderFor(t), encryption: false } };
   const runner = await RunbookRunner.start(t, { nodes: { backup }, spec: { backup } });
   const failures: string[] = [];
-  for (const page of pages.filter((name) => !inferencePage.test(name) && !vectorPages.includes(name))) {
+  for (const page of pages.filter((name) => !workloadPage.test(name))) {
     const { blocks } = await readPage(page);
     const here = blocks.filter(({ text }) => !notHere.some((words) => text.includes(words)));
     for (const block of here) {

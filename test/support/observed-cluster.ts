@@ -159,13 +159,13 @@ async function startNodes(
 ): Promise<{ cluster: RunningCluster; processes: ReadonlyMap<string, ChildProcess> }> {
   const cluster = await RunningCluster.create(test, 3, {
     ...more,
+    ...(system === undefined ? {} : { system }),
     cluster: { name: clusterName },
     ...(system === "coordinator" ? { tasks: { heartbeat_timeout: "1s", ...more["tasks"] } } : {}),
   });
   const processes = new Map<string, ChildProcess>();
   for (const [position, member] of cluster.cluster.members.entries()) {
     await member.write({
-      system,
       ...node?.(position),
       p2p: { enabled: true, tls: await createTlsConfig(member, ca) },
     });

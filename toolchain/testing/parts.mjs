@@ -85,7 +85,7 @@ export const parts = {
   vectors: {
     folders: ["node-runtime/workloads/vectors"],
     needs: ["etcd", "weaviate"],
-    debian: ["nginx", "curl", "iproute2"],
+    debian: ["nginx", "curl", "jq", "iproute2"],
     ownNetwork: true,
   },
   // Chromium aborts all requests when the host gains a network interface, and other tests create them constantly.
@@ -105,11 +105,12 @@ export const parts = {
   },
   runbooks: {
     folders: ["docs/runbooks", "alerts/rules", "alerts/workloads"],
-    needs: ["etcd"],
+    needs: ["etcd", "weaviate"],
     debian: [
       ...["prometheus", "prometheus-alertmanager", "prometheus-node-exporter", "prometheus-nginx-exporter"],
-      ...["nginx", "curl", "jq", "openssl"],
+      ...["nginx", "curl", "jq", "openssl", "iproute2"],
     ],
+    ownNetwork: true,
   },
   docker: {
     folders: [

@@ -6,7 +6,7 @@ import type { AlertDefinitions } from "../../rule.ts";
 
 export function vectorAlerts({ node, recorded, metrics, input, window }: RuleContext) {
   const { searchLatency } = input.thresholds;
-  const { indexMemory, indexMemoryLimit, blocked, indexUp, embeddings } = metrics.vectors;
+  const { indexMemory, indexMemoryLimit, blocked, indexUp, replicasDegraded, embeddings } = metrics.vectors;
   const embedded = (labels: Record<string, string>) =>
     `sum by (cluster) (rate(${node(embeddings, labels, window("5m"))}))`;
   return {
@@ -34,6 +34,12 @@ export function vectorAlerts({ node, recorded, metrics, input, window }: RuleCon
       for: "5m",
       summary: "The search index of {{ $labels.instance }} is down",
       description: "The index of {{ $labels.instance }} does not follow the store, so searches on that node fail.",
+    },
+    "VectorReplicasDegraded/warning": {
+      expression: `max by (cluster) (${node(replicasDegraded)}) == 1`,
+      for: "30m",
+      summary: "Replicas of {{ $labels.cluster }} are degraded",
+      description: "A replica in Weaviate is down, is still being copied, or has not been repaired after a crash.",
     },
     "EmbeddingFailing/warning": {
       expression: `${embedded({ result: "error" })} / ${embedded({})} > 0.1`,

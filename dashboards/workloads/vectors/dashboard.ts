@@ -14,7 +14,7 @@ export function vectorsDashboard(context: DashboardContext): DashboardDefinition
 }
 
 function overviewRow({ metrics: { vectors }, select: { nodes } }: DashboardContext): Row {
-  // Every node has all documents.
+  // Every node reports all documents.
   const documents = sum(maximum(nodes(vectors.documents), "collection"));
   return {
     title: "Overview",
@@ -53,6 +53,12 @@ function overviewRow({ metrics: { vectors }, select: { nodes } }: DashboardConte
         queries: [{ expression: `min(${nodes(vectors.indexUp)})`, legend: "index" }],
         meanings: yesOrNo({ text: "down", color: "red" }, { text: "up", color: "green" }),
         alerts: ["VectorIndexDown"],
+      }),
+      stat("Replicas", {
+        description: "Whether a replica in Weaviate is down, is being copied, or awaits its repair after a crash.",
+        queries: [{ expression: maximum(nodes(vectors.replicasDegraded)), legend: "replicas" }],
+        meanings: yesOrNo({ text: "healthy", color: "green" }, { text: "degraded", color: "orange" }),
+        alerts: ["VectorReplicasDegraded"],
       }),
     ],
   };

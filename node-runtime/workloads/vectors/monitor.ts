@@ -123,6 +123,7 @@ export class Monitor {
     for (const [definition, read] of [
       [definitions.documentLimit, () => settings().maxDocuments],
       [definitions.indexUp, () => Number(engine.failure === null)],
+      [definitions.replicasDegraded, () => Number(engine.checkReplicas?.().status === "degraded")],
       [definitions.indexMemory, () => this.#sum("memoryBytes")],
       [definitions.indexMemoryLimit, () => Math.floor(settings().index.memoryBudget)],
       [definitions.indexBacklog, () => this.#sum("backlog")],

@@ -29,6 +29,10 @@ export const vectorMetrics = {
   diskReads: counter("db_disk_reads_total", "Blocks of 512 bytes that the node process has read from disk."),
   diskWrites: counter("db_disk_writes_total", "Blocks of 512 bytes that the node process has written to disk."),
   indexUp: gauge("index_up", "1 if the search index is open and follows the store."),
+  replicasDegraded: gauge(
+    "index_replicas_degraded",
+    "1 while a replica in Weaviate is down, is being copied, or awaits its repair after a crash.",
+  ),
   indexMemory: gauge("index_memory_bytes", "Estimated memory that the HNSW graphs need for all stored vectors."),
   indexMemoryLimit: gauge("index_memory_limit_bytes", "Memory available to the HNSW graphs."),
   indexBacklog: gauge("index_backlog_vectors", "Vectors that are not in a graph yet. Each search scans them."),

@@ -4,7 +4,7 @@ import { histogram } from "../../../testing/sample.ts";
 export const vectorCases: CasesOf<"vectors"> = ({ node, metrics }) => {
   const searched = (suffix: string, labels: object) =>
     node(`${metrics.vectors.searchDuration}${suffix}`, { ...labels });
-  const { indexMemory, indexMemoryLimit, blocked, indexUp, embeddings } = metrics.vectors;
+  const { indexMemory, indexMemoryLimit, blocked, indexUp, replicasDegraded, embeddings } = metrics.vectors;
   const memory = (percent: number) => ({ [node(indexMemory)]: `${percent}x20`, [node(indexMemoryLimit)]: "100x20" });
   const embedded = (errors: number) => ({
     [node(embeddings, { result: "error" })]: `0+${errors}x20`,
@@ -36,6 +36,10 @@ export const vectorCases: CasesOf<"vectors"> = ({ node, metrics }) => {
         },
       ],
       silent: [{ about: "the index loads for three minutes", series: { [node(indexUp)]: "0x3 1x20" }, at: "6m" }],
+    },
+    "VectorReplicasDegraded/warning": {
+      fires: [{ about: "a replica stays down", series: { [node(replicasDegraded)]: "1x40" }, at: "35m", alerts: [{}] }],
+      silent: [{ about: "a repair takes 20 minutes", series: { [node(replicasDegraded)]: "1x20 0x20" }, at: "35m" }],
     },
     "EmbeddingFailing/warning": {
       fires: [{ about: "half of the requests fail", series: embedded(50), at: "12m", alerts: [{ value: "50%" }] }],
