@@ -7,6 +7,7 @@ import { type Member, getMemberName, formatEtcdId } from "../cluster/membership/
 import type { MemberReport, MemberStatusPoll } from "../cluster/membership/member-status-poll.ts";
 import { problemResponses } from "../http/problem.ts";
 import { type AppDeps, getCluster } from "./deps.ts";
+import { readShardLayout } from "./shards.ts";
 import { consensusRole, quorumResponse } from "./shared.ts";
 
 const consensusResponse = z.object({
@@ -131,8 +132,9 @@ export function consensusRoutes(parent: FastifyInstance, deps: AppDeps): void {
     {
       schema: {
         tags: ["admin"],
-        summary: "State that is being copied to joining members",
-        description: "Every member holds the whole state: a node that leaves has nothing to hand over.",
+        summary: "Data that is being copied or moved between members",
+        description:
+          "`migrations` lists the joining members. The state is also `running` while replicas of shards move.",
         response: { 200: migrationResponse, ...problemResponses(401, 403, 503) },
       },
     },
@@ -152,10 +154,13 @@ export function consensusRoutes(parent: FastifyInstance, deps: AppDeps): void {
           lag_entries: computeRaftLag(poll, report?.raftIndex ?? null),
         };
       });
+      const pendingMoves = (await readShardLayout(deps))?.pending_moves ?? 0;
       const [state, detail] =
-        migrations.length === 0
-          ? (["idle", "nothing is being moved; every voter holds the whole state"] as const)
-          : (["running", "joining nodes take the state from the leader, and vote when they have it"] as const);
+        migrations.length > 0
+          ? (["running", "joining nodes take the state from the leader, and vote when they have it"] as const)
+          : pendingMoves > 0
+            ? (["running", `${pendingMoves} replicas of shards still have to be copied, moved or removed`] as const)
+            : (["idle", "nothing is being moved"] as const);
       return { state, detail, migrations };
     },
   );

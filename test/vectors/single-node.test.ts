@@ -147,4 +147,7 @@ test("roles and daily quotas apply, also to cached searches", async (t) => {
     await status("searcher", "POST", "documents/delete", { ids: ["0"] }),
   );
   assert.deepEqual(statuses, [200, 429, 200, 200, 403, 401, 200, 429, 403, 403]);
+  const scrape = async (name: string) =>
+    (await fetch(`${setup.url}/metrics`, { headers: { "x-api-key": key(name) } })).status;
+  assert.deepEqual([await scrape("stranger"), await scrape("searcher"), await scrape("unknown")], [200, 403, 401]);
 });

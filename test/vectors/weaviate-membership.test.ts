@@ -96,6 +96,7 @@ for (const replicas of [1, 3]) {
       (await running.expectOk("node-2", "/admin/cluster/rebalance", { method: "POST", body }))["state"],
       "rebalancing",
     );
+    assert.equal((await running.expectOk("node-2", "/admin/cluster/migration-status"))["state"], "running");
     const { shard_distribution: distribution } = await timed(t, "rebalancing", () =>
       cluster.untilPlaced("node-2", replicas),
     );

@@ -18,6 +18,7 @@ import { createVectorMetrics } from "./metrics.ts";
 import { Monitor } from "./monitor.ts";
 import { ReadBarrier } from "./read-barrier.ts";
 import { vectorRoutes } from "./routes/index.ts";
+import { metricsRoute } from "./routes/metrics.ts";
 import { Searcher } from "./searcher.ts";
 import { vectorSettings } from "./settings.ts";
 import { WeaviateEngine } from "./weaviate/engine.ts";
@@ -61,6 +62,7 @@ export function createVectorsWorkload(context: WorkloadContext): Workload {
     },
     routes: (app) => {
       vectorRoutes(app, { ...shared, collections, writer, searcher, monitor, parser });
+      if (context.config().monitoring.enabled) metricsRoute(app, context.metrics);
     },
     health: () => Promise.resolve(monitor.health()),
     activity: () => Promise.resolve(monitor.activity()),
