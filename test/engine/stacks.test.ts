@@ -29,7 +29,15 @@ const clusters = ["dev-cluster", "ollamamax-dev"];
 
 test("there are stacks for each target, and one for each system and preset", () => {
   const wanted = systemNames.flatMap((system) => environmentNames.map((preset) => `${system}-${preset}`));
-  const others = ["dev", "grape-dev", ...clusters, ...withDocker, withKubernetes, ...alsoWithKubernetes];
+  const others = [
+    "dev",
+    "grape-dev",
+    "grape-semantic",
+    ...clusters,
+    ...withDocker,
+    withKubernetes,
+    ...alsoWithKubernetes,
+  ];
   assert.deepEqual(stackFiles.toSorted(), [...others, ...wanted].toSorted());
 });
 
