@@ -62,14 +62,21 @@ export class Deadlines {
  * the body is read. A long-polling POST would therefore be aborted immediately.
  */
 export function provideClientSignal(request: FastifyRequest, reply: FastifyReply): void {
-  let signal: AbortSignal | undefined;
-  Object.defineProperty(request, "signal", {
-    get: () => {
-      signal ??= createClientSignal(reply);
-      return signal;
-    },
-  });
+  (request as RequestWithSignal)[clientSignal] = { reply, signal: undefined };
+  Object.defineProperty(request, "signal", signalProperty);
 }
+
+const clientSignal = Symbol("clientSignal");
+
+type RequestWithSignal = FastifyRequest & { [clientSignal]: { reply: FastifyReply; signal: AbortSignal | undefined } };
+
+/** V8 allocates accessors in the old generation, so a getter for each request would keep the request alive until a full GC. */
+const signalProperty = {
+  get(this: RequestWithSignal): AbortSignal {
+    const state = this[clientSignal];
+    return (state.signal ??= createClientSignal(state.reply));
+  },
+};
 
 /** Aborts if the connection closes before the response ends, or with the error if the request is terminated. */
 export function createClientSignal(reply: FastifyReply): AbortSignal {
