@@ -10,7 +10,13 @@ import { RevisionCompactedError, StoreError } from "../../store/errors.ts";
 import type { Store } from "../../store/store.ts";
 import type { IndexedCollection, VectorEngine } from "./engine.ts";
 import type { LocalIndex } from "./local-index/local-index.ts";
-import type { IndexQuery, IndexStats, IndexTotals, ListQuery } from "./local-index/protocol.ts";
+import {
+  type IndexQuery,
+  type IndexStats,
+  type IndexTotals,
+  type ListQuery,
+  queriesPerThread,
+} from "./local-index/protocol.ts";
 import { vectorProblem } from "./problems.ts";
 import { type ReconcileResult, Replicator } from "./replicator.ts";
 import type { VectorSettings } from "./settings.ts";
@@ -195,7 +201,11 @@ export class IndexFollower implements VectorEngine {
       this.#corrupted = false;
     }
     const workerData = { directory, settings: indexSettings };
-    const index = new WorkerClient<LocalIndex>(workerUrl("./local-index/worker", import.meta.url), { workerData });
+    const index = new WorkerClient<LocalIndex>(
+      workerUrl("./local-index/worker", import.meta.url),
+      { workerData },
+      () => queriesPerThread * settings().index.searchThreads,
+    );
     this.#replicator = new Replicator(store, index, onDropped);
     await this.#replicator.open();
     return this.#replicator;

@@ -1,4 +1,4 @@
-/** Calls the methods of an object in a worker thread. The calls of one event loop turn share a message, as do the replies. */
+/** Calls the methods of an object in a worker thread. Calls of one event loop turn share messages, as do replies. */
 import { type MessagePort, parentPort, Worker, type WorkerOptions } from "node:worker_threads";
 import { ApiProblem } from "../../http/problem.ts";
 
@@ -14,23 +14,30 @@ interface Failure {
   problem?: { code: string; title: string; status: number; members: Record<string, unknown> };
 }
 
+/** The parent can respond to these while the worker runs the next calls. */
+const repliesPerMessage = 4;
+
 type Methods<Api> = { [Name in keyof Api]: (...args: never[]) => unknown };
 
-function createBatcher(port: Pick<MessagePort, "postMessage">): (item: Call | Reply) => void {
+function createBatcher(
+  port: Pick<MessagePort, "postMessage">,
+  maxItems = () => Infinity,
+): (item: Call | Reply) => void {
   let items: (Call | Reply)[] = [];
   const flush = (): void => {
-    port.postMessage(items);
+    if (items.length > 0) port.postMessage(items);
     items = [];
   };
   return (item) => {
     if (items.push(item) === 1) setImmediate(flush);
+    if (items.length >= maxItems()) flush();
   };
 }
 
 /** Serves the calls of the parent thread. */
 export function serve<Api extends Methods<Api>>(api: Api): void {
   if (parentPort === null) throw new Error("this module must run in a worker thread");
-  const send: (reply: Reply) => void = createBatcher(parentPort);
+  const send: (reply: Reply) => void = createBatcher(parentPort, () => repliesPerMessage);
   const run = async ([id, method, args]: Call): Promise<void> => {
     try {
       send([id, await api[method as keyof Api](...(args as never[]))]);
@@ -38,8 +45,14 @@ export function serve<Api extends Methods<Api>>(api: Api): void {
       send([id, undefined, toFailure(error as Error)]);
     }
   };
+  // One message per turn of the event loop. Node.js would deliver up to 1,000, which starves the calls that have yielded.
+  const messages: Call[][] = [];
+  const runNext = (): void => {
+    for (const call of messages.shift() ?? []) void run(call);
+    if (messages.length > 0) setImmediate(runNext);
+  };
   parentPort.on("message", (calls: Call[]) => {
-    for (const call of calls) void run(call);
+    if (messages.push(calls) === 1) setImmediate(runNext);
   });
 }
 
@@ -64,9 +77,10 @@ export class WorkerClient<Api extends Methods<Api>> {
   readonly #exit = new AbortController();
   #nextId = 0;
 
-  constructor(url: URL, options: WorkerOptions = {}) {
+  /** @param callsPerMessage a limit lets the worker start while this thread is still preparing further calls */
+  constructor(url: URL, options: WorkerOptions = {}, callsPerMessage?: () => number) {
     this.#worker = new Worker(url, options);
-    this.#send = createBatcher(this.#worker);
+    this.#send = createBatcher(this.#worker, callsPerMessage);
     this.#worker.on("message", (replies: Reply[]) => {
       for (const [id, result, failure] of replies) {
         const pending = this.#pending.get(id);

@@ -4,13 +4,10 @@ import { estimateVectorMemory } from "@quorumkit/schema/internal/workloads/vecto
 import { type BatchMatches, Index, type Matches, MetricKind, ScalarKind } from "usearch";
 import type { Collection } from "../types.ts";
 import { type Neighbor, prepareVector } from "../distance.ts";
-import type { GraphShape } from "./protocol.ts";
+import { type GraphShape, queriesPerThread } from "./protocol.ts";
 
 /** `add` reserves this many search contexts whenever the graph grows. It inserts a single vector on the calling thread. */
 const maxThreads = availableParallelism();
-
-/** usearch starts its threads for each call, which costs about as much as one search. */
-const queriesPerThread = 4;
 
 interface PendingSearch {
   readonly vector: Float32Array;

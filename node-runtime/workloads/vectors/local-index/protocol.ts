@@ -83,3 +83,6 @@ export interface IndexStats {
 export type IndexEvent =
   | { readonly type: "rebuilt"; readonly collection: string }
   | { readonly type: "warning"; readonly message: string };
+
+/** usearch starts its threads for each call, which costs about as much as one search. */
+export const queriesPerThread = 4;
