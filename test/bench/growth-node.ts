@@ -3,7 +3,7 @@ import { readdir, readFile } from "node:fs/promises";
 import { setTimeout as delay } from "node:timers/promises";
 import { requestJson, type JsonRequestOptions } from "../support/json-request.ts";
 import { createCluster, createNodeSetup, type NodeSetup, spawnNode } from "../support/running-cluster.ts";
-import { getProcessTree } from "./inference/processes.ts";
+import { getProcessTree } from "./processes.ts";
 import { sampleValue } from "./measure.ts";
 
 export const engines = ["embedded", "etcd", "etcd without cache"] as const;

@@ -3,7 +3,7 @@
  * and ratios are computed only within a round.
  */
 import { readFile } from "node:fs/promises";
-import { cpuSeconds } from "./inference/processes.ts";
+import { cpuSeconds } from "./processes.ts";
 import { type Generator, type Kind, measure, percentile } from "./measure.ts";
 
 /** One load on one set of servers. */

@@ -6,6 +6,7 @@
  * - `--only lone-node|cluster|growth|inference|vectors|fault-tolerance|kubernetes|inference-soak`: runs one benchmark. `kubernetes`
  *   (needs root) and `inference-soak` (`--minutes N`, default 15) run only if selected. `fault-tolerance` takes 25 minutes.
  * - `--targets direct,nginx,litellm,quorumkit`: the proxies that `inference` compares.
+ * - `--datasets clustered,sentences,uniform,million`: the data for `vectors`. `million` runs only if selected.
  * - `--program FILE`: another build of the node, such as an earlier release, for `lone-node`, `cluster` and `growth`.
  */
 import { mkdtempSync, rmSync } from "node:fs";
@@ -23,7 +24,7 @@ import { measureInference } from "./inference/inference.ts";
 import { targetNames } from "./inference/targets.ts";
 import { describeKubernetes, measureKubernetes } from "./kubernetes.ts";
 import { describeSingleNode, measureSingleNode } from "./single-node.ts";
-import { describeVectors, measureVectors } from "./vectors.ts";
+import { describeVectors, measureVectors } from "./vectors/vectors.ts";
 
 const { values } = parseArgs({
   options: {
@@ -32,6 +33,7 @@ const { values } = parseArgs({
     kills: { type: "string", default: "20" },
     minutes: { type: "string", default: "15" },
     targets: { type: "string", default: targetNames.join(",") },
+    datasets: { type: "string", default: "clustered,sentences,uniform" },
     only: { type: "string" },
     program: { type: "string" },
   },
@@ -77,7 +79,7 @@ if (values.only === undefined || values.only === "inference") {
   if (!values.json) process.stdout.write(`${describeInference(comparison)}\n`);
 }
 if (values.only === undefined || values.only === "vectors") {
-  const vectors = await measureVectors(seconds, program);
+  const vectors = await measureVectors(values.datasets.split(","), seconds, program);
   report["vectors"] = vectors;
   if (!values.json) process.stdout.write(`${describeVectors(vectors)}\n`);
 }

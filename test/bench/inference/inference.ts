@@ -9,7 +9,7 @@ import { promisify } from "node:util";
 import { startMockProcess, type MockProcess } from "../../support/mock-ollama/process.ts";
 import type { LoadRequest, LoadResult, Quantiles } from "./load.ts";
 import { measurePlacement } from "./placement.ts";
-import { cpuSeconds, readTreeRss, planPinning, type Pinning } from "./processes.ts";
+import { cpuSeconds, readTreeRss, planPinning, type Pinning } from "../processes.ts";
 import { startTarget, targetNames, type Target, type TargetName } from "./targets.ts";
 
 /** Targets; the latencies apply at {@link aimedRate}. */

@@ -1,37 +1,10 @@
-/** LiteLLM's proxy (PyPI), installed once into its own virtual environment from litellm-requirements.txt. */
-import { createHash } from "node:crypto";
-import { existsSync } from "node:fs";
-import { readFile, writeFile } from "node:fs/promises";
+/** LiteLLM's proxy (PyPI). */
+import { writeFile } from "node:fs/promises";
 import { join } from "node:path";
 import { stringify } from "yaml";
-import { run } from "../../support/command.ts";
-import { cacheDirectory, ensureDebianPackages, publishDirectory } from "../../support/toolchain.ts";
+import { providePython } from "../python.ts";
 
-const python = "/usr/bin/python3";
 const requirements = join(import.meta.dirname, "litellm-requirements.txt");
-
-/** In ms; the download is large. */
-const installLimit = 900_000;
-
-/**
- * @returns the Python interpreter that has LiteLLM
- * @throws if it is not installed yet and PyPI is unreachable
- */
-async function provideLitellm(): Promise<string> {
-  await ensureDebianPackages(["python3-venv"]);
-  const wanted = await readFile(requirements, "utf8");
-  const version = await run(python, ["--version"]);
-  const key = createHash("sha256").update(`${version}\n${wanted}`).digest("hex").slice(0, 16);
-  const directory = join(cacheDirectory("python"), `litellm-${key}`);
-  if (!existsSync(directory)) {
-    await publishDirectory(directory, async (temporary) => {
-      await run(python, ["-m", "venv", temporary]);
-      const pip = ["-m", "pip", "install", "--quiet", "--no-deps", "--no-compile", "--requirement", requirements];
-      await run(join(temporary, "bin", "python"), pip, { timeout: installLimit });
-    });
-  }
-  return join(directory, "bin", "python");
-}
 
 /** Returns the command line, with one worker. @param directory for its config @param upstreams ports of the model servers */
 export async function litellmCommand(
@@ -51,7 +24,7 @@ export async function litellmCommand(
   // The scripts in bin/ hard-code the folder they were installed in, so import the module instead.
   const start = ["-c", "from litellm import run_server; run_server()"];
   const listen = ["--host", "127.0.0.1", "--port", String(port), "--num_workers", "1", "--telemetry", "False"];
-  return [await provideLitellm(), ...start, "--config", file, ...listen];
+  return [await providePython(requirements), ...start, "--config", file, ...listen];
 }
 
 /** No outbound requests, no request logging and no API key, like the other targets. */

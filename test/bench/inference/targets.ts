@@ -8,7 +8,7 @@ import { freePorts } from "../../support/ports.ts";
 import { ensureDebianPackages } from "../../support/toolchain.ts";
 import { until } from "../../support/until.ts";
 import { litellmCommand, litellmEnvironment } from "./litellm.ts";
-import { startProgram, type Pinning } from "./processes.ts";
+import { startProgram, type Pinning } from "../processes.ts";
 
 export const targetNames = ["direct", "nginx", "litellm", "quorumkit"] as const;
 export type TargetName = (typeof targetNames)[number];

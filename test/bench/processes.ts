@@ -4,7 +4,7 @@ import { once } from "node:events";
 import { createWriteStream } from "node:fs";
 import { readFile } from "node:fs/promises";
 import { availableParallelism } from "node:os";
-import { getChildPids, readRssMegabytes } from "../measure.ts";
+import { getChildPids, readRssMegabytes } from "./measure.ts";
 
 /** Core assignment. Without taskset, or with one core, nothing is pinned. */
 export interface Pinning {

@@ -1,0 +1,91 @@
+/** Vector search on one node and on three members, compared with usearch in this process, Chroma and Weaviate. */
+import { exactSearch, Index, MetricKind, ScalarKind } from "usearch";
+import { batchSize, type Dataset, embedSentences, generateVectors, getVectors, queryCount } from "./datasets.ts";
+import type { SearchReport } from "./load.ts";
+import { graph, measureChroma, measureCluster, measureNode, type Reports, type Trial } from "./targets.ts";
+
+/** Above the required 0.98, because the other servers build slightly different graphs. */
+const targetRecall = 0.99;
+const widths = [16, 24, 32, 48, 64, 96, 128, 192, 256, 384, 512];
+
+const node = (trial: Trial): Promise<Reports> => measureNode(trial, "none");
+const binary = (trial: Trial): Promise<Reports> => measureNode(trial, "binary");
+const allTargets = [node, binary, measureChroma, measureCluster];
+
+const runs: Record<string, { load: () => Dataset | Promise<Dataset>; targets: typeof allTargets }> = {
+  clustered: { load: () => generateVectors(100_000, 200), targets: allTargets },
+  sentences: { load: () => embedSentences(20_000), targets: allTargets },
+  uniform: { load: () => generateVectors(20_000, 0), targets: [node, binary] },
+  million: { load: () => generateVectors(1_000_000, 2_000), targets: [node] },
+};
+
+interface DatasetReport {
+  dataset: string;
+  ef: number;
+  servers: Reports;
+}
+
+/** Finds the narrowest search that reaches the target recall. */
+function measureUsearch({ dataset, queries, recallOf }: Omit<Trial, "ef">): { ef: number; report: SearchReport } {
+  const index = new Index({
+    ...{ dimensions: dataset.dimension, metric: MetricKind.IP, quantization: ScalarKind.F32, multi: false },
+    ...{ connectivity: graph.m, expansion_add: graph.efConstruction, expansion_search: 1 },
+  });
+  for (let key = 0; key < dataset.count; key += 1) index.add(BigInt(key), getVectors(dataset, key, 1), 1);
+  const recallAt = (ef: number): number =>
+    recallOf(queries.map((query) => Array.from(index.search(query, ef, 1).keys.subarray(0, 10), String)));
+  const ef = widths.find((width) => recallAt(width) >= targetRecall) ?? Math.max(...widths);
+  const before = process.cpuUsage();
+  const rounds = 40;
+  for (let round = 0; round < rounds; round += 1) for (const query of queries) index.search(query, ef, 1);
+  const { user, system } = process.cpuUsage(before);
+  const perCpuSecond = (rounds * queries.length * 1e6) / (user + system);
+  return { ef, report: { recall: recallAt(ef), per_cpu_second: perCpuSecond, p95_ms: null } };
+}
+
+export async function measureVectors(names: string[], seconds: number, program: string): Promise<DatasetReport[]> {
+  const selected = names.map((name) => {
+    const run = runs[name];
+    if (run === undefined) throw new Error(`--datasets: ${name} is none of ${Object.keys(runs).join(", ")}`);
+    return { name, ...run };
+  });
+  const reports: DatasetReport[] = [];
+  for (const { name, load, targets } of selected) {
+    const dataset = await load();
+    const { count, dimension, values } = dataset;
+    const queries = getVectors(dataset, count + batchSize, queryCount);
+    const stored = values.slice(0, count * dimension);
+    const truth = queries.map((query) =>
+      Array.from(exactSearch(stored, query, dimension, 10, MetricKind.IP, 1).keys, String),
+    );
+    const recallOf = (found: string[][]): number =>
+      found.flatMap((ids, at) => ids.filter((id) => truth[at]?.includes(id))).length / (10 * queryCount);
+    const trial = { dataset, queries, seconds, program, recallOf };
+    const { ef, report } = measureUsearch(trial);
+    const servers: Reports = { usearch: { ...report } };
+    for (const measure of targets) Object.assign(servers, await measure({ ...trial, ef }));
+    reports.push({ dataset: `${name}, ${count} x ${dimension}`, ef, servers });
+  }
+  return reports;
+}
+
+export function describeVectors(reports: readonly DatasetReport[]): string {
+  const comparisons = [
+    ...["usearch", "Chroma", "Weaviate"].map((peer) => ["one node", peer]),
+    ...["three members", "three members, consistency one"].map((server) => [server, "Weaviate"]),
+  ];
+  const lines = reports.flatMap(({ dataset, ef, servers }) => [
+    `Vector search: ${dataset}, ef ${ef}`,
+    ...Object.entries(servers).map(([server, figures]) => {
+      const measured = Object.entries(figures).flatMap(([name, value]) =>
+        value === null ? [] : [`${name} ${Number(value.toPrecision(3))}`],
+      );
+      return `  ${server}: ${measured.join(", ")}`;
+    }),
+    ...comparisons.flatMap(([server = "", peer = ""]) => {
+      const ratio = (servers[server]?.per_cpu_second ?? NaN) / (servers[peer]?.per_cpu_second ?? NaN);
+      return Number.isNaN(ratio) ? [] : [`  ${server} / ${peer}: ${ratio.toFixed(2)}x the searches per CPU second`];
+    }),
+  ]);
+  return lines.join("\n");
+}
