@@ -1,12 +1,14 @@
 /** Three members with Weaviate: crashes, a stale replica, a power failure, and the ports. */
 import assert from "node:assert/strict";
 import { globSync } from "node:fs";
-import { cp, readFile, rename, rm, truncate } from "node:fs/promises";
+import { cp, mkdir, readFile, rename, rm, statfs, truncate } from "node:fs/promises";
+import { join } from "node:path";
 import { test } from "node:test";
 import { setTimeout as delay } from "node:timers/promises";
 import * as methods from "../../node-runtime/workloads/vectors/weaviate/generated/methods.ts";
 import { runProcess } from "../backups/restore-support.ts";
 import { run } from "../support/command.ts";
+import { mountDisk, unmountDisk } from "../support/disk.ts";
 import { timed, until } from "../support/until.ts";
 import { assertFound, batchOf, documentOf, GrapeCluster, seedsOf, Writers } from "./grape-cluster.ts";
 
@@ -106,7 +108,8 @@ test("a member that was down or frozen catches up, and deleted documents stay de
   process.kill(frozen, "SIGSTOP");
   await timed(t, "a write while a replica is frozen", () => first.post("documents/batch", batchOf(1_000, 10)));
   await assertFound(cluster.client("node-2"), seedsOf(1_000, 10));
-  await delay(10_000);
+  // Gossip forgets a member after 30 seconds.
+  await delay(45_000);
   process.kill(frozen, "SIGCONT");
   await cluster.untilPlaced("node-2", 3);
   await assertFound(cluster.client("node-2"), seedsOf(1_000, 10));
@@ -201,3 +204,30 @@ test("only the documented ports are open, none serves documents without the pass
   await client.post("documents/batch", batchOf(0, 3));
   assert.equal((await cluster.repair("node-1")).state, "completed");
 });
+
+test(
+  "a full disk on one member rejects writes on all, until space is freed",
+  { skip: process.getuid?.() !== 0 },
+  async (t) => {
+    const cluster = await GrapeCluster.create(t, 3);
+    const { dataDirectory } = cluster.running.setup("node-3");
+    await mkdir(dataDirectory);
+    await mountDisk(dataDirectory, "2g");
+    cluster.running.atEnd(() => unmountDisk(dataDirectory));
+    await cluster.launch(...ids);
+    const client = cluster.client("node-1");
+    const filler = join(dataDirectory, "filler");
+    for (const round of [0, 1]) {
+      await until("writes work", 60_000, () => client.post("documents/batch", batchOf(10 * round, 10)));
+      const { bavail, blocks, bsize } = await statfs(dataDirectory);
+      await run("fallocate", ["--length", `${Math.round(bavail - 0.09 * blocks) * bsize}`, filler]);
+      await until("writes are rejected", 60_000, async () => {
+        const { status, body } = await client.send("POST", "documents", documentOf(100));
+        return (status === 507 && body["reason"] === "disk") || undefined;
+      });
+      await assertFound(cluster.client("node-3"), seedsOf(10 * round, 10));
+      assert.equal((await client.send("DELETE", `documents/d${10 * round}`)).status, 200);
+      await rm(filler);
+    }
+  },
+);

@@ -4,7 +4,7 @@ import { rm } from "node:fs/promises";
 import { test, type TestContext } from "node:test";
 import { setTimeout as delay } from "node:timers/promises";
 import { timed, until } from "../support/until.ts";
-import { assertFound, batchOf, documentOf, GrapeCluster, Writers } from "./grape-cluster.ts";
+import { assertFound, batchOf, documentOf, GrapeCluster, seedsOf, Writers } from "./grape-cluster.ts";
 
 const initial = Array.from({ length: 500 }, (_, seed) => seed);
 
@@ -130,3 +130,17 @@ for (const replicas of [1, 3]) {
     assert.equal((await cluster.client("node-2").send("POST", "search", { vector: documentOf(1).vector })).status, 503);
   });
 }
+
+test("a gateway writes and searches through the members' Weaviate", async (t) => {
+  const cluster = await GrapeCluster.create(t, 3);
+  const { running } = cluster;
+  const gateway = await running.cluster.addSetup();
+  await gateway.write({ node: { role: "gateway" } });
+  await cluster.launch(...running.others());
+  const client = cluster.client(gateway.id);
+  await client.post("documents/batch", batchOf(0, 100));
+  await cluster.untilOffloaded("node-1");
+  await running.kill("node-1");
+  await assertFound(client, seedsOf(0, 100));
+  await assert.rejects(cluster.weaviatePid(gateway.id), { code: "ENOENT" });
+});

@@ -7,6 +7,7 @@ export interface Result {
   id: string;
   score: number;
   distance?: number;
+  vector?: number[];
   metadata: Record<string, unknown>;
 }
 
