@@ -1,5 +1,6 @@
 /** A grape node from the bundle under churn and with much data. */
 import assert from "node:assert/strict";
+import { readdir } from "node:fs/promises";
 import { test, type TestContext } from "node:test";
 import { Index, MetricKind, ScalarKind } from "usearch";
 import { prepareVector } from "../../node-runtime/workloads/vectors/distance.ts";
@@ -25,7 +26,8 @@ async function start(t: TestContext, vectors: object = {}) {
     const text = await (await fetch(`${setup.url}/metrics`)).text();
     return Number(new RegExp(`^grape_${name} (.+)$`, "m").exec(text)?.[1]);
   };
-  return { client: new VectorClient(setup.url), restart, readMetric };
+  const countOpenFiles = async () => (await readdir(`/proc/${node.process.pid}/fd`)).length;
+  return { client: new VectorClient(setup.url), restart, readMetric, countOpenFiles };
 }
 
 /** Counts the documents that a search for their own vector does not return first. */
@@ -122,7 +124,7 @@ test("a full batch of 1,536 dimensions is accepted, and its vectors round-trip a
 });
 
 test("1,000 collections survive a restart", async (t) => {
-  const { client, restart, readMetric } = await start(t, { max_collections: 1_000 });
+  const { client, restart, readMetric, countOpenFiles } = await start(t, { max_collections: 1_000 });
   for (const at of seedsOf(0, 1_000)) {
     await client.post("collections", { name: `c${at}` });
     await client.post(`documents/batch?collection=c${at}`, batchOf(10 * at, 10));
@@ -133,5 +135,6 @@ test("1,000 collections survive a restart", async (t) => {
     assert.deepEqual(await client.searchIds(search), [`d${10 * at}`]);
   }
   t.diagnostic(`resident memory: ${Math.round((await readMetric("db_memory_usage_bytes")) / 2 ** 20)} MiB`);
-  assert.ok((await readMetric("process_open_fds")) < 200);
+  const files = await countOpenFiles();
+  assert.ok(files < 200, `${files} open files`);
 });
