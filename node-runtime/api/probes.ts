@@ -1,4 +1,5 @@
 /** Startup, readiness and liveness probes for orchestrators and load balancers. They respond in every phase. */
+import { engineOfNode } from "@quorumkit/schema";
 import type { FastifyInstance } from "fastify";
 import type { ZodTypeProvider } from "fastify-type-provider-zod";
 import { z } from "zod";
@@ -12,6 +13,7 @@ const readyResponse = z.object({
   ready: z.boolean(),
   node_id: z.string(),
   system: z.string(),
+  engine: z.enum(["embedded", "etcd"]).describe("The store. A node with the embedded store has no other members"),
   reasons: z.array(z.string()).describe("Why it is not ready; also what a ready node can't do"),
   waiting_for_members: z
     .boolean()
@@ -83,6 +85,7 @@ export function probeRoutes(parent: FastifyInstance, deps: AppDeps): void {
           ready,
           node_id: identity.nodeId,
           system: identity.system,
+          engine: engineOfNode(deps.config.current),
           reasons,
           waiting_for_members: state.waitingForMembers,
           handing_over: deps.keys.pendingRotations,

@@ -46,11 +46,10 @@ after(() => resources.disposeAsync());
 test("one member grows to three, and keeps its documents", async (t) => {
   await timed(t, "one member", () => up({ members: 1 }));
   await write(0);
-  assert.match(await stack.failingPreview(options), /1\. pulumi destroy/);
-  await stack.stack.destroy({ color: "never" });
+  const writers = new Writers(t, () => [client], 2, 1_000, 10_000);
   await timed(t, "three members", () => up());
   await write(100);
-  await assertFound(client, seedsOf(0, 200));
+  await assertFound(client, [...seedsOf(0, 200), ...(await writers.stop())]);
   await stack.stack.preview({ color: "never", expectNoChanges: true });
 });
 

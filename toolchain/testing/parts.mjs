@@ -84,7 +84,7 @@ export const parts = {
   // Two ports of Weaviate listen on all addresses.
   vectors: {
     folders: ["node-runtime/workloads/vectors"],
-    needs: ["etcd", "weaviate"],
+    needs: ["pulumi", "etcd", "weaviate"],
     debian: ["nginx", "curl", "jq", "iproute2"],
     ownNetwork: true,
   },

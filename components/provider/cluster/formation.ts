@@ -92,6 +92,11 @@ export function isReady({ node, answer: response }: MemberStatus): boolean {
   return response?.ready === true && response.nodeId === node.id;
 }
 
+/** Returns true if the node serves from the embedded store. Any other planned members have yet to form a cluster with it. */
+export function isStandalone(status: MemberStatus): boolean {
+  return isReady(status) && status.answer?.standalone === true;
+}
+
 /** Returns the leader if all members that report a leader agree on it. */
 export function findAgreedLeader(statuses: readonly MemberStatus[]): string | undefined {
   const named = new Set(

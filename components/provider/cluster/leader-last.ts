@@ -21,6 +21,7 @@ import {
   createSignedSender,
 } from "./node-api.ts";
 import { rejectClusterRename } from "./cluster-rename.ts";
+import { isStandalone } from "./formation.ts";
 import { describeRolloutAction, describeRollout, planRollout, prepareRollout, type RolloutRequest } from "./rollout.ts";
 
 /** The node API with leadership transfer. Tests replace it. */
@@ -137,10 +138,10 @@ export function leaderLast({ connect, inspect, patience }: LeaderLastDeps): Hand
       const rolling = await findPendingRestarts(inputs);
       if (rolling.size === 0) return { changes, notes: [] };
       if (changes.length === 0) changes.push({ path: "nodes", kind: "update", input: false });
-      const notes = [describeRollout([...rolling.keys()], inputs.nodes.length)];
       const api = connect(inputs.cluster, inputs.joinToken, getRecordedToken(old));
-      const { plan } = await planRollout(api, createRolloutRequest(inputs, old, rolling), signal);
-      return { changes, notes: [...notes, ...describeRolloutAction(plan)] };
+      const { plan, statuses } = await planRollout(api, createRolloutRequest(inputs, old, rolling), signal);
+      const memberCount = statuses.some(isStandalone) ? 1 : inputs.nodes.length;
+      return { changes, notes: [describeRollout([...rolling.keys()], memberCount), ...describeRolloutAction(plan)] };
     },
 
     async create(context, news) {

@@ -2,7 +2,7 @@
 import { quorumSize } from "../../plan/clustered.ts";
 import { type Context, rejectionNotePrefix } from "../core/handler.ts";
 import { poll } from "../core/requests.ts";
-import { isReady, isView, findAgreedLeader, probeMembers, type MemberStatus } from "./formation.ts";
+import { isReady, isStandalone, isView, findAgreedLeader, probeMembers, type MemberStatus } from "./formation.ts";
 import type { LeaderApi } from "./leader-last.ts";
 import type { ClusterNode, NodeApi } from "./node-api.ts";
 
@@ -111,6 +111,7 @@ export function evaluateRollout(
   statuses: readonly MemberStatus[],
   { nodes, rolling, leaving = [], gone = [], unreadyFirst = false }: RolloutRequest,
 ): RolloutAction {
+  if (statuses.some(isStandalone)) return { kind: "nothing" };
   const views = statuses.map(({ view }) => view).filter((view) => isView(view));
   const voters = new Set(views.flatMap((view) => view.members.filter(({ voter }) => voter).map(({ id }) => id)));
   const members = statuses

@@ -4,6 +4,7 @@ import { quorumSize } from "../../plan/clustered.ts";
 import {
   listFailedRestores,
   isReady,
+  isStandalone,
   isView,
   findAgreedLeader,
   probeMembers,
@@ -189,9 +190,14 @@ export class MembersMonitor {
         failing: Date.now() - (this.#histories.get(id)?.lastReady ?? 0) >= this.#options.pace.failing,
       };
     });
-    const next = selectPodsToReplace(members, findAgreedLeader(statuses));
+    // A single node that grows into a cluster serves until all new members wait for it.
+    const others = statuses.filter((each) => !isStandalone(each));
+    const grows = others.length > 0 && others.length < statuses.length && others.every(isWaitingForMembers);
+    const next = grows
+      ? members.filter(({ outdated }) => outdated).map(({ id }) => id)
+      : selectPodsToReplace(members, findAgreedLeader(statuses));
     // A new pod must stay ready for minReadySeconds, so that one that crashes right after startup blocks the rollout.
-    const settled = status.availableReplicas >= spec.replicas;
+    const settled = grows || status.availableReplicas >= spec.replicas;
     const serving = members.filter(({ ready }) => ready).map(({ id }) => id);
     return pods
       .filter((pod) => pod !== undefined)

@@ -187,6 +187,25 @@ describe("with the OnDelete strategy", () => {
     assert.deepEqual(removed(), []);
   });
 
+  test("replaces a standalone node only once all new members wait for it", async () => {
+    statefulSet({ updateRevision: "r2", availableReplicas: 1 }, 2, "OnDelete");
+    const waiting = { ready: false, waitingForMembers: true };
+    responses = new Map<string, Partial<ReadyResponse>>()
+      .set("orders-1", { standalone: true })
+      .set("orders-2", waiting);
+    for (const id of ids.slice(1)) pod(id, { revision: "r2", ready: false, status: runningNode });
+    await assert.rejects(handler.update(context, "id", {}, inputs({ readyTimeout: "80ms" })));
+    assert.deepEqual(removed(), []);
+
+    responses.set("orders-3", waiting);
+    kubernetes.onRemove = () => {
+      responses = new Map(ids.map((id) => [id, {}]));
+      for (const id of ids) pod(id, { revision: "r2" });
+    };
+    await handler.update(context, "id", {}, inputs());
+    assert.deepEqual(removed(), ["orders-1 uid-orders-1"]);
+  });
+
   test("applies the timeout to each pod", async () => {
     simulateReplacement();
     let polls = 0;

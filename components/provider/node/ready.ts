@@ -12,6 +12,8 @@ export interface ReadyResponse {
   waitingForMembers: boolean;
   /** One line per key that is being rotated. Earlier releases omit it. */
   handingOver?: string[];
+  /** Set if the node uses the embedded store, and so cannot have other members. Earlier releases do not report it. */
+  standalone?: true;
   checksum: string;
   /** The number of applied reloads. */
   generation: number;
@@ -65,6 +67,7 @@ function parseReadyResponse(body: unknown): ReadyResponse | undefined {
     reasons: Array.isArray(body["reasons"]) ? body["reasons"].map(toText) : [],
     waitingForMembers: body["waiting_for_members"] === true,
     handingOver: Array.isArray(body["handing_over"]) ? body["handing_over"].map(toText) : [],
+    ...(body["engine"] === "embedded" ? { standalone: true } : {}),
     checksum: toText(config["checksum"]),
     generation: typeof config["generation"] === "number" ? config["generation"] : 0,
     lastReload: isMap(reload)

@@ -230,6 +230,15 @@ describe("rejectMigrations", () => {
     assert.equal(rejectMigrations(singleNode(), singleNode({ engine: "etcd" }))[0]?.path, "consensus.engine");
   });
 
+  test("accepts the growth of a system that moves its data, but not the way back", () => {
+    const peers = [2, 3].map((number) => ({ id: `n${number}`, host: "127.0.0.1", port: 8080 + number }));
+    const one = createConfig({ system: "grape" });
+    const cluster = { peers, join_token: "t".repeat(40) };
+    const three = createConfig({ system: "grape", cluster, consensus: { peer_port: 7000 } });
+    assert.deepEqual(rejectMigrations(one, three), []);
+    assert.equal(rejectMigrations(three, one)[0]?.path, "consensus.engine");
+  });
+
   test("accepts all other changes", () => {
     assert.deepEqual(rejectMigrations(config, both), []);
   });

@@ -142,14 +142,24 @@ function describeRemedy(last: ReconcileStep | undefined): string {
   return "it will be written again";
 }
 
+/** Whether a single node becomes the first of several members. It then moves its data as soon as they have all started. */
+export function growsIntoCluster(before: NodeConfig, after: NodeConfig): boolean {
+  const hasPeers = after.cluster.peers.some(({ role }) => role === "member");
+  return engineOfNode(before) === "embedded" && hasPeers && canMigrateStore(after);
+}
+
 /** Lists the changes that require moving data, which no update does automatically. Each reason includes the manual procedure. */
 export function rejectMigrations(recorded: NodeConfig, desired: NodeConfig): { path: string; reason: string }[] {
   const engines = [engineOfNode(recorded), engineOfNode(desired)] as const;
-  const changes = listChanges(nodeConfigSchema, recorded, desired).filter(({ apply }) => apply === "migrate");
+  const grows = growsIntoCluster(recorded, desired);
+  // A node that grows has no etcd data yet.
+  const changes = listChanges(nodeConfigSchema, recorded, desired).filter(
+    ({ apply, path }) => apply === "migrate" && !(grows && path.startsWith("consensus.")),
+  );
   // If the config does not set the engine, the number of nodes determines it.
   const isImplicitEngineChange = engines[0] !== engines[1] && changes.every(({ path }) => path !== "consensus.engine");
   return [
-    ...(isImplicitEngineChange ? [rejectEngineChange(...engines, canMigrateStore(desired))] : []),
+    ...(isImplicitEngineChange && !grows ? [rejectEngineChange(...engines, canMigrateStore(desired))] : []),
     ...changes.map(({ path, before, after }) => ({
       path,
       reason:
@@ -167,7 +177,7 @@ function rejectEngineChange(before: string, after: string, migratesAtStart: bool
       (before === "etcd"
         ? "Set consensus.engine to etcd: a lone member can keep it."
         : migratesAtStart
-          ? "The first member moves it when all members start together: 1. pulumi destroy (keeps the data unless keep_data is false); 2. pulumi up."
+          ? "The member moves it at its next start: 1. pulumi destroy (keeps the data unless keep_data is false); 2. pulumi up."
           : "Set the number of nodes back. A lone member that is to become more starts with consensus.engine: etcd."),
   };
 }

@@ -4,7 +4,7 @@ import { parseDuration, type NodeConfig } from "@quorumkit/schema";
 import { apiAddress } from "../../plan/endpoints.ts";
 import { writeFileAtomically } from "../core/files.ts";
 import { formatConfigFile, writeFiles } from "../node/config-file.ts";
-import type { ReconcileStep } from "../node/reconcile-plan.ts";
+import { growsIntoCluster, type ReconcileStep } from "../node/reconcile-plan.ts";
 import { fetchReadiness, reloadAndWait } from "../node/ready.ts";
 import { getProcessFiles, type NodeProcessInputs } from "./inputs.ts";
 import { type ProcessIdentity, type ProcessObservation, signalProcess } from "./process-table.ts";
@@ -44,18 +44,19 @@ export async function applySteps(job: ApplyContext, steps: readonly ReconcileSte
   return result;
 }
 
-/** A node that was ready must be ready again after a restart. Others may start before the other members do. */
+/** A node that was ready must be ready again after a restart, unless the other members have yet to start. */
 function start(
   { inputs, runtime, observed, programs, signal }: ApplyContext,
   config: NodeConfig,
 ): Promise<ProcessIdentity> {
+  const grows = observed.filed !== undefined && growsIntoCluster(observed.filed, config);
   return startNode({
     runtime,
     files: getProcessFiles(inputs.configFile),
     config,
     programs,
     timeout: parseDuration(inputs.startTimeout),
-    enough: observed.full?.ready === true ? "ready" : "waiting-for-members",
+    enough: observed.full?.ready === true && !grows ? "ready" : "waiting-for-members",
     goesOn: observed.processes.length > 0,
     signal,
   });
