@@ -5,6 +5,7 @@
  */
 import type { ApiProblem } from "../http/problem.ts";
 import { RevisionCompactedError, type WriteOutcome } from "../store/errors.ts";
+import { forwardingStore } from "../store/forwarding-store.ts";
 import type { Compare, Entry, OperationResult, Store, TxnRequest, WatchEvent, WatchOptions } from "../store/store.ts";
 import { stateKey, stateUnchanged } from "./state.ts";
 
@@ -17,10 +18,7 @@ export interface Fence {
 }
 
 export function fencedStore(store: Store, fence: Fence): Store {
-  return {
-    get limits() {
-      return { ...store.limits, maximumOperations: store.limits.maximumOperations - 1 };
-    },
+  const overrides: Partial<Store> = {
     get: async (key, options) => {
       const shift = fence.shift();
       return shifted(await store.get(key, options), shift);
@@ -33,13 +31,8 @@ export function fencedStore(store: Store, fence: Fence): Store {
     txn: (request) => fencedTxn(store, fence, request),
     watch: (options) => shiftedWatch(store, options, fence.shift()),
     compact: (revision) => store.compact(revision - fence.shift()),
-    grantLease: (milliseconds) => store.grantLease(milliseconds),
-    keepAliveLease: (id) => store.keepAliveLease(id),
-    revokeLease: (id) => store.revokeLease(id),
-    checksum: () => store.checksum(),
-    status: () => store.status(),
-    close: () => store.close(),
   };
+  return forwardingStore(store, overrides, 1);
 }
 
 async function fencedTxn(store: Store, fence: Fence, { compare = [], then = [], else: otherwise = [] }: TxnRequest) {

@@ -4,6 +4,7 @@
  */
 import { hash } from "node:crypto";
 import { StoreUnavailableError } from "./errors.ts";
+import { forwardingStore } from "./forwarding-store.ts";
 import type { Compare, Entry, Store, TxnRequest, TxnResult, WatchBatch } from "./store.ts";
 
 /** Stands for the value that was put at `revision`. */
@@ -115,10 +116,7 @@ export function offloadedStore(store: Store, prefix: string, offload: Offload): 
     }
   }
 
-  return {
-    get limits() {
-      return store.limits;
-    },
+  return forwardingStore(store, {
     get: async (key, options) => {
       if (!key.startsWith(prefix)) return store.get(key, options);
       const { entries } = await read(async () => ({ entries: [(await store.get(key, options)) ?? []].flat() }));
@@ -127,12 +125,5 @@ export function offloadedStore(store: Store, prefix: string, offload: Offload): 
     range: (options) => read(() => store.range(options)),
     txn,
     watch: (options) => withoutOffloading(store.watch(options)),
-    compact: (revision) => store.compact(revision),
-    grantLease: (milliseconds) => store.grantLease(milliseconds),
-    keepAliveLease: (id) => store.keepAliveLease(id),
-    revokeLease: (id) => store.revokeLease(id),
-    checksum: () => store.checksum(),
-    status: () => store.status(),
-    close: () => store.close(),
-  };
+  });
 }

@@ -1,13 +1,11 @@
 /** A view of the store that can write only keys with certain prefixes. Reads are not restricted. */
+import { forwardingStore } from "./forwarding-store.ts";
 import { compareKeys, getPrefixEnd, toKeyInterval } from "./keys.ts";
 import type { Operation, Store } from "./store.ts";
 
 /** A transaction is rejected if either of its branches has a write outside the prefixes. */
 export function restrictWrites(store: Store, prefixes: readonly string[]): Store {
-  return {
-    get limits() {
-      return store.limits;
-    },
+  return forwardingStore(store, {
     txn: (request) => {
       const isForbidden = (operation: Operation): boolean => !isAllowed(operation, prefixes);
       const forbidden = request.then?.find(isForbidden) ?? request.else?.find(isForbidden);
@@ -18,17 +16,7 @@ export function restrictWrites(store: Store, prefixes: readonly string[]): Store
         new Error(`${forbidden.operation} of ${target} is outside the declared keyspaces (${declared})`),
       );
     },
-    get: (key, options) => store.get(key, options),
-    range: (options) => store.range(options),
-    watch: (options) => store.watch(options),
-    compact: (revision) => store.compact(revision),
-    grantLease: (milliseconds) => store.grantLease(milliseconds),
-    keepAliveLease: (id) => store.keepAliveLease(id),
-    revokeLease: (id) => store.revokeLease(id),
-    checksum: () => store.checksum(),
-    status: () => store.status(),
-    close: () => store.close(),
-  };
+  });
 }
 
 function isAllowed(operation: Operation, prefixes: readonly string[]): boolean {
