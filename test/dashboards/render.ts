@@ -1,25 +1,37 @@
-/** Renders every dashboard with data from a live cluster under load: `node test/dashboards/render.ts [folder]`. */
+/** Renders the dashboards with data from live clusters under load: `node test/dashboards/render.ts [folder] [system]`. */
 import { join } from "node:path";
 import { setTimeout as delay } from "node:timers/promises";
 import { dashboardsFor } from "@quorumkit/dashboards";
 import { runbookBase } from "@quorumkit/alerts";
-import { startObservedCluster } from "../support/observed-cluster.ts";
+import { VectorClient } from "../../node-runtime/workloads/vectors/testing/client.ts";
+import { ensureNeeds } from "../../toolchain/testing/needs.mjs";
+import { type ObservedCluster, startObservedCluster } from "../support/observed-cluster.ts";
+import { batchOf, dimension, documentOf } from "../vectors/grape-cluster.ts";
 import { draw } from "./render/draw.ts";
 
 /** Observation times in seconds: before the leader is stopped, while it is down, and afterwards. */
 const [before, gone, after] = [80, 12, 80];
 
-const folder = process.argv[2] ?? join(import.meta.dirname, "../../docs/images/dashboards");
-const cleanups: (() => unknown)[] = [];
-try {
+const [folder = join(import.meta.dirname, "../../docs/images/dashboards"), only] = process.argv.slice(2);
+for (const system of ["coordinator", "grape"] as const) if ((only ?? system) === system) await render(system);
+
+async function render(system: "coordinator" | "grape"): Promise<void> {
+  await using cleanup = new AsyncDisposableStack();
   const test = {
     after: (work: unknown) => {
-      cleanups.push(work as () => unknown);
+      cleanup.defer(work as () => void);
     },
   };
-  // As in a real cluster. Scrapes every second would be late on a busy host.
-  const observed = await startObservedCluster(test, { spec: { monitoring: { scrape_interval: "5s" } } });
-  const { cluster, prometheus, clusterName, system, spec } = observed;
+  const isGrape = system === "grape";
+  Object.assign(process.env, await ensureNeeds(isGrape ? ["etcd", "weaviate"] : ["etcd"]));
+  const observed = await startObservedCluster(test, {
+    system,
+    // As in a real cluster. Scrapes every second would be late on a busy host.
+    spec: { monitoring: { scrape_interval: "5s" } },
+    ...(isGrape && { nodes: { vectors: { dimension } } }),
+  });
+  if (isGrape) cleanup.use(startVectorLoad(observed));
+  const { cluster, prometheus, clusterName, spec } = observed;
   const start = new Date();
   await delay(before * 1000);
   const leader = await cluster.leader();
@@ -29,10 +41,20 @@ try {
   await cluster.ready([leader]);
   await delay(after * 1000);
   const shown = { start, end: new Date(), step: 2.5 };
-  const dashboards = dashboardsFor({ system, alerts: spec.observability.alerts, runbooks: runbookBase });
+  const all = dashboardsFor({ system, alerts: spec.observability.alerts, runbooks: runbookBase });
+  const dashboards = all.filter(({ uid }) => !isGrape || uid === "quorumkit-grape-vectors");
   await draw({ dashboards, prometheus, cluster: clusterName, shown }, folder, (file, bytes) => {
     process.stdout.write(`${file}: ${Math.round(bytes / 1024)} KiB\n`);
   });
-} finally {
-  for (const work of cleanups.reverse()) await work();
+}
+
+function startVectorLoad({ cluster }: ObservedCluster): Disposable {
+  const clients = cluster.others().map((id) => new VectorClient(cluster.setup(id).url));
+  let round = 0;
+  return setInterval(() => {
+    const client = clients[(round += 1) % clients.length];
+    const query = round % 4 === 0 ? { query: `document ${round}` } : { vector: documentOf(round).vector };
+    const [path, body] = round % 10 === 0 ? ["documents/batch", batchOf(round, 10)] : ["search", query];
+    client?.send("POST", path, body).catch(() => undefined);
+  }, 100);
 }

@@ -69,6 +69,7 @@ function searchRow({ metrics: { vectors }, select: { nodes }, alerts: { threshol
     title: "Search",
     panels: [
       timeSeries("Searches", {
+        width: 12,
         description: "Successful searches per second by mode, and how many of them the result cache served.",
         unit: units.perSecond,
         queries: [
@@ -77,6 +78,7 @@ function searchRow({ metrics: { vectors }, select: { nodes }, alerts: { threshol
         ],
       }),
       timeSeries("Search latency", {
+        width: 12,
         description: "The latency of successful searches, including the embedding of the query.",
         unit: units.seconds,
         queries: percentiles(vectors.searchDuration, nodes),
@@ -84,12 +86,14 @@ function searchRow({ metrics: { vectors }, select: { nodes }, alerts: { threshol
         alerts: ["HighSearchLatency"],
       }),
       timeSeries("Embedding requests", {
+        width: 12,
         description: "Requests per second to the embedding endpoint, by result.",
         unit: units.perSecond,
         queries: [{ expression: sum(rate(nodes(vectors.embeddings)), "result"), legend: "{{result}}" }],
         alerts: ["EmbeddingFailing"],
       }),
       timeSeries("Embedding latency", {
+        width: 12,
         description: "The latency of successful requests to the embedding endpoint.",
         unit: units.seconds,
         queries: percentiles(vectors.embeddingDuration, nodes),
@@ -134,7 +138,7 @@ function resourceRow({ metrics: { vectors }, select: { chosen } }: DashboardCont
         queries: [{ expression: maximum(chosen(vectors.diskUsage), "instance"), legend: "{{instance}}" }],
       }),
       timeSeries("Disk I/O", {
-        description: "Bytes per second that the node processes read from and write to disk.",
+        description: "Bytes per second that the node processes read from and write to disk, without etcd and Weaviate.",
         unit: units.bytesPerSecond,
         queries: [
           { expression: `512 * ${sum(rate(chosen(vectors.diskReads)))}`, legend: "read" },
