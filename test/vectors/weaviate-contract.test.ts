@@ -1,5 +1,6 @@
 /** The contract of the API, on three members with Weaviate. */
 import { testApiContract } from "../../node-runtime/workloads/vectors/testing/api-contract.ts";
+import { testLargeCollection } from "../../node-runtime/workloads/vectors/testing/large-contract.ts";
 import { testAgainstModel } from "../../node-runtime/workloads/vectors/testing/model-contract.ts";
 import { GrapeCluster } from "./grape-cluster.ts";
 
@@ -11,3 +12,4 @@ async function start(...[t, vectors]: Parameters<Parameters<typeof testApiContra
 
 testApiContract(start);
 testAgainstModel(start);
+testLargeCollection(start);

@@ -4,6 +4,7 @@ import { join } from "node:path";
 import { test, type TestContext } from "node:test";
 import { startTestNode, temporaryDirectory } from "../../node/testing/in-process-node.ts";
 import { seededVector, VectorClient } from "./testing/client.ts";
+import { testLargeCollection } from "./testing/large-contract.ts";
 import { testAgainstModel } from "./testing/model-contract.ts";
 
 async function start(t: TestContext, vectors: object, dataDirectory?: string) {
@@ -13,6 +14,7 @@ async function start(t: TestContext, vectors: object, dataDirectory?: string) {
 }
 
 testAgainstModel(start);
+testLargeCollection(start);
 
 test("a node rebuilds a truncated graph and a corrupted index from the store", async (t) => {
   const directory = await temporaryDirectory(t);
