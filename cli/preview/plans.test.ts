@@ -11,6 +11,7 @@ function file(...lines: string[]): string {
 
 /** Later keys replace earlier ones. */
 const grown = file().replace("members: 3", "members: 5");
+const single = (system: string) => file().replace("coordinator", system).replace("members: 3", "members: 1");
 const losing = "{ kind: local-cluster, local_cluster: { keep_data: false } }";
 const compose = (image: string) =>
   file().replace("{ kind: local-cluster }", `{ kind: compose, compose: { image: ${image} } }`);
@@ -22,6 +23,14 @@ const cases: [string, string | undefined, string, Verdict, RegExp][] = [
   ["a hot option", file(), file("monitoring: { log_level: debug }"), "hot", /reload monitoring\.log_level/],
   ["a rolling option", file(), file("consensus: { snapshot_threshold: 2000 }"), "rolls-nodes", /one at a time/],
   ["more members", file(), grown, "hot", /shop-4 and shop-5 join/],
+  ["a single coordinator that grows", single("coordinator"), file(), "refused", /consensus\.engine/],
+  [
+    "a single grape node that grows",
+    single("grape"),
+    file().replace("coordinator", "grape"),
+    "interrupts-writes",
+    /shop-1 is the only member/,
+  ],
   ["fewer members", grown, file(), "hot", /shop-4 and shop-5 leave/],
   [
     "fewer members, whose data isn't kept",
