@@ -58,6 +58,26 @@ test("a vector that a crash has left without links in the graph is repaired auto
   await assertFound(client, seedsOf(0, 301));
 });
 
+test("a crash in the middle of an insert does not split the graph", async (t) => {
+  const cluster = await GrapeCluster.start(t, 1);
+  const client = cluster.client("node-1");
+  await client.post("documents/batch", batchOf(0, 300));
+  await client.post("documents", documentOf(300));
+  await cluster.untilOffloaded("node-1");
+  await cluster.running.kill("node-1");
+  // Cuts the graph's log where a vector has its links on level 1, but none on level 0. Such a record has type 3.
+  const [log = ""] = globSync(`${await cluster.weaviateDirectory("node-1")}/*/*/main.hnsw.commitlog.d/*`);
+  const content = await readFile(log);
+  const findLinks = (id: number, level: number) =>
+    content.indexOf(Buffer.of(3, id & 255, id >> 8, 0, 0, 0, 0, 0, 0, level, 0));
+  const torn = seedsOf(20, 280).findLast((id) => findLinks(id, 1) > 0) ?? assert.fail("no vector is on level 1");
+  await truncate(log, findLinks(torn, 0));
+  await cluster.running.launch("node-1").logged("repaired Weaviate's indexes after a crash");
+  await cluster.running.ready();
+  await client.post("documents/batch", batchOf(301, 2_000));
+  await assertFound(client, seedsOf(0, 2_301));
+});
+
 test("a member that was down or frozen catches up, and deleted documents stay deleted", async (t) => {
   const cluster = await GrapeCluster.start(t, 3);
   const { running } = cluster;

@@ -7,6 +7,7 @@ import { rm, writeFile } from "node:fs/promises";
 import { join } from "node:path";
 import { syncDirectories } from "../../../common/files.ts";
 import type { WeaviateDeps } from "./deps.ts";
+import { linkDeadEnds } from "./graph-log.ts";
 import type { Mirror } from "./mirror.ts";
 import type { Reconciler } from "./reconcile.ts";
 
@@ -20,8 +21,10 @@ export function markCleanShutdown(directory: string): Promise<void> {
 /** Must precede each start of a registered instance. */
 export async function recordCrashIfUnclean(mirror: Mirror, name: string, directory: string): Promise<void> {
   const marker = join(directory, markerName);
-  if (existsSync(join(directory, "raft")) && !existsSync(marker))
+  if (existsSync(join(directory, "raft")) && !existsSync(marker)) {
+    await linkDeadEnds(directory);
     await mirror.updateInstance(name, ({ unrepairedCrashes = 0 }) => ({ unrepairedCrashes: unrepairedCrashes + 1 }));
+  }
   await rm(marker, { force: true });
   await syncDirectories([directory]);
 }
