@@ -11,4 +11,3 @@ config:
         model: all-minilm
     target:
       kind: single-node
-encryptionsalt: v1:5YB3e/tnShM=:v1:FyZyRNC7SG/1VQV7:SlsNTgx4hzTInZPfI0R+EIdTrD6wQA==
