@@ -73,7 +73,7 @@ async function getImageConfig(image: string): Promise<ImageConfig> {
   return JSON.parse(await docker.docker("image", "inspect", "--format", "{{json .Config}}", image)) as ImageConfig;
 }
 
-test("the node and load balancer images are each smaller than 250 MB", (t) => {
+test("the node image, with Weaviate, is smaller than 380 MB, and the load balancer image than 250 MB", (t) => {
   for (const { name, size, layers } of [node, loadBalancer]) {
     t.diagnostic(`${name}: ${(size / 1e6).toFixed(0)} MB in ${layers.length} layers`);
     assert.ok(size < (name === node.name ? 380e6 : 250e6), `${name}: ${size} bytes`);

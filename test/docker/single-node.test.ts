@@ -120,13 +120,11 @@ async function removeLeftovers(): Promise<void> {
   await tryRun("docker", ["--host", docker.host, "network", "rm", container]);
 }
 
-test("the image is small, runs as an unprivileged user, and lets any user use every system's data directory", async () => {
+test("the image runs as an unprivileged user, and lets any user use every system's data directory", async () => {
   const [image] = JSON.parse(await docker.docker("image", "inspect", nodeImage)) as {
-    Size: number;
     Config: { User: string; Entrypoint: string[]; Cmd: string[]; Healthcheck: { Test: string[] } };
   }[];
   assert.ok(image);
-  assert.ok(image.Size < 250 * 1000 * 1000, `${image.Size} bytes`);
   assert.equal(image.Config.User, "10001:10001");
   assert.deepEqual(image.Config.Entrypoint, ["quorumkit-node"]);
   assert.deepEqual(image.Config.Cmd, ["start", "--config", "/etc/quorumkit/node.yaml"]);
