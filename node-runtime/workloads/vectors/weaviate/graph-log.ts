@@ -3,7 +3,8 @@
  * Later inserts then form a separate graph around it, and writing documents again does not join the two. So such a vector gets
  * links before Weaviate loads the log. The format is that of `hnsw/commitlog/logger.go` in Weaviate 1.33.
  */
-import { glob, open } from "node:fs/promises";
+import { globSync } from "node:fs";
+import { open } from "node:fs/promises";
 import { basename, dirname, join } from "node:path";
 
 const recordType = {
@@ -24,7 +25,7 @@ const recentLists = 1_000;
 
 /** @param directory of an instance that is not running */
 export async function linkDeadEnds(directory: string): Promise<void> {
-  const names = await Array.fromAsync(glob("*/*/main.hnsw.commitlog.d/*", { cwd: directory }));
+  const names = globSync("*/*/main.hnsw.commitlog.d/*", { cwd: directory });
   // Weaviate appends to the log with the latest timestamp. Finished logs get a suffix.
   const logs = names.filter((name) => /^\d+$/.test(basename(name))).sort();
   for (const name of new Map(logs.map((each) => [dirname(each), each])).values()) {
