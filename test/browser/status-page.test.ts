@@ -142,17 +142,17 @@ test("sends a credential if the node requires one, and shows no secrets", async 
   // The header may update before the rest of the page is rendered.
   await page.locator("#credential").waitFor({ state: "hidden" });
   // Security options are visible only to administrators, and secrets are never shown.
-  await page.getByLabel("Search").fill("security");
+  await page.getByRole("searchbox", { name: "Search" }).fill("security");
   await expectText(page, "#config-found", "0 options");
   await page.reload();
   await input.fill(admin);
   await input.press("Enter");
   await expectText(page, "#state", "Healthy");
   await page.locator("#credential").waitFor({ state: "hidden" });
-  await page.getByLabel("Search").fill("security admin_token");
+  await page.getByRole("searchbox", { name: "Search" }).fill("security admin_token");
   await expectText(page, "#config-found", "1 option");
   await expectText(page, ".options > div:visible dd.secret", "(hidden)");
-  await page.getByLabel("Search").fill("security key");
+  await page.getByRole("searchbox", { name: "Search" }).fill("security key");
   await expectText(page, '.options > div:has(dt:text-is("security.api_keys[0].key")) dd', "(hidden)");
   const everything = [await page.content(), await page.innerText("body"), page.url(), ...requests].join("\n");
   for (const secret of [admin, key]) assert.equal(everything.includes(secret), false);
