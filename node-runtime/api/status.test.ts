@@ -13,6 +13,7 @@ test("readiness reports the node, its system and its config", async (t) => {
     ready: true,
     node_id: "node-1",
     system: "coordinator",
+    engine: "embedded",
     reasons: [],
     waiting_for_members: false,
     handing_over: [],
