@@ -640,6 +640,8 @@ export interface SecurityApiKeysItemArgs {
   taskTypes?: Input<Input<string>[]>;
   /** Starts of the keys that the key may read, write, delete, list and watch. Empty: every key. Default: []. A change is applied: hot. Since 0.1.0. */
   keyValuePrefixes?: Input<Input<string>[]>;
+  /** Artifact repositories that the key may use; a trailing * matches any rest. Empty: every repository. Default: []. A change is applied: hot. Since 0.1.0. */
+  repositories?: Input<Input<string>[]>;
   /** Networks that the key may be used from. Empty: from anywhere. Default: []. A change is applied: hot. Since 0.1.0. */
   ipAllowlist?: Input<Input<string>[]>;
   /** Time from which the key is refused; a date alone is the start of that day in UTC. Without it the key doesn't expire. A change is applied: hot. Since 0.1.0. */
@@ -1321,80 +1323,112 @@ export interface VectorsWeaviateArgs {
   offloadAfter?: Input<string>;
 }
 
-/** Planned, no effect yet: The workload of system maif: content-addressed artifacts. */
+/** The workload of system maif: an artifact store and OCI registry. */
 export interface ArtifactsArgs {
-  /** Planned, no effect yet: What a node does for artifacts: takes writes and keeps originals, keeps copies, or keeps what was read lately. Without it a member is primary for the blocks placed on it and secondary for the others, and a gateway is a cache. A change is applied: hot. Since 0.1.0. */
+  /** Accepted for compatibility. `node.role` decides: every member accepts writes and stores copies, and a gateway is a cache node. A change is applied: rolling. Since 0.1.0. */
   role?: Input<"primary" | "secondary" | "cache">;
-  /** Planned, no effect yet: Copies of every block, each on another node. Without it 3, or as many as there are members. Range: 1 to 20. Unit: copies. A change is applied: hot. Since 0.1.0. */
+  /** Copies of each block on the backend `filesystem`, each on a different member. Default: 3, or the number of members if that is lower. Range: 1 to 20. Unit: copies. A change is applied: hot. Since 0.1.0. */
   replicationFactor?: Input<number>;
-  /** Planned, no effect yet: Copies that must have a write before it is acknowledged; `quorum` is a majority of them. Default: "quorum". A change is applied: hot. Since 0.1.0. */
+  /** Copies that must be on disk before a write is acknowledged; `quorum` is a majority of them. Default: "quorum". A change is applied: hot. Since 0.1.0. */
   consistencyLevel?: Input<"one" | "quorum" | "all">;
-  /** Planned, no effect yet: Size of the blocks that new artifacts are cut into. Default: "4Mi". Range: 64Ki to 64Mi. A change is applied: hot. Since 0.1.0. */
+  /** Maximum size of the blocks of new blobs. A block is the unit of verification, repair and caching. Default: "4Mi". Range: 64Ki to 64Mi. A change is applied: hot. Since 0.1.0. */
   blockSize?: Input<string>;
-  /** Planned, no effect yet: Largest artifact. Default: "10Gi". Range: 1Mi to 5Ti. A change is applied: hot. Since 0.1.0. */
+  /** Maximum size of one file or layer. Default: "10Gi". Range: 1Mi to 5Ti. A change is applied: hot. Since 0.1.0. */
   maxArtifactSize?: Input<string>;
-  /** Planned, no effect yet: Room for cached blocks on one node; those read longest ago go first. Default: "10Gi". Range: 1Mi to 100Ti. A change is applied: hot. Since 0.1.0. */
+  /** Disk space for cached blocks on each gateway, and with the backend `s3` on each member too. The least recently used blocks are evicted first. Default: "10Gi". Range: 1Mi to 100Ti. A change is applied: hot. Since 0.1.0. */
   cacheSize?: Input<string>;
+  /** Repositories that clients may read without a credential if authentication is enabled. Default: []. A change is applied: hot. Since 0.1.0. */
+  publicRepositories?: Input<Input<string>[]>;
   storage?: Input<ArtifactsStorageArgs>;
+  retention?: Input<ArtifactsRetentionArgs>;
+  garbageCollection?: Input<ArtifactsGarbageCollectionArgs>;
   placement?: Input<ArtifactsPlacementArgs>;
   failureDetection?: Input<ArtifactsFailureDetectionArgs>;
   repair?: Input<ArtifactsRepairArgs>;
 }
 
-/** Where the blocks of artifacts are kept. */
+/** Where the blocks of artifacts are stored. */
 export interface ArtifactsStorageArgs {
-  /** Planned, no effect yet: Where blocks are kept: `filesystem` is the node's own disk, `s3` a bucket that all nodes share. Default: "filesystem". A change is applied: hot. Since 0.1.0. */
+  /** `filesystem` stores blocks on the disks of the members, and `s3` in a bucket that all nodes share. Default: "filesystem". A change is applied: migrate. Since 0.1.0. */
   backend?: Input<"filesystem" | "s3">;
-  /** Planned, no effect yet: Directory of the blocks. Without it, `artifacts` in the node's data directory. A change is applied: hot. Since 0.1.0. */
+  /** Directory of the blocks and the cache. Default: `artifacts` in the node's data directory. A change is applied: migrate. Since 0.1.0. */
   directory?: Input<string>;
   s3?: Input<ArtifactsStorageS3Args>;
 }
 
-/** Any S3-compatible bucket. */
+/** Any S3-compatible bucket. Each cluster needs its own bucket or prefix. */
 export interface ArtifactsStorageS3Args {
-  /** Planned, no effect yet: Name of the bucket. A change is applied: hot. Since 0.1.0. */
+  /** Name of the bucket. A change is applied: migrate. Since 0.1.0. */
   bucket?: Input<string>;
-  /** Planned, no effect yet: Region of the bucket. Default: "us-east-1". A change is applied: hot. Since 0.1.0. */
+  /** Region of the bucket. Default: "us-east-1". A change is applied: rolling. Since 0.1.0. */
   region?: Input<string>;
-  /** Planned, no effect yet: Address of a service that is not AWS. Without it, that of AWS in the region. A change is applied: hot. Since 0.1.0. */
+  /** URL of an S3-compatible service. Default: the AWS endpoint of the region. A change is applied: rolling. Since 0.1.0. */
   endpoint?: Input<string>;
-  /** Planned, no effect yet: Start of the names of all objects. Default: "". A change is applied: hot. Since 0.1.0. */
+  /** Prefix of all object keys. Default: "". A change is applied: migrate. Since 0.1.0. */
   prefix?: Input<string>;
-  /** Planned, no effect yet: Puts the bucket into the path instead of the host name, as most services other than AWS want it. Default: false. A change is applied: hot. Since 0.1.0. */
+  /** Puts the bucket name in the path instead of the host name. Most services other than AWS need this. Default: false. A change is applied: rolling. Since 0.1.0. */
   pathStyle?: Input<boolean>;
-  /** Planned, no effect yet: Access key. Without it the credentials of the environment, machine or pod are used. A change is applied: hot. Secret. Since 0.1.0. */
+  /** Sends CRC32 checksums, which some services require and others reject. Default: only to AWS. Every request is also signed with the SHA-256 of its body. A change is applied: rolling. Since 0.1.0. */
+  checksums?: Input<boolean>;
+  /** Access key. If it is not set, the AWS SDK's default credential chain is used. A change is applied: rolling. Secret. Since 0.1.0. */
   accessKeyId?: Input<string>;
-  /** Planned, no effect yet: Secret of the access key. A change is applied: hot. Secret. Since 0.1.0. */
+  /** Secret of the access key. A change is applied: rolling. Secret. Since 0.1.0. */
   secretAccessKey?: Input<string>;
 }
 
-/** Which sites may hold which class of artifacts. */
-export interface ArtifactsPlacementArgs {
-  /** Planned, no effect yet: Where artifacts of class sensitive may be kept. A change applies to new artifacts; a rebalance moves the others. Default: "anywhere". A change is applied: hot. Since 0.1.0. */
-  sensitiveData?: Input<"anywhere" | "on_premises" | "cloud" | "nearest_cluster" | "specific_region">;
-  /** Planned, no effect yet: Where artifacts of class public may be kept. A change applies to new artifacts; a rebalance moves the others. Default: "anywhere". A change is applied: hot. Since 0.1.0. */
-  publicData?: Input<"anywhere" | "on_premises" | "cloud" | "nearest_cluster" | "specific_region">;
-  /** Planned, no effect yet: Where cached copies may be kept. A change applies to new artifacts; a rebalance moves the others. Default: "anywhere". A change is applied: hot. Since 0.1.0. */
-  cachedData?: Input<"anywhere" | "on_premises" | "cloud" | "nearest_cluster" | "specific_region">;
-  /** Planned, no effect yet: Where artifacts of class compliance may be kept. A change applies to new artifacts; a rebalance moves the others. Default: "anywhere". A change is applied: hot. Since 0.1.0. */
-  complianceData?: Input<"anywhere" | "on_premises" | "cloud" | "nearest_cluster" | "specific_region">;
-  /** Planned, no effect yet: The regions, by their names in regions.list, that `specific_region` stands for. Default: []. A change is applied: hot. Since 0.1.0. */
-  specificRegions?: Input<Input<string>[]>;
+/** The default policy of repositories. It deletes untagged versions that exceed either limit. Without limits, nothing expires. */
+export interface ArtifactsRetentionArgs {
+  /** Number of newest versions to keep in each repository. Range: 1 to 1000000. Unit: versions. A change is applied: hot. Since 0.1.0. */
+  keepVersions?: Input<number>;
+  /** Age at which an untagged version is deleted. Range: 1s to 36500d. A change is applied: hot. Since 0.1.0. */
+  maxAge?: Input<string>;
 }
 
-/** When a node's copies count as lost, so that others are made. */
-export interface ArtifactsFailureDetectionArgs {
-  /** Planned, no effect yet: How often nodes show that they are there. Default: "10s". Range: 100ms to 10m. A change is applied: hot. Since 0.1.0. */
+/** Applies retention and deletes unreferenced blobs, while serving. */
+export interface ArtifactsGarbageCollectionArgs {
+  /** Enables garbage collection. Without it, nothing expires and no space is freed. Default: true. A change is applied: hot. Since 0.1.0. */
+  enabled?: Input<boolean>;
+  /** Time between two runs. Default: "10m". Range: 1s to 7d. A change is applied: hot. Since 0.1.0. */
   interval?: Input<string>;
-  /** Planned, no effect yet: Intervals without a sign after which a node counts as lost. Default: 3. Range: 1 to 100. Unit: intervals. A change is applied: hot. Since 0.1.0. */
+  /** How long an unreferenced blob stays available after it was uploaded, mounted or checked with HEAD. It must exceed the slowest push. Default: "12h". Range: 1s to 30d. A change is applied: hot. Since 0.1.0. */
+  gracePeriod?: Input<string>;
+  /** How long an upload may receive no data before it is discarded. Default: "24h". Range: 1s to 30d. A change is applied: hot. Since 0.1.0. */
+  uploadTtl?: Input<string>;
+}
+
+/** Which regions may store which repositories. It applies to clusters with `regions`. */
+export interface ArtifactsPlacementArgs {
+  /** Repositories of the class `sensitive`. A change applies to blobs that are pushed afterwards. Default: []. A change is applied: hot. Since 0.1.0. */
+  sensitiveRepositories?: Input<Input<string>[]>;
+  /** Repositories of the class `compliance`, which takes precedence over `sensitive`. Default: []. A change is applied: hot. Since 0.1.0. */
+  complianceRepositories?: Input<Input<string>[]>;
+  /** The regions that may store `sensitive_repositories`. A change does not move or delete existing copies. Default: "anywhere". A change is applied: hot. Since 0.1.0. */
+  sensitiveData?: Input<"anywhere" | "on_premises" | "cloud" | "nearest_cluster" | "specific_region">;
+  /** The regions that may store all other repositories. A change does not move or delete existing copies. Default: "anywhere". A change is applied: hot. Since 0.1.0. */
+  publicData?: Input<"anywhere" | "on_premises" | "cloud" | "nearest_cluster" | "specific_region">;
+  /** The regions whose nodes may cache blocks on disk. Default: "anywhere". A change is applied: hot. Since 0.1.0. */
+  cachedData?: Input<"anywhere" | "on_premises" | "cloud" | "nearest_cluster" | "specific_region">;
+  /** The regions that may store `compliance_repositories`. A change does not move or delete existing copies. Default: "anywhere". A change is applied: hot. Since 0.1.0. */
+  complianceData?: Input<"anywhere" | "on_premises" | "cloud" | "nearest_cluster" | "specific_region">;
+  /** The regions, by their names in regions.list, that `specific_region` stands for. Default: []. A change is applied: hot. Since 0.1.0. */
+  specificRegions?: Input<Input<string>[]>;
+  /** The regions that `on_premises` stands for; `cloud` stands for the others. Default: those in regions.list with the provider `on_premises`. A change is applied: hot. Since 0.1.0. */
+  onPremisesRegions?: Input<Input<string>[]>;
+}
+
+/** When an unreachable member counts as lost, so that other members replace its copies. */
+export interface ArtifactsFailureDetectionArgs {
+  /** How often each node checks which members are reachable. Default: "10s". Range: 100ms to 10m. A change is applied: hot. Since 0.1.0. */
+  interval?: Input<string>;
+  /** Consecutive failed checks after which a member counts as lost. Default: 3. Range: 1 to 100. Unit: intervals. A change is applied: hot. Since 0.1.0. */
   threshold?: Input<number>;
 }
 
-/** Looks for blocks that are damaged or have too few copies, and mends them from good copies. */
+/** Each member scrubs its blocks, and replaces missing or corrupted ones with copies from other members. */
 export interface ArtifactsRepairArgs {
-  /** Planned, no effect yet: Turns repair on. Blocks are checked against their digest on every read in any case. Default: true. A change is applied: hot. Since 0.1.0. */
+  /** Enables scrubs and background repair. Blocks are verified on every read regardless. Default: true. A change is applied: hot. Since 0.1.0. */
   enabled?: Input<boolean>;
-  /** Planned, no effect yet: How often all blocks are checked. Default: "24h". Range: 1m to 30d. A change is applied: hot. Since 0.1.0. */
+  /** How often each member reads and verifies all of its blocks. Default: "24h". Range: 1m to 30d. A change is applied: hot. Since 0.1.0. */
   interval?: Input<string>;
 }
 

@@ -2,7 +2,7 @@
 import { z } from "zod";
 import { host } from "../kit/address.ts";
 import { option, section } from "../kit/option.ts";
-import { absolutePath, cidr, time, token } from "../kit/string-formats.ts";
+import { absolutePath, cidr, repositoryPatterns, time, token } from "../kit/string-formats.ts";
 import { authentication } from "./authentication.ts";
 
 const name = () =>
@@ -167,6 +167,12 @@ const apiKey = section(
       description: "Starts of the keys that the key may read, write, delete, list and watch. Empty: every key.",
       apply: "hot",
       example: ["billing/"],
+    }),
+    repositories: option(repositoryPatterns(), {
+      description:
+        "Artifact repositories that the key may use; a trailing * matches any rest. Empty: every repository.",
+      apply: "hot",
+      example: ["team-a/*"],
     }),
     ipAllowlist: option(z.array(cidr()).max(256).default([]), {
       description: "Networks that the key may be used from. Empty: from anywhere.",

@@ -115,3 +115,15 @@ export const bucketName = () =>
       /^[a-z0-9][a-z0-9.-]{1,61}[a-z0-9]$/,
       "a bucket name: 3 to 63 lower-case letters and digits, with . - inside",
     );
+
+/** Names of artifact repositories. A trailing `*` matches any rest, including slashes. */
+export const repositoryPatterns = () =>
+  z
+    .array(
+      z
+        .string()
+        .max(255)
+        .regex(/^(?:\*|[a-z0-9][a-z0-9._/-]*\*?)$/, "a repository name in lower case, or a prefix followed by *"),
+    )
+    .max(256)
+    .default([]);

@@ -1,17 +1,19 @@
 /** Rejects deployments that would lose a workload's datasets, which quorumkit copies neither to regions nor to members. */
 import type { ClusterSpec } from "../cluster-spec.ts";
 import type { NodeConfig } from "../node-config.ts";
-import type { WorkloadData } from "../workloads/data.ts";
+import type { Dataset, WorkloadData } from "../workloads/data.ts";
 import { standbyNodeExample } from "./multi-region.ts";
 import { threeRegions } from "./region-examples.ts";
 import { type Rule, type Violation, violationIf } from "./rule.ts";
+
+const isManaged = (dataset: Dataset): boolean => dataset.kind === "primary" && dataset.managed === true;
 
 /** Returns the rules for one workload, or none if it declares no replicated dataset. */
 export function createDatasetRules(
   system: string,
   { datasets }: WorkloadData,
 ): { cluster: Rule<ClusterSpec>[]; node: Rule<NodeConfig>[] } {
-  const names = datasets.filter(({ replication }) => replication === "standby").map(({ name }) => name);
+  const names = datasets.filter((each) => each.replication === "standby" && !isManaged(each)).map(({ name }) => name);
   if (names.length === 0) return { cluster: [], node: [] };
   const common = {
     id: `${system}-has-no-standby-regions`,
@@ -45,7 +47,7 @@ export function createDatasetRules(
 
 /** Returns the rule that limits a workload to one member if a backup, which has only the leader's files, could lack some. */
 export function createSingleMemberRules(system: string, { datasets }: WorkloadData): Rule<ClusterSpec>[] {
-  const local = datasets.filter((dataset) => dataset.backup && dataset.onEveryMember !== true);
+  const local = datasets.filter((dataset) => dataset.backup && !isManaged(dataset));
   if (local.length === 0) return [];
   const names = local.map(({ name }) => name).join(", ");
   return [

@@ -107,15 +107,16 @@ export const securityRules: readonly Rule<SharedConfig>[] = [
   {
     id: "key-limits-need-authentication",
     severity: "warning",
-    description: "Keys are kept to types of tasks and prefixes of keys only where the data is not open to everybody.",
+    description: "Limits of API keys to task types, key prefixes and repositories need authentication.",
     reads: ["security.apiKeys", "security.auth.enabled"],
     check: ({ security: { apiKeys, auth } }) =>
       violationIf(
         !auth.enabled &&
-          apiKeys.some(({ taskTypes, keyValuePrefixes }) => taskTypes.length + keyValuePrefixes.length > 0),
+          apiKeys.some((key) => key.taskTypes.length + key.keyValuePrefixes.length + key.repositories.length > 0),
         {
           path: "security.auth.enabled",
-          message: "task_types and key_value_prefixes of API keys have no effect: without any key all data is open",
+          message:
+            "task_types, key_value_prefixes and repositories of API keys have no effect: without any key all data is open",
           want: "true",
         },
       ),

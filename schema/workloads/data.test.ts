@@ -3,8 +3,10 @@ import { test } from "node:test";
 import { readClusterSpec, readNodeConfig } from "../index.ts";
 import { layer } from "../kit/maps.ts";
 import { createDatasetRules, createSingleMemberRules } from "../rules/datasets.ts";
-import { hasReplicatedData, noData, type WorkloadData } from "./data.ts";
+import { hasReplicatedData, type WorkloadData } from "./data.ts";
 import { keyspaces, workloads } from "./index.ts";
+
+const noData: WorkloadData = { keyspaces: [], datasets: [], drillOptions: {} };
 
 /** The node's own key prefixes and directories. */
 const reservedPrefixes = /^(kv|node|cluster|backups|fault-tolerance|regions|quotas|logins)\//;
@@ -83,6 +85,6 @@ test("a backed-up dataset rules out several members, unless the workload copies 
   assert.deepEqual(check(dataset, 3), ["members"]);
   assert.deepEqual(check(dataset, 1), []);
   assert.deepEqual(check(dataset, 3, "maif"), []);
-  assert.deepEqual(check({ ...dataset, onEveryMember: true }, 3), []);
+  assert.deepEqual(check({ ...dataset, managed: true }, 3), []);
   assert.deepEqual(check({ ...dataset, backup: false }, 3), []);
 });

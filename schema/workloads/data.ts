@@ -32,14 +32,19 @@ export type Keyspace = RegionalKeyspace | ReplicatedKeyspace;
  */
 export type Dataset = {
   name: string;
-  /** Datasets cannot be replicated yet, so `standby` rules out standby regions. */
+  /** Only the workload can replicate a dataset. Unless it is `managed`, `standby` therefore rules out standby regions. */
   replication: Keyspace["replication"];
+  /** Its location, if an option can change it. */
+  directory?: (config: NodeConfig) => string;
 } & (
   | {
       kind: "primary";
       backup: boolean;
-      /** The workload copies each file to every member. Otherwise a dataset that is backed up rules out several members. */
-      onEveryMember?: true;
+      /**
+       * The workload copies the files between members and regions, and lists and reads them for backups. Otherwise a dataset
+       * that is backed up rules out several members.
+       */
+      managed?: true;
     }
   /** The workload rebuilds it from its other data if the directory is empty or missing. A restore empties it. */
   | { kind: "derived"; backup: false }
@@ -57,9 +62,6 @@ export interface WorkloadData {
   /** The workload's section (snake_case) for the temporary node of a restore drill, which must not use the real node's engine. */
   drillOptions: Readonly<Record<string, unknown>>;
 }
-
-/** For a workload that is not implemented yet. */
-export const noData: WorkloadData = { keyspaces: [], datasets: [], drillOptions: {} };
 
 /** Whether the workload runs only in the primary region. A standby then rejects all of its writes. */
 export function hasReplicatedData({ keyspaces, datasets }: WorkloadData): boolean {

@@ -1,21 +1,27 @@
 import type { TypedWorkload } from "../definition.ts";
+import { data } from "./data.ts";
+import { artifactMetrics } from "./metrics.ts";
 import { artifacts } from "./options.ts";
+import { routes } from "./routes.ts";
 import { clusterRules, rules } from "./rules.ts";
 import { system } from "./system.ts";
-import { noData } from "../data.ts";
 
-const shape = { name: "artifacts", system, options: artifacts, metrics: {} } as const;
+const shape = { name: "artifacts", system, options: artifacts, metrics: artifactMetrics } as const;
 
-/** The `artifacts` workload: replicated blob storage. */
+/** The `artifacts` workload: an artifact store and OCI registry. */
 export const artifactsWorkload: TypedWorkload<typeof shape> = {
   ...shape,
-  data: noData,
-  routes: { plannedPrefixes: ["/api/v1/artifacts"] },
+  data,
+  routes,
   rules,
   clusterRules,
-  regionOptions: ["artifacts.placement.specificRegions"],
+  regionOptions: ["artifacts.placement.specificRegions", "artifacts.placement.onPremisesRegions"],
   implicitValues: {
     "artifacts.replicationFactor": ({ members }) => Math.min(3, members),
     "artifacts.storage.directory": ({ dataDir }) => `${dataDir}/artifacts`,
+  },
+  clusterDefaults: ({ regions }) => {
+    const onPremisesRegions = regions.list.flatMap(({ name, provider }) => (provider === "on_premises" ? [name] : []));
+    return onPremisesRegions.length === 0 ? {} : { artifacts: { placement: { onPremisesRegions } } };
   },
 };

@@ -1,19 +1,22 @@
-/** Options for the `artifacts` workload (system maif): content-addressed blocks on primaries, secondaries and caches. */
+/** Options for the `artifacts` workload (system maif): an artifact store and OCI registry. */
 import { z } from "zod";
 import { httpUrl } from "../../kit/address.ts";
 import { duration } from "../../kit/duration.ts";
 import { option, section } from "../../kit/option.ts";
 import { size } from "../../kit/size.ts";
-import { absolutePath, bucketName, dnsLabel } from "../../kit/string-formats.ts";
+import { absolutePath, bucketName, dnsLabel, repositoryPatterns } from "../../kit/string-formats.ts";
 
-const placementOption = (subject: string) =>
+const placementOption = (description: string) =>
   option(z.enum(["anywhere", "on_premises", "cloud", "nearest_cluster", "specific_region"]).default("anywhere"), {
-    description: `Where ${subject} may be kept. A change applies to new artifacts; a rebalance moves the others.`,
+    description,
     apply: "hot",
   });
 
+const classPlacement = (repositories: string) =>
+  placementOption(`The regions that may store ${repositories}. A change does not move or delete existing copies.`);
+
 const s3 = section(
-  { title: "S3 bucket", description: "Any S3-compatible bucket." },
+  { title: "S3 bucket", description: "Any S3-compatible bucket. Each cluster needs its own bucket or prefix." },
   {
     bucket: option(bucketName().optional(), {
       description: "Name of the bucket.",
@@ -28,7 +31,7 @@ const s3 = section(
       { description: "Region of the bucket.", apply: "rolling" },
     ),
     endpoint: option(httpUrl().optional(), {
-      description: "Address of a service that is not AWS. Without it, that of AWS in the region.",
+      description: "URL of an S3-compatible service. Default: the AWS endpoint of the region.",
       apply: "rolling",
       example: "https://s3.example.com",
     }),
@@ -41,17 +44,23 @@ const s3 = section(
         )
         .default(""),
       {
-        description: "Start of the names of all objects.",
+        description: "Prefix of all object keys.",
         apply: "migrate",
         example: "maif/",
       },
     ),
     pathStyle: option(z.boolean().default(false), {
-      description: "Puts the bucket into the path instead of the host name, as most services other than AWS want it.",
+      description: "Puts the bucket name in the path instead of the host name. Most services other than AWS need this.",
       apply: "rolling",
     }),
+    checksums: option(z.boolean().optional(), {
+      description:
+        "Sends CRC32 checksums, which some services require and others reject. Default: only to AWS. Every request is also signed with the SHA-256 of its body.",
+      apply: "rolling",
+      example: true,
+    }),
     accessKeyId: option(z.string().min(1).optional(), {
-      description: "Access key. Without it the credentials of the environment, machine or pod are used.",
+      description: "Access key. If it is not set, the AWS SDK's default credential chain is used.",
       apply: "rolling",
       secret: true,
     }),
@@ -64,14 +73,14 @@ const s3 = section(
 );
 
 const storage = section(
-  { title: "Artifact storage", description: "Where the blocks of artifacts are kept." },
+  { title: "Artifact storage", description: "Where the blocks of artifacts are stored." },
   {
     backend: option(z.enum(["filesystem", "s3"]).default("filesystem"), {
-      description: "Where blocks are kept: `filesystem` is the node's own disk, `s3` a bucket that all nodes share.",
+      description: "`filesystem` stores blocks on the disks of the members, and `s3` in a bucket that all nodes share.",
       apply: "migrate",
     }),
     directory: option(absolutePath().optional(), {
-      description: "Directory of the blocks. Without it, `artifacts` in the node's data directory.",
+      description: "Directory of the blocks and the cache. Default: `artifacts` in the node's data directory.",
       apply: "migrate",
       writes: "directory",
       example: "/var/lib/maif/artifacts",
@@ -83,17 +92,33 @@ const storage = section(
 const placement = section(
   {
     title: "Data placement",
-    description: "Which sites may hold which class of artifacts.",
+    description: "Which regions may store which repositories. It applies to clusters with `regions`.",
   },
   {
-    sensitiveData: placementOption("artifacts of class sensitive"),
-    publicData: placementOption("artifacts of class public"),
-    cachedData: placementOption("cached copies"),
-    complianceData: placementOption("artifacts of class compliance"),
+    sensitiveRepositories: option(repositoryPatterns(), {
+      description: "Repositories of the class `sensitive`. A change applies to blobs that are pushed afterwards.",
+      apply: "hot",
+      example: ["hr/*"],
+    }),
+    complianceRepositories: option(repositoryPatterns(), {
+      description: "Repositories of the class `compliance`, which takes precedence over `sensitive`.",
+      apply: "hot",
+      example: ["eu/*"],
+    }),
+    sensitiveData: classPlacement("`sensitive_repositories`"),
+    publicData: classPlacement("all other repositories"),
+    cachedData: placementOption("The regions whose nodes may cache blocks on disk."),
+    complianceData: classPlacement("`compliance_repositories`"),
     specificRegions: option(z.array(dnsLabel()).max(64).default([]), {
       description: "The regions, by their names in regions.list, that `specific_region` stands for.",
       apply: "hot",
       example: ["eu-west-1"],
+    }),
+    onPremisesRegions: option(z.array(dnsLabel()).max(64).optional(), {
+      description:
+        "The regions that `on_premises` stands for; `cloud` stands for the others. Default: those in regions.list with the provider `on_premises`.",
+      apply: "hot",
+      example: ["frankfurt"],
     }),
   },
 );
@@ -101,15 +126,15 @@ const placement = section(
 const failureDetection = section(
   {
     title: "Failure detection",
-    description: "When a node's copies count as lost, so that others are made.",
+    description: "When an unreachable member counts as lost, so that other members replace its copies.",
   },
   {
     interval: option(duration({ min: "100ms", max: "10m" }).default("10s"), {
-      description: "How often nodes show that they are there.",
+      description: "How often each node checks which members are reachable.",
       apply: "hot",
     }),
     threshold: option(z.int().min(1).max(100).default(3), {
-      description: "Intervals without a sign after which a node counts as lost.",
+      description: "Consecutive failed checks after which a member counts as lost.",
       unit: "intervals",
       apply: "hot",
     }),
@@ -119,53 +144,107 @@ const failureDetection = section(
 const repair = section(
   {
     title: "Artifact repair",
-    description: "Looks for blocks that are damaged or have too few copies, and mends them from good copies.",
+    description:
+      "Each member scrubs its blocks, and replaces missing or corrupted ones with copies from other members.",
   },
   {
     enabled: option(z.boolean().default(true), {
-      description: "Turns repair on. Blocks are checked against their digest on every read in any case.",
+      description: "Enables scrubs and background repair. Blocks are verified on every read regardless.",
       apply: "hot",
     }),
     interval: option(duration({ min: "1m", max: "30d" }).default("24h"), {
-      description: "How often all blocks are checked.",
+      description: "How often each member reads and verifies all of its blocks.",
       apply: "hot",
     }),
   },
 );
 
+const garbageCollection = section(
+  { title: "Garbage collection", description: "Applies retention and deletes unreferenced blobs, while serving." },
+  {
+    enabled: option(z.boolean().default(true), {
+      description: "Enables garbage collection. Without it, nothing expires and no space is freed.",
+      apply: "hot",
+    }),
+    interval: option(duration({ min: "1s", max: "7d" }).default("10m"), {
+      description: "Time between two runs.",
+      apply: "hot",
+    }),
+    gracePeriod: option(duration({ min: "1s", max: "30d" }).default("12h"), {
+      description:
+        "How long an unreferenced blob stays available after it was uploaded, mounted or checked with HEAD. It must exceed the slowest push.",
+      apply: "hot",
+    }),
+    uploadTtl: option(duration({ min: "1s", max: "30d" }).default("24h"), {
+      description: "How long an upload may receive no data before it is discarded.",
+      apply: "hot",
+    }),
+  },
+);
+
+const retention = section(
+  {
+    title: "Retention",
+    description:
+      "The default policy of repositories. It deletes untagged versions that exceed either limit. Without limits, nothing expires.",
+  },
+  {
+    keepVersions: option(z.int().min(1).max(1_000_000).optional(), {
+      description: "Number of newest versions to keep in each repository.",
+      unit: "versions",
+      apply: "hot",
+      example: 10,
+    }),
+    maxAge: option(duration({ min: "1s", max: "36500d" }).optional(), {
+      description: "Age at which an untagged version is deleted.",
+      apply: "hot",
+      example: "90d",
+    }),
+  },
+);
+
 export const artifacts = section(
-  { title: "Artifacts", description: "The workload of system maif: content-addressed artifacts.", planned: true },
+  { title: "Artifacts", description: "The workload of system maif: an artifact store and OCI registry." },
   {
     role: option(z.enum(["primary", "secondary", "cache"]).optional(), {
       description:
-        "What a node does for artifacts: takes writes and keeps originals, keeps copies, or keeps what was read lately. Without it a member is primary for the blocks placed on it and secondary for the others, and a gateway is a cache.",
+        "Accepted for compatibility. `node.role` decides: every member accepts writes and stores copies, and a gateway is a cache node.",
       apply: "rolling",
       example: "cache",
     }),
     replicationFactor: option(z.int().min(1).max(20).optional(), {
-      description: "Copies of every block, each on another node. Without it 3, or as many as there are members.",
+      description:
+        "Copies of each block on the backend `filesystem`, each on a different member. Default: 3, or the number of members if that is lower.",
       unit: "copies",
       apply: "hot",
       env: ["MAIF_REPLICATION_FACTOR"],
       example: 3,
     }),
     consistencyLevel: option(z.enum(["one", "quorum", "all"]).default("quorum"), {
-      description: "Copies that must have a write before it is acknowledged; `quorum` is a majority of them.",
+      description: "Copies that must be on disk before a write is acknowledged; `quorum` is a majority of them.",
       apply: "hot",
     }),
     blockSize: option(size({ min: "64Ki", max: "64Mi" }).default("4Mi"), {
-      description: "Size of the blocks that new artifacts are cut into.",
+      description: "Maximum size of the blocks of new blobs. A block is the unit of verification, repair and caching.",
       apply: "hot",
     }),
     maxArtifactSize: option(size({ min: "1Mi", max: "5Ti" }).default("10Gi"), {
-      description: "Largest artifact.",
+      description: "Maximum size of one file or layer.",
       apply: "hot",
     }),
     cacheSize: option(size({ min: "1Mi", max: "100Ti" }).default("10Gi"), {
-      description: "Room for cached blocks on one node; those read longest ago go first.",
+      description:
+        "Disk space for cached blocks on each gateway, and with the backend `s3` on each member too. The least recently used blocks are evicted first.",
       apply: "hot",
     }),
+    publicRepositories: option(repositoryPatterns(), {
+      description: "Repositories that clients may read without a credential if authentication is enabled.",
+      apply: "hot",
+      example: ["library/*"],
+    }),
     storage: storage.prefault({}),
+    retention: retention.prefault({}),
+    garbageCollection: garbageCollection.prefault({}),
     placement: placement.prefault({}),
     failureDetection: failureDetection.prefault({}),
     repair: repair.prefault({}),

@@ -3,6 +3,13 @@ import type { ClusterSpec } from "../../cluster-spec.ts";
 import { type Rule, violationIf } from "../../rules/rule.ts";
 import type { SharedConfig } from "../../sections.ts";
 
+const placementOptions = ["sensitiveData", "publicData", "cachedData", "complianceData"] as const;
+
+/** `nearest_cluster` is always true, because a region reads only its own copies. */
+export function isRestricted(placement: string): boolean {
+  return placement !== "anywhere" && placement !== "nearest_cluster";
+}
+
 export const rules: readonly Rule<SharedConfig>[] = [
   {
     id: "artifact-bucket-is-named",
@@ -36,8 +43,8 @@ export const rules: readonly Rule<SharedConfig>[] = [
     description: "A placement in specific regions says which.",
     reads: ["artifacts.placement"],
     check: ({ artifacts: { placement } }) => {
-      const { specificRegions, ...classes } = placement;
-      return violationIf(specificRegions.length === 0 && Object.values(classes).includes("specific_region"), {
+      const isUsed = placementOptions.some((name) => placement[name] === "specific_region");
+      return violationIf(placement.specificRegions.length === 0 && isUsed, {
         path: "artifacts.placement.specificRegions",
         message: "a placement is specific_region, but no region is named",
         want: "at least one region",
@@ -58,9 +65,83 @@ export const rules: readonly Rule<SharedConfig>[] = [
       }),
     counterexample: { artifacts: { consistency_level: "all" } },
   },
+  {
+    id: "artifact-bucket-is-used",
+    severity: "warning",
+    description: "A bucket is used only with the backend s3.",
+    reads: ["artifacts.storage"],
+    check: ({ artifacts: { storage } }) =>
+      violationIf(storage.backend !== "s3" && storage.s3.bucket !== undefined, {
+        path: "artifacts.storage.s3.bucket",
+        message: "the bucket has no effect: the backend filesystem stores blocks on the members' disks",
+        want: "artifacts.storage.backend: s3",
+      }),
+    counterexample: { artifacts: { storage: { s3: { bucket: "maif-artifacts" } } } },
+  },
+  {
+    id: "artifact-bucket-replicates-itself",
+    severity: "warning",
+    description: "The replication options apply only to the backend filesystem.",
+    reads: ["artifacts.storage.backend", "artifacts.replicationFactor", "artifacts.consistencyLevel"],
+    check: ({ artifacts: { storage, replicationFactor, consistencyLevel } }) =>
+      violationIf(storage.backend === "s3" && (replicationFactor !== undefined || consistencyLevel !== "quorum"), {
+        path: replicationFactor === undefined ? "artifacts.consistencyLevel" : "artifacts.replicationFactor",
+        message: "replication_factor and consistency_level have no effect: the bucket is responsible for durability",
+        want: "neither option with the backend s3",
+      }),
+    counterexample: {
+      artifacts: { replication_factor: 1, storage: { backend: "s3", s3: { bucket: "maif-artifacts" } } },
+    },
+  },
+  {
+    id: "artifact-role-follows-node-role",
+    severity: "warning",
+    description: "node.role decides what a node does for artifacts.",
+    reads: ["artifacts.role"],
+    check: ({ artifacts: { role } }) =>
+      violationIf(role !== undefined, {
+        path: "artifacts.role",
+        message: "the role has no effect: every member accepts writes and stores copies, and a gateway is a cache node",
+        want: "no role; add gateways for cache nodes",
+      }),
+    counterexample: { artifacts: { role: "primary" } },
+  },
+  {
+    id: "placement-classes-have-repositories",
+    severity: "warning",
+    description: "A placement for sensitive or compliance data needs the repositories of that class.",
+    reads: ["artifacts.placement"],
+    check: ({ artifacts: { placement } }) =>
+      (["sensitive", "compliance"] as const).flatMap((name) =>
+        violationIf(isRestricted(placement[`${name}Data`]) && placement[`${name}Repositories`].length === 0, {
+          path: `artifacts.placement.${name}Data`,
+          message: `the placement has no effect: no repository has the class ${name}`,
+          want: `a list in artifacts.placement.${name}_repositories`,
+        }),
+      ),
+    counterexample: { artifacts: { placement: { sensitive_data: "on_premises" } } },
+  },
 ];
 
 export const clusterRules: readonly Rule<ClusterSpec>[] = [
+  {
+    id: "placement-needs-regions-and-disks",
+    severity: "warning",
+    description: "Placement chooses among the disks of several regions.",
+    reads: ["system", "regions.list", "artifacts.placement", "artifacts.storage.backend"],
+    check: ({ system, regions, artifacts: { placement, storage } }) => {
+      const name = placementOptions.find((each) => isRestricted(placement[each]));
+      const hasRegions = regions.list.length > 0;
+      return violationIf(system === "maif" && name !== undefined && (!hasRegions || storage.backend === "s3"), {
+        path: `artifacts.placement.${name ?? ""}`,
+        message: hasRegions
+          ? "the placement limits which regions accept and serve the data, but all of it is stored in the one bucket"
+          : "the placement has no effect: without regions, all data is stored where this cluster runs",
+        want: "regions.list and the backend filesystem, or anywhere",
+      });
+    },
+    counterexample: { system: "maif", artifacts: { placement: { public_data: "cloud" } } },
+  },
   {
     id: "artifact-copies-within-members",
     severity: "error",
