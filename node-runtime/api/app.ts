@@ -75,7 +75,9 @@ export async function buildApp(deps: AppDeps, serverFactory?: FastifyServerFacto
   const { api } = deps.config.current;
   const hasHostnames = api.trustedProxies.some((entry) => !entry.includes("/"));
   const proxies = hasHostnames ? new TrustedProxies(api.trustedProxies, deps.now) : undefined;
+  const rewriteUrl = deps.slot.available ? deps.slot.workload.rewriteUrl?.bind(deps.slot.workload) : undefined;
   const options: FastifyServerOptions = {
+    ...(rewriteUrl === undefined ? {} : { rewriteUrl: ({ url = "/" }) => rewriteUrl(url) }),
     ...(serverFactory === undefined ? {} : { serverFactory }),
     loggerInstance: deps.log,
     // A log line per request would cost more than the request itself. The error handler logs failures.

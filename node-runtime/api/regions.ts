@@ -50,8 +50,10 @@ export function requirePrimaryRegion(app: FastifyInstance, { regions }: AppDeps)
     if (config.anyRegion === true) return;
     if (request.method !== "GET" && request.method !== "HEAD") {
       if (standing.primaryRevision() === undefined) throw standing.rejection("not-applied");
-    } else if ((request.query as { consistency?: unknown }).consistency !== "stale" || !standing.state?.position) {
-      await standing.confirm();
+    } else {
+      const allowsStale =
+        config.readsReplica === true || (request.query as { consistency?: unknown }).consistency === "stale";
+      if (!allowsStale || !standing.state?.position) await standing.confirm();
     }
     if (config.stream !== true && config.waits !== true) return;
     const held = standing.primaryRevision();

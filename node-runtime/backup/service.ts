@@ -5,6 +5,7 @@ import type { PeerClient } from "../cluster/peer-auth/peer-client.ts";
 import { getNextRunTime } from "../common/schedule.ts";
 import type { LiveConfig } from "../config/live-config.ts";
 import type { Store } from "../store/store.ts";
+import type { ManagedFiles, RestorePoints } from "../workloads/workload.ts";
 import { Checkpoints } from "./writer/checkpoints.ts";
 import { type DrillResult, type BackupStatus, readBackupStatus, recordDrill } from "./status.ts";
 import type { RepositorySettings } from "./repository/location.ts";
@@ -31,6 +32,7 @@ interface BackupServiceOptions {
   config: Pick<LiveConfig, "current" | "subscribe">;
   cluster: () => Cluster;
   store: Pick<Store, "get" | "range" | "txn">;
+  managedFiles?: ManagedFiles | undefined;
   /** Counts a failure for the metrics. */
   count: (operation: BackupOperation) => void;
   /** Runs a drill in a separate process; undefined if the node was started without a config file. */
@@ -88,7 +90,8 @@ export class BackupService {
       failures: this.#failures,
     };
     const keeper = new BackupScheduler({
-      ...{ ...common, drill, log, enqueueEvent: this.#enqueueEvent, settings: backupSettings, survey: surveyStorage },
+      ...{ ...common, drill, log, enqueueEvent: this.#enqueueEvent, survey: surveyStorage },
+      settings: (current) => backupSettings(current, this.#options.managedFiles),
       isBackupNode: () => this.backupNode === nodeId,
       recordDrill: (result) => this.recordDrill(result),
     });
@@ -125,6 +128,17 @@ export class BackupService {
 
   get checkpoints(): number | undefined {
     return this.#open?.checkpoints.count;
+  }
+
+  /** @throws StoreError */
+  async restorePoints(): Promise<RestorePoints> {
+    const { backup, recovery } = this.#options.config.current;
+    const status = backup.enabled ? await readBackupStatus(this.#options.store) : undefined;
+    return {
+      oldestBackup: status === undefined ? Infinity : (status.oldest_revision ?? 0),
+      newestBackup: status === undefined ? Infinity : (status.covered_revision ?? 0),
+      oldestCheckpoint: recovery.enabled ? (this.#open?.checkpoints.oldestRevision ?? 0) : Infinity,
+    };
   }
 
   /** Why full backups are currently failing; undefined if they are not. */

@@ -5,17 +5,18 @@ import { getWorkload } from "@quorumkit/schema/internal/workloads.ts";
 import { z } from "zod";
 import { writeJsonDurably } from "../cluster/durable-file.ts";
 import { getCredentialPath, readStoredCredential } from "../cluster/credential-rotation/shared-secret.ts";
+import type { ManagedFiles } from "../workloads/workload.ts";
 import { readBackupPassword } from "./repository/password.ts";
 import { storageDefaults, type RepositorySettings } from "./repository/location.ts";
 
 /** @throws BackupError `backup-config` if a password is required but cannot be read */
-export async function backupSettings(config: NodeConfig): Promise<RepositorySettings> {
+export async function backupSettings(config: NodeConfig, managed?: ManagedFiles): Promise<RepositorySettings> {
   const { storage } = config.backup;
   const password = await readBackupPassword(storage);
   const formerPasswords = password === undefined ? [] : await recordPassword(config, password);
   const { dataDir: dataDirectory } = config.storage;
   const names = getWorkload(config.system).data.datasets.flatMap(({ name, backup }) => (backup ? [name] : []));
-  const datasets = { directory: dataDirectory, names };
+  const datasets = { directory: dataDirectory, names, managed };
   return {
     storage,
     defaults: storageDefaults(config),

@@ -42,6 +42,8 @@ const backupStatusSchema = z.object({
   covered_revision: z.int().nullable().catch(null),
   /** Last revision in the backups. The state has not changed between it and `covered_revision`. */
   stored_revision: z.int().nullable().catch(null),
+  /** Revision of the oldest retained backup; null if unknown. */
+  oldest_revision: z.int().nullable().catch(null),
   /** Why the cluster must not write to its backup location; null if it may. */
   conflict: z.string().nullable().catch(null),
   /** Display name of the backup location. */
@@ -64,6 +66,7 @@ export const emptyBackupStatus: BackupStatus = {
   covered_until: null,
   covered_revision: null,
   stored_revision: null,
+  oldest_revision: null,
   conflict: null,
   place: null,
   size_bytes: { full: null, delta: null },
@@ -121,6 +124,7 @@ interface StatusUpdate {
   readonly stored?: Readonly<Record<BackupKind, number>>;
   /** Last revision in the stored backups. */
   readonly storedRevision?: number;
+  readonly oldestRevision?: number | undefined;
 }
 
 interface StatusWriterOptions {
@@ -152,7 +156,7 @@ export class StatusWriter {
   }
 }
 
-const nothingCovered = { covered_until: null, covered_revision: null, stored_revision: null };
+const nothingCovered = { covered_until: null, covered_revision: null, stored_revision: null, oldest_revision: null };
 
 /**
  * Pure. The covered revision never decreases, because two nodes may briefly write at once. The covered time may decrease if
@@ -161,7 +165,7 @@ const nothingCovered = { covered_until: null, covered_revision: null, stored_rev
 function applyUpdate(
   before: BackupStatus,
   place: string,
-  { latest, coverage, stored, storedRevision }: StatusUpdate,
+  { latest, coverage, stored, storedRevision, oldestRevision }: StatusUpdate,
 ): BackupStatus {
   const { full, delta } = latest;
   const known = before.place === place ? before : { ...before, ...nothingCovered };
@@ -172,6 +176,7 @@ function applyUpdate(
     ...(full === undefined ? {} : { last_success: full.toTime.toISOString(), last_full: full.id }),
     ...(ahead ? { covered_until: coverage.at.toISOString(), covered_revision: coverage.revision } : {}),
     ...(storedRevision === undefined ? {} : { stored_revision: storedRevision }),
+    ...(oldestRevision === undefined ? {} : { oldest_revision: oldestRevision }),
     size_bytes: mergeByKind(known.size_bytes, full?.sizeBytes, delta?.sizeBytes),
     took_ms: mergeByKind(known.took_ms, full?.tookMilliseconds, delta?.tookMilliseconds),
     stored: mergeByKind(known.stored, stored?.full, stored?.delta),

@@ -14,6 +14,7 @@ import { isConflict, listBackups, type SourceFlags } from "./backups.ts";
 import { requestNode } from "../command/node-client.ts";
 import { programName } from "./options.ts";
 import { CommandError, count, exitCode, type Output, printResult } from "../command/output.ts";
+import { workloadModules } from "../node/workloads.ts";
 import { claimPrefix } from "../workloads/tasks/layout.ts";
 
 export async function withCommandErrors<Result>(work: () => Promise<Result>): Promise<Result> {
@@ -180,6 +181,7 @@ export async function drillCommand(options: DrillCommand, output: Output): Promi
     runDrill({
       ...{ config, backupId, timeline, copied, coveredUntil, openRepository, signal },
       ...{ directory: dir, environment: process.env, onProgress: output.err },
+      verifyRestore: workloadModules.find(({ system }) => system === config.system)?.verifyRestore,
     }),
   );
   const { result } = report;

@@ -191,14 +191,17 @@ const unloggedCodes: ReadonlySet<string> = new Set<ProblemCode>([
   "no-primary",
 ]);
 
+/** Converts the error of a request to a problem, and logs it if it is the node's failure. */
+export function reportError(error: unknown, request: FastifyRequest): ApiProblem {
+  const problem = error instanceof errorCodes.FST_ERR_CTP_BODY_TOO_LARGE ? tooLarge(request) : toProblem(error);
+  if (problem.statusCode >= 500 && !unloggedCodes.has(problem.code)) {
+    request.log.error({ err: problem.cause ?? problem, code: problem.code }, "request failed");
+  }
+  return problem;
+}
+
 export function registerErrorHandlers(app: FastifyInstance): void {
-  app.setErrorHandler((error, request, reply) => {
-    const problem = error instanceof errorCodes.FST_ERR_CTP_BODY_TOO_LARGE ? tooLarge(request) : toProblem(error);
-    if (problem.statusCode >= 500 && !unloggedCodes.has(problem.code)) {
-      request.log.error({ err: problem.cause ?? problem, code: problem.code }, "request failed");
-    }
-    return sendProblem(problem, request, reply);
-  });
+  app.setErrorHandler((error, request, reply) => sendProblem(reportError(error, request), request, reply));
   app.setNotFoundHandler((request, reply) => {
     const path = request.url.split("?")[0] ?? "/";
     const allowed = getAllowedMethods(app, path);

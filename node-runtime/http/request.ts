@@ -1,7 +1,7 @@
 /** The route options and request properties that this API adds to Fastify. */
 import { randomUUID } from "node:crypto";
 import type { IncomingMessage } from "node:http";
-import type { FastifyBaseLogger } from "fastify";
+import type { FastifyBaseLogger, FastifyRequest as Request } from "fastify";
 import type { Bindings, ChildLoggerOptions } from "pino";
 import type { PrincipalLimits } from "./access/principal-limits.ts";
 import type { CredentialKind, QuotaKind } from "./access/keyring.ts";
@@ -27,6 +27,12 @@ declare module "fastify" {
     saysNo?: boolean;
     /** A workload route that standby regions also serve. */
     anyRegion?: boolean;
+    /** A read that standby regions serve from their replica, as if it had `consistency=stale`. */
+    readsReplica?: boolean;
+    /** Accepts a credential as the password of Basic authentication. Browsers cache those, so most routes do not. */
+    basicAuth?: boolean;
+    /** Whether a data route admits this request without a credential, even though authentication is enabled. */
+    allowsAnonymous?: (request: Request) => boolean;
     /** The required permission if access level and method do not determine it, such as `search:execute`. */
     permission?: string;
     /** The route applies its own rules to the Origin header, instead of the node's. */

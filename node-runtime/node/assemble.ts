@@ -41,7 +41,9 @@ import { importKey, type Offload, offloadedStore } from "../store/offloaded-stor
 import type { Store } from "../store/store.ts";
 import { restrictWrites } from "../store/restricted-store.ts";
 import { CertificateSet } from "../tls/certificates.ts";
+import type { AfterReplication, ReplicationBatch, Workload } from "../workloads/workload.ts";
 import type { RunningApi } from "./api.ts";
+import { describeNodes } from "./cluster-nodes.ts";
 import type { Engine } from "./engine/engine.ts";
 import { registerNodeGauges } from "./gauges.ts";
 import { loadWorkload } from "./load-workload.ts";
@@ -151,11 +153,14 @@ export async function assemble(loaded: LoadedConfig, options: StartOptions): Pro
   const { data } = getWorkload(config.system);
   const offloaded = openOffloaded(config, store, () => (slot.available ? slot.workload.offload : undefined));
   const values: Store = offloaded?.store ?? store;
+  const getRunningWorkload = (): Workload | undefined => (slot.available ? slot.workload : undefined);
+  const beforeReplication = (batch: ReplicationBatch): Promise<AfterReplication> | undefined =>
+    getRunningWorkload()?.beforeReplication?.(batch);
   const regions =
     config.multiRegion?.mode === "standby"
       ? await (
           await import("../regions/index.ts")
-        ).createRegions({ config: live, store: values, metrics, log, isLeader, now })
+        ).createRegions({ config: live, store: values, metrics, log, isLeader, now, beforeReplication })
       : undefined;
   const fenced = hasReplicatedData(data) ? regions : undefined;
   const prefixes = data.keyspaces.map(({ prefix }) => prefix);
@@ -172,7 +177,10 @@ export async function assemble(loaded: LoadedConfig, options: StartOptions): Pro
     cluster: {
       isLeader,
       members: () => cluster?.current?.nodes().flatMap((each) => (each.member === null ? [] : [each.nodeId])) ?? [],
+      nodes: () => describeNodes(live.current, joinedCluster(deps)?.nodes() ?? []),
     },
+    restorePoints: () => backups.restorePoints(),
+    permits: (request, permission) => guard.permits(request, "data", permission),
     startup: { signal: stop, report: state.starting.bind(state) },
     now: () => now() - clockOffset(),
     outOfStep: () =>
@@ -208,6 +216,7 @@ export async function assemble(loaded: LoadedConfig, options: StartOptions): Pro
     now: () => now() - Math.round(clockOffset()),
     cluster: () => getCluster(deps),
     count: countBackupFailure,
+    managedFiles: getRunningWorkload()?.managedFiles,
     drill: createDrillRunner(options, live, log),
   });
   const p2p = createPeerToPeer({
@@ -217,6 +226,7 @@ export async function assemble(loaded: LoadedConfig, options: StartOptions): Pro
     isLeader,
     inFlight: () => meter.inFlight,
     workload: slot.available ? slot.workload.name : slot.name,
+    sharedBlockDirectory: getRunningWorkload()?.sharedBlockDirectory,
     ...(options.ports?.p2p === undefined ? {} : { overrides: { port: options.ports.p2p } }),
   });
   const faultTolerance = new FaultTolerance({

@@ -61,6 +61,7 @@ interface PeerToPeerSources {
   inFlight: () => number;
   load: Pick<LoadSampler, "samples">;
   workload: string;
+  sharedBlockDirectory?: string | undefined;
   metrics: Metrics;
   healing: HealingMeter;
   log: Logger;
@@ -78,7 +79,10 @@ export function createPeerToPeer(sources: PeerToPeerSources): P2pView {
   }
   const metrics = new P2pMetrics(sources.metrics, () => p2p.connectedPeers);
   const p2p: PeerToPeer = new PeerToPeer({
-    settings: async () => workerSettings(config.current, await joinToken(), overrides),
+    settings: async () => ({
+      ...workerSettings(config.current, await joinToken(), overrides),
+      sharedBlockDirectory: sources.sharedBlockDirectory,
+    }),
     localLoad: () => localLoad(sources),
     metrics,
     healing: sources.healing.track("p2p"),

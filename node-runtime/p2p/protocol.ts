@@ -45,6 +45,8 @@ export interface WorkerSettings {
   mdns: boolean;
   dht: "off" | "server" | "client";
   blockDirectory: string;
+  /** The workload's own blocks, for requests that name a folder. */
+  sharedBlockDirectory?: string | undefined;
   timings: WorkerTimings;
 }
 
@@ -55,6 +57,8 @@ export interface FetchRequest {
   size: number;
   /** Node IDs in the order to try. If undefined, every connected peer is tried. */
   providers: readonly string[] | undefined;
+  /** The block's folder in the providers' `sharedBlockDirectory`. */
+  folder?: string | undefined;
 }
 
 export interface FetchedBlock {

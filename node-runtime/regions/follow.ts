@@ -1,6 +1,7 @@
 /** A standby's end of the replication stream. */
 import type { Logger } from "pino";
 import type { Store } from "../store/store.ts";
+import type { AfterReplication } from "../workloads/workload.ts";
 import { CallError } from "./http-client.ts";
 import { pagesBetween } from "../store/pages.ts";
 import { replicatedPrefixes, isEmpty } from "./replicated-keys.ts";
@@ -25,12 +26,22 @@ interface FollowOptions {
   state: VersionedState;
   /** Opens the stream at a position and yields its lines in batches. */
   open: (position: Position | null) => AsyncIterable<readonly StreamLine[]>;
+  /** Called with all changes before they are written. */
+  prepare?: (changes: readonly Change[]) => Promise<AfterReplication> | undefined;
   log: Pick<Logger, "info" | "warn">;
 }
 
+type Prepare = (changes: readonly Change[]) => Promise<readonly Change[]>;
+
 /** Replicates until the stream ends. @throws StateChangedError, StoreError, CallError */
-export async function follow({ store, state, open, log }: FollowOptions): Promise<void> {
+export async function follow({ store, state, open, log, ...options }: FollowOptions): Promise<void> {
   const replica = await ReplicaWriter.acquire(store, state);
+  const afterCommit: AfterReplication[] = [];
+  const prepare: Prepare = async (changes) => {
+    const callback = await options.prepare?.(changes);
+    if (callback !== undefined) afterCommit.push(callback);
+    return changes;
+  };
   let forks = state.forks;
   let image: ImageSink | undefined;
   let interruption: string | undefined;
@@ -41,9 +52,9 @@ export async function follow({ store, state, open, log }: FollowOptions): Promis
       if (line.type === "error") interruption = line.error;
       else if (line.type === "head") {
         ({ forks } = line);
-        if (line.image) image = await beginImage(store, replica, line, log);
+        if (line.image) image = await beginImage(store, replica, line, { log, prepare });
       } else if (line.type === "entries") await image?.entries(line);
-      else if (line.position === null) await image?.changes(line.changes);
+      else if (line.position === null) await image?.changes(await prepare(line.changes));
       else {
         ({ position } = line);
         pages.push(line.changes);
@@ -51,7 +62,8 @@ export async function follow({ store, state, open, log }: FollowOptions): Promis
     }
     if (position === undefined) continue;
     await image?.complete();
-    await replica.commit(pages.flat(), { position, forks, seeding: false });
+    await replica.commit(await prepare(pages.flat()), { position, forks, seeding: false });
+    for (const callback of afterCommit.splice(0)) await callback();
     if (image !== undefined) log.info({ epoch: position.epoch }, "this region has a whole copy of the primary");
     image = undefined;
   }
@@ -63,16 +75,16 @@ async function beginImage(
   store: Store,
   replica: ReplicaWriter,
   head: Head,
-  log: FollowOptions["log"],
+  { log, prepare }: { log: FollowOptions["log"]; prepare: Prepare },
 ): Promise<ImageSink> {
   const { position, seeding } = replica.state;
-  if (position === null && (seeding || (await isEmpty(store)))) return seed(replica);
+  if (position === null && (seeding || (await isEmpty(store)))) return seed(replica, prepare);
   const divergence = await findDivergence(store, replica.state, head);
   return {
     entries: async (line) => {
       const { changes, lost } = await diffRange(store, line, divergence);
       await saveUnreplicated(replica, position?.epoch ?? 0, lost);
-      await replica.stage(changes);
+      await replica.stage(await prepare(changes));
     },
     changes: (changes) => replica.stage(changes),
     complete: async () => {
@@ -84,13 +96,13 @@ async function beginImage(
 }
 
 /** There is no consistent state to preserve, so nothing is staged and the initial sync needs no extra disk space. */
-async function seed(replica: ReplicaWriter): Promise<ImageSink> {
+async function seed(replica: ReplicaWriter, prepare: Prepare): Promise<ImageSink> {
   await replica.updateState(
     { seeding: true },
     replicatedPrefixes.map((prefix) => ({ operation: "deleteRange", prefix })),
   );
   return {
-    entries: ({ entries }) => replica.write(entries.map(([key, value]) => [key, value])),
+    entries: async ({ entries }) => replica.write(await prepare(entries.map(([key, value]) => [key, value]))),
     changes: (changes) => replica.write(changes),
     complete: () => Promise.resolve(),
   };

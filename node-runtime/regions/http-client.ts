@@ -51,6 +51,15 @@ export class RegionHttpClient {
     }
   }
 
+  /** The timeout is an idle timeout. @throws CallError */
+  async bytes(call: Omit<Call<unknown>, "answer">): Promise<Buffer> {
+    try {
+      return Buffer.from(await (await this.#send(call, call.signal)).arrayBuffer());
+    } catch (error) {
+      throw toCallError(call, error);
+    }
+  }
+
   /** Yields the lines that arrive together. @throws CallError */
   async *lines<Body>(call: Call<Body>): AsyncGenerator<Body[], void> {
     try {
@@ -72,7 +81,10 @@ export class RegionHttpClient {
     return this.#agent.destroy();
   }
 
-  async #send({ url, path, token, method = "GET", ...call }: Call<unknown>, signal: AbortSignal | undefined) {
+  async #send(
+    { url, path, token, method = "GET", ...call }: Omit<Call<unknown>, "answer">,
+    signal: AbortSignal | undefined,
+  ) {
     const sent = request(appendPath(url, path), {
       ...{ method, dispatcher: this.#agent, signal: signal ?? null, highWaterMark: 1024 * 1024 },
       ...{ headersTimeout: call.timeoutMilliseconds, bodyTimeout: call.timeoutMilliseconds },
@@ -96,7 +108,7 @@ function parseResponse<Body>({ url, answer: schema }: Call<Body>, text: string):
   throw new CallError(`${url}: its answer is not what this version expects`, { status: 200, code: undefined });
 }
 
-function toCallError({ url }: Call<unknown>, error: unknown): CallError {
+function toCallError({ url }: { url: string }, error: unknown): CallError {
   if (error instanceof CallError) return error;
   const { name, message } = error as Error;
   const reason = name.endsWith("TimeoutError")

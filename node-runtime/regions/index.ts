@@ -15,7 +15,7 @@ import type { Overview } from "./schemas.ts";
 import { createRemoteRegions } from "./remote-regions.ts";
 import { startProbes } from "./probes.ts";
 import { runFailoverDrill } from "./procedures.ts";
-import { Region } from "./region.ts";
+import { Region, type RegionDeps } from "./region.ts";
 import { getRegionSettings } from "./settings.ts";
 import { createWitnesses } from "./witnesses.ts";
 
@@ -36,18 +36,20 @@ interface RegionsDeps {
   log: Logger;
   isLeader: () => boolean;
   now: () => number;
+  beforeReplication: NonNullable<RegionDeps["beforeReplication"]>;
 }
 
 const drillPollMilliseconds = 10_000;
 
-export async function createRegions({ config, store, metrics, log, isLeader, now }: RegionsDeps): Promise<Regions> {
+export async function createRegions(deps: RegionsDeps): Promise<Regions> {
+  const { config, store, metrics, log, isLeader, now, beforeReplication } = deps;
   const settings = liveSettings(() => config.current, getRegionSettings);
   const { caFile } = settings();
   const calls = new RegionHttpClient(
     caFile === undefined ? undefined : String(await readPem("multi_region.ca_file", caFile)),
   );
   const region = new Region({
-    ...{ store, settings, isLeader, log },
+    ...{ store, settings, isLeader, log, beforeReplication },
     clock: () => ({ steady: performance.now(), wall: now() }),
     others: createRemoteRegions(calls, settings, () => config.credentials.adminToken),
     witnesses: createWitnesses(calls, () => {

@@ -5,6 +5,7 @@
 import type { Logger } from "pino";
 import { Loop } from "../common/loop.ts";
 import type { Store } from "../store/store.ts";
+import type { AfterReplication, ReplicationBatch } from "../workloads/workload.ts";
 import { ReplicaWriter } from "./replica-writer.ts";
 import { follow } from "./follow.ts";
 import type { Drill, PrimaryRecord, RegionStatus } from "./schemas.ts";
@@ -35,6 +36,7 @@ export interface RegionDeps {
   isLeader: () => boolean;
   clock: () => Instant;
   log: Logger;
+  beforeReplication?: (batch: ReplicationBatch) => Promise<AfterReplication> | undefined;
 }
 
 const beatMilliseconds = 1_000;
@@ -195,6 +197,8 @@ export class Region {
     };
     const ended = follow({
       ...{ store, state, log },
+      prepare: (changes) =>
+        this.parts.beforeReplication?.({ changes, download: (path) => others.download(primary, path, stop.signal) }),
       async *open(position) {
         for await (const lines of others.stream(primary, { epoch, position }, stop.signal)) {
           clearProblem();

@@ -17,6 +17,8 @@ import type { RegionSettings } from "./settings.ts";
 /** The primary sends a line every second, so a stream that is idle for this long is dead even if TCP is still connected. */
 const idleTimeoutMilliseconds = 10_000;
 
+const downloadTimeoutMilliseconds = 60_000;
+
 /** All methods except `statuses` throw CallError. */
 export interface RemoteRegions {
   status(region: string): Promise<RegionStatus>;
@@ -28,6 +30,8 @@ export interface RemoteRegions {
     from: { epoch: number; position: Position | null },
     signal: AbortSignal,
   ): AsyncIterable<StreamLine[]>;
+  /** Fetches a workload's bulk data. Undefined for 410. */
+  download(region: string, path: string, signal: AbortSignal): Promise<Buffer | undefined>;
   run(region: string, procedure: "switch" | "fail-over", body: object): Promise<Outcome>;
 }
 
@@ -61,6 +65,13 @@ export function createRemoteRegions(
         ...{ ...endpoint(region, "stream"), method: "POST", body, signal },
         ...{ answer: streamLineSchema, timeoutMilliseconds: idleTimeoutMilliseconds },
       }),
+    download: (region, path, signal) =>
+      client
+        .bytes({ ...endpoint(region, ""), path, signal, timeoutMilliseconds: downloadTimeoutMilliseconds })
+        .catch((error: unknown) => {
+          if (error instanceof CallError && error.status === 410) return undefined;
+          throw error;
+        }),
     run: (region, procedure, body) => runProcedure(client, { ...endpoint(region, procedure), body }, () => undefined),
   };
 }

@@ -1,5 +1,5 @@
 /** How a workload registers with the node. Every process loads all modules, so they import values only lazily. */
-import type { SystemName } from "@quorumkit/schema";
+import type { NodeConfig, SystemName } from "@quorumkit/schema";
 import type { Output } from "../command/output.ts";
 import type { Workload, WorkloadContext } from "./workload.ts";
 
@@ -12,6 +12,20 @@ export interface WorkloadCommand {
   run: (request: { config: string[]; args: readonly string[] }, output: Output) => Promise<void>;
 }
 
+/** What a drill has restored. */
+export interface RestoredData {
+  /** The config of the real node. */
+  config: NodeConfig;
+  /** Contains the restored datasets. */
+  dataDirectory: string;
+  /** All keys in order, in pages. */
+  entries: AsyncIterable<readonly { key: string; value: string }[]>;
+  signal: AbortSignal;
+}
+
+/** Verifies the bulk data that the restored keys refer to. @returns a summary @throws Error that describes the damage */
+export type RestoreVerifier = (restored: RestoredData) => Promise<string>;
+
 export interface WorkloadModule {
   system: SystemName;
   /** Only nodes of this system call it. The other workloads would cost them memory and a tenth of their start time. */
@@ -19,6 +33,7 @@ export interface WorkloadModule {
   /** The OpenAPI tags of its routes. */
   apiTags?: readonly { name: string; description: string }[];
   commands?: readonly WorkloadCommand[];
+  verifyRestore?: RestoreVerifier;
   /** Whether large request bodies pass through the node. V8 then gets more heap, and collects garbage less often. */
   largeBodies?: boolean;
 }

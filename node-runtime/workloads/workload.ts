@@ -1,6 +1,6 @@
 /** The interface between the node and a workload (tasks, inference, vectors, artifacts), which keeps the node generic. */
 import type { NodeConfig } from "@quorumkit/schema";
-import type { FastifyInstance } from "fastify";
+import type { FastifyInstance, FastifyRequest } from "fastify";
 import type { Logger } from "pino";
 import type { HealthCheck } from "../common/health-check.ts";
 import type { PeerTls } from "../cluster/peer-auth/peer-tls.ts";
@@ -20,6 +20,48 @@ export interface PeerTransport {
   tls: () => Promise<PeerTls>;
 }
 
+/** A node of the cluster, as this node sees it. */
+export interface ClusterNode {
+  readonly nodeId: string;
+  /** False for a gateway. */
+  readonly isMember: boolean;
+  readonly isReachable: boolean;
+  /** Undefined if the node is down and this node's config does not list it. */
+  readonly apiUrl: string | undefined;
+  readonly region: string | undefined;
+}
+
+/** Revisions of `localStore`. Each is Infinity if that kind of restore point is disabled, and 0 if there is none yet. */
+export interface RestorePoints {
+  readonly oldestBackup: number;
+  readonly newestBackup: number;
+  readonly oldestCheckpoint: number;
+}
+
+/** The files of the workload's `managed` datasets, wherever in the cluster they are. They never change. */
+export interface ManagedFiles {
+  /** @returns the files that a backup must contain, with paths that start with the dataset's name */
+  list(): Promise<ManagedFile[]>;
+  /** Undefined if no restore point needs the file. @throws if it is needed and cannot be read */
+  read(file: ManagedFile): Promise<Uint8Array | undefined>;
+}
+
+export interface ManagedFile {
+  readonly path: string;
+  readonly bytes: number;
+}
+
+/** Replicated keys that a standby region is about to write. */
+export interface ReplicationBatch {
+  /** A null value is a deletion. */
+  readonly changes: readonly (readonly [key: string, value: string | null])[];
+  /** Sends a GET with the admin token to the primary region. Undefined for 410. @throws for other failures */
+  readonly download: (path: string) => Promise<Buffer | undefined>;
+}
+
+/** Runs after the batch has been committed. It does not run if the node crashes in between. */
+export type AfterReplication = () => Promise<void>;
+
 /** The services that the node provides to its workload. */
 export interface WorkloadContext {
   nodeId: string;
@@ -35,8 +77,12 @@ export interface WorkloadContext {
   localStore: Pick<Store, "range" | "watch"> & { revisionShift: () => number };
   /** For maintaining offloaded values: it shows references instead of resolving them, and a standby can write to it too. */
   rawStore: Store;
-  /** Whether this node leads its cluster, and the IDs of the members. The list is empty until the node has joined. */
-  cluster: { isLeader: () => boolean; members: () => readonly string[] };
+  /** Whether this node leads its cluster, the IDs of the members, and all nodes. The lists are empty until it has joined. */
+  cluster: { isLeader: () => boolean; members: () => readonly string[]; nodes: () => readonly ClusterNode[] };
+  /** For garbage collection, which must keep the data that a restore needs. */
+  restorePoints: () => Promise<RestorePoints>;
+  /** Whether an admitted request also has this permission. */
+  permits: (request: FastifyRequest, permission: string) => Promise<boolean>;
   /** For a start that may take long: `signal` aborts if the node stops, and `report` sets the readiness reason. */
   startup: { signal: AbortSignal; report: (step: string) => void };
   metrics: Metrics;
@@ -97,6 +143,13 @@ export interface Workload {
   stop(): Promise<void>;
   /** Registers the workload's routes. Called once, before the server listens. */
   routes(app: FastifyInstance): void;
+  /** Rewrites the URL of every request before routing, for path parameters that contain slashes. */
+  rewriteUrl?(url: string): string;
+  /** The directory whose files `<folder>/<SHA-256>` peers may fetch over libp2p. */
+  readonly sharedBlockDirectory?: string | undefined;
+  readonly managedFiles?: ManagedFiles;
+  /** Copies the bulk data that replicated keys refer to. If it fails, the keys are not written and the batch is retried. */
+  beforeReplication?(batch: ReplicationBatch): Promise<AfterReplication>;
   /** Key prefixes under which a nearly full embedded store rejects new keys, but still accepts updates. */
   readonly quotaPrefixes?: readonly string[];
   /** Self-healing restarts an engine that runs but does not respond. */

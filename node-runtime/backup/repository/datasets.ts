@@ -58,6 +58,8 @@ export class DatasetWriter {
 
   /** Call it after the backup's revision was read: it then finds every file that was written before that revision. */
   async scan(): Promise<LocalFile[]> {
+    const { managed } = this.#local;
+    if (managed !== undefined) return (await managed.list()).map((file) => ({ ...file, version: "immutable" }));
     const found: LocalFile[] = [];
     for (const name of this.#local.names) await scanDirectory(this.#local.directory, name, found);
     return found;
@@ -97,15 +99,23 @@ export class DatasetWriter {
     return new Map(files?.map((file) => [file.path, file]));
   }
 
-  async #storeFile(file: LocalFile, previous: StoredFile | undefined, request: SnapshotRequest): Promise<StoredFile> {
+  async #storeFile(
+    file: LocalFile,
+    previous: StoredFile | undefined,
+    request: SnapshotRequest,
+  ): Promise<StoredFile | undefined> {
     const path = join(this.#local.directory, file.path);
     // After a restore or a leader change, the same content has a different version.
     const isUnchanged =
       previous?.bytes === file.bytes &&
       (previous.version === file.version || previous.digest === (await digestFile(path)));
     if (isUnchanged && (!request.verify || (await this.#isIntact(previous)))) return { ...previous, ...file };
+    const { managed } = this.#local;
+    const content =
+      managed === undefined ? readBlocks(path) : await managed.read(file).then((bytes) => bytes && [bytes]);
+    if (content === undefined) return undefined;
     const hash = createHash("sha256");
-    const blob = await this.#upload(hashing(readBlocks(path), hash), request);
+    const blob = await this.#upload(hashing(content, hash), request);
     return { ...file, digest: hash.digest("hex"), ...blob };
   }
 
@@ -231,7 +241,10 @@ async function digestFile(path: string): Promise<string> {
   return hash.digest("hex");
 }
 
-async function* hashing(blocks: AsyncIterable<Uint8Array>, hash: Hash): AsyncGenerator<Uint8Array> {
+async function* hashing(
+  blocks: AsyncIterable<Uint8Array> | Iterable<Uint8Array>,
+  hash: Hash,
+): AsyncGenerator<Uint8Array> {
   for await (const block of blocks) {
     hash.update(block);
     yield block;

@@ -3,6 +3,7 @@ import type { NodeConfig } from "@quorumkit/schema";
 import type { ObjectStore, StoreOwner } from "../../storage/object-store.ts";
 import { BackupError } from "../errors.ts";
 import type { Cipher } from "./cipher.ts";
+import type { ManagedFiles } from "../../workloads/workload.ts";
 
 /** Configures an object store to throw BackupError, with advice that names the backup options. */
 export const backupStoreOwner: StoreOwner = {
@@ -31,6 +32,8 @@ export interface Identity {
 
 /** The datasets that are backed up: the directories `<directory>/<name>`. */
 export interface DatasetDirectories {
+  /** If set, it supplies the files instead of the directories. */
+  readonly managed?: ManagedFiles | undefined;
   readonly directory: string;
   readonly names: readonly string[];
 }

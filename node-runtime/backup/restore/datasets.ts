@@ -34,19 +34,22 @@ export function planDatasets(datasets: readonly Dataset[], point: RestorePoint):
   };
 }
 
-export function stagingDirectory(dataDirectory: string, dataset: string): string {
-  return join(dataDirectory, dataset, ".restoring");
+/** Returns the directory of a dataset by its name. */
+type Locate = (dataset: string) => string;
+
+export function stagingDirectory(directory: string): string {
+  return join(directory, ".restoring");
 }
 
 /** Must not be called while a switch is pending. */
-export async function discardStaged(dataDirectory: string, datasets: readonly Dataset[]): Promise<void> {
-  for (const { name } of datasets) await rm(stagingDirectory(dataDirectory, name), { recursive: true, force: true });
+export async function discardStaged(locate: Locate, datasets: readonly Dataset[]): Promise<void> {
+  for (const { name } of datasets) await rm(stagingDirectory(locate(name)), { recursive: true, force: true });
 }
 
 /** Extends the switch of the store, so that keys and files change together. The old files of primary datasets are kept. */
 export async function addDatasetMoves(
   journal: SwitchJournal,
-  dataDirectory: string,
+  locate: Locate,
   datasets: readonly Dataset[],
   onProgress: (text: string) => void,
 ): Promise<void> {
@@ -56,7 +59,7 @@ export async function addDatasetMoves(
     return names.length;
   };
   for (const { name, kind } of datasets) {
-    const [directory, staged] = [join(dataDirectory, name), stagingDirectory(dataDirectory, name)];
+    const [directory, staged] = [locate(name), stagingDirectory(locate(name))];
     const old = join(directory, `.replaced-${journal.at.replace(/[:.]/g, "-")}`);
     const moved = await moveEntries(directory, old);
     await moveEntries(staged, directory);

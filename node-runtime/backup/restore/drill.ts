@@ -7,6 +7,7 @@ import { engineOfNode, type NodeConfig, writeYaml } from "@quorumkit/schema";
 import { type Dataset, getWorkload } from "@quorumkit/schema/internal/workloads.ts";
 import { tryReadText } from "../../common/files.ts";
 import { getCgroupLimitFiles, parseCgroupLimit } from "../../metrics/memory.ts";
+import type { RestoreVerifier } from "../../workloads/module.ts";
 import { BackupError } from "../errors.ts";
 import type { DrillResult } from "../status.ts";
 import { lastBackup } from "../repository/chain.ts";
@@ -28,6 +29,7 @@ interface DrillOptions {
   readonly openRepository: () => Promise<BackupRepository>;
   /** Default: the datasets of the config's workload. */
   readonly datasets?: readonly Dataset[];
+  readonly verifyRestore?: RestoreVerifier | undefined;
   /** Id of a full backup, or latest. */
   readonly backupId: string;
   readonly timeline?: string | undefined;
@@ -167,6 +169,13 @@ class Drill {
     } finally {
       await node.stop();
     }
+    const summary = await this.#options.verifyRestore?.({
+      config,
+      dataDirectory: dataDir,
+      entries: state.entries(),
+      signal,
+    });
+    if (summary !== undefined) onProgress(summary);
   }
 }
 

@@ -123,6 +123,8 @@ export async function restoreData(options: RestoreDataOptions): Promise<RestoreR
   const listing = await repository.list();
   const found = options.point ?? (await findOwnPoint(config, repository, options, force));
   const datasets = planDatasets(options.datasets ?? getWorkload(config.system).data.datasets, found);
+  const locate = (name: string): string =>
+    datasets.replaced.find((dataset) => dataset.name === name)?.directory?.(config) ?? join(paths.dataDirectory, name);
   const warnings =
     datasets.incomplete === undefined ? [] : [`${datasets.incomplete}; this node keeps those that it has`];
   const point = { ...found, warnings: [...found.warnings, ...warnings] };
@@ -135,7 +137,7 @@ export async function restoreData(options: RestoreDataOptions): Promise<RestoreR
   let replaced: string | null = null;
   try {
     await cleanUpPreviousRestore(paths, onProgress);
-    await discardStaged(paths.dataDirectory, datasets.replaced);
+    await discardStaged(locate, datasets.replaced);
     const work = createWorkPaths(paths, engine);
     await mkdir(work.directory, { mode: 0o700 });
     const state = await openState(repository, point, work);
@@ -153,8 +155,8 @@ export async function restoreData(options: RestoreDataOptions): Promise<RestoreR
     onProgress(`${built.keys} keys are the same (${built.digest.slice(0, 12)})`);
     signal?.throwIfAborted();
     try {
-      const locate = (name: string): string => stagingDirectory(paths.dataDirectory, name);
-      await repository.restoreDatasets(point, locate, signal).catch((error: unknown) => {
+      const stage = (name: string): string => stagingDirectory(locate(name));
+      await repository.restoreDatasets(point, stage, signal).catch((error: unknown) => {
         signal?.throwIfAborted();
         throw toRestoreError(error);
       });
@@ -162,11 +164,11 @@ export async function restoreData(options: RestoreDataOptions): Promise<RestoreR
       await lock.requireExclusive();
     } catch (error) {
       await discardWork(work);
-      await discardStaged(paths.dataDirectory, datasets.replaced);
+      await discardStaged(locate, datasets.replaced);
       throw error;
     }
     const plan = await planSwitch(paths, work, now());
-    await addDatasetMoves(plan.note, paths.dataDirectory, datasets.replaced, onProgress);
+    await addDatasetMoves(plan.note, locate, datasets.replaced, onProgress);
     await switchData(paths.dataDirectory, plan.note);
     replaced = plan.replaced;
     const tookMilliseconds = Math.round(performance.now() - begin);

@@ -26,7 +26,7 @@ export class Checkpoints {
   readonly #options: CheckpointOptions;
   readonly #loop: Loop;
   #repository: { at: string; repository: BackupRepository } | undefined;
-  #kept: number | undefined;
+  #kept: readonly BackupRecord[] | undefined;
 
   /** Starts immediately. No timer runs while checkpoints are disabled. */
   constructor(options: CheckpointOptions) {
@@ -46,7 +46,11 @@ export class Checkpoints {
 
   /** Number of checkpoints; undefined before the first listing and while they are disabled. */
   get count(): number | undefined {
-    return this.#kept;
+    return this.#kept?.length;
+  }
+
+  get oldestRevision(): number | undefined {
+    return this.#kept?.[0]?.toRevision;
   }
 
   configChanged(): void {
@@ -112,7 +116,7 @@ export class Checkpoints {
     const surplus = backups.slice(0, -maxCheckpoints).map(({ id }) => id);
     if (surplus.length > 0) await repository.remove(surplus);
     const kept = backups.slice(-maxCheckpoints);
-    this.#kept = kept.length;
+    this.#kept = kept;
     return kept;
   }
 

@@ -129,6 +129,7 @@ export class Guard {
     }
     if (access === "admin" && this.#allowsLocalAdmin && this.#isLocal(request)) return undefined;
     if (access === "admin" && this.#hasNoCredential) throw adminClosed();
+    if (access === "data" && this.#isAllowedAnonymously(request)) return undefined;
     const required = permission ?? needed;
     const principal = this.#authenticate(request);
     if (!(principal instanceof Promise)) return this.#authorize(principal, request, required);
@@ -141,14 +142,24 @@ export class Guard {
   }
 
   /** Whether the caller could also use the admin routes, and may therefore see more detail. */
-  async mayAdminister(request: FastifyRequest): Promise<boolean> {
+  mayAdminister(request: FastifyRequest): Promise<boolean> {
+    return this.permits(request, "admin");
+  }
+
+  async permits(request: FastifyRequest, access: Access, permission?: string): Promise<boolean> {
     try {
-      await this.check(request, "admin");
+      await this.check(request, access, permission);
       return true;
     } catch (error) {
       if (error instanceof ApiProblem) return false;
       throw error;
     }
+  }
+
+  /** A presented credential is always checked: it may be wrong, and it has a rate limit. */
+  #isAllowedAnonymously(request: FastifyRequest): boolean {
+    const isPublic = request.routeOptions.config.allowsAnonymous?.(request) === true;
+    return isPublic && readCredential(request, this.#state.headers) === undefined;
   }
 
   #authenticate(request: FastifyRequest): Principal | Promise<Principal> {

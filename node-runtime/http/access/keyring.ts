@@ -23,6 +23,7 @@ export interface ModelLimits {
 export interface DataLimits {
   taskTypes: readonly string[];
   keyValuePrefixes: readonly string[];
+  repositories: readonly string[];
 }
 
 export interface Principal {
@@ -126,7 +127,7 @@ function toPrincipal(key: ApiKey, now: number): Principal {
       ...(tokensPerDay === undefined ? {} : { tokens: tokensPerDay }),
     },
     modelLimits: key.inference,
-    dataLimits: { taskTypes: key.taskTypes, keyValuePrefixes: key.keyValuePrefixes },
+    dataLimits: { taskTypes: key.taskTypes, keyValuePrefixes: key.keyValuePrefixes, repositories: key.repositories },
   };
 }
 
@@ -144,8 +145,16 @@ interface PresentedCredential {
   bearer: boolean;
 }
 
+/** The user name is ignored. Some clients send an empty password if they have no credential. */
+function readBasicPassword(request: FastifyRequest, authorization: string): string | undefined {
+  const encoded = /^Basic +(\S+) *$/i.exec(authorization)?.[1];
+  if (encoded === undefined || request.routeOptions.config.basicAuth !== true) return undefined;
+  return /^[^:]*:(.+)$/s.exec(Buffer.from(encoded, "base64").toString("utf8"))?.[1];
+}
+
 export function readCredential(request: FastifyRequest, headers: readonly string[]): PresentedCredential | undefined {
-  const text = /^Bearer +(\S+) *$/i.exec(request.headers.authorization ?? "")?.[1];
+  const { authorization = "" } = request.headers;
+  const text = /^Bearer +(\S+) *$/i.exec(authorization)?.[1] ?? readBasicPassword(request, authorization);
   if (text !== undefined) return { text, bearer: true };
   for (const name of headers) {
     const value = request.headers[name];

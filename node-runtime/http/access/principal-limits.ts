@@ -11,7 +11,7 @@ export interface PrincipalLimits extends ModelLimits, DataLimits {
 }
 
 const allModels: ModelLimits = { models: [], priority: "normal" };
-const allData: DataLimits = { taskTypes: [], keyValuePrefixes: [] };
+const allData: DataLimits = { taskTypes: [], keyValuePrefixes: [], repositories: [] };
 
 /** Cached per principal, because every request reads them. */
 const limits = new WeakMap<Principal, PrincipalLimits>();

@@ -13,25 +13,33 @@ interface OpenBlock {
 
 export interface BlockSource {
   /** @param digest SHA-256 as 64 lowercase hex digits @returns null if the block is not available */
-  open(digest: string, offset: number): Promise<OpenBlock | null>;
+  open(digest: string, offset: number, folder?: string): Promise<OpenBlock | null>;
 }
 
 /** Digests are validated before they are used in a path. */
 export const digestPattern = /^[0-9a-f]{64}$/;
+
+/** Without dots, so that the path cannot leave the directory. */
+const folderPattern = /^[a-z0-9-]+(?:\/[a-z0-9-]+)*$/;
 
 const readBytes = 128 * 1024;
 
 /** Serves blocks from a directory, in files named by digest. */
 export class DirectoryBlockSource implements BlockSource {
   readonly #directory: string;
+  readonly #sharedDirectory: string | undefined;
 
-  constructor(directory: string) {
+  /** @param sharedDirectory contains the folders that a request may name */
+  constructor(directory: string, sharedDirectory?: string) {
     this.#directory = directory;
+    this.#sharedDirectory = sharedDirectory;
   }
 
-  async open(digest: string, offset: number): Promise<OpenBlock | null> {
-    if (!digestPattern.test(digest)) return null;
-    const path = join(this.#directory, digest);
+  async open(digest: string, offset: number, folder?: string): Promise<OpenBlock | null> {
+    const root = folder === undefined ? this.#directory : this.#sharedDirectory;
+    if (root === undefined || !digestPattern.test(digest)) return null;
+    if (folder !== undefined && !folderPattern.test(folder)) return null;
+    const path = join(root, folder ?? "", digest);
     const stats = await stat(path).catch(() => undefined);
     if (stats?.isFile() !== true || offset > stats.size) return null;
     const chunks =

@@ -19,6 +19,7 @@ const headLimitBytes = 1024;
 const requestSchema = z.strictObject({
   digest: z.string().regex(digestPattern),
   offset: z.int().nonnegative().max(sizeLimitBytes),
+  folder: z.string().optional(),
 });
 
 const responseSchema = z.discriminatedUnion("status", [
@@ -74,12 +75,12 @@ export class BlockExchange {
   async #provide(stream: Stream): Promise<void> {
     const { source, stallMilliseconds, onSent } = this.#options;
     try {
-      const { digest, offset } = await readJson(
+      const { digest, offset, folder } = await readJson(
         new StreamReader(stream, stallMilliseconds),
         requestSchema,
         headLimitBytes,
       );
-      const block = await source.open(digest, offset);
+      const block = await source.open(digest, offset, folder);
       if (block === null) {
         await writeJson(stream, { status: "absent" }, stallMilliseconds);
       } else {
@@ -93,7 +94,7 @@ export class BlockExchange {
     }
   }
 
-  async #fetch({ digest, size, providers }: FetchRequest, signal: AbortSignal): Promise<FetchedBlock> {
+  async #fetch({ digest, size, providers, folder }: FetchRequest, signal: AbortSignal): Promise<FetchedBlock> {
     const { directory } = this.#options;
     const present = await stat(join(directory, digest)).catch(() => undefined);
     if (present?.size === size) return { path: join(directory, digest), resumedFrom: size, sources: [] };
@@ -113,7 +114,7 @@ export class BlockExchange {
           signal.throwIfAborted();
           const before = block.offset;
           try {
-            await this.#receive(connection, { digest, size }, block, signal);
+            await this.#receive(connection, { digest, size, folder }, block, signal);
           } catch (error) {
             failures.push(`${name}: ${getErrorMessage(error)}`);
           }
@@ -137,7 +138,7 @@ export class BlockExchange {
 
   async #receive(
     connection: Connection,
-    { digest, size }: { digest: string; size: number },
+    { digest, size, folder }: Omit<FetchRequest, "providers">,
     block: PartialBlock,
     signal: AbortSignal,
   ): Promise<void> {
@@ -151,7 +152,7 @@ export class BlockExchange {
     signal.addEventListener("abort", abort, { once: true });
     try {
       const reader = new StreamReader(stream, stallMilliseconds);
-      await writeJson(stream, { digest, offset: block.offset }, stallMilliseconds);
+      await writeJson(stream, { digest, offset: block.offset, folder }, stallMilliseconds);
       const head = await readJson(reader, responseSchema, headLimitBytes);
       if (head.status === "absent") throw new Error("it doesn't have the block");
       if (head.size !== size) throw new Error(`its block has ${head.size} bytes, ${size} are expected`);

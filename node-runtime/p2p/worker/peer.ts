@@ -98,7 +98,7 @@ export class Peer {
       }),
       blocks: new BlockExchange(host, {
         trust,
-        source: new DirectoryBlockSource(settings.blockDirectory),
+        source: new DirectoryBlockSource(settings.blockDirectory, settings.sharedBlockDirectory),
         directory: settings.blockDirectory,
         stallMilliseconds: timings.stall,
         onSent: (bytes) => {

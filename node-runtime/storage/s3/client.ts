@@ -8,6 +8,8 @@ export interface BucketStorage {
   readonly bucket: string;
   readonly region?: string | undefined;
   readonly endpoint?: string | undefined;
+  /** Whether the bucket name is in the path. Default: only with an endpoint. */
+  readonly pathStyle?: boolean | undefined;
   /** Whether to send CRC32 checksums. Default: only to AWS. */
   readonly checksums?: boolean | undefined;
   readonly accessKeyId?: string | undefined;
@@ -103,7 +105,7 @@ export class BucketClient {
 }
 
 function createS3Client(storage: BucketStorage): S3Client {
-  const { region, endpoint, checksums } = storage;
+  const { region, endpoint, checksums, pathStyle } = storage;
   const mode = checksums === true ? "WHEN_SUPPORTED" : "WHEN_REQUIRED";
   const credentials = staticCredentials(storage, process.env);
   return new S3Client({
@@ -112,6 +114,7 @@ function createS3Client(storage: BucketStorage): S3Client {
     ...(endpoint === undefined
       ? {}
       : { endpoint, forcePathStyle: true, requestChecksumCalculation: "WHEN_REQUIRED" as const }),
+    ...(pathStyle === undefined ? {} : { forcePathStyle: pathStyle }),
     ...(checksums === undefined ? {} : { requestChecksumCalculation: mode, responseChecksumValidation: mode }),
     ...(credentials === undefined ? {} : { credentials }),
     maxAttempts: attempts,

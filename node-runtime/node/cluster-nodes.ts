@@ -1,0 +1,23 @@
+import type { NodeConfig } from "@quorumkit/schema";
+import { getPeerApiUrl, resolveNodeApiUrl } from "../cluster/peer-auth/peer-tls.ts";
+import type { NodeEntry } from "../cluster/presence/node-table.ts";
+import type { ClusterNode } from "../workloads/workload.ts";
+
+/** Returns the workload's view of the node table. The members of an external etcd are not nodes. */
+export function describeNodes(config: NodeConfig, entries: readonly NodeEntry[]): ClusterNode[] {
+  const isExternal = config.consensus.mode === "external";
+  return entries.flatMap(({ nodeId, member, presence, status }) => {
+    if (presence === null && (member === null || isExternal)) return [];
+    const listed = config.cluster.peers.find(({ id }) => id === nodeId);
+    return {
+      nodeId,
+      isMember: isExternal ? presence?.role === "member" : member !== null,
+      isReachable: presence !== null && status !== "unreachable",
+      apiUrl:
+        presence === null
+          ? listed && getPeerApiUrl(config, listed)
+          : resolveNodeApiUrl(config, { nodeId, address: presence.address }),
+      region: presence?.region ?? undefined,
+    };
+  });
+}
