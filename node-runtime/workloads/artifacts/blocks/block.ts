@@ -1,0 +1,95 @@
+/** Blocks: the parts of a blob, each stored under the blob's ID and its own SHA-256. */
+import { hash, randomBytes, subtle } from "node:crypto";
+import type { Entry, Store } from "../../../store/store.ts";
+import { type DataClass, keys } from "../layout.ts";
+
+export interface BlockRef {
+  readonly id: string;
+  /** SHA-256 in hex. */
+  readonly hash: string;
+  readonly size: number;
+}
+
+/** Where the durable copies of blocks are. Every method throws ApiProblem if the storage is unavailable. */
+export interface BlockStorage {
+  /** The result is verified. */
+  read(block: BlockRef): Promise<Buffer>;
+  /** Resolves when the block is durable. */
+  write(block: BlockRef, bytes: Buffer): Promise<void>;
+  has(block: BlockRef): Promise<boolean>;
+  /** Deletes this node's share of a blob's blocks. Idempotent. */
+  remove(id: string): Promise<void>;
+}
+
+export const idPattern = /^[0-9a-f]{32}-(?:public|sensitive|compliance)$/;
+
+/** The class is part of the ID, so that a region can tell from a list of blocks whether it may store them. */
+export function createId(dataClass: DataClass): string {
+  return `${randomBytes(16).toString("hex")}-${dataClass}`;
+}
+
+export function classOf(id: string): DataClass {
+  return id.slice(33) as DataClass;
+}
+
+export function folderOf(id: string): string {
+  return `${id.slice(0, 2)}/${id}`;
+}
+
+export function pathOf({ id, hash: name }: Pick<BlockRef, "id" | "hash">): string {
+  return `${folderOf(id)}/${name}`;
+}
+
+/** Larger blocks are hashed in the thread pool, so that they do not delay other requests. */
+const inlineHashBytes = 128 * 1024;
+
+export async function hashBlock(bytes: Buffer): Promise<string> {
+  if (bytes.length <= inlineHashBytes) return hash("sha256", bytes);
+  return Buffer.from(await subtle.digest("SHA-256", bytes as Buffer<ArrayBuffer>)).toString("hex");
+}
+
+export async function isIntact(block: BlockRef, bytes: Buffer): Promise<boolean> {
+  return bytes.length === block.size && (await hashBlock(bytes)) === block.hash;
+}
+
+// A list of blocks is the base64 of 36 bytes for each block: its SHA-256, and its size in big-endian order.
+
+const entryBytes = 36;
+
+export function encodeBlockList(blocks: readonly BlockRef[]): string {
+  const list = Buffer.alloc(blocks.length * entryBytes);
+  for (const [index, block] of blocks.entries()) {
+    list.write(block.hash, index * entryBytes, "hex");
+    list.writeUInt32BE(block.size, index * entryBytes + 32);
+  }
+  return list.toString("base64");
+}
+
+/** Yields the blocks that overlap a range of bytes, with their offsets in the list. */
+export function* listBlocks(
+  id: string,
+  list: Buffer,
+  { start, end } = { start: 0, end: Infinity },
+): Generator<BlockRef & { offset: number }, void> {
+  for (let at = 0, offset = 0; at < list.length && offset < end; at += entryBytes) {
+    const size = list.readUInt32BE(at + 32);
+    if (offset + size > start) yield { id, hash: list.toString("hex", at, at + 32), size, offset };
+    offset += size;
+  }
+}
+
+/** Decodes an entry under `keys.blockLists`. */
+export function decodeBlockList({ key, value }: Pick<Entry, "key" | "value">): { id: string; blocks: BlockRef[] } {
+  const id = key.slice(keys.blockLists.length, key.lastIndexOf("/"));
+  return { id, blocks: [...listBlocks(id, Buffer.from(value, "base64"))] };
+}
+
+/** Whether the store still lists blocks of this blob or upload. */
+export async function isListed(store: Pick<Store, "range">, id: string): Promise<boolean> {
+  return (await store.range({ prefix: keys.blockList(id), limit: 1, keysOnly: true })).entries.length > 0;
+}
+
+/** Whether the blocks belong to an upload or to a blob that has not been deleted. */
+export async function isLive(store: Pick<Store, "get" | "range">, id: string): Promise<boolean> {
+  return (await store.get(keys.garbage(id))) === null && isListed(store, id);
+}

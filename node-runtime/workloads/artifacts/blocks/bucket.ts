@@ -1,0 +1,101 @@
+/** Blocks as the objects of an S3 bucket. */
+import { GetObjectCommand, HeadObjectCommand, PutObjectCommand } from "@aws-sdk/client-s3";
+import { ApiProblem } from "../../../http/problem.ts";
+import type { StoreOwner } from "../../../storage/object-store.ts";
+import { BucketClient } from "../../../storage/s3/client.ts";
+import { isMissing } from "../../../storage/s3/errors.ts";
+import type { ArtifactMetrics } from "../metrics.ts";
+import { artifactProblem, storageUnavailable } from "../problems.ts";
+import type { ArtifactSettings } from "../settings.ts";
+import { type BlockRef, type BlockStorage, folderOf, isIntact, pathOf } from "./block.ts";
+import { collect } from "./peers.ts";
+
+const owner: StoreOwner = {
+  name: "artifact",
+  options: "artifacts.storage.s3",
+  freeSpaceAdvice: "delete artifacts",
+  createError: (kind, message, options) => {
+    const cause = new Error(message, options);
+    return kind === "storage-full"
+      ? artifactProblem("insufficient-storage", "the bucket is full", { cause })
+      : storageUnavailable("the bucket cannot be used; the node's log has the cause", cause);
+  },
+  failureKind: (error) => (error instanceof ApiProblem ? error.code : undefined),
+};
+
+/** The SDK does not retry once the body is streaming. */
+const readAttempts = 3;
+
+export class Bucket implements BlockStorage {
+  readonly #client: BucketClient;
+  readonly #metrics: Pick<ArtifactMetrics, "blockReads" | "corrupted"> | undefined;
+
+  constructor(options: ArtifactSettings["storage"]["s3"], metrics?: ArtifactMetrics) {
+    const { bucket = "", prefix } = options;
+    this.#client = new BucketClient(owner, { ...options, bucket }, `${prefix}blocks`);
+    this.#metrics = metrics;
+  }
+
+  read(block: BlockRef): Promise<Buffer> {
+    const path = pathOf(block);
+    return this.#client.run(`reading ${path}`, async () => {
+      for (let attempt = 1; ; attempt += 1) {
+        const { Body } = await this.#client.s3.send(new GetObjectCommand(this.#client.address(path)));
+        const bytes = await collect(Body as AsyncIterable<Buffer>, block.size).catch((error: unknown) => {
+          if (attempt === readAttempts) throw error;
+        });
+        if (bytes !== undefined && (await isIntact(block, bytes))) {
+          this.#metrics?.blockReads.bucket.inc();
+          return bytes;
+        }
+        if (attempt < readAttempts) continue;
+        this.#metrics?.corrupted.inc();
+        throw owner.createError("storage-unavailable", `${this.#client.description}/${path} is corrupted`);
+      }
+    });
+  }
+
+  async write(block: BlockRef, bytes: Buffer): Promise<void> {
+    const path = pathOf(block);
+    const command = new PutObjectCommand({ ...this.#client.address(path), Body: bytes, ContentLength: bytes.length });
+    // The service verifies the signed SHA-256, so it cannot store a partial body. The SDK would compute it again.
+    command.middlewareStack.add(
+      (next) => (args) => {
+        (args.request as { headers: Record<string, string> }).headers["x-amz-content-sha256"] = block.hash;
+        return next(args);
+      },
+      { step: "build" },
+    );
+    await this.#client.run(`writing ${path}`, () => this.#client.s3.send(command));
+  }
+
+  has(block: BlockRef): Promise<boolean> {
+    const path = pathOf(block);
+    return this.#client.run(`reading ${path}`, async () => {
+      try {
+        const { ContentLength } = await this.#client.s3.send(new HeadObjectCommand(this.#client.address(path)));
+        return ContentLength === block.size;
+      } catch (error) {
+        if (isMissing(error)) return false;
+        throw error;
+      }
+    });
+  }
+
+  remove(id: string): Promise<void> {
+    return this.#client.run(`removing ${folderOf(id)}`, async () => {
+      for await (const { Key = "" } of this.#client.objects(`${folderOf(id)}/`)) {
+        await this.#client.delete(Key.slice(this.#client.prefix.length));
+      }
+    });
+  }
+
+  /** @throws ApiProblem if the bucket cannot be listed */
+  async check(): Promise<void> {
+    await this.#client.run("opening it", () => this.#client.objects("", 1).next());
+  }
+
+  close(): void {
+    this.#client.close();
+  }
+}

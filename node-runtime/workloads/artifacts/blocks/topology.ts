@@ -1,0 +1,114 @@
+/** Decides which members store a blob, by rendezvous hashing: adding or losing a member moves only its own share. */
+import { hash } from "node:crypto";
+import type { ClusterNode, WorkloadContext } from "../../workload.ts";
+import { keys, readAll } from "../layout.ts";
+import type { ArtifactSettings } from "../settings.ts";
+
+type Context = Pick<WorkloadContext, "nodeId" | "cluster" | "config" | "rawStore" | "now">;
+
+export class Topology {
+  readonly #context: Context;
+  readonly #settings: () => ArtifactSettings;
+  readonly #unreachableSince = new Map<string, number>();
+  #lost: ReadonlySet<string> = new Set();
+  /** When each member that is being removed started to drain. */
+  #draining: ReadonlyMap<string, number> = new Map();
+
+  constructor(context: Context, settings: () => ArtifactSettings) {
+    this.#context = context;
+    this.#settings = settings;
+  }
+
+  /** Notes which members are lost or draining. @throws StoreError */
+  async refresh(): Promise<void> {
+    const { rawStore, now } = this.#context;
+    const time = performance.now();
+    const unreachable = this.members.flatMap(({ nodeId, isReachable }) => (isReachable ? [] : [nodeId]));
+    for (const id of this.#unreachableSince.keys()) if (!unreachable.includes(id)) this.#unreachableSince.delete(id);
+    for (const id of unreachable) if (!this.#unreachableSince.has(id)) this.#unreachableSince.set(id, time);
+    const { lostAfter } = this.#settings().failureDetection;
+    this.#lost = new Set(unreachable.filter((id) => time - (this.#unreachableSince.get(id) ?? time) >= lostAfter));
+    const records = await readAll(
+      { range: (range) => rawStore.range({ ...range, consistency: "stale" }) },
+      keys.draining(),
+    );
+    const isDraining = (id: string, until: number): boolean =>
+      until > now() && this.members.some(({ nodeId }) => nodeId === id);
+    this.#draining = new Map(
+      [...records].flatMap(([id, { since, until }]) => (isDraining(id, until) ? [[id, since]] : [])),
+    );
+  }
+
+  get members(): ClusterNode[] {
+    return this.#context.cluster.nodes().filter(({ isMember }) => isMember);
+  }
+
+  /** The members that should store blocks. */
+  get active(): ClusterNode[] {
+    return this.members.filter(({ nodeId }) => !this.#lost.has(nodeId) && !this.#draining.has(nodeId));
+  }
+
+  get isDraining(): boolean {
+    return this.#draining.size > 0;
+  }
+
+  /** Whether every node ranks the members in the same order. */
+  get isStable(): boolean {
+    return this.#lost.size === 0 && !this.isDraining;
+  }
+
+  /** Changes whenever blocks may have to move. */
+  get signature(): string {
+    return JSON.stringify([this.factor, this.active.map(({ nodeId }) => nodeId).sort(), [...this.#draining]]);
+  }
+
+  get factor(): number {
+    const { replicationFactor } = this.#settings();
+    const limit = Math.max(1, this.members.length - this.#draining.size);
+    // With an external etcd, nothing lists the members that are down.
+    const isKnown = this.#context.config().consensus.mode !== "external";
+    return replicationFactor === undefined || isKnown ? Math.min(replicationFactor ?? 3, limit) : replicationFactor;
+  }
+
+  /** Copies that must be on disk before a write is acknowledged. */
+  get required(): number {
+    const { factor } = this;
+    return { one: 1, quorum: Math.floor(factor / 2) + 1, all: factor }[this.#settings().consistencyLevel];
+  }
+
+  /** The members that should store the blob. */
+  owners(id: string): ClusterNode[] {
+    return rank(id, this.active).slice(0, this.factor);
+  }
+
+  /** All members in the order in which to try them: the reachable owners first. */
+  candidates(id: string): ClusterNode[] {
+    const penalty = ({ nodeId, isReachable }: ClusterNode): number =>
+      isReachable ? Number(this.#draining.has(nodeId)) : 2;
+    return rank(id, this.members).sort((left, right) => penalty(left) - penalty(right));
+  }
+
+  /** The other cache nodes that are up. */
+  otherCaches(id: string): ClusterNode[] {
+    const nodes = this.#context.cluster.nodes();
+    return rank(
+      id,
+      nodes.filter((node) => !node.isMember && node.isReachable && !this.isSelf(node)),
+    );
+  }
+
+  isSelf({ nodeId }: ClusterNode): boolean {
+    return nodeId === this.#context.nodeId;
+  }
+
+  isOwner(id: string): boolean {
+    return this.owners(id).some((node) => this.isSelf(node));
+  }
+}
+
+function rank(id: string, nodes: readonly ClusterNode[]): ClusterNode[] {
+  return nodes
+    .map((node) => ({ node, score: hash("sha256", `${id}/${node.nodeId}`) }))
+    .sort((left, right) => (left.score < right.score ? -1 : 1))
+    .map(({ node }) => node);
+}

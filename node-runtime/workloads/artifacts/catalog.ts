@@ -1,0 +1,252 @@
+/** Changes the manifests, versions and tags of repositories. No manifest ever refers to something that is missing. */
+import { createHash } from "node:crypto";
+import { ApiProblem } from "../../http/problem.ts";
+import type { Operation, Store } from "../../store/store.ts";
+import type { BlobRef } from "./content.ts";
+import type { ParsedManifest, Reference } from "./input/manifest.ts";
+import { algorithmOf } from "./input/names.ts";
+import { decode, keys, type ManifestRecord, put, read, readAll, type Reader, remove, removeAll } from "./layout.ts";
+import type { RetentionPolicy, TagRecord, VersionRecord } from "./layout.ts";
+import type { Links } from "./links.ts";
+import type { ArtifactMetrics } from "./metrics.ts";
+import { artifactProblem, blobNotFound, manifestNotFound, repositoryNotFound } from "./problems.ts";
+import type { RepositoryLocks } from "./transactions.ts";
+import type { Uploads } from "./uploads.ts";
+
+interface CatalogDeps {
+  readonly store: Store;
+  readonly locks: RepositoryLocks;
+  readonly links: Links;
+  readonly uploads: Uploads;
+  readonly metrics: ArtifactMetrics;
+  readonly now: () => number;
+}
+
+/** The headers of a conditional request. They apply to the version of a tag, or without one to the newest version. */
+export interface Condition {
+  readonly ifMatch: string | undefined;
+  readonly ifNoneMatch: string | undefined;
+  readonly tag: string | undefined;
+}
+
+export interface ManifestPush {
+  readonly bytes: Buffer;
+  readonly manifest: ParsedManifest;
+  /** The digest that the client has named. */
+  readonly digest: string | undefined;
+  readonly tags: readonly string[];
+  readonly condition: Condition;
+  readonly author: string | null;
+}
+
+/** Leaves room in a transaction for the lock, the fence and the manifest's own keys. */
+export const maxTagsPerTransaction = 100;
+const concurrentReads = 32;
+
+export async function findNewestVersion(store: Reader, name: string): Promise<VersionRecord | undefined> {
+  const [entry] = (await store.range({ prefix: keys.version(name), order: "descending", limit: 1 })).entries;
+  return entry && decode<VersionRecord>(entry).value;
+}
+
+/** Deletes a manifest and its version. The caller deletes its tags, and has checked that nothing refers to it. */
+export function removeManifest(name: string, digest: string, { version, subject }: ManifestRecord): Operation[] {
+  return [
+    remove(keys.manifest(name, digest)),
+    ...(version === undefined ? [] : [remove(keys.version(name, version))]),
+    ...(subject === undefined ? [] : [remove(keys.referrer(name, subject, digest))]),
+  ];
+}
+
+export class Catalog {
+  readonly #deps: CatalogDeps;
+
+  constructor(deps: CatalogDeps) {
+    this.#deps = deps;
+  }
+
+  /** @throws ApiProblem `precondition-failed` */
+  async check(name: string, { ifMatch, ifNoneMatch, tag }: Condition): Promise<void> {
+    if (ifMatch === undefined && ifNoneMatch === undefined) return;
+    const { store } = this.#deps;
+    const current =
+      tag === undefined ? await findNewestVersion(store, name) : (await read(store, keys.tag(name, tag)))?.value;
+    if ((ifMatch === undefined || matches(ifMatch, current)) && !matches(ifNoneMatch ?? "", current)) return;
+    const subject = tag === undefined ? `the newest version of ${name}` : `the tag ${tag}`;
+    const state = current === undefined ? "does not exist" : `is version ${current.version} (${current.digest})`;
+    throw new ApiProblem("precondition-failed", `${subject} ${state}`, {
+      members: { version: current?.version ?? null },
+    });
+  }
+
+  /** Stores the manifest and moves its tags in one transaction. @throws ApiProblem, StoreError */
+  async push(name: string, push: ManifestPush): Promise<{ digest: string; record: ManifestRecord; at: number }> {
+    const { store, locks, uploads, metrics, now } = this.#deps;
+    const { bytes, manifest, tags, condition } = push;
+    const algorithm = algorithmOf(push.digest);
+    const digest = `${algorithm}:${createHash(algorithm).update(bytes).digest("hex")}`;
+    if (digest !== (push.digest ?? digest)) {
+      throw artifactProblem("invalid-digest", `the manifest has the digest ${digest}, not ${push.digest}`);
+    }
+    // Checked twice, so that a rejected manifest is not stored.
+    await Promise.all([this.check(name, condition), this.#requireAll(name, manifest.references)]);
+    const blob = await uploads.uploadSmall(name, bytes, digest);
+    const at = now();
+    const stored = await locks.update(name, async (commit) => {
+      const [existing] = await Promise.all([
+        read(store, keys.manifest(name, digest)),
+        this.check(name, condition),
+        this.#requireAll(name, [...manifest.references, { ...blob, kind: "blob" }]),
+      ]);
+      const record = { ...(existing?.value ?? toRecord(manifest, blob)), orphaned: undefined };
+      const named = await this.#name(name, { digest, createdAt: at, createdBy: push.author }, record, tags);
+      const { mediaType, artifactType, subject, annotations } = { ...manifest, ...record };
+      const descriptor = { mediaType, digest, size: bytes.length, annotations, ...(artifactType && { artifactType }) };
+      const referrer = subject === undefined ? [] : [put(keys.referrer(name, subject, digest), descriptor)];
+      await commit([...named.operations, ...referrer]);
+      return { ...record, version: named.version };
+    });
+    metrics.pushes.inc();
+    return { digest, record: stored, at };
+  }
+
+  /** @throws ApiProblem, StoreError */
+  setTag(name: string, version: number, condition: Condition & { tag: string }): Promise<TagRecord> {
+    const { store, locks } = this.#deps;
+    return locks.update(name, async (commit) => {
+      const target = await read(store, keys.version(name, version));
+      if (target === undefined) throw manifestNotFound(name, `version ${version}`);
+      await this.check(name, condition);
+      const record = { digest: target.value.digest, version };
+      await commit([put(keys.tag(name, condition.tag), record)]);
+      return record;
+    });
+  }
+
+  /** @throws ApiProblem, StoreError */
+  deleteTag(name: string, condition: Condition & { tag: string }): Promise<void> {
+    const { store, locks } = this.#deps;
+    const key = keys.tag(name, condition.tag);
+    return locks.update(name, async (commit) => {
+      if ((await store.get(key)) === null) throw manifestNotFound(name, `tag ${condition.tag}`);
+      await this.check(name, condition);
+      await commit([remove(key)]);
+    });
+  }
+
+  /** Deletes a manifest with its tags and version. @throws ApiProblem, StoreError */
+  deleteManifest(name: string, digest: string): Promise<void> {
+    const { store, locks } = this.#deps;
+    return locks.update(name, async (commit) => {
+      const manifests = await readAll(store, keys.manifest(name));
+      const manifest = manifests.get(digest);
+      if (manifest === undefined) throw manifestNotFound(name, `manifest ${digest}`);
+      requireUnreferenced(manifests, digest);
+      // Children without a version of their own were pushed only for this index. Marking them early is harmless.
+      for (const child of manifest.references) {
+        const record = manifests.get(child);
+        if (record === undefined || record.version !== undefined || record.orphaned === true) continue;
+        await commit([put(keys.manifest(name, child), { ...record, orphaned: true })]);
+      }
+      const tags = [...(await readAll(store, keys.tag(name)))].filter(([, target]) => target.digest === digest);
+      const removals = tags.map(([tag]) => remove(keys.tag(name, tag)));
+      while (removals.length > maxTagsPerTransaction) await commit(removals.splice(0, maxTagsPerTransaction));
+      await commit([...removals, ...removeManifest(name, digest, manifest)]);
+    });
+  }
+
+  /** @throws ApiProblem, StoreError */
+  deleteBlob(name: string, digest: string): Promise<void> {
+    const { store, locks, links } = this.#deps;
+    return locks.update(name, async (commit) => {
+      const link = await read(store, keys.link(name, digest));
+      if (link === undefined) throw blobNotFound(name, digest);
+      const manifests = await readAll(store, keys.manifest(name));
+      if (manifests.has(digest)) throw artifactProblem("still-referenced", `${digest} is a manifest; delete it as one`);
+      requireUnreferenced(manifests, digest);
+      await links.unlink(commit, digest, link);
+    });
+  }
+
+  /** Garbage collection removes its blobs later. @throws ApiProblem, StoreError */
+  deleteRepository(name: string): Promise<void> {
+    const { store, locks } = this.#deps;
+    return locks.update(name, async (commit) => {
+      if ((await store.get(keys.repository(name))) === null) throw repositoryNotFound(name);
+      const prefixes = [keys.tag(name), keys.version(name), keys.manifest(name), keys.referrer(name)];
+      await commit([remove(keys.repository(name)), ...prefixes.map(removeAll)]);
+    });
+  }
+
+  /** @param retention undefined for the default policy @throws ApiProblem, StoreError */
+  setRetention(name: string, retention: RetentionPolicy | undefined): Promise<void> {
+    const { store, locks } = this.#deps;
+    return locks.update(name, async (commit) => {
+      const repository = await read(store, keys.repository(name));
+      if (repository === undefined) throw repositoryNotFound(name);
+      await commit([put(repository.key, { ...repository.value, retention })]);
+    });
+  }
+
+  /** Returns the operations that store a manifest, give it a version if it is tagged, and move the tags. */
+  async #name(
+    name: string,
+    { digest, createdAt, createdBy }: Omit<VersionRecord, "version">,
+    record: ManifestRecord,
+    tags: readonly string[],
+  ): Promise<{ operations: Operation[]; version: number | undefined }> {
+    const { store } = this.#deps;
+    const repository = (await read(store, keys.repository(name)))?.value ?? { lastVersion: 0 };
+    const isNewVersion = record.version === undefined && tags.length > 0;
+    const lastVersion = repository.lastVersion + Number(isNewVersion);
+    const version = isNewVersion ? lastVersion : record.version;
+    const operations = [
+      put(keys.repository(name), { ...repository, lastVersion, updatedAt: createdAt }),
+      put(keys.manifest(name, digest), { ...record, version }),
+    ];
+    if (version === undefined) return { operations, version };
+    if (isNewVersion) operations.push(put(keys.version(name, version), { digest, version, createdAt, createdBy }));
+    for (const tag of new Set(tags)) operations.push(put(keys.tag(name, tag), { digest, version }));
+    return { operations, version };
+  }
+
+  async #requireAll(name: string, references: readonly Reference[]): Promise<void> {
+    const require = async ({ digest, size, kind }: Reference): Promise<void> => {
+      if (kind === "foreign") return;
+      const key = kind === "manifest" ? keys.manifest(name, digest) : keys.link(name, digest);
+      const found = (await read<{ size: number }>(this.#deps.store, key))?.value;
+      if (found === undefined) {
+        throw artifactProblem("manifest-blob-not-found", `repository ${name} has no ${kind} ${digest}; push it first`);
+      }
+      if (found.size !== size)
+        throw artifactProblem("invalid-manifest", `${digest} has ${found.size} bytes, not ${size}`);
+    };
+    for (let start = 0; start < references.length; start += concurrentReads) {
+      await Promise.all(references.slice(start, start + concurrentReads).map(require));
+    }
+  }
+}
+
+function toRecord(
+  { mediaType, artifactType, references, subject, file }: ParsedManifest,
+  blob: BlobRef,
+): ManifestRecord {
+  return {
+    ...{ mediaType, artifactType, subject, file, size: blob.size, class: blob.class },
+    contentSize: references.reduce((sum, { size }) => sum + size, 0),
+    references: [...new Set(references.map(({ digest }) => digest))],
+  };
+}
+
+/** @param header a list of entity tags, each a manifest's digest or a version number */
+function matches(header: string, current: TagRecord | undefined): boolean {
+  if (current === undefined) return false;
+  const accepted = ["*", current.digest, String(current.version)];
+  return header.split(",").some((tag) => accepted.includes(tag.trim().replace(/^"(.*)"$/, "$1")));
+}
+
+function requireUnreferenced(manifests: ReadonlyMap<string, ManifestRecord>, digest: string): void {
+  for (const [parent, { references }] of manifests) {
+    if (!references.includes(digest)) continue;
+    throw artifactProblem("still-referenced", `the manifest ${parent} refers to ${digest}; delete that manifest first`);
+  }
+}

@@ -1,0 +1,104 @@
+/** Reads the content of blobs, one verified block at a time. */
+import { LRUCache } from "lru-cache";
+import { pagesWithPrefix } from "../../store/pages.ts";
+import { type BlockRef, listBlocks } from "./blocks/block.ts";
+import type { Blocks } from "./blocks/blocks.ts";
+import type { ByteRange } from "./input/range.ts";
+import { type DataClass, keys, read, type Reader } from "./layout.ts";
+import { artifactProblem, storageUnavailable } from "./problems.ts";
+
+/** A blob that the caller may read. */
+export interface BlobRef {
+  readonly digest: string;
+  readonly size: number;
+  readonly class: DataClass;
+}
+
+/** Manifests and configs are small, and are read far more often than layers. */
+const smallBlobBytes = 128 * 1024;
+const smallBlobCacheBytes = 16 * 1024 * 1024;
+const blockListCacheBytes = 8 * 1024 * 1024;
+const entryOverhead = 300;
+
+/** Downloads share this read-ahead budget. Each also holds the block that it is sending. */
+const readAheadBytes = { each: 12 * 1024 * 1024, all: 32 * 1024 * 1024 };
+
+export class Content {
+  readonly #blocks: Blocks;
+  readonly #small = createBufferCache(smallBlobCacheBytes);
+  readonly #blockLists = createBufferCache(blockListCacheBytes);
+  #readers = 0;
+
+  constructor(blocks: Blocks) {
+    this.#blocks = blocks;
+  }
+
+  /** Returns a small blob that has been read recently. */
+  getCached(digest: string): Buffer | undefined {
+    return this.#small.get(digest);
+  }
+
+  /** @throws ApiProblem, StoreError */
+  async *read(store: Reader, blob: BlobRef, range: ByteRange): AsyncGenerator<Buffer, void> {
+    const record = await read(store, keys.blob(blob.digest, blob.class));
+    if (record === undefined) throw artifactProblem("blob-not-found", `blob ${blob.digest} has been deleted`);
+    const { id, size } = record.value;
+    const list = this.#blockLists.get(id) ?? (await readBlockList(store, id, size));
+    this.#blockLists.set(id, list);
+    const fetch = (block: BlockRef): Promise<Buffer> => this.#blocks.read(block);
+    for await (const { block, bytes } of this.#readAhead(listBlocks(id, list, range), fetch)) {
+      if (block.size === size && size <= smallBlobBytes) this.#small.set(blob.digest, bytes);
+      yield bytes.subarray(Math.max(0, range.start - block.offset), range.end - block.offset);
+    }
+  }
+
+  /** Reads a whole blob or upload, bypassing all caches. @throws ApiProblem, StoreError */
+  async *readStored(store: Reader, id: string, size: number): AsyncGenerator<Buffer, void> {
+    const blocks = listBlocks(id, await readBlockList(store, id, size), { start: 0, end: size });
+    for await (const { bytes } of this.#readAhead(blocks, (block) => this.#blocks.storage.read(block))) yield bytes;
+  }
+
+  async *#readAhead<Block extends BlockRef>(
+    blocks: Iterable<Block>,
+    fetch: (block: Block) => Promise<Buffer>,
+  ): AsyncGenerator<{ block: Block; bytes: Buffer }, void> {
+    const queue: Promise<{ block: Block; bytes: Buffer }>[] = [];
+    this.#readers += 1;
+    try {
+      for (const block of blocks) {
+        const fetching = fetch(block).then((bytes) => ({ block, bytes }));
+        // The error is thrown when it is this block's turn.
+        fetching.catch(() => undefined);
+        queue.push(fetching);
+        const budget = Math.min(readAheadBytes.each, readAheadBytes.all / this.#readers);
+        while (queue.length > Math.min(8, budget / block.size)) yield* queue.splice(0, 1);
+      }
+      while (queue.length > 0) yield* queue.splice(0, 1);
+    } finally {
+      this.#readers -= 1;
+    }
+  }
+}
+
+function createBufferCache(maxSize: number): LRUCache<string, Buffer> {
+  return new LRUCache({ maxSize, sizeCalculation: ({ length }) => length + entryOverhead });
+}
+
+/** @throws ApiProblem unless the list covers `size` bytes without a gap */
+async function readBlockList(store: Reader, id: string, size: number): Promise<Buffer> {
+  const lists: Buffer[] = [];
+  let covered = 0;
+  for await (const { entries } of pagesWithPrefix(store, keys.blockList(id))) {
+    for (const { key, value } of entries) {
+      if (covered === size || key !== keys.blockList(id, covered)) continue;
+      const list = Buffer.from(value, "base64");
+      for (const block of listBlocks(id, list)) covered += block.size;
+      lists.push(list);
+    }
+  }
+  if (covered !== size) {
+    throw storageUnavailable("the list of blocks is incomplete", new Error(`${id} has ${covered} of ${size} bytes`));
+  }
+  // Small buffers are slices of a shared pool, which the cache must not keep alive.
+  return Buffer.from(new Uint8Array(Buffer.concat(lists)).buffer);
+}

@@ -1,0 +1,137 @@
+/**
+ * The `artifacts` workload of system maif. Blobs are cut into blocks, which are durable on the members' disks or in a bucket
+ * before the store refers to them. `layout.ts` has the keys, and docs/maif.md the guarantees.
+ */
+import { join } from "node:path";
+import { Loop } from "../../common/loop.ts";
+import { liveSettings } from "../live-settings.ts";
+import type { Workload, WorkloadContext } from "../workload.ts";
+import { Admission } from "./admission.ts";
+import type { BlockRef } from "./blocks/block.ts";
+import { Blocks } from "./blocks/blocks.ts";
+import { Bucket } from "./blocks/bucket.ts";
+import { BlockCache } from "./blocks/cache.ts";
+import { BlockDirectory } from "./blocks/directory.ts";
+import { Peers } from "./blocks/peers.ts";
+import { Replicas } from "./blocks/replicas.ts";
+import { Topology } from "./blocks/topology.ts";
+import { Catalog } from "./catalog.ts";
+import { Content } from "./content.ts";
+import { escapeName } from "./input/names.ts";
+import { keys } from "./layout.ts";
+import { Links } from "./links.ts";
+import { createManagedFiles } from "./maintenance/backup.ts";
+import { Collector } from "./maintenance/collector.ts";
+import { drainMember } from "./maintenance/drain.ts";
+import { Scrubber } from "./maintenance/scrubber.ts";
+import { prepareReplica } from "./maintenance/standby.ts";
+import { sweep } from "./maintenance/sweeper.ts";
+import { createArtifactMetrics } from "./metrics.ts";
+import { Monitor } from "./monitor.ts";
+import { isKeptHere } from "./placement.ts";
+import { ReadViews } from "./read-view.ts";
+import { artifactRoutes } from "./routes/index.ts";
+import { artifactSettings } from "./settings.ts";
+import { UrlSigner } from "./signed-urls.ts";
+import { RepositoryLocks } from "./transactions.ts";
+import { Uploads } from "./uploads.ts";
+
+const pollMilliseconds = 1_000;
+/** Asking a cache node that lacks the block costs a round trip. */
+const maxCachePeers = 2;
+
+export function createArtifactsWorkload(context: WorkloadContext): Workload {
+  const { store, cluster, log } = context;
+  const settings = liveSettings(context.config, artifactSettings);
+  const { isGateway, storesOriginals, storage: options } = settings();
+  const metrics = createArtifactMetrics(context.metrics);
+  const topology = new Topology(context, settings);
+  const peers = new Peers(context);
+  const files = new BlockDirectory(join(settings().directory, storesOriginals ? "blocks" : ".cache"));
+  const directory = storesOriginals ? files : undefined;
+  const cacheLimit = (): number => (isKeptHere(context.config(), "cached") ? settings().cacheSize : 0);
+  const cache = storesOriginals ? undefined : new BlockCache(files, cacheLimit);
+  const bucket = options.backend === "s3" ? new Bucket(options.s3, metrics) : undefined;
+  const replicas = new Replicas({ directory, topology, peers, metrics, log });
+  const storage = bucket ?? replicas;
+  const readOverP2p = (block: BlockRef): Promise<Buffer | undefined> => {
+    const owners = bucket === undefined ? topology.owners(block.id).filter(({ isReachable }) => isReachable) : [];
+    return peers.readOverP2p([...topology.otherCaches(block.id).slice(0, maxCachePeers), ...owners], block);
+  };
+  const blocks = new Blocks({ storage, cache, metrics, readOverP2p: isGateway ? readOverP2p : undefined });
+
+  const base = { ...context, settings, metrics, topology, directory, storage, replicas, blocks };
+  const [content, locks, links] = [new Content(blocks), new RepositoryLocks(store), new Links(base)];
+  const uploads = new Uploads({ ...base, content, links, admission: new Admission(base) });
+  const parts = { ...base, content, locks, links, uploads };
+  const collector = new Collector(parts);
+  const scrubber = directory && new Scrubber({ ...base, directory, peers });
+  const monitor = new Monitor({ ...base, cache, scrubber, checkBucket: bucket?.check.bind(bucket) }, context.metrics);
+  const stopping = new AbortController();
+  const loops: Loop[] = [];
+
+  /** @param round returns the delay until it runs again. Default: the poll interval */
+  const startLoop = (task: string, round: (signal: AbortSignal) => Promise<unknown>): void => {
+    const loop = new Loop({
+      round: async (signal) => {
+        const wait = await round(signal);
+        return typeof wait === "number" ? wait : Math.min(pollMilliseconds, settings().failureDetection.interval);
+      },
+      onError: (error, failures) => {
+        if (failures === 1) log.warn({ err: (error as Error).cause ?? error }, `${task} failed and will be retried`);
+      },
+      backoffMilliseconds: { first: 200, most: 5_000 },
+    });
+    loops.push(loop);
+  };
+  let collectedAt = -Infinity;
+  const collectIfDue = async (signal: AbortSignal): Promise<void> => {
+    const { enabled, interval } = settings().collection;
+    if (!enabled || !cluster.isLeader() || performance.now() - collectedAt < interval) return;
+    await collector.run(signal);
+    collectedAt = performance.now();
+  };
+
+  return {
+    name: "artifacts",
+    quotaPrefixes: [keys.upload()],
+    start: async () => {
+      await files.prepare();
+      startLoop("checking the members", () => topology.refresh());
+      startLoop("counting artifacts", () => monitor.refresh());
+      startLoop("checking the bucket", () => monitor.checkBucket());
+      startLoop("garbage collection", collectIfDue);
+      startLoop("deleting blocks", (signal) => sweep(base, signal));
+      if (cache !== undefined) startLoop("maintaining the cache", (signal) => cache.maintain(signal));
+      if (scrubber === undefined) return;
+      startLoop("scrubbing", (signal) => scrubber.tick(signal));
+      startLoop("checking new blocks", (signal) => scrubber.follow(signal));
+    },
+    stop: async () => {
+      stopping.abort();
+      const closed = Promise.all(loops.map((loop) => loop.close()));
+      bucket?.close();
+      await Promise.all([closed, peers.close()]);
+    },
+    routes: (app) => {
+      const readers = { views: new ReadViews(store, isGateway), signer: new UrlSigner(context) };
+      artifactRoutes(app, {
+        ...parts,
+        ...readers,
+        catalog: new Catalog(parts),
+        collector,
+        scrubber,
+        stopping: stopping.signal,
+      });
+    },
+    rewriteUrl: escapeName,
+    sharedBlockDirectory: files.root,
+    managedFiles: createManagedFiles(context, storage),
+    beforeReplication: (batch) => prepareReplica(context, blocks, batch),
+    health: () => monitor.health(),
+    activity: () => Promise.resolve(monitor.activity()),
+    drain: async (nodeId) => {
+      if (bucket === undefined) await drainMember(context, topology, nodeId);
+    },
+  };
+}

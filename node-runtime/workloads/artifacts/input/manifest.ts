@@ -1,0 +1,131 @@
+/** Reads what a manifest refers to. Manifests of unknown types are accepted, and their descriptors are followed too. */
+import { isUtf8 } from "node:buffer";
+import { z } from "zod";
+import { parseJson } from "@quorumkit/schema/internal/kit/json.ts";
+import type { ApiProblem } from "../../../http/problem.ts";
+import { artifactProblem } from "../problems.ts";
+import { isDigest, quote } from "./names.ts";
+
+export const maxManifestBytes = 4 * 1024 * 1024;
+export const imageManifestType = "application/vnd.oci.image.manifest.v1+json";
+export const imageIndexType = "application/vnd.oci.image.index.v1+json";
+export const titleAnnotation = "org.opencontainers.image.title";
+
+/** These limits keep the records of a manifest within one transaction of the store. */
+const maxDescriptors = 4_096;
+const maxAnnotationBytes = 256 * 1024;
+
+/** RFC 6838. Media types become response headers. */
+export const mediaTypePattern = /^[a-z0-9][\w!#$&^.+-]{0,126}\/[a-z0-9][\w!#$&^.+-]{0,126}$/i;
+
+const annotations = z.record(z.string(), z.string()).nullish();
+
+const descriptor = z.object({
+  mediaType: z.string().max(255).default(""),
+  digest: z.string().refine(isDigest, "must be a SHA-256 or SHA-512 digest"),
+  size: z.int().nonnegative(),
+  urls: z.array(z.string()).nullish(),
+  annotations,
+});
+
+type Descriptor = z.output<typeof descriptor>;
+
+const document = z.object({
+  // Schema 1 lists its layers in a different field, so garbage collection would delete them.
+  schemaVersion: z.literal(2).optional(),
+  mediaType: z.string().optional(),
+  artifactType: z.string().max(255).optional(),
+  config: descriptor.nullish(),
+  layers: z.array(descriptor).nullish(),
+  blobs: z.array(descriptor).nullish(),
+  manifests: z.array(descriptor).nullish(),
+  subject: descriptor.nullish(),
+  annotations,
+});
+
+export interface Reference {
+  readonly digest: string;
+  readonly size: number;
+  /** A foreign layer is downloaded from elsewhere, so the repository may lack it. */
+  readonly kind: "blob" | "manifest" | "foreign";
+}
+
+/** The only layer of a manifest. */
+export interface FileDescriptor {
+  readonly digest: string;
+  readonly size: number;
+  readonly mediaType: string;
+  readonly filename: string | undefined;
+}
+
+export interface ParsedManifest {
+  readonly mediaType: string;
+  readonly artifactType: string | undefined;
+  readonly references: readonly Reference[];
+  readonly subject: string | undefined;
+  /** Only those of a manifest with a subject, for the referrers API. */
+  readonly annotations: Readonly<Record<string, string>> | undefined;
+  readonly file: FileDescriptor | undefined;
+}
+
+function invalid(detail: string): ApiProblem {
+  return artifactProblem("invalid-manifest", `the manifest ${detail}`);
+}
+
+/** @throws ApiProblem */
+export function parseManifest(bytes: Buffer, contentType: string | undefined): ParsedManifest {
+  const json = isUtf8(bytes) ? parseJson(bytes.toString("utf8")) : undefined;
+  if (json === undefined) throw invalid("is not JSON in UTF-8");
+  const { data, error } = document.safeParse(json);
+  if (data === undefined) {
+    const { path = [], message = "" } = error.issues[0] ?? {};
+    throw invalid(`is not valid at ${quote(path.join("."))}: ${message}`);
+  }
+  const { config, layers, blobs, manifests, subject } = data;
+  if ([config, layers, blobs, manifests].every((field) => field === undefined)) {
+    throw invalid("has none of the fields config, layers, blobs and manifests");
+  }
+  const files = [...(layers ?? []), ...(blobs ?? [])];
+  const references = [
+    ...(config ? [toReference(config, "blob")] : []),
+    ...files.map((file) => toReference(file, isForeign(file) ? "foreign" : "blob")),
+    // BuildKit's cache lists layers in an index.
+    ...(manifests ?? []).map((child) =>
+      toReference(child, /manifest|index/.test(child.mediaType) ? "manifest" : "blob"),
+    ),
+  ];
+  if (references.length > maxDescriptors) throw invalid(`has more than ${maxDescriptors} descriptors`);
+  const listedAnnotations = (subject && data.annotations) ?? undefined;
+  if (Buffer.byteLength(JSON.stringify(listedAnnotations ?? {})) > maxAnnotationBytes) {
+    throw invalid(`has a subject, and more than ${maxAnnotationBytes} bytes of annotations`);
+  }
+  const [file] = files.length === 1 ? files : [];
+  return {
+    mediaType: resolveMediaType(contentType?.split(";")[0]?.trim(), data.mediaType),
+    artifactType: [data.artifactType, config?.mediaType].find((type) => type !== undefined && type !== ""),
+    references,
+    subject: subject?.digest,
+    annotations: listedAnnotations,
+    file: file && {
+      ...{ digest: file.digest, size: file.size, mediaType: file.mediaType },
+      filename: file.annotations?.[titleAnnotation]?.slice(0, 1_024),
+    },
+  };
+}
+
+function toReference({ digest, size }: Descriptor, kind: Reference["kind"]): Reference {
+  return { digest, size, kind };
+}
+
+function isForeign({ mediaType, urls }: Descriptor): boolean {
+  return (urls ?? []).length > 0 || /\.(?:nondistributable|foreign)\./.test(mediaType);
+}
+
+function resolveMediaType(header: string | undefined, field: string | undefined): string {
+  const mediaType = header ?? field;
+  if (field !== undefined && field !== "" && field !== mediaType) {
+    throw invalid(`has the mediaType ${quote(field)}, but was sent with the Content-Type ${quote(header)}`);
+  }
+  if (mediaType === undefined || !mediaTypePattern.test(mediaType)) throw invalid("needs a valid Content-Type");
+  return mediaType;
+}

@@ -1,0 +1,178 @@
+/**
+ * The keys and records in the store (format 1). Repository names contain neither `:` nor `@`, so a name followed by either
+ * is the prefix of only that repository's keys.
+ */
+import { pagesWithPrefix } from "../../store/pages.ts";
+import type { Compare, Entry, Operation, Store } from "../../store/store.ts";
+import type { FileDescriptor } from "./input/manifest.ts";
+
+export type DataClass = "public" | "sensitive" | "compliance";
+
+export interface RetentionPolicy {
+  readonly keepVersions?: number | undefined;
+  /** A duration such as `90d`. */
+  readonly maxAge?: string | undefined;
+}
+
+export interface RepositoryRecord {
+  readonly lastVersion: number;
+  readonly updatedAt: number;
+  readonly retention?: RetentionPolicy | undefined;
+}
+
+export interface TagRecord {
+  readonly digest: string;
+  readonly version: number;
+}
+
+export interface VersionRecord extends TagRecord {
+  readonly createdAt: number;
+  readonly createdBy: string | null;
+}
+
+/** The manifest's bytes are a blob with the same digest. */
+export interface ManifestRecord {
+  readonly mediaType: string;
+  readonly artifactType?: string | undefined;
+  readonly size: number;
+  readonly class: DataClass;
+  /** The sum of the sizes in its descriptors. */
+  readonly contentSize: number;
+  /** Digests of blobs and manifests. With them, garbage collection never has to read the block storage. */
+  readonly references: readonly string[];
+  readonly subject?: string | undefined;
+  readonly file?: FileDescriptor | undefined;
+  readonly version?: number | undefined;
+  /** An index that listed it was deleted, so it is kept only while something else refers to it. */
+  readonly orphaned?: true | undefined;
+}
+
+/** Makes a blob readable in a repository. */
+export interface LinkRecord {
+  readonly size: number;
+  readonly class: DataClass;
+  /** When a client was last told that the blob exists. */
+  readonly touchedAt: number;
+}
+
+export interface BlobRecord {
+  /** The ID of the upload that stored its blocks. IDs are never reused, so deleting one cannot affect a later push. */
+  readonly id: string;
+  readonly size: number;
+  readonly links: number;
+}
+
+export interface UploadRecord {
+  readonly repository: string;
+  readonly size: number;
+  readonly touchedAt: number;
+}
+
+/** A deleted blob, whose blocks are kept for downloads in progress and for restore points. */
+export interface GarbageRecord {
+  readonly size: number;
+  readonly deletedAt: number;
+}
+
+/** Blocks that are to be deleted now. */
+export interface SweepRecord {
+  /** The members that have deleted their copies. */
+  readonly doneBy: readonly string[];
+}
+
+/** A key whose value is the JSON of a `Value`. */
+export type Key<Value> = string & { readonly value?: Value };
+
+const [names, content, local] = ["artifacts/names/", "artifacts/content/", "artifacts/local/"];
+
+/** Without the last argument, each function returns a prefix. */
+export const keys = {
+  repository: (name = ""): Key<RepositoryRecord> => `${names}repositories/${name}`,
+  tag: (name: string, tag = ""): Key<TagRecord> => `${names}tags/${name}:${tag}`,
+  version: (name: string, version?: number): Key<VersionRecord> => `${names}versions/${name}:${pad(version)}`,
+  manifest: (name: string, digest = ""): Key<ManifestRecord> => `${names}manifests/${name}@${digest}`,
+  /** The value is the descriptor for the referrers API. */
+  referrer: (name: string, subject?: string, digest = ""): Key<{ digest: string; artifactType?: string }> =>
+    `${names}referrers/${name}@${subject === undefined ? "" : `${subject}@${digest}`}`,
+  links: `${content}links/` as Key<LinkRecord>,
+  link: (name: string, digest = ""): Key<LinkRecord> => `${content}links/${name}@${digest}`,
+  blobs: `${content}blobs/` as Key<BlobRecord>,
+  blob: (digest: string, dataClass: DataClass): Key<BlobRecord> => `${content}blobs/${digest}@${dataClass}`,
+  /** The values are lists of blocks (`blocks/block.ts`), under the offset of the first one. */
+  blockLists: `${content}blocks/`,
+  blockList: (id: string, offset?: number): string => `${content}blocks/${id}/${pad(offset)}`,
+  upload: (id = ""): Key<UploadRecord> => `${content}uploads/${id}`,
+  garbage: (id = ""): Key<GarbageRecord> => `${content}garbage/${id}`,
+  lock: (stripe: number): string => `${content}locks/${stripe}`,
+  signingKey: `${content}signing-key` as Key<string>,
+  /** In a standby region: a blob that the primary has released, and that local restore points may still need. */
+  localGarbage: (id = ""): Key<GarbageRecord> => `${local}garbage/${id}`,
+  sweep: (id = ""): Key<SweepRecord> => `${local}sweep/${id}`,
+  draining: (nodeId = ""): Key<{ since: number; until: number }> => `${local}draining/${nodeId}`,
+  /** The member placement for which this member has all of its blocks. */
+  settled: (nodeId: string): Key<string> => `${local}settled/${nodeId}`,
+  scrubbedAt: (nodeId: string): Key<number> => `${local}scrubbed/${nodeId}`,
+  collectedAt: `${local}collected` as Key<number>,
+  usage: `${local}usage` as Key<Readonly<Record<string, number>>>,
+};
+
+function pad(number: number | undefined): string {
+  return number === undefined ? "" : String(number).padStart(16, "0");
+}
+
+/** A record, and the revision for compare-and-set. */
+export interface Stored<Value> {
+  readonly key: Key<Value>;
+  readonly value: Value;
+  readonly revision: number;
+}
+
+export type Reader = Pick<Store, "get" | "range">;
+
+export function decode<Value>({ key, value, modRevision }: Entry): Stored<Value> {
+  return { key, value: JSON.parse(value) as Value, revision: modRevision };
+}
+
+export async function read<Value>(store: Pick<Store, "get">, key: Key<Value>): Promise<Stored<Value> | undefined> {
+  const entry = await store.get(key);
+  return entry === null ? undefined : decode(entry);
+}
+
+/** Yields the records with a prefix in key order, each with the rest of its key. */
+export async function* scan<Value>(
+  store: Pick<Store, "range">,
+  prefix: Key<Value>,
+): AsyncGenerator<Stored<Value> & { suffix: string }, void> {
+  for await (const { entries } of pagesWithPrefix(store, prefix)) {
+    for (const entry of entries) yield { ...decode<Value>(entry), suffix: entry.key.slice(prefix.length) };
+  }
+}
+
+/** Returns the values with a prefix by the rest of their keys, in key order. */
+export async function readAll<Value>(store: Pick<Store, "range">, prefix: Key<Value>): Promise<Map<string, Value>> {
+  const values = new Map<string, Value>();
+  for await (const { suffix, value } of scan(store, prefix)) values.set(suffix, value);
+  return values;
+}
+
+export function put<Value>(key: Key<Value>, value: NoInfer<Value>): Operation {
+  return { operation: "put", key, value: JSON.stringify(value) };
+}
+
+export function remove(key: string): Operation {
+  return { operation: "delete", key };
+}
+
+export function removeAll(prefix: string): Operation {
+  return { operation: "deleteRange", prefix };
+}
+
+/** @param found undefined if the key must not exist */
+export function unchanged(key: string, found: { revision: number } | undefined): Compare {
+  return { key, target: "modRevision", operator: "=", value: found?.revision ?? 0 };
+}
+
+/** Forgets the blocks of an upload or blob, and schedules their deletion. */
+export function discardBlocks(id: string): Operation[] {
+  return [removeAll(keys.blockList(id)), put(keys.sweep(id), { doneBy: [] })];
+}

@@ -1,0 +1,75 @@
+/** Reads the names of repositories: lookups, and lists in pages. */
+import { getPrefixEnd } from "../../store/keys.ts";
+import { pagesBetween } from "../../store/pages.ts";
+import { findNewestVersion } from "./catalog.ts";
+import { decode, type Key, keys, type ManifestRecord, read, type Reader, type VersionRecord } from "./layout.ts";
+import { manifestNotFound, repositoryNotFound } from "./problems.ts";
+
+export interface Listing<Value> {
+  /** By the rest of their keys. */
+  readonly items: ReadonlyMap<string, Value>;
+  /** The `after` of the next page; null on the last one. */
+  readonly next: string | null;
+}
+
+interface ListOptions<Value> {
+  readonly after?: string | undefined;
+  readonly limit: number;
+  /** Narrows the listing to the items that start with it. */
+  readonly prefix?: string | undefined;
+  readonly filter?: (suffix: string, value: Value) => boolean;
+}
+
+/** Clients accept 4 MiB for a page of referrers. */
+const maxPageCharacters = 1024 * 1024;
+
+export async function list<Value>(
+  store: Reader,
+  base: Key<Value>,
+  options: ListOptions<Value>,
+): Promise<Listing<Value>> {
+  const { after = "", limit, prefix = "", filter } = options;
+  const items = new Map<string, Value>();
+  const start = base + (after < prefix ? prefix : `${after}\0`);
+  const end = getPrefixEnd(base + prefix) ?? "";
+  let [characters, last] = [0, after];
+  if (start >= end) return { items, next: null };
+  for await (const { entries } of pagesBetween(store, after === "" ? base + prefix : start, end)) {
+    for (const entry of entries) {
+      const [suffix, { value }] = [entry.key.slice(base.length), decode<Value>(entry)];
+      if (filter?.(suffix, value) === false) continue;
+      if (items.size === limit || characters > maxPageCharacters) return { items, next: limit === 0 ? null : last };
+      items.set((last = suffix), value);
+      characters += entry.value.length;
+    }
+  }
+  return { items, next: null };
+}
+
+/** @throws ApiProblem */
+export async function requireRepository(store: Reader, name: string): Promise<void> {
+  if ((await store.get(keys.repository(name))) === null) throw repositoryNotFound(name);
+}
+
+/** Without a tag or a version, selects the newest version. */
+export interface Selector {
+  readonly tag?: string | undefined;
+  readonly version?: number | undefined;
+}
+
+/** @throws ApiProblem */
+export async function findVersion(
+  store: Reader,
+  name: string,
+  { tag, version }: Selector,
+): Promise<{ version: VersionRecord; manifest: ManifestRecord }> {
+  const number = tag === undefined ? version : ((await read(store, keys.tag(name, tag)))?.value.version ?? 0);
+  const found =
+    number === undefined
+      ? await findNewestVersion(store, name)
+      : (await read(store, keys.version(name, number)))?.value;
+  const manifest = found && (await read(store, keys.manifest(name, found.digest)))?.value;
+  if (found !== undefined && manifest !== undefined) return { version: found, manifest };
+  await requireRepository(store, name);
+  throw manifestNotFound(name, tag === undefined ? `version ${version ?? ""}`.trim() : `tag ${tag}`);
+}

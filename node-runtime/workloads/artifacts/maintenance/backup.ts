@@ -1,0 +1,98 @@
+/** What backups contain of the blocks, and how a drill verifies them. */
+import { join } from "node:path";
+import { formatSize } from "../../../common/format-size.ts";
+import { pagesWithPrefix } from "../../../store/pages.ts";
+import type { RestoredData } from "../../module.ts";
+import type { ManagedFile, ManagedFiles, WorkloadContext } from "../../workload.ts";
+import {
+  type BlockRef,
+  type BlockStorage,
+  classOf,
+  decodeBlockList,
+  isIntact,
+  isLive,
+  pathOf,
+} from "../blocks/block.ts";
+import { BlockDirectory } from "../blocks/directory.ts";
+import { type BlobRecord, keys, scan } from "../layout.ts";
+import { isKeptHere } from "../placement.ts";
+
+const blocksFolder = "artifacts/blocks";
+
+/** The store says which blocks exist, because the member that writes the backup may not have all of them. */
+export function createManagedFiles(
+  { rawStore: store, config, restorePoints }: Pick<WorkloadContext, "rawStore" | "config" | "restorePoints">,
+  storage: BlockStorage,
+): ManagedFiles {
+  return {
+    list: async () => {
+      if (config().artifacts.storage.backend === "s3") return [];
+      const { newestBackup } = await restorePoints();
+      const omitted = new Set<string>();
+      for await (const { suffix } of scan(store, keys.upload())) omitted.add(suffix);
+      // A restore point within this backup may still have a blob that has been deleted since.
+      for await (const { suffix, revision } of scan(store, keys.garbage()))
+        if (revision <= newestBackup) omitted.add(suffix);
+      const files = new Map<string, ManagedFile>();
+      for await (const { entries } of pagesWithPrefix(store, keys.blockLists)) {
+        for (const block of entries.flatMap((entry) => decodeBlockList(entry).blocks)) {
+          const path = `${blocksFolder}/${pathOf(block)}`;
+          if (!omitted.has(block.id)) files.set(path, { path, bytes: block.size });
+        }
+      }
+      return [...files.values()];
+    },
+    read: async ({ path, bytes: size }) => {
+      const [id = "", hash = ""] = path.split("/").slice(-2);
+      try {
+        return await storage.read({ id, hash, size });
+      } catch (error) {
+        if (!isKeptHere(config(), classOf(id)) || !(await isLive(store, id))) return undefined;
+        throw new Error(`${path} cannot be backed up: ${(error as Error).message}`, { cause: error });
+      }
+    },
+  };
+}
+
+/** Reads every block of every blob in the restored keys. */
+export async function verifyRestore({ config, dataDirectory, entries, signal }: RestoredData): Promise<string> {
+  const { backend, s3 } = config.artifacts.storage;
+  const bucket = backend === "s3" ? new (await import("../blocks/bucket.ts")).Bucket(s3) : undefined;
+  const directory = new BlockDirectory(join(dataDirectory, blocksFolder));
+  const verify = async (block: BlockRef): Promise<void> => {
+    if (bucket !== undefined) await bucket.read(block);
+    else if (!(await isIntact(block, (await directory.read(block)) ?? Buffer.alloc(0)))) {
+      throw new Error(`the backup has no intact block ${pathOf(block)}`);
+    }
+  };
+  // The keys of blobs sort before the lists of their blocks.
+  const blobs = new Map<string, { digest: string; unverified: number }>();
+  let bytes = 0;
+  try {
+    for await (const page of entries) {
+      for (const entry of page) {
+        if (entry.key.startsWith(keys.blobs)) {
+          const { id, size } = JSON.parse(entry.value) as BlobRecord;
+          const digest = entry.key.slice(keys.blobs.length, entry.key.indexOf("@"));
+          if (isKeptHere(config, classOf(id))) blobs.set(id, { digest, unverified: size });
+        }
+        for (const block of entry.key.startsWith(keys.blockLists) ? decodeBlockList(entry).blocks : []) {
+          const blob = blobs.get(block.id);
+          if (blob === undefined) break;
+          signal.throwIfAborted();
+          await verify(block).catch((error: unknown) => {
+            const { message } = ((error as Error).cause ?? error) as Error;
+            throw new Error(`blob ${blob.digest} cannot be read: ${message}`);
+          });
+          blob.unverified -= block.size;
+          bytes += block.size;
+        }
+      }
+    }
+  } finally {
+    bucket?.close();
+  }
+  const incomplete = [...blobs.values()].find(({ unverified }) => unverified !== 0);
+  if (incomplete !== undefined) throw new Error(`the list of blocks of blob ${incomplete.digest} is incomplete`);
+  return `verified ${blobs.size} blobs (${formatSize(bytes)}) in ${bucket === undefined ? "the backup" : "the bucket"}`;
+}

@@ -1,0 +1,164 @@
+/** Garbage collection. It changes only the store; `sweeper.ts` then deletes the blocks. */
+import { Mutex } from "../../../common/mutex.ts";
+import { getPrefixEnd } from "../../../store/keys.ts";
+import type { Store } from "../../../store/store.ts";
+import type { WorkloadContext } from "../../workload.ts";
+import { removeManifest } from "../catalog.ts";
+import { discardBlocks, type GarbageRecord, type Key, keys, type LinkRecord, put, read, readAll } from "../layout.ts";
+import { remove, scan, type Stored, unchanged } from "../layout.ts";
+import type { Links } from "../links.ts";
+import type { ArtifactMetrics } from "../metrics.ts";
+import type { ArtifactSettings } from "../settings.ts";
+import type { Commit, RepositoryLocks } from "../transactions.ts";
+import type { Uploads } from "../uploads.ts";
+import { findUnreachable } from "./reachability.ts";
+
+interface CollectorDeps extends Pick<WorkloadContext, "store" | "rawStore" | "restorePoints" | "outOfStep" | "now"> {
+  readonly settings: () => ArtifactSettings;
+  readonly locks: RepositoryLocks;
+  readonly links: Links;
+  readonly uploads: Uploads;
+  readonly metrics: ArtifactMetrics;
+}
+
+export interface CollectionReport {
+  expired_uploads: number;
+  deleted_manifests: number;
+  unlinked_blobs: number;
+  released_blobs: number;
+  released_bytes: number;
+  /** Deleted blobs that the grace period or a restore point still holds. */
+  waiting_blobs: number;
+}
+
+/** A repository's lock is released after this many changes, so that pushes do not wait for long. */
+const changesPerLock = 200;
+
+export class Collector {
+  readonly #deps: CollectorDeps;
+  readonly #mutex = new Mutex();
+
+  constructor(deps: CollectorDeps) {
+    this.#deps = deps;
+  }
+
+  /** Safe to run on several nodes at once. @throws ApiProblem, StoreError */
+  run(signal: AbortSignal): Promise<CollectionReport> {
+    return this.#mutex.runExclusive(async () => {
+      const { store, rawStore, outOfStep, now } = this.#deps;
+      const report: CollectionReport = {
+        ...{ expired_uploads: 0, deleted_manifests: 0, unlinked_blobs: 0 },
+        ...{ released_blobs: 0, released_bytes: 0, waiting_blobs: 0 },
+      };
+      // A standby region follows the primary's decisions, and a skewed clock must not end grace periods.
+      if (!outOfStep()) {
+        await this.#expireUploads(report);
+        for await (const name of listLinkedRepositories(store)) {
+          while (await this.#collect(name, report)) signal.throwIfAborted();
+          signal.throwIfAborted();
+        }
+        await this.#release(keys.garbage(), store, report, signal);
+      }
+      await this.#release(keys.localGarbage(), rawStore, report, signal);
+      await rawStore.txn({ then: [put(keys.collectedAt, now())] });
+      return report;
+    });
+  }
+
+  async #expireUploads(report: CollectionReport): Promise<void> {
+    const { store, uploads, settings, now } = this.#deps;
+    for await (const { suffix: id, value, revision } of scan(store, keys.upload())) {
+      if (now() - value.touchedAt < settings().collection.uploadTtl) continue;
+      if (await uploads.discard({ id, revision })) report.expired_uploads += 1;
+    }
+  }
+
+  /** @returns whether anything was changed, in which case there may be more */
+  async #collect(name: string, report: CollectionReport): Promise<boolean> {
+    // Most repositories have no garbage, and finding that out needs no lock.
+    if ((await this.#plan(name, report)).length === 0) return false;
+    return this.#deps.locks.update(name, async (commit) => {
+      const steps = await this.#plan(name, report);
+      for (const step of steps.slice(0, changesPerLock)) await step(commit);
+      return steps.length > changesPerLock;
+    });
+  }
+
+  async #plan(name: string, report: CollectionReport): Promise<((commit: Commit) => Promise<void>)[]> {
+    const { store, links, settings, now } = this.#deps;
+    const stored = new Map<string, Stored<LinkRecord>>();
+    for await (const link of scan(store, keys.link(name))) stored.set(link.suffix, link);
+    const [repository, manifests, versions, tags] = await Promise.all([
+      read(store, keys.repository(name)),
+      readAll(store, keys.manifest(name)),
+      readAll(store, keys.version(name)),
+      readAll(store, keys.tag(name)),
+    ]);
+    const unreachable = findUnreachable(
+      {
+        manifests,
+        versions: [...versions.values()],
+        tagged: new Set([...tags.values()].map(({ digest }) => digest)),
+        links: new Map([...stored].map(([digest, { value }]) => [digest, links.isProtected(value)])),
+        retention: repository?.value.retention ?? settings().retention,
+      },
+      now(),
+    );
+    const deleteManifest = (digest: string) => async (commit: Commit) => {
+      const manifest = manifests.get(digest);
+      if (manifest === undefined) return;
+      // A HEAD renews the link without the lock.
+      await commit(removeManifest(name, digest, manifest), [unchanged(keys.link(name, digest), stored.get(digest))]);
+      report.deleted_manifests += 1;
+    };
+    const unlink = (digest: string) => async (commit: Commit) => {
+      const link = stored.get(digest);
+      if (link === undefined) return;
+      await links.unlink(commit, digest, link);
+      report.unlinked_blobs += 1;
+    };
+    return [...unreachable.manifests.map(deleteManifest), ...unreachable.links.map(unlink)];
+  }
+
+  /** Schedules the deletion of the blocks that no download and no restore point can need. */
+  async #release(
+    prefix: Key<GarbageRecord>,
+    target: Store,
+    report: CollectionReport,
+    signal: AbortSignal,
+  ): Promise<void> {
+    const { rawStore, restorePoints, settings, metrics, now } = this.#deps;
+    const { storage, collection } = settings();
+    const { oldestBackup, newestBackup, oldestCheckpoint } = await restorePoints();
+    // Backups have their own copy of files, but not of a bucket.
+    const horizon = Math.min(oldestCheckpoint, storage.backend === "s3" ? oldestBackup : newestBackup);
+    for await (const { key, suffix: id, value, revision } of scan(rawStore, prefix)) {
+      signal.throwIfAborted();
+      if (revision > horizon || now() - value.deletedAt < collection.gracePeriod) {
+        report.waiting_blobs += 1;
+        continue;
+      }
+      const isLocal = prefix === keys.localGarbage();
+      const { succeeded } = await target.txn({
+        compare: [{ key, target: "version", operator: ">", value: 0 }],
+        then: [remove(key), ...(isLocal ? [put(keys.sweep(id), { doneBy: [] })] : discardBlocks(id))],
+      });
+      if (!succeeded) continue;
+      report.released_blobs += 1;
+      report.released_bytes += value.size;
+      metrics.collectedBytes.inc(value.size);
+    }
+  }
+}
+
+/** Includes repositories that have been deleted or have no manifest yet. */
+async function* listLinkedRepositories(store: Store): AsyncGenerator<string, void> {
+  const end = getPrefixEnd(keys.links) ?? "";
+  for (let start: string = keys.links; ;) {
+    const [entry] = (await store.range({ start, end, limit: 1, keysOnly: true })).entries;
+    if (entry === undefined) return;
+    const name = entry.key.slice(keys.links.length, entry.key.indexOf("@"));
+    yield name;
+    start = getPrefixEnd(keys.link(name)) ?? end;
+  }
+}

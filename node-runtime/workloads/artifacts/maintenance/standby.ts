@@ -1,0 +1,50 @@
+/** Copies blocks into a standby region before the keys that list them. */
+import type { AfterReplication, ReplicationBatch, WorkloadContext } from "../../workload.ts";
+import { type BlockRef, classOf, decodeBlockList, isIntact, isListed } from "../blocks/block.ts";
+import type { Blocks } from "../blocks/blocks.ts";
+import { blockUrl } from "../blocks/peers.ts";
+import { keys, put } from "../layout.ts";
+import { isKeptHere } from "../placement.ts";
+
+type Context = Pick<WorkloadContext, "rawStore" | "config" | "now">;
+
+const concurrentDownloads = 4;
+
+export async function prepareReplica(
+  context: Context,
+  blocks: Blocks,
+  { changes, download }: ReplicationBatch,
+): Promise<AfterReplication> {
+  const copy = async (block: BlockRef): Promise<void> => {
+    // The regions may share a bucket, or an earlier attempt may have copied it.
+    if (await blocks.storage.has(block)) return;
+    const bytes = await download(`${blockUrl(block)}&from=cluster`);
+    if (bytes === undefined) return;
+    if (!(await isIntact(block, bytes))) throw new Error(`the primary sent a corrupted block of ${block.id}`);
+    await blocks.write(block, bytes);
+  };
+  const latest = new Map(changes);
+  const wanted = [...latest]
+    .flatMap(([key, value]) =>
+      key.startsWith(keys.blockLists) && value !== null ? decodeBlockList({ key, value }).blocks : [],
+    )
+    .filter(({ id }) => isKeptHere(context.config(), classOf(id)));
+  for (let start = 0; start < wanted.length; start += concurrentDownloads) {
+    await Promise.all(wanted.slice(start, start + concurrentDownloads).map(copy));
+  }
+  const deleted = [...latest].flatMap(([key, value]) => (value === null ? [key] : []));
+  const idsUnder = (prefix: string): string[] =>
+    deleted.flatMap((key) => (key.startsWith(prefix) ? [key.slice(prefix.length)] : []));
+  const [ended, released] = [idsUnder(keys.upload()), idsUnder(keys.garbage())];
+  // Other deletions undo this region's unreplicated writes after a failover. Their blocks are kept for the operator.
+  return async () => {
+    const { rawStore, now } = context;
+    for (const id of [...ended, ...released]) {
+      if (await isListed(rawStore, id)) continue;
+      const record = released.includes(id)
+        ? put(keys.localGarbage(id), { size: 0, deletedAt: now() })
+        : put(keys.sweep(id), { doneBy: [] });
+      await rawStore.txn({ then: [record] });
+    }
+  };
+}

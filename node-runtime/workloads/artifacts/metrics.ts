@@ -1,0 +1,44 @@
+/** The counters of the workload. Its gauges come from `monitor.ts`. */
+import { workloadMetrics } from "@quorumkit/schema";
+import type { CounterSeries, Metrics, TypedCounter } from "../../metrics/metrics.ts";
+
+export type BlockSource = "disk" | "cache" | "peer" | "bucket";
+
+export interface ArtifactMetrics {
+  readonly transferred: Readonly<Record<"upload" | "download", CounterSeries>>;
+  readonly rejected: Readonly<Record<"size" | "digest" | "disk" | "placement", CounterSeries>>;
+  readonly blockReads: Readonly<Record<BlockSource, CounterSeries>>;
+  readonly storageErrors: Readonly<Record<"read" | "write", CounterSeries>>;
+  readonly pushes: TypedCounter<never>;
+  readonly corrupted: TypedCounter<never>;
+  readonly repaired: TypedCounter<never>;
+  readonly collectedBytes: TypedCounter<never>;
+}
+
+export function createArtifactMetrics(metrics: Metrics): ArtifactMetrics {
+  const definitions = workloadMetrics.artifacts;
+  return {
+    transferred: byLabel(metrics.counter(definitions.transferred), "direction", ["upload", "download"]),
+    rejected: byLabel(metrics.counter(definitions.rejected), "reason", ["size", "digest", "disk", "placement"]),
+    blockReads: byLabel(metrics.counter(definitions.blockReads), "source", ["disk", "cache", "peer", "bucket"]),
+    storageErrors: byLabel(metrics.counter(definitions.storageErrors), "operation", ["read", "write"]),
+    pushes: metrics.counter(definitions.pushes),
+    corrupted: metrics.counter(definitions.corrupted),
+    repaired: metrics.counter(definitions.repaired),
+    collectedBytes: metrics.counter(definitions.collectedBytes),
+  };
+}
+
+/** `increase()` misses the first event of a series that does not start at 0. */
+function byLabel<Label extends string, const Value extends string>(
+  counter: Pick<TypedCounter<Label>, "labels">,
+  label: Label,
+  values: readonly Value[],
+): Record<Value, CounterSeries> {
+  const entries = values.map((value) => {
+    const series = counter.labels(Object.fromEntries([[label, value]]) as Record<Label, Value>);
+    series.inc(0);
+    return [value, series];
+  });
+  return Object.fromEntries(entries) as Record<Value, CounterSeries>;
+}

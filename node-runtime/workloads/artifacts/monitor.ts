@@ -1,0 +1,153 @@
+/** The workload's gauges, health checks and activity. */
+import { isDeepStrictEqual } from "node:util";
+import { workloadMetrics } from "@quorumkit/schema";
+import type { HealthCheck } from "../../common/health-check.ts";
+import { oncePerScrape, type Unlabelled } from "../../metrics/metrics.ts";
+import type { WorkloadContext } from "../workload.ts";
+import type { BlockCache } from "./blocks/cache.ts";
+import type { BlockDirectory } from "./blocks/directory.ts";
+import type { Topology } from "./blocks/topology.ts";
+import { type Key, keys, put, read, scan } from "./layout.ts";
+import type { Scrubber } from "./maintenance/scrubber.ts";
+import type { ArtifactSettings } from "./settings.ts";
+
+interface MonitorDeps extends Pick<WorkloadContext, "rawStore" | "cluster" | "log" | "now"> {
+  readonly settings: () => ArtifactSettings;
+  readonly topology: Topology;
+  readonly directory: BlockDirectory | undefined;
+  readonly cache: BlockCache | undefined;
+  readonly scrubber: Scrubber | undefined;
+  /** @throws if the bucket is unavailable. Undefined with the backend filesystem. */
+  readonly checkBucket: (() => Promise<void>) | undefined;
+}
+
+const refreshMilliseconds = 2_000;
+const bucketCheckMilliseconds = 15_000;
+/** Counting reads every blob's record, so it gets at most this share of the leader's time. */
+const countingShare = 0.01;
+
+export class Monitor {
+  readonly #deps: MonitorDeps;
+  readonly #startedAt: number;
+  #usage: Readonly<Record<string, number>> = {};
+  #collectedAt: number | undefined;
+  #countAt = 0;
+  #bucketProblem: string | undefined;
+
+  constructor(deps: MonitorDeps, metrics: WorkloadContext["metrics"]) {
+    this.#deps = deps;
+    this.#startedAt = deps.now();
+    const { cache, scrubber, directory } = deps;
+    const definitions = workloadMetrics.artifacts;
+    const disk = oncePerScrape(async () => directory?.measure().catch(() => undefined));
+    const gauge = (
+      definition: Unlabelled<"gauge">,
+      getValue: () => number | undefined | Promise<number | undefined>,
+    ): void => {
+      metrics.gauge(definition, async (series) => {
+        const value = await getValue();
+        if (value === undefined) series.remove();
+        else series.set(value);
+      });
+    };
+    gauge(definitions.repositories, () => this.#usage["repositories"]);
+    gauge(definitions.blobs, () => this.#usage["blobs"]);
+    gauge(definitions.storedBytes, () => this.#usage["stored_bytes"]);
+    gauge(definitions.garbageBytes, () => this.#usage["garbage_bytes"]);
+    gauge(definitions.uploads, () => this.#usage["uploads"]);
+    gauge(definitions.missingBlocks, () => scrubber?.missing);
+    gauge(definitions.replicasWanted, () => this.#replicas.wanted);
+    gauge(definitions.replicasAvailable, () => this.#replicas.available);
+    gauge(definitions.scrubOverdue, () => (scrubber?.overdue ?? 0) / 1000);
+    gauge(definitions.collectionOverdue, () => this.#collectionOverdue / 1000);
+    gauge(definitions.cacheBytes, () => cache?.bytes ?? 0);
+    gauge(definitions.cacheLimit, () => cache?.limit ?? 0);
+    gauge(definitions.diskFree, async () => (await disk())?.free);
+    gauge(definitions.diskSize, async () => (await disk())?.size);
+  }
+
+  /** The leader counts, and all nodes report its result. @returns the delay until the next call @throws StoreError */
+  async refresh(): Promise<number> {
+    const { rawStore, cluster } = this.#deps;
+    const local = { get: (key: string) => rawStore.get(key, { consistency: "stale" }) };
+    this.#usage = (await read(local, keys.usage))?.value ?? {};
+    this.#collectedAt = (await read(local, keys.collectedAt))?.value;
+    const begin = performance.now();
+    if (cluster.isLeader() && begin >= this.#countAt) {
+      const usage = await this.#count();
+      this.#countAt = begin + (performance.now() - begin) / countingShare;
+      if (!isDeepStrictEqual(usage, this.#usage)) await rawStore.txn({ then: [put(keys.usage, usage)] });
+      this.#usage = usage;
+    }
+    return refreshMilliseconds;
+  }
+
+  /** @returns the delay until the next call */
+  async checkBucket(): Promise<number> {
+    const { checkBucket, log } = this.#deps;
+    if (checkBucket === undefined) return Infinity;
+    const problem = await checkBucket().then(
+      () => undefined,
+      (error: unknown) => (((error as Error).cause ?? error) as Error).message,
+    );
+    if (problem !== undefined && this.#bucketProblem === undefined) log.error(problem);
+    this.#bucketProblem = problem;
+    return problem === undefined ? bucketCheckMilliseconds : refreshMilliseconds;
+  }
+
+  async health(): Promise<HealthCheck[]> {
+    const { directory, scrubber } = this.#deps;
+    const { wanted, available, required } = this.#replicas;
+    const missing = scrubber?.missing ?? 0;
+    const findings: [HealthCheck["status"], string | false | undefined][] = [
+      ["unhealthy", this.#bucketProblem],
+      ["unhealthy", available < required && `writes need ${required} members, and ${available} are reachable`],
+      ["degraded", missing > 0 && `${missing} blocks are missing or corrupted, and could not be repaired`],
+      ["degraded", available < wanted && `new blocks get only ${available} of ${wanted} copies`],
+      ["degraded", (await directory?.measure().catch(() => undefined))?.free === 0 && "the disk is full"],
+    ];
+    const details = { replicas_wanted: wanted, replicas_available: available, missing_blocks: missing };
+    const [status = "healthy", reason] = findings.find(([, found]) => typeof found === "string") ?? [];
+    return [{ name: "artifact_storage", status, ...(typeof reason === "string" && { reason }), details }];
+  }
+
+  activity(): Record<string, unknown> {
+    return { ...this.#usage, cache_bytes: this.#deps.cache?.bytes ?? 0 };
+  }
+
+  get #replicas(): { wanted: number; available: number; required: number } {
+    const { topology, checkBucket } = this.#deps;
+    if (checkBucket !== undefined)
+      return { wanted: 1, available: Number(this.#bucketProblem === undefined), required: 1 };
+    const { factor: wanted, required } = topology;
+    return {
+      wanted,
+      required,
+      available: Math.min(wanted, topology.members.filter(({ isReachable }) => isReachable).length),
+    };
+  }
+
+  get #collectionOverdue(): number {
+    const { enabled, interval } = this.#deps.settings().collection;
+    return enabled ? Math.max(0, this.#deps.now() - (this.#collectedAt ?? this.#startedAt) - interval) : 0;
+  }
+
+  async #count(): Promise<Record<string, number>> {
+    const total = async (prefix: Key<object>): Promise<{ count: number; bytes: number }> => {
+      const sum = { count: 0, bytes: 0 };
+      for await (const { value } of scan<{ size?: number }>(this.#deps.rawStore, prefix)) {
+        sum.count += 1;
+        sum.bytes += value.size ?? 0;
+      }
+      return sum;
+    };
+    const blobs = await total(keys.blobs);
+    return {
+      repositories: (await total(keys.repository())).count,
+      blobs: blobs.count,
+      stored_bytes: blobs.bytes,
+      garbage_bytes: (await total(keys.garbage())).bytes,
+      uploads: (await total(keys.upload())).count,
+    };
+  }
+}

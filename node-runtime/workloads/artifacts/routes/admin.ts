@@ -1,0 +1,110 @@
+/** Routes for operators and for other nodes. */
+import type { FastifyInstance } from "fastify";
+import type { ZodTypeProvider } from "fastify-type-provider-zod";
+import { z } from "zod";
+import { ApiProblem, problemResponses } from "../../../http/problem.ts";
+import { idPattern, isIntact, isLive } from "../blocks/block.ts";
+import { blocksPath, collect } from "../blocks/peers.ts";
+import { artifactProblem } from "../problems.ts";
+import { readBody, type RouteDeps } from "./common.ts";
+import { base, tags } from "./schemas.ts";
+
+const maxBlockBytes = 64 * 1024 * 1024;
+
+export function adminRoutes(parent: FastifyInstance, deps: RouteDeps): void {
+  const app = parent.withTypeProvider<ZodTypeProvider>();
+  const { collector, scrubber, stopping } = deps;
+  const config = { access: "admin", untimed: true, anyRegion: true } as const;
+  const collection = z.object({
+    ...{ expired_uploads: z.int(), deleted_manifests: z.int(), unlinked_blobs: z.int() },
+    ...{ released_blobs: z.int(), released_bytes: z.int() },
+    waiting_blobs: z.int().describe("Deleted blobs that the grace period or a restore point still holds"),
+  });
+  app.post(
+    `${base}/-/garbage-collection`,
+    {
+      config,
+      schema: {
+        tags,
+        summary: "Collect garbage now",
+        response: { 200: collection, ...problemResponses(401, 403, 503) },
+      },
+    },
+    () => collector.run(stopping),
+  );
+  const scrub = z.object({
+    ...{ blobs: z.int(), repaired: z.int() },
+    missing: z.int().describe("Blocks that could not be repaired"),
+    damaged: z.array(z.string()).describe("Digests of up to 100 blobs with such blocks"),
+  });
+  app.post(
+    `${base}/-/scrub`,
+    {
+      config,
+      schema: {
+        tags,
+        summary: "Verify and repair this member's blocks",
+        response: { 200: scrub, ...problemResponses(401, 403, 409, 503) },
+      },
+    },
+    () => {
+      if (scrubber !== undefined) return scrubber.run(true, stopping);
+      throw new ApiProblem("conflict", "this node has only a cache; a drill verifies the blocks in a bucket");
+    },
+  );
+  blockRoutes(parent, deps);
+}
+
+/** A block's hash is in the path, so a signature need not cover the body. */
+function blockRoutes(parent: FastifyInstance, deps: RouteDeps): void {
+  const app = parent.withTypeProvider<ZodTypeProvider>();
+  const { replicas, blocks, rawStore } = deps;
+  const options = {
+    url: `${blocksPath}/:id/:hash`,
+    config: {
+      ...({ access: "admin", peers: true, unsignedBody: true, audited: false } as const),
+      ...{ always: true, anyRegion: true, untimed: true, bare: true },
+    },
+    schema: {
+      hide: true,
+      params: z.object({ id: z.string().regex(idPattern), hash: z.string().regex(/^[0-9a-f]{64}$/) }),
+      querystring: z.object({
+        size: z.coerce.number().int().min(1).max(maxBlockBytes),
+        /** A standby region needs the block from whichever node has it. */
+        from: z.literal("cluster").optional(),
+      }),
+    },
+  };
+  app.route({
+    ...options,
+    method: ["GET", "HEAD"],
+    handler: async ({ params, query }, reply) => {
+      const block = { ...params, size: query.size };
+      const bytes = await (query.from === undefined
+        ? replicas.readLocal(block)
+        : blocks.storage.read(block).catch(async (error: unknown) => {
+            throw (await isLive(rawStore, block.id))
+              ? error
+              : artifactProblem("blob-deleted", "the blob has been deleted");
+          }));
+      if (bytes === undefined) throw artifactProblem("blob-not-found", "this node has no intact copy of the block");
+      // Hijacked, because signing the response would hash it again.
+      reply
+        .hijack()
+        .raw.writeHead(200, { "content-type": "application/octet-stream", "content-length": bytes.length })
+        .end(bytes);
+    },
+  });
+  app.route({
+    ...options,
+    method: "PUT",
+    handler: async (request, reply) => {
+      const block = { ...request.params, size: request.query.size };
+      const bytes = await collect(readBody(deps, request).chunks, block.size);
+      if (!(await isIntact(block, bytes)))
+        throw artifactProblem("invalid-digest", "the block was corrupted in transit");
+      await replicas.writeLocal(block, bytes);
+      return reply.code(204).send();
+    },
+  });
+}

@@ -1,0 +1,116 @@
+/** What the routes of both APIs share: their dependencies, access control and request bodies. */
+import type { FastifyContextConfig, FastifyInstance, FastifyRequest } from "fastify";
+import { allowSlowBody } from "../../../http/error-handlers.ts";
+import { ApiProblem } from "../../../http/problem.ts";
+import type { WorkloadContext } from "../../workload.ts";
+import type { Blocks } from "../blocks/blocks.ts";
+import type { Replicas } from "../blocks/replicas.ts";
+import type { Catalog, Condition } from "../catalog.ts";
+import type { Content } from "../content.ts";
+import { matchesAny, parseName } from "../input/names.ts";
+import type { Links } from "../links.ts";
+import type { Collector } from "../maintenance/collector.ts";
+import type { Scrubber } from "../maintenance/scrubber.ts";
+import type { ArtifactMetrics } from "../metrics.ts";
+import { artifactProblem } from "../problems.ts";
+import type { ReadViews } from "../read-view.ts";
+import type { ArtifactSettings } from "../settings.ts";
+import type { UrlSigner } from "../signed-urls.ts";
+import type { Body, Uploads } from "../uploads.ts";
+
+export interface RouteDeps extends Pick<
+  WorkloadContext,
+  "store" | "rawStore" | "config" | "cluster" | "permits" | "now"
+> {
+  readonly settings: () => ArtifactSettings;
+  readonly metrics: ArtifactMetrics;
+  readonly views: ReadViews;
+  readonly blocks: Blocks;
+  readonly replicas: Replicas;
+  readonly content: Content;
+  readonly links: Links;
+  readonly uploads: Uploads;
+  readonly catalog: Catalog;
+  readonly signer: UrlSigner;
+  readonly collector: Collector;
+  readonly scrubber: Scrubber | undefined;
+  readonly stopping: AbortSignal;
+}
+
+export const writeConfig: FastifyContextConfig = { basicAuth: true };
+
+/** For requests that take as long as the content needs. They are authorized once, when they start. */
+export const transferConfig: FastifyContextConfig = { basicAuth: true, untimed: true };
+
+export function readConfig({ settings }: RouteDeps): FastifyContextConfig {
+  const allowsAnonymous = ({ params }: FastifyRequest): boolean => {
+    const { name } = params as { name?: string };
+    return name !== undefined && matchesAny(settings().publicRepositories, name);
+  };
+  return { basicAuth: true, readsReplica: true, allowsAnonymous };
+}
+
+function isWithinLimits({ holderLimits }: FastifyRequest, name: string): boolean {
+  return holderLimits === null || holderLimits.repositories.length === 0 || matchesAny(holderLimits.repositories, name);
+}
+
+/** Whether the repository limits of the request's credential allow it to read there. */
+export function mayRead({ settings }: RouteDeps, request: FastifyRequest, name: string): boolean {
+  return isWithinLimits(request, name) || matchesAny(settings().publicRepositories, name);
+}
+
+/** @returns the repository in the path @throws ApiProblem if it is not valid, or the credential is limited to others */
+export function authorize(deps: RouteDeps, request: FastifyRequest, action: "read" | "write"): string {
+  const name = parseName((request.params as { name: string }).name);
+  if (action === "read" ? mayRead(deps, request, name) : isWithinLimits(request, name)) return name;
+  const allowed = request.holderLimits?.repositories.join(", ");
+  throw new ApiProblem("forbidden", `this credential is only for the repositories ${allowed}`);
+}
+
+export function readCondition<Tag extends string | undefined>(
+  { headers }: FastifyRequest,
+  tag: Tag,
+): Condition & { tag: Tag } {
+  return { ifMatch: headers["if-match"], ifNoneMatch: headers["if-none-match"], tag };
+}
+
+/** Leaves the bodies of this scope's requests unread, whatever their type. */
+export function acceptStreams(scope: FastifyInstance): void {
+  scope.removeAllContentTypeParsers();
+  scope.addContentTypeParser("*", (_request, _payload, done) => {
+    done(null);
+  });
+}
+
+/** The rest of a rejected body is read for this long, because a reset could make the client miss the response. */
+const lingerMilliseconds = 10_000;
+
+export function readBody({ settings }: RouteDeps, { raw, headers }: FastifyRequest): Body {
+  async function* read(): AsyncGenerator<Buffer, void> {
+    allowSlowBody(raw);
+    let isWaiting = true;
+    const idle = setTimeout(() => {
+      if (isWaiting) raw.destroy();
+    }, settings().idleTimeout);
+    try {
+      for await (const chunk of raw.iterator({ destroyOnReturn: false }) as AsyncIterable<Buffer>) {
+        isWaiting = false;
+        yield chunk;
+        isWaiting = true;
+        idle.refresh();
+      }
+    } catch (cause) {
+      throw artifactProblem("upload-interrupted", "the connection closed or was idle before the body was complete", {
+        cause,
+      });
+    } finally {
+      clearTimeout(idle);
+      if (!raw.readableEnded) {
+        raw.resume();
+        setTimeout(() => raw.complete || raw.destroy(), lingerMilliseconds).unref();
+      }
+    }
+  }
+  const length = headers["transfer-encoding"] === undefined ? Number(headers["content-length"] ?? 0) : undefined;
+  return { chunks: read(), length };
+}

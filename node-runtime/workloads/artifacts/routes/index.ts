@@ -1,0 +1,24 @@
+import type { FastifyInstance } from "fastify";
+import { acceptJsonFromCurl } from "../../../http/json-body.ts";
+import { adminRoutes } from "./admin.ts";
+import { acceptStreams, type RouteDeps } from "./common.ts";
+import { fileRoutes } from "./files.ts";
+import { nameRoutes } from "./names.ts";
+import { registryRoutes } from "./registry.ts";
+import { uploadRoutes } from "./uploads.ts";
+
+/** Each list gets its own scope, with its own body parsers and error format. */
+const scopes = [
+  [acceptJsonFromCurl, nameRoutes, fileRoutes],
+  [acceptStreams, uploadRoutes, adminRoutes],
+  [registryRoutes],
+];
+
+export function artifactRoutes(app: FastifyInstance, deps: RouteDeps): void {
+  for (const scopeRoutes of scopes) {
+    void app.register((scope, _options, done) => {
+      for (const addRoutes of scopeRoutes) addRoutes(scope, deps);
+      done();
+    });
+  }
+}

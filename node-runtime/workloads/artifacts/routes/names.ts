@@ -1,0 +1,233 @@
+/** Routes for repositories, versions, tags and retention policies. */
+import type { FastifyInstance, FastifyReply, FastifyRequest } from "fastify";
+import type { ZodTypeProvider } from "fastify-type-provider-zod";
+import { z } from "zod";
+import { duration } from "@quorumkit/schema/internal/kit/duration.ts";
+import { problemResponses } from "../../../http/problem.ts";
+import { decode, keys, read, type Reader, type VersionRecord } from "../layout.ts";
+import { findVersion, list, requireRepository } from "../listings.ts";
+import { repositoryNotFound } from "../problems.ts";
+import { authorize, mayRead, readCondition, readConfig, type RouteDeps, writeConfig } from "./common.ts";
+import { base, conditionHeaders, cursorField, limitField, nameField, nameParams, noContent } from "./schemas.ts";
+import { readTagsByVersion, renderVersion, tagField, tags, versionField, versionResponse } from "./schemas.ts";
+
+const problems = problemResponses(400, 403, 404, 503);
+const deleted = { 204: noContent, ...problems };
+const cursor = z.string().nullable().describe("The `after` of the next page");
+
+function done(reply: FastifyReply): FastifyReply {
+  return reply.code(204).send();
+}
+
+export function nameRoutes(app: FastifyInstance, deps: RouteDeps): void {
+  for (const addRoutes of [repositoryRoutes, versionRoutes, tagRoutes, retentionRoutes]) addRoutes(app, deps);
+}
+
+function repositoryRoutes(parent: FastifyInstance, deps: RouteDeps): void {
+  const app = parent.withTypeProvider<ZodTypeProvider>();
+  const repository = z.object({ name: z.string(), updated_at: z.iso.datetime().describe("The time of the last push") });
+  app.get(
+    base,
+    {
+      config: readConfig(deps),
+      schema: {
+        ...{ tags, summary: "List repositories" },
+        querystring: z.strictObject({
+          prefix: cursorField.optional(),
+          after: cursorField.optional(),
+          limit: limitField,
+        }),
+        response: { 200: z.object({ repositories: z.array(repository), next: cursor }), ...problemResponses(400, 503) },
+      },
+    },
+    async (request, reply) => {
+      const filter = (name: string): boolean => mayRead(deps, request, name);
+      const { items, next } = await list(deps.views.open(reply), keys.repository(), { ...request.query, filter });
+      const repositories = [...items].map(([name, { updatedAt }]) => ({
+        name,
+        updated_at: new Date(updatedAt).toISOString(),
+      }));
+      return { repositories, next };
+    },
+  );
+  app.delete(
+    `${base}/:name`,
+    {
+      config: writeConfig,
+      // A query such as `?version=1` must not be ignored here.
+      schema: {
+        tags,
+        summary: "Delete a repository",
+        params: nameParams,
+        querystring: z.strictObject({}),
+        response: deleted,
+      },
+    },
+    async (request, reply) => {
+      await deps.catalog.deleteRepository(authorize(deps, request, "write"));
+      return done(reply);
+    },
+  );
+}
+
+function versionRoutes(parent: FastifyInstance, deps: RouteDeps): void {
+  const app = parent.withTypeProvider<ZodTypeProvider>();
+  const { store, views, catalog } = deps;
+  const config = readConfig(deps);
+  const [url, params] = [`${base}/:name/-/versions/:version`, z.object({ name: nameField, version: versionField })];
+  const page = z.object({
+    versions: z.array(versionResponse),
+    next: z.int().nullable().describe("The `before` of the next page"),
+  });
+  app.get(
+    `${base}/:name/-/versions`,
+    {
+      config,
+      schema: {
+        ...{ tags, summary: "List versions, newest first", params: nameParams, response: { 200: page, ...problems } },
+        querystring: z.strictObject({ before: versionField.default(Number.MAX_SAFE_INTEGER), limit: limitField }),
+      },
+    },
+    async (request, reply) => {
+      const [name, view, { before, limit }] = [authorize(deps, request, "read"), views.open(reply), request.query];
+      const range = { start: keys.version(name), end: keys.version(name, before) };
+      const { entries, more } = await view.range({ ...range, limit, order: "descending" });
+      if (entries.length === 0) await requireRepository(view, name);
+      const records = entries.map((entry) => decode<VersionRecord>(entry).value);
+      const tagsByVersion = await readTagsByVersion(view, name);
+      const versions = await Promise.all(
+        records.map(async (record) => {
+          const manifest = await read(view, keys.manifest(name, record.digest));
+          return manifest === undefined
+            ? []
+            : [renderVersion(name, record, manifest.value, tagsByVersion.get(record.version))];
+        }),
+      );
+      return { versions: versions.flat(), next: more ? (records.at(-1)?.version ?? null) : null };
+    },
+  );
+  app.get(
+    url,
+    { config, schema: { tags, summary: "Get a version", params, response: { 200: versionResponse, ...problems } } },
+    async (request, reply) => {
+      const [name, view] = [authorize(deps, request, "read"), views.open(reply)];
+      const { version, manifest } = await findVersion(view, name, request.params);
+      return renderVersion(name, version, manifest, (await readTagsByVersion(view, name)).get(version.version));
+    },
+  );
+  app.delete(
+    url,
+    {
+      config: writeConfig,
+      schema: {
+        tags,
+        summary: "Delete a version and its tags",
+        params,
+        response: { ...deleted, ...problemResponses(409) },
+      },
+    },
+    async (request, reply) => {
+      const name = authorize(deps, request, "write");
+      await catalog.deleteManifest(name, (await findVersion(store, name, request.params)).version.digest);
+      return done(reply);
+    },
+  );
+}
+
+function tagRoutes(parent: FastifyInstance, deps: RouteDeps): void {
+  const app = parent.withTypeProvider<ZodTypeProvider>();
+  const { views, catalog } = deps;
+  const tagResponse = z.object({ tag: z.string(), version: z.int(), manifest: z.string() });
+  const url = `${base}/:name/-/tags/:tag`;
+  const change = { tags, params: z.object({ name: nameField, tag: tagField }), headers: conditionHeaders };
+  app.get(
+    `${base}/:name/-/tags`,
+    {
+      config: readConfig(deps),
+      schema: {
+        ...{ tags, summary: "List tags", params: nameParams },
+        querystring: z.strictObject({ after: cursorField.optional(), limit: limitField }),
+        response: { 200: z.object({ tags: z.array(tagResponse), next: cursor }), ...problems },
+      },
+    },
+    async (request, reply) => {
+      const [name, view] = [authorize(deps, request, "read"), views.open(reply)];
+      const { items, next } = await list(view, keys.tag(name), request.query);
+      if (items.size === 0) await requireRepository(view, name);
+      return { tags: [...items].map(([tag, { version, digest }]) => ({ tag, version, manifest: digest })), next };
+    },
+  );
+  app.put(
+    url,
+    {
+      config: writeConfig,
+      schema: {
+        ...{ ...change, summary: "Point a tag at a version", body: z.strictObject({ version: z.int().min(1) }) },
+        response: { 200: tagResponse, ...problems, ...problemResponses(412) },
+      },
+    },
+    async (request) => {
+      const [name, { tag }] = [authorize(deps, request, "write"), request.params];
+      const { version, digest } = await catalog.setTag(name, request.body.version, readCondition(request, tag));
+      return { tag, version, manifest: digest };
+    },
+  );
+  app.delete(
+    url,
+    {
+      config: writeConfig,
+      schema: { ...change, summary: "Delete a tag", response: { ...deleted, ...problemResponses(412) } },
+    },
+    async (request, reply) => {
+      await catalog.deleteTag(authorize(deps, request, "write"), readCondition(request, request.params.tag));
+      return done(reply);
+    },
+  );
+}
+
+function retentionRoutes(parent: FastifyInstance, deps: RouteDeps): void {
+  const app = parent.withTypeProvider<ZodTypeProvider>();
+  const { store, views, catalog, settings } = deps;
+  const url = `${base}/:name/-/retention`;
+  const policy = z.object({
+    keep_versions: z.int().nullable(),
+    max_age: z.string().nullable(),
+    is_default: z.boolean().describe("Whether the policy is that of artifacts.retention"),
+  });
+  const schema = { tags, params: nameParams, response: { 200: policy, ...problems } };
+  const describe = async (reader: Reader, name: string): Promise<z.output<typeof policy>> => {
+    const repository = await read(reader, keys.repository(name));
+    if (repository === undefined) throw repositoryNotFound(name);
+    const { retention } = repository.value;
+    const { keepVersions = null, maxAge = null } = retention ?? settings().retention;
+    return { keep_versions: keepVersions, max_age: maxAge, is_default: retention === undefined };
+  };
+  const change = async (
+    request: FastifyRequest,
+    retention: Parameters<typeof catalog.setRetention>[1],
+  ): ReturnType<typeof describe> => {
+    const name = authorize(deps, request, "write");
+    await catalog.setRetention(name, retention);
+    return describe(store, name);
+  };
+  app.get(
+    url,
+    { config: readConfig(deps), schema: { ...schema, summary: "Get the retention policy" } },
+    (request, reply) => describe(views.open(reply), authorize(deps, request, "read")),
+  );
+  const body = z.strictObject({
+    keep_versions: z.int().min(1).max(1_000_000).nullish(),
+    max_age: duration({ min: "1s", max: "36500d" }).nullish(),
+  });
+  app.put(url, { config: writeConfig, schema: { ...schema, summary: "Set the retention policy", body } }, (request) =>
+    change(request, {
+      keepVersions: request.body.keep_versions ?? undefined,
+      maxAge: request.body.max_age ?? undefined,
+    }),
+  );
+  app.delete(
+    url,
+    { config: writeConfig, schema: { ...schema, summary: "Return to the default retention policy" } },
+    (request) => change(request, undefined),
+  );
+}

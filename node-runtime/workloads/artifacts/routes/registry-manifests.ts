@@ -1,0 +1,117 @@
+/** The OCI distribution API for manifests, tags and referrers. */
+import type { FastifyInstance, FastifyRequest } from "fastify";
+import { ApiProblem } from "../../../http/problem.ts";
+import { maxTagsPerTransaction } from "../catalog.ts";
+import { imageIndexType, maxManifestBytes, parseManifest } from "../input/manifest.ts";
+import { isTag, parseDigest, parseTag } from "../input/names.ts";
+import { keys, read } from "../layout.ts";
+import { list, requireRepository } from "../listings.ts";
+import { artifactProblem, manifestNotFound } from "../problems.ts";
+import { authorize, readBody, readCondition, readConfig, type RouteDeps, writeConfig } from "./common.ts";
+import { sendBlob } from "./download.ts";
+import { hidden, readPage, type RegistryRequest, renewLink, sendJson } from "./registry-support.ts";
+
+const manifestUrl = "/v2/:name/manifests/:reference";
+
+export function manifestRoutes(app: FastifyInstance, deps: RouteDeps): void {
+  const { catalog, views } = deps;
+  const config = readConfig(deps);
+  app.route<RegistryRequest>({
+    ...hidden(config),
+    method: ["GET", "HEAD"],
+    url: manifestUrl,
+    handler: async (request, reply) => {
+      const name = authorize(deps, request, "read");
+      const { reference } = request.params;
+      const view = views.open(reply);
+      const notFound = (): ApiProblem => manifestNotFound(name, `manifest ${reference.slice(0, 200)}`);
+      const tag = isTag(reference) ? await read(view, keys.tag(name, reference)) : undefined;
+      const digest = reference.includes(":") ? parseDigest(reference) : tag?.value.digest;
+      const manifest = digest === undefined ? undefined : await read(view, keys.manifest(name, digest));
+      if (digest === undefined || manifest === undefined) throw notFound();
+      // A tagged manifest needs no protection.
+      if (request.method === "HEAD" && tag === undefined && !view.isStale) {
+        const link = await read(view, keys.link(name, digest));
+        if (link === undefined || !(await renewLink(deps, view, link))) throw notFound();
+      }
+      const { mediaType, size, class: dataClass } = manifest.value;
+      const headers = { "content-type": mediaType, "docker-content-digest": digest };
+      await sendBlob(deps, request, reply, { view, blob: { digest, size, class: dataClass }, etag: digest, headers });
+    },
+  });
+  app.put<RegistryRequest>(manifestUrl, hidden(writeConfig), async (request, reply) => {
+    const name = authorize(deps, request, "write");
+    const { reference } = request.params;
+    const named = reference.includes(":") ? parseDigest(reference) : undefined;
+    const tags = (named === undefined ? [reference] : [request.query["tag"] ?? []].flat()).map(parseTag);
+    if (tags.length > maxTagsPerTransaction) {
+      throw artifactProblem("invalid-manifest", `one request can set at most ${maxTagsPerTransaction} tags`);
+    }
+    const bytes = await readManifest(deps, request);
+    const manifest = parseManifest(bytes, request.headers["content-type"]);
+    const condition = readCondition(request, tags[0]);
+    if (tags.length !== 1 && (condition.ifMatch ?? condition.ifNoneMatch) !== undefined) {
+      throw new ApiProblem("invalid-request", "If-Match and If-None-Match need exactly one tag");
+    }
+    const { digest } = await catalog.push(name, {
+      bytes,
+      manifest,
+      digest: named,
+      tags,
+      condition,
+      author: request.holder,
+    });
+    void reply.headers({
+      location: `/v2/${name}/manifests/${digest}`,
+      "docker-content-digest": digest,
+      etag: `"${digest}"`,
+    });
+    if (manifest.subject !== undefined) void reply.header("oci-subject", manifest.subject);
+    if (named !== undefined && tags.length > 0) void reply.header("oci-tag", tags.join(", "));
+    return reply.code(201).send();
+  });
+  app.delete<RegistryRequest>(manifestUrl, hidden(writeConfig), async (request, reply) => {
+    const name = authorize(deps, request, "write");
+    const { reference } = request.params;
+    if (reference.includes(":")) await catalog.deleteManifest(name, parseDigest(reference));
+    else await catalog.deleteTag(name, readCondition(request, parseTag(reference)));
+    return reply.code(202).send();
+  });
+  app.get("/v2/:name/tags/list", hidden(config), async (request, reply) => {
+    const name = authorize(deps, request, "read");
+    const [view, page] = [views.open(reply), readPage(request)];
+    const { items, next } = await list(view, keys.tag(name), page);
+    if (items.size === 0) await requireRepository(view, name);
+    return sendJson(page.link(reply, `/v2/${name}/tags/list`, next), { name, tags: [...items.keys()] });
+  });
+  app.get<RegistryRequest>("/v2/:name/referrers/:digest", hidden(config), async (request, reply) => {
+    const [name, digest] = [authorize(deps, request, "read"), parseDigest(request.params.digest)];
+    const [artifactType] = [request.query["artifactType"] ?? []].flat().filter((type) => type !== "");
+    const page = readPage(request);
+    const { items, next } = await list(views.open(reply), keys.referrer(name, digest), {
+      ...page,
+      filter: (_digest, referrer) => artifactType === undefined || referrer.artifactType === artifactType,
+    });
+    if (artifactType !== undefined) void reply.header("oci-filters-applied", "artifactType");
+    void page.link(reply, `/v2/${name}/referrers/${digest}`, next, artifactType === undefined ? {} : { artifactType });
+    return sendJson(
+      reply,
+      { schemaVersion: 2, mediaType: imageIndexType, manifests: [...items.values()] },
+      imageIndexType,
+    );
+  });
+}
+
+async function readManifest(deps: RouteDeps, request: FastifyRequest): Promise<Buffer> {
+  const tooLarge = (): ApiProblem =>
+    new ApiProblem("body-too-large", `a manifest can have at most ${maxManifestBytes} bytes`);
+  const { chunks, length = 0 } = readBody(deps, request);
+  if (length > maxManifestBytes) throw tooLarge();
+  const parts: Buffer[] = [];
+  let size = 0;
+  for await (const chunk of chunks) {
+    if ((size += chunk.length) > maxManifestBytes) throw tooLarge();
+    parts.push(chunk);
+  }
+  return Buffer.concat(parts);
+}

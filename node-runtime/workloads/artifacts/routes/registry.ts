@@ -1,0 +1,73 @@
+/** The OCI distribution API: its error format, and the routes that belong to no repository. */
+import type { FastifyInstance, FastifyReply } from "fastify";
+import { reportError } from "../../../http/error-handlers.ts";
+import { ApiProblem, type ProblemCode } from "../../../http/problem.ts";
+import { keys } from "../layout.ts";
+import { list } from "../listings.ts";
+import type { problemCodes } from "../problems.ts";
+import { acceptStreams, mayRead, readConfig, type RouteDeps, writeConfig } from "./common.ts";
+import { blobRoutes } from "./registry-blobs.ts";
+import { manifestRoutes } from "./registry-manifests.ts";
+import { hidden, readPage, sendJson } from "./registry-support.ts";
+
+/** The registry's code, and its status if that differs. */
+const registryCodes: Partial<Record<ProblemCode | keyof typeof problemCodes, readonly [string, number?]>> = {
+  "invalid-name": ["NAME_INVALID"],
+  "invalid-digest": ["DIGEST_INVALID"],
+  "invalid-manifest": ["MANIFEST_INVALID"],
+  "invalid-size": ["SIZE_INVALID"],
+  "body-too-large": ["SIZE_INVALID"],
+  "upload-interrupted": ["BLOB_UPLOAD_INVALID"],
+  "upload-conflict": ["BLOB_UPLOAD_INVALID", 416],
+  "range-not-satisfiable": ["RANGE_INVALID"],
+  "manifest-blob-not-found": ["MANIFEST_BLOB_UNKNOWN"],
+  "repository-not-found": ["NAME_UNKNOWN"],
+  "manifest-not-found": ["MANIFEST_UNKNOWN"],
+  "blob-not-found": ["BLOB_UNKNOWN"],
+  "upload-not-found": ["BLOB_UPLOAD_UNKNOWN"],
+  "still-referenced": ["DENIED"],
+  "precondition-failed": ["DENIED"],
+  "not-primary": ["DENIED"],
+  // Docker would retry a 507 five times, each time with the whole layer.
+  "insufficient-storage": ["DENIED", 403],
+};
+
+const codesByStatus: Readonly<Record<number, string>> = {
+  401: "UNAUTHORIZED",
+  403: "DENIED",
+  429: "TOOMANYREQUESTS",
+  500: "UNKNOWN",
+};
+
+function sendRegistryError(problem: ApiProblem, reply: FastifyReply): FastifyReply {
+  const fallback = codesByStatus[problem.statusCode] ?? (problem.statusCode > 500 ? "UNAVAILABLE" : "UNSUPPORTED");
+  const [code, status = problem.statusCode] = registryCodes[problem.code as ProblemCode] ?? [fallback];
+  const isChallenge = status === 401;
+  const message =
+    isChallenge && !/known|expired/.test(problem.message) ? "log in with an API key as the password" : problem.message;
+  void reply
+    .code(status)
+    .headers({ ...problem.headers, ...(isChallenge && { "www-authenticate": 'Basic realm="maif"' }) });
+  return sendJson(reply, { errors: [{ code, message, detail: { code: problem.code, ...problem.members } }] });
+}
+
+export function registryRoutes(app: FastifyInstance, deps: RouteDeps): void {
+  acceptStreams(app);
+  const withVersion = (reply: FastifyReply): FastifyReply =>
+    reply.header("docker-distribution-api-version", "registry/2.0");
+  app.setErrorHandler((error, request, reply) => sendRegistryError(reportError(error, request), withVersion(reply)));
+  const config = readConfig(deps);
+  for (const url of ["/v2", "/v2/"])
+    app.get(url, hidden(config), (_request, reply) => sendJson(withVersion(reply), {}));
+  app.get("/v2/_catalog", hidden(config), async (request, reply) => {
+    const page = readPage(request);
+    const filter = (name: string): boolean => mayRead(deps, request, name);
+    const { items, next } = await list(deps.views.open(reply), keys.repository(), { ...page, filter });
+    return sendJson(page.link(reply, "/v2/_catalog", next), { repositories: [...items.keys()] });
+  });
+  blobRoutes(app, deps);
+  manifestRoutes(app, deps);
+  app.all("/v2/*", hidden({ ...writeConfig, readsReplica: true }), ({ method }) => {
+    throw new ApiProblem("not-found", `the registry API has no such route for ${method}`);
+  });
+}

@@ -1,0 +1,202 @@
+/** Routes that create a version from a file, in one request or in several. */
+import { hash, randomUUID } from "node:crypto";
+import type { FastifyInstance, FastifyReply, FastifyRequest } from "fastify";
+import type { ZodTypeProvider } from "fastify-type-provider-zod";
+import { z } from "zod";
+import { problemResponses } from "../../../http/problem.ts";
+import type { BlobRef } from "../content.ts";
+import { imageManifestType, mediaTypePattern, parseManifest, titleAnnotation } from "../input/manifest.ts";
+import { algorithmOf } from "../input/names.ts";
+import { artifactProblem } from "../problems.ts";
+import type { Upload } from "../uploads.ts";
+import { authorize, readBody, readCondition, type RouteDeps, transferConfig, writeConfig } from "./common.ts";
+import { base, conditionHeaders, digestField, nameField, nameParams, noContent, renderVersion } from "./schemas.ts";
+import { tagField, tags, type VersionResponse, versionResponse } from "./schemas.ts";
+
+const fileQuery = z.strictObject({
+  tag: tagField.default("latest"),
+  filename: z
+    .string()
+    .max(255)
+    .regex(/^(?!\.\.?$)[^\p{Cc}/\\]+$/u, "must be a file name without a directory")
+    .describe("Default: the last part of the repository name")
+    .optional(),
+  digest: digestField.describe("The upload fails if the content has a different digest").optional(),
+});
+
+const uploadParams = z.object({ name: nameField, id: z.string() });
+const uploadResponse = z.object({ id: z.string(), offset: z.int().describe("The number of bytes that are stored") });
+const versionResponses = { 201: versionResponse, ...problemResponses(400, 403, 412, 413, 503, 507) };
+const rawBody = "The body is the content, of any type.";
+
+const emptyConfig = Buffer.from("{}");
+const emptyDescriptor = {
+  mediaType: "application/vnd.oci.empty.v1+json",
+  digest: `sha256:${hash("sha256", emptyConfig)}`,
+  size: emptyConfig.length,
+};
+
+export function uploadRoutes(parent: FastifyInstance, deps: RouteDeps): void {
+  const app = parent.withTypeProvider<ZodTypeProvider>();
+  const { uploads, catalog } = deps;
+  const checkCondition = (request: FastifyRequest, name: string): Promise<void> =>
+    catalog.check(name, readCondition(request, undefined));
+  app.put(
+    `${base}/:name`,
+    {
+      config: transferConfig,
+      schema: {
+        ...{ tags, summary: "Upload a file as a new version", description: rawBody },
+        ...{ params: nameParams, querystring: fileQuery, headers: conditionHeaders, response: versionResponses },
+      },
+    },
+    async (request, reply) => {
+      const name = authorize(deps, request, "write");
+      await checkCondition(request, name);
+      const blob = await uploads.upload(name, readBody(deps, request), request.query.digest);
+      return createVersion(deps, request, reply, { ...request.query, name, blob });
+    },
+  );
+
+  const url = `${base}/:name/-/uploads/:id`;
+  const find = (request: FastifyRequest<{ Params: { id: string } }>): Promise<Upload> =>
+    uploads.find(authorize(deps, request, "write"), request.params.id);
+  const describe = (reply: FastifyReply, { id, repository, size }: Upload): { id: string; offset: number } => {
+    void reply.headers({
+      location: `${base}/${repository}/-/uploads/${id}`,
+      "upload-offset": size,
+      "cache-control": "no-store",
+    });
+    return { id, offset: size };
+  };
+  app.post(
+    `${base}/:name/-/uploads`,
+    {
+      config: writeConfig,
+      schema: {
+        ...{ tags, summary: "Start a resumable upload", params: nameParams },
+        querystring: z.strictObject({
+          size: z.coerce.number().int().min(0).describe("Checked against the limits now").optional(),
+        }),
+        response: { 201: uploadResponse, ...problemResponses(400, 403, 413, 503, 507) },
+      },
+    },
+    async (request, reply) =>
+      describe(reply.code(201), await uploads.create(authorize(deps, request, "write"), request.query.size)),
+  );
+  app.get(
+    url,
+    {
+      config: { ...writeConfig, permission: "data:write" },
+      schema: {
+        tags,
+        summary: "Get the offset of an upload",
+        params: uploadParams,
+        response: { 200: uploadResponse, ...problemResponses(403, 404, 503) },
+      },
+    },
+    async (request, reply) => describe(reply, await find(request)),
+  );
+  app.patch(
+    url,
+    {
+      config: transferConfig,
+      schema: {
+        ...{ tags, summary: "Append to an upload", description: rawBody, params: uploadParams },
+        headers: z.looseObject({
+          "upload-offset": z
+            .string()
+            .regex(/^\d{1,15}$/)
+            .describe("The upload's current offset"),
+        }),
+        response: { 200: uploadResponse, ...problemResponses(400, 403, 404, 409, 413, 503, 507) },
+      },
+    },
+    async (request, reply) => {
+      const upload = await find(request);
+      const offset = Number(request.headers["upload-offset"]);
+      if (offset !== upload.size) {
+        const detail = `Upload-Offset is ${offset}, but the upload has ${upload.size} bytes`;
+        throw artifactProblem("upload-conflict", detail, { members: { offset: upload.size } });
+      }
+      await uploads.append(upload, readBody(deps, request), { keepsPartial: true, algorithm: "sha256" });
+      return describe(reply, upload);
+    },
+  );
+  app.put(
+    url,
+    {
+      config: transferConfig,
+      schema: {
+        ...{ tags, summary: "Complete an upload as a new version", params: uploadParams },
+        description: "Content-Type is that of the file. A body is appended first.",
+        ...{
+          querystring: fileQuery,
+          headers: conditionHeaders,
+          response: { ...versionResponses, ...problemResponses(404, 409) },
+        },
+      },
+    },
+    async (request, reply) => {
+      const upload = await find(request);
+      const [name, { digest }] = [upload.repository, request.query];
+      await checkCondition(request, name);
+      await uploads.append(upload, readBody(deps, request), { keepsPartial: false, algorithm: algorithmOf(digest) });
+      return createVersion(deps, request, reply, {
+        ...request.query,
+        name,
+        blob: await uploads.complete(upload, digest),
+      });
+    },
+  );
+  app.delete(
+    url,
+    {
+      config: writeConfig,
+      schema: {
+        tags,
+        summary: "Discard an upload",
+        params: uploadParams,
+        response: { 204: noContent, ...problemResponses(403, 404, 503) },
+      },
+    },
+    async (request, reply) => {
+      while (!(await uploads.discard(await find(request))));
+      return reply.code(204).send(null);
+    },
+  );
+}
+
+/** A file is stored as the manifest that `oras push` would create for it. */
+async function createVersion(
+  { uploads, catalog, now }: RouteDeps,
+  request: FastifyRequest,
+  reply: FastifyReply,
+  { name, blob, tag, filename }: z.output<typeof fileQuery> & { name: string; blob: BlobRef },
+): Promise<VersionResponse> {
+  const given = request.headers["content-type"]?.split(";")[0]?.trim() ?? "";
+  // `curl --data-binary` labels everything as a form.
+  const mediaType =
+    mediaTypePattern.test(given) && !given.endsWith("form-urlencoded") ? given : "application/octet-stream";
+  const title = filename ?? name.slice(name.lastIndexOf("/") + 1);
+  const document = {
+    ...{ schemaVersion: 2, mediaType: imageManifestType, artifactType: "application/vnd.quorumkit.file.v1" },
+    config: emptyDescriptor,
+    layers: [{ mediaType, digest: blob.digest, size: blob.size, annotations: { [titleAnnotation]: title } }],
+    // The ID makes each upload a version of its own, even if the content is the same.
+    annotations: {
+      "org.opencontainers.image.created": new Date(now()).toISOString(),
+      "dev.quorumkit.upload": randomUUID(),
+    },
+  };
+  const bytes = Buffer.from(JSON.stringify(document));
+  await uploads.uploadSmall(name, emptyConfig, emptyDescriptor.digest);
+  const pushed = await catalog.push(name, {
+    ...{ bytes, manifest: parseManifest(bytes, imageManifestType), digest: undefined, tags: [tag] },
+    ...{ condition: readCondition(request, undefined), author: request.holder },
+  });
+  const { digest, record } = pushed;
+  const version = { digest, version: record.version ?? 0, createdAt: pushed.at, createdBy: request.holder };
+  void reply.code(201).headers({ etag: `"${digest}"`, location: `${base}/${name}?version=${version.version}` });
+  return renderVersion(name, version, record, [tag]);
+}

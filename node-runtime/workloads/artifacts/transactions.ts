@@ -1,0 +1,61 @@
+/** Optimistic transactions, and the lock that keeps the references within a repository consistent. */
+import { setTimeout as delay } from "node:timers/promises";
+import { crc32 } from "node:zlib";
+import { Mutex } from "../../common/mutex.ts";
+import { ApiProblem } from "../../http/problem.ts";
+import type { Compare, Operation, Store } from "../../store/store.ts";
+import { keys, unchanged } from "./layout.ts";
+
+const maxAttempts = 30;
+const conflict = new Error("a compared key has changed");
+
+/** Commits the operations if the comparisons hold. Otherwise the work that called it starts again. */
+export type Commit = (operations: readonly Operation[], compare?: readonly Compare[]) => Promise<number>;
+
+/** Runs `work` until its commits succeed. It must read again whatever they compare. @throws ApiProblem, StoreError */
+export async function transact<Result>(store: Store, work: (commit: Commit) => Promise<Result>): Promise<Result> {
+  const commit: Commit = async (then, compare = []) => {
+    const { succeeded, revision } = await store.txn({ compare, then });
+    if (!succeeded) throw conflict;
+    return revision;
+  };
+  for (let attempt = 1; attempt <= maxAttempts; attempt += 1) {
+    try {
+      return await work(commit);
+    } catch (error) {
+      if (error !== conflict) throw error;
+      await delay(Math.random() * 10 * attempt);
+    }
+  }
+  const headers = { "retry-after": "1" };
+  throw new ApiProblem("overloaded", "too many concurrent changes to the same content; try again", { headers });
+}
+
+/** Lock keys are shared and never deleted: a recreated key would compare as unchanged to someone who saw none. */
+const stripes = 256;
+
+/** Every change of a repository's names, and every removal of one of its links, happens under its lock. */
+export class RepositoryLocks {
+  readonly #store: Store;
+  /** They only avoid conflicts within this node. The key's revision is what excludes other nodes. */
+  readonly #mutexes = Array.from({ length: stripes }, () => new Mutex());
+
+  constructor(store: Store) {
+    this.#store = store;
+  }
+
+  /** Like {@link transact}, but a commit also fails if anyone else has changed the repository since `work` began. */
+  update<Result>(name: string, work: (commit: Commit) => Promise<Result>): Promise<Result> {
+    const stripe = crc32(name) % stripes;
+    const key = keys.lock(stripe);
+    return (this.#mutexes[stripe] ?? new Mutex()).runExclusive(() =>
+      transact(this.#store, async (commit) => {
+        let revision = (await this.#store.get(key))?.modRevision ?? 0;
+        return work(async (operations, compare = []) => {
+          const lock: Operation = { operation: "put", key, value: "" };
+          return (revision = await commit([lock, ...operations], [unchanged(key, { revision }), ...compare]));
+        });
+      }),
+    );
+  }
+}

@@ -1,0 +1,293 @@
+/**
+ * Uploads. Their blocks and offset are durable and shared, so any node can continue one. A request claims the upload by
+ * rewriting its record, which makes all later commits of an earlier request fail.
+ */
+import { createHash, type Hash } from "node:crypto";
+import { LRUCache } from "lru-cache";
+import { ApiProblem } from "../../http/problem.ts";
+import { getPrefixEnd } from "../../store/keys.ts";
+import type { Operation } from "../../store/store.ts";
+import type { WorkloadContext } from "../workload.ts";
+import type { Admission } from "./admission.ts";
+import { classOf, createId, encodeBlockList, idPattern } from "./blocks/block.ts";
+import type { Blocks } from "./blocks/blocks.ts";
+import { BlockWriter } from "./blocks/writer.ts";
+import type { BlobRef, Content } from "./content.ts";
+import { type Algorithm, algorithmOf } from "./input/names.ts";
+import { type BlobRecord, discardBlocks, keys, put, read, remove, unchanged, type UploadRecord } from "./layout.ts";
+import type { Links } from "./links.ts";
+import type { ArtifactMetrics } from "./metrics.ts";
+import { acceptsClass, classOfRepository, placementDenied } from "./placement.ts";
+import { artifactProblem } from "./problems.ts";
+import type { ArtifactSettings } from "./settings.ts";
+import { transact } from "./transactions.ts";
+
+interface UploadDeps extends Pick<WorkloadContext, "store" | "config" | "cluster" | "now"> {
+  readonly settings: () => ArtifactSettings;
+  readonly admission: Admission;
+  readonly blocks: Blocks;
+  readonly content: Content;
+  readonly links: Links;
+  readonly metrics: ArtifactMetrics;
+}
+
+/** An upload as one request knows it. */
+export interface Upload {
+  readonly id: string;
+  readonly repository: string;
+  size: number;
+  revision: number;
+  /** Whether this request has written the record. */
+  isClaimed: boolean;
+}
+
+export interface Body {
+  /** Throws `upload-interrupted` if the client disconnects. */
+  readonly chunks: AsyncIterable<Buffer> | Iterable<Buffer>;
+  /** Undefined if the client has not declared it. */
+  readonly length: number | undefined;
+}
+
+/** A hash cannot be serialized. A node that lacks the running one reads the upload again when it is completed. */
+interface RunningHash {
+  readonly revision: number;
+  readonly algorithm: Algorithm;
+  readonly hash: Hash;
+}
+
+const checkpointMilliseconds = 5_000;
+const maxBlocksPerList = 1_024;
+
+export class Uploads {
+  readonly #deps: UploadDeps;
+  readonly #hashes = new LRUCache<string, RunningHash>({ max: 10_000 });
+
+  constructor(deps: UploadDeps) {
+    this.#deps = deps;
+  }
+
+  /** @param length the size of the content, if it is known @throws ApiProblem */
+  async create(repository: string, length = 0): Promise<Upload> {
+    const { store, config, admission, metrics, now } = this.#deps;
+    const dataClass = classOfRepository(config(), repository);
+    if (!acceptsClass(this.#deps, dataClass)) {
+      metrics.rejected.placement.inc();
+      throw placementDenied(dataClass);
+    }
+    admission.checkSize(length);
+    (await this.#countIfFull(admission.reserve(length)))[Symbol.dispose]();
+    const id = createId(dataClass);
+    const { revision } = await store.txn({ then: [put(keys.upload(id), { repository, size: 0, touchedAt: now() })] });
+    return { id, repository, size: 0, revision, isClaimed: true };
+  }
+
+  /** @throws ApiProblem */
+  async find(repository: string, id: string): Promise<Upload> {
+    const record = idPattern.test(id) ? await read(this.#deps.store, keys.upload(id)) : undefined;
+    if (record?.value.repository !== repository) {
+      throw artifactProblem(
+        "upload-not-found",
+        "the upload does not exist: it was completed, discarded or has expired",
+      );
+    }
+    return { id, repository, size: record.value.size, revision: record.revision, isClaimed: false };
+  }
+
+  /** Uploads a whole blob. A failure leaves nothing behind. @param digest the expected one, if it is known */
+  async upload(repository: string, body: Body, digest: string | undefined): Promise<BlobRef> {
+    const upload = await this.create(repository, body.length);
+    try {
+      await this.append(upload, body, { keepsPartial: false, algorithm: algorithmOf(digest) });
+      return await this.complete(upload, digest);
+    } catch (error) {
+      // If this fails too, the upload expires.
+      await this.discard(upload).catch(() => undefined);
+      throw error;
+    }
+  }
+
+  /** Like {@link upload}, but stores nothing if the cluster has an intact copy. @param digest that of the bytes */
+  async uploadSmall(repository: string, bytes: Buffer, digest: string): Promise<BlobRef> {
+    const { store, config, links } = this.#deps;
+    const dataClass = classOfRepository(config(), repository);
+    const existing = acceptsClass(this.#deps, dataClass) ? await read(store, keys.blob(digest, dataClass)) : undefined;
+    const mounted =
+      existing && (await this.#isIntact(existing.value)) ? await links.mount(repository, digest, dataClass) : undefined;
+    return mounted ?? this.upload(repository, { chunks: [bytes], length: bytes.length }, digest);
+  }
+
+  /**
+   * Appends a body at `upload.size`. An upload that becomes too large is discarded.
+   * @param keepsPartial whether the received part of an interrupted body stays
+   * @throws ApiProblem, StoreError
+   */
+  async append(upload: Upload, body: Body, options: { keepsPartial: boolean; algorithm: Algorithm }): Promise<void> {
+    if (body.length === 0) return;
+    try {
+      await this.#countIfFull(this.#append(upload, body, options));
+    } catch (error) {
+      if (hasCode(error, "body-too-large")) await this.discard(upload);
+      throw error;
+    }
+  }
+
+  /** Verifies the content and links it. An upload with the wrong digest is discarded. @throws ApiProblem, StoreError */
+  async complete(upload: Upload, expected: string | undefined): Promise<BlobRef> {
+    const { store, metrics, now } = this.#deps;
+    const digest = await this.#computeDigest(upload, algorithmOf(expected));
+    if (expected !== undefined && digest !== expected) {
+      metrics.rejected.digest.inc();
+      await this.discard(upload);
+      throw artifactProblem("invalid-digest", `the ${upload.size} bytes have the digest ${digest}, not ${expected}`);
+    }
+    const { id, repository, size } = upload;
+    const intact = new Map<string, boolean>();
+    return transact(store, async (commit) => {
+      const linkKey = keys.link(repository, digest);
+      const [link, current] = await Promise.all([read(store, linkKey), this.find(repository, id)]);
+      if (current.revision !== upload.revision) throw preempted();
+      const dataClass = link?.value.class ?? classOf(id);
+      const blobKey = keys.blob(digest, dataClass);
+      const blob = await read(store, blobKey);
+      const existing = blob?.value;
+      if (existing && !intact.has(existing.id)) intact.set(existing.id, await this.#isIntact(existing));
+      const links = (existing?.links ?? 0) + (link === undefined ? 1 : 0);
+      const operations = [remove(keys.upload(id)), put(linkKey, { size, class: dataClass, touchedAt: now() })];
+      if (existing && (intact.get(existing.id) === true || dataClass !== classOf(id))) {
+        operations.push(put(blobKey, { ...existing, links }), ...discardBlocks(id));
+      } else {
+        // Uploading the content again repairs a blob that has lost blocks.
+        operations.push(put(blobKey, { id, size, links }), removeListsFrom(upload));
+        if (existing) operations.push(put(keys.garbage(existing.id), { size, deletedAt: now() }));
+      }
+      await commit(operations, [
+        unchanged(keys.upload(id), upload),
+        unchanged(linkKey, link),
+        unchanged(blobKey, blob),
+      ]);
+      this.#hashes.delete(id);
+      return { digest, size, class: dataClass };
+    });
+  }
+
+  /** @returns false if another request has changed the upload since */
+  async discard(upload: Pick<Upload, "id" | "revision">): Promise<boolean> {
+    const key = keys.upload(upload.id);
+    const then = [remove(key), ...discardBlocks(upload.id)];
+    this.#hashes.delete(upload.id);
+    return (await this.#deps.store.txn({ compare: [unchanged(key, upload)], then })).succeeded;
+  }
+
+  async #append(upload: Upload, body: Body, options: { keepsPartial: boolean; algorithm: Algorithm }): Promise<void> {
+    const { admission, blocks, settings, metrics } = this.#deps;
+    const { keepsPartial } = options;
+    admission.checkSize(upload.size + (body.length ?? 0));
+    using reservation = await admission.reserve(body.length ?? 0);
+    const running = this.#takeHash(upload, options.algorithm);
+    if (!upload.isClaimed) await this.#update(upload, upload.size, [removeListsFrom(upload)]);
+    const writer = new BlockWriter(upload.id, blocks, settings().blockSize);
+    const interval = Math.min(checkpointMilliseconds, settings().collection.uploadTtl / 4);
+    const start = upload.size;
+    let [received, listed, checkpointAt] = [start, start, performance.now()];
+    const checkpoint = async (advances: boolean): Promise<void> => {
+      const stored = writer.stored.splice(0);
+      const list: Operation = {
+        operation: "put",
+        key: keys.blockList(upload.id, listed),
+        value: encodeBlockList(stored),
+      };
+      listed += stored.reduce((sum, { size }) => sum + size, 0);
+      await this.#update(upload, advances ? listed : upload.size, stored.length === 0 ? [] : [list]);
+      checkpointAt = performance.now();
+    };
+    let interruption: ApiProblem | undefined;
+    try {
+      try {
+        for await (const chunk of body.chunks) {
+          const isDue = performance.now() - checkpointAt > interval || writer.stored.length >= maxBlocksPerList;
+          if (isDue) await checkpoint(keepsPartial);
+          admission.checkSize((received += chunk.length));
+          metrics.transferred.upload.inc(chunk.length);
+          running?.hash.update(chunk);
+          await writer.write(chunk);
+          reservation.bytes -= chunk.length;
+        }
+      } catch (error) {
+        if (!keepsPartial || !hasCode(error, "upload-interrupted")) throw error;
+        interruption = error;
+      }
+      if (interruption === undefined && received - start !== (body.length ?? received - start)) {
+        throw artifactProblem(
+          "invalid-size",
+          `the body has ${received - start} bytes, not the ${body.length} declared`,
+        );
+      }
+      await writer.flush();
+      await checkpoint(true);
+    } finally {
+      await writer.close();
+    }
+    if (running !== undefined) this.#hashes.set(upload.id, { ...running, revision: upload.revision });
+    if (interruption !== undefined) throw interruption;
+  }
+
+  async #update(upload: Upload, size: number, operations: readonly Operation[]): Promise<void> {
+    const key = keys.upload(upload.id);
+    const record: UploadRecord = { repository: upload.repository, size, touchedAt: this.#deps.now() };
+    const then = [put(key, record), ...operations];
+    const { succeeded, revision } = await this.#deps.store.txn({ compare: [unchanged(key, upload)], then });
+    if (!succeeded) throw preempted();
+    Object.assign(upload, { size, revision, isClaimed: true });
+  }
+
+  /** Returns a private hash of the upload's bytes so far, if this node has one. */
+  #takeHash({ id, size, revision }: Upload, algorithm: Algorithm): Omit<RunningHash, "revision"> | undefined {
+    if (size === 0) return { algorithm, hash: createHash(algorithm) };
+    const running = this.#hashes.get(id);
+    return running?.revision === revision ? { algorithm: running.algorithm, hash: running.hash.copy() } : undefined;
+  }
+
+  async #computeDigest(upload: Upload, algorithm: Algorithm): Promise<string> {
+    const running = this.#takeHash(upload, algorithm);
+    if (running?.algorithm === algorithm) return `${algorithm}:${running.hash.digest("hex")}`;
+    const { store, content } = this.#deps;
+    const hash = createHash(algorithm);
+    for await (const bytes of content.readStored(store, upload.id, upload.size)) hash.update(bytes);
+    return `${algorithm}:${hash.digest("hex")}`;
+  }
+
+  async #isIntact({ id, size }: BlobRecord): Promise<boolean> {
+    const { store, content } = this.#deps;
+    try {
+      let length = 0;
+      for await (const bytes of content.readStored(store, id, size)) length += bytes.length;
+      return length === size;
+    } catch (error) {
+      if (hasCode(error, "storage-unavailable")) return false;
+      throw error;
+    }
+  }
+
+  #countIfFull<Result>(work: Promise<Result>): Promise<Result> {
+    return work.catch((error: unknown) => {
+      if (hasCode(error, "insufficient-storage")) this.#deps.metrics.rejected.disk.inc();
+      throw error;
+    });
+  }
+}
+
+function hasCode(error: unknown, code: string): error is ApiProblem {
+  return error instanceof ApiProblem && error.code === code;
+}
+
+function preempted(): ApiProblem {
+  return artifactProblem(
+    "upload-conflict",
+    "another request has changed the upload; get its offset and continue there",
+  );
+}
+
+/** Forgets the blocks of a request that was rolled back. */
+function removeListsFrom({ id, size }: Upload): Operation {
+  return { operation: "deleteRange", start: keys.blockList(id, size), end: getPrefixEnd(keys.blockList(id)) ?? "" };
+}
