@@ -71,9 +71,10 @@ export class Content {
         fetching.catch(() => undefined);
         queue.push(fetching);
         const budget = Math.min(readAheadBytes.each, readAheadBytes.all / this.#readers);
-        while (queue.length > Math.min(8, budget / block.size)) yield* queue.splice(0, 1);
+        const due = queue.length - Math.min(8, Math.floor(budget / block.size));
+        for (const next of queue.splice(0, due)) yield await next;
       }
-      while (queue.length > 0) yield* queue.splice(0, 1);
+      for (const next of queue) yield await next;
     } finally {
       this.#readers -= 1;
     }
