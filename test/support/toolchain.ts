@@ -8,7 +8,13 @@ export { contentKey, publishDirectory, withLock } from "../../toolchain/installe
 export { ensureDebianPackages } from "../../toolchain/installer/debian.mjs";
 export { root } from "../../toolchain/installer/environment.mjs";
 export { ensureEtcd, ensureTools } from "../../toolchain/installer/provide.mjs";
-export { ensureActionlint, ensureChecker, ensureVersitygw } from "../../toolchain/testing/needs.mjs";
+export {
+  ensureActionlint,
+  ensureChecker,
+  ensureConformance,
+  ensureOras,
+  ensureVersitygw,
+} from "../../toolchain/testing/needs.mjs";
 
 export function provideOllama(): Promise<string> {
   return ensureEngine(ollamaTool);

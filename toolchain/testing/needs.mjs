@@ -7,10 +7,18 @@ import { locateCompose, locateDockerCli } from "./locate.mjs";
 import { ensureBuilt, ensureTool } from "../installer/provide-tool.mjs";
 import { ensurePrograms, ensureTools } from "../installer/provide.mjs";
 import { composeRelease } from "./releases.mjs";
-import { actionlintTool, checkerTool, composeTool, dockerCliTool, versitygwTool } from "./tools.mjs";
+import {
+  actionlintTool,
+  checkerTool,
+  composeTool,
+  conformanceTool,
+  dockerCliTool,
+  orasTool,
+  versitygwTool,
+} from "./tools.mjs";
 import { ensureKubeconform, ensureKubernetes } from "./kubernetes.mjs";
 
-/** @typedef {"pulumi" | "docker" | "etcd" | "checker" | "compose" | "kubernetes" | "versitygw" | "actionlint" | (string & {})} Need a tool, or the name of an engine */
+/** @typedef {"pulumi" | "docker" | "etcd" | "checker" | "compose" | "kubernetes" | "versitygw" | "actionlint" | "oras" | "conformance" | (string & {})} Need a tool, or the name of an engine */
 
 /**
  * Finds, downloads or builds the tools.
@@ -25,6 +33,8 @@ export async function ensureNeeds(needs) {
       : {}),
     ...(needs.includes("actionlint") ? { QUORUMKIT_ACTIONLINT: await ensureActionlint() } : {}),
     ...(needs.includes("versitygw") ? { QUORUMKIT_VERSITYGW: await ensureVersitygw() } : {}),
+    ...(needs.includes("oras") ? { QUORUMKIT_ORAS: await ensureOras() } : {}),
+    ...(needs.includes("conformance") ? { QUORUMKIT_OCI_CONFORMANCE: await ensureConformance() } : {}),
   };
   const baseEnv = { ...process.env, ...programs };
   const plugins = /** @type {const} */ (["docker", "kubernetes"]).filter((name) => needs.includes(name));
@@ -49,6 +59,16 @@ export async function ensureVersitygw() {
 /** Returns QUORUMKIT_ACTIONLINT, or builds the linter for GitHub workflows. */
 export async function ensureActionlint() {
   return process.env.QUORUMKIT_ACTIONLINT || ensureBuiltExecutable(actionlintTool);
+}
+
+/** Returns QUORUMKIT_OCI_CONFORMANCE, or builds the OCI conformance suite. */
+export async function ensureConformance() {
+  return process.env.QUORUMKIT_OCI_CONFORMANCE || ensureBuiltExecutable(conformanceTool);
+}
+
+/** Returns QUORUMKIT_ORAS, or installs or builds oras. */
+export async function ensureOras() {
+  return process.env.QUORUMKIT_ORAS || join(await ensureTool(orasTool, null), executableName(orasTool.name));
 }
 
 /** @param {import("../installer/tools.mjs").Tool} tool that is always built @returns {Promise<string>} the executable */

@@ -88,6 +88,11 @@ export const parts = {
     debian: ["nginx", "curl", "jq", "iproute2"],
     ownNetwork: true,
   },
+  artifacts: {
+    folders: ["node-runtime/workloads/artifacts"],
+    needs: ["etcd", "versitygw", "ollama", "oras", "conformance"],
+    debian: ["nginx", "curl", "skopeo"],
+  },
   // Chromium aborts all requests when the host gains a network interface, and other tests create them constantly.
   browser: { folders: ["node-runtime/status-page"], debian: ["chromium", "iproute2"], ownNetwork: true },
   engine: {

@@ -178,3 +178,26 @@ export const actionlintTool = {
   ],
   install: "https://github.com/rhysd/actionlint/releases/tag/v1.7.12, and name the program by QUORUMKIT_ACTIONLINT",
 };
+
+/** The conformance suite of the OCI distribution specification. It has no releases, so it is always built. @type {Tool} */
+export const conformanceTool = {
+  name: "oci-conformance",
+  version: "(distribution-spec 97274622c111)",
+  builds: [
+    {
+      binary: "oci-conformance",
+      folder: goModule("oci-conformance"),
+      package: "github.com/opencontainers/distribution-spec/conformance",
+    },
+  ],
+  install: "go build in toolchain/testing/go/oci-conformance, and name the program by QUORUMKIT_OCI_CONFORMANCE",
+};
+
+/** A client for OCI artifacts. @type {Tool} */
+export const orasTool = {
+  name: "oras",
+  version: "1.2.3",
+  builds: [{ binary: "oras", folder: goModule("oras"), package: "oras.land/oras/cmd/oras" }],
+  install: "https://github.com/oras-project/oras/releases/tag/v1.2.3, and name the program by QUORUMKIT_ORAS",
+  condaPackages: ["oras=1.2.3"],
+};
