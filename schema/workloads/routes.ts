@@ -10,8 +10,9 @@ export interface RouteClass {
   /**
    * When a request is retried on another node. `unsent`: only after a connection error or timeout; every response is final.
    * `idempotent`: also after a 502, 503 or 504, even for a conditional PUT or DELETE. A POST or PATCH is never sent twice.
+   * `never`: not even after a connection error. Only this keeps nginx from resending a small PUT whose connection broke.
    */
-  retry: "unsent" | "idempotent";
+  retry: "never" | "unsent" | "idempotent";
   /** Which directions are not buffered. Streams are left out of the load balancer's latency histogram. */
   streaming?: "response" | "both";
   /** The idle timeout while sending or reading. Default: `load_balancer.timeouts.send` and `read`. */
@@ -49,6 +50,8 @@ export interface WorkloadRoutes {
    * `close`.
    */
   errorField?: { path: string; open: string; close: string };
+  /** Under `path`, the load balancer's error responses are this JSON document instead of a problem document. */
+  errorDocument?: { path: string; format: (status: number, detail: string) => object };
   /** Regular expressions for routes that the latency SLO ignores, because the client or an engine decides how long they take. */
   untimed?: readonly string[];
   /** Regular expressions for routes by which nodes forward requests. SLOs count a request only where it arrived. */

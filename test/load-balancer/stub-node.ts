@@ -33,6 +33,8 @@ export class StubNode {
   term = 1;
   /** Handles everything but health checks. By default, the request is echoed. */
   handler: RequestHandler | undefined;
+  /** Called for each chunk of a request body, before the handler runs. */
+  onData: (() => void) | undefined;
   #server: Server | undefined;
   #port = 0;
   readonly #certificate: Certificate | undefined;
@@ -62,7 +64,10 @@ export class StubNode {
     const listener: RequestListener = (request, response) => {
       const chunks: Buffer[] = [];
       request.on("error", () => undefined);
-      request.on("data", (chunk: Buffer) => chunks.push(chunk));
+      request.on("data", (chunk: Buffer) => {
+        chunks.push(chunk);
+        this.onData?.();
+      });
       request.on("end", () => {
         this.#respond(request, response, Buffer.concat(chunks).toString());
       });

@@ -97,8 +97,10 @@ function bodyLimitLocations(spec: ClusterSpec): string[] {
 }
 
 function classLines(spec: ClusterSpec, { retry, maxBody, streaming, timeout }: RouteClass): string[] {
+  // `never` does not fall back to `@unsent`, which cannot resume a streamed body.
+  const retries = { never: [neverRetry], unsent: retryUnsent(spec), idempotent: retryWrites(spec) };
   return [
-    ...(retry === "unsent" ? retryUnsent(spec) : retryWrites(spec)),
+    ...retries[retry],
     ...(maxBody === undefined ? [] : [bodyLimit(maxBody.size(spec))]),
     ...(streaming === "both" ? ["proxy_request_buffering off;"] : []),
     ...(timeout === undefined ? [] : idleTimeouts(timeout(spec))),

@@ -115,11 +115,18 @@ const problems: readonly Problem[] = [
 export function problemMaps(spec: Pick<ClusterSpec, "system">): string[] {
   // The bytes sent to each node that was tried, or `-` if there was no connection.
   const outcome = block("map $upstream_bytes_sent $outcome", [`"~[1-9]" unknown;`, "default not-applied;"]);
-  const field = getWorkload(spec.system).routes?.errorField;
-  if (field === undefined) return outcome;
+  const { errorField: field, errorDocument } = getWorkload(spec.system).routes ?? {};
+  const contentType =
+    errorDocument === undefined
+      ? []
+      : block("map $request_path $error_type", [
+          `"~^${errorDocument.path}" application/json;`,
+          "default application/problem+json;",
+        ]);
+  if (field === undefined) return [...outcome, ...contentType];
   const wrapper = (side: "open" | "close"): string[] =>
     block(`map $request_path $error_${side}`, [`"~^${field.path}" '${field[side]}';`, `default "";`]);
-  return [...outcome, ...wrapper("open"), ...wrapper("close")];
+  return [...outcome, ...contentType, ...wrapper("open"), ...wrapper("close")];
 }
 
 /** Maps each error to its problem location. The location itself handles the statuses in `except`. */
@@ -137,14 +144,26 @@ export function errorPages(except: readonly number[] = []): string[] {
  * API.
  */
 export function problemLocations(headers: readonly string[], spec?: Pick<ClusterSpec, "system">): string[] {
+  const { errorField, errorDocument } = (spec && getWorkload(spec.system).routes) ?? {};
   return problems.flatMap((problem) => {
     const { status, retryAfter, early } = problem;
+    const detail =
+      (spec !== undefined && status === 413 ? describeBodyLimits(spec.system) : undefined) ?? problem.detail;
+    const respond = (body: string): string => `return ${status} '${body.replaceAll("'", "\\'")}';`;
     return block(`location ${early === true ? "= " : ""}${problemLocationName(status, early === true)}`, [
       ...(early === true ? ["internal;"] : []),
-      "default_type application/problem+json;",
+      // `default_type` accepts no variable.
+      ...(errorDocument === undefined
+        ? ["default_type application/problem+json;"]
+        : [`default_type "";`, "add_header Content-Type $error_type always;"]),
       ...headers,
       ...(retryAfter === undefined ? [] : [`add_header Retry-After ${retryAfter} always;`]),
-      `return ${status} '${formatProblemDocument(problem, spec?.system)}';`,
+      ...(errorDocument === undefined
+        ? []
+        : block("if ($error_type = application/json)", [
+            respond(JSON.stringify(errorDocument.format(status, detail))),
+          ])),
+      respond(formatProblemDocument({ ...problem, detail }, errorField !== undefined)),
     ]);
   });
 }
@@ -158,14 +177,10 @@ function problemLocationName(status: number, early: boolean): string {
 function describeBodyLimits(system: SystemName): string | undefined {
   const limits = [...getRouteClasses(system).values()].flatMap(({ maxBody }) => maxBody?.description ?? []);
   if (limits.length === 0) return undefined;
-  return `the body is larger than ${limits.join(", or ")}, or load_balancer.max_body_size for other paths`;
+  return `the body is larger than ${[...new Set(limits)].join(", or ")}, or load_balancer.max_body_size for other paths`;
 }
 
-function formatProblemDocument(
-  { status, code, title, outcome, ...problem }: Problem,
-  system: SystemName | undefined,
-): string {
-  const detail = (system !== undefined && status === 413 ? describeBodyLimits(system) : undefined) ?? problem.detail;
+function formatProblemDocument({ status, code, title, detail, outcome }: Problem, hasErrorField: boolean): string {
   const document = {
     type: `urn:quorumkit:problem:${code}`,
     title,
@@ -176,7 +191,6 @@ function formatProblemDocument(
     request_id: "$answer_request_id",
   };
   const text = JSON.stringify(document);
-  const hasErrorField = system !== undefined && getWorkload(system).routes?.errorField !== undefined;
   const error = hasErrorField ? `,"error":$error_open${JSON.stringify(detail)}$error_close}` : "}";
-  return `${text.slice(0, -1)}${error}`.replaceAll("'", "\\'");
+  return `${text.slice(0, -1)}${error}`;
 }

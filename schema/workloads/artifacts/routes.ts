@@ -1,34 +1,50 @@
-import type { ClusterSpec } from "../../cluster-spec.ts";
-import type { WorkloadRoutes } from "../routes.ts";
+import type { RouteClass, WorkloadRoutes } from "../routes.ts";
 
 const contentPath = "/(?:v2|api/v1/artifacts)/";
 
-/** The last request of an upload may have to read the whole blob again. */
-const timeout = (spec: ClusterSpec): string => spec.loadBalancer.timeouts.inference;
+/** Any node can continue an upload, but only the one that received the earlier chunks has their running digest. */
+const upload: RouteClass = {
+  kind: "write",
+  upstream: "leader",
+  retry: "unsent",
+  streaming: "both",
+  // The last request of an upload may have to read the whole blob again.
+  timeout: (spec) => spec.loadBalancer.timeouts.inference,
+  maxBody: {
+    size: (spec) => spec.artifacts.maxArtifactSize,
+    path: contentPath,
+    description: "artifacts.max_artifact_size",
+  },
+};
+
+/** The OCI specification has no codes for server errors. Docker's clients know `UNAVAILABLE` and `UNKNOWN`. */
+const errorCodes: Readonly<Record<number, string>> = {
+  401: "UNAUTHORIZED",
+  403: "DENIED",
+  413: "SIZE_INVALID",
+  429: "TOOMANYREQUESTS",
+  500: "UNKNOWN",
+};
+
+function formatError(status: number, message: string): object {
+  return { errors: [{ code: errorCodes[status] ?? (status < 500 ? "UNSUPPORTED" : "UNAVAILABLE"), message }] };
+}
 
 export const routes: WorkloadRoutes = {
   table: {
     classes: {
-      // Any node can continue an upload, but only the one that received the earlier chunks has their running digest.
-      upload: {
-        kind: "write",
-        upstream: "leader",
-        retry: "unsent",
-        streaming: "both",
-        timeout,
-        maxBody: {
-          size: (spec) => spec.artifacts.maxArtifactSize,
-          path: contentPath,
-          description: "artifacts.max_artifact_size",
-        },
-      },
+      upload,
+      // A second attempt would fail its own precondition, or find that its upload no longer exists.
+      put: { ...upload, retry: "never" },
       download: { kind: "read", upstream: "any", retry: "idempotent", streaming: "response" },
     },
     matches: [
-      { methods: ["POST", "PUT", "PATCH"], path: contentPath, class: "upload" },
+      { methods: ["PUT"], path: contentPath, class: "put" },
+      { methods: ["POST", "PATCH"], path: contentPath, class: "upload" },
       { methods: ["GET", "HEAD"], path: contentPath, class: "download" },
     ],
   },
+  errorDocument: { path: "/v2/", format: formatError },
   untimed: ["/v2/:name/blobs/.*", "/api/v1/artifacts/:name(/-/(uploads/:id|blobs/:digest))?", "/api/v1/artifacts/-/.*"],
   forwarded: ["/api/v1/artifacts/-/blocks/.*"],
   openApiFile: "openapi-maif.json",
