@@ -97,7 +97,7 @@ export function createArtifactsWorkload(context: WorkloadContext): Workload {
     quotaPrefixes: [keys.upload()],
     start: async () => {
       await files.prepare();
-      startLoop("checking the members", () => topology.refresh());
+      startLoop("checking the members", () => topology.refresh("stale"));
       startLoop("counting artifacts", () => monitor.refresh());
       startLoop("checking the bucket", () => monitor.checkBucket());
       startLoop("garbage collection", collectIfDue);

@@ -80,6 +80,12 @@ export interface SweepRecord {
   readonly doneBy: readonly string[];
 }
 
+/** A member that is about to be removed. */
+export interface DrainRecord {
+  readonly since: number;
+  readonly until: number;
+}
+
 /** A key whose value is the JSON of a `Value`. */
 export type Key<Value> = string & { readonly value?: Value };
 
@@ -108,7 +114,7 @@ export const keys = {
   /** In a standby region: a blob that the primary has released, and that local restore points may still need. */
   localGarbage: (id = ""): Key<GarbageRecord> => `${local}garbage/${id}`,
   sweep: (id = ""): Key<SweepRecord> => `${local}sweep/${id}`,
-  draining: (nodeId = ""): Key<{ since: number; until: number }> => `${local}draining/${nodeId}`,
+  draining: (nodeId = ""): Key<DrainRecord> => `${local}draining/${nodeId}`,
   /** The member placement for which this member has all of its blocks. */
   settled: (nodeId: string): Key<string> => `${local}settled/${nodeId}`,
   scrubbedAt: (nodeId: string): Key<number> => `${local}scrubbed/${nodeId}`,

@@ -1,7 +1,8 @@
 /** Decides which members store a blob, by rendezvous hashing: adding or losing a member moves only its own share. */
 import { hash } from "node:crypto";
+import type { Consistency } from "../../../store/store.ts";
 import type { ClusterNode, WorkloadContext } from "../../workload.ts";
-import { keys, readAll } from "../layout.ts";
+import { decode, type DrainRecord, keys } from "../layout.ts";
 import type { ArtifactSettings } from "../settings.ts";
 
 type Context = Pick<WorkloadContext, "nodeId" | "cluster" | "config" | "rawStore" | "now">;
@@ -13,6 +14,7 @@ export class Topology {
   #lost: ReadonlySet<string> = new Set();
   /** When each member that is being removed started to drain. */
   #draining: ReadonlyMap<string, number> = new Map();
+  #revision = 0;
 
   constructor(context: Context, settings: () => ArtifactSettings) {
     this.#context = context;
@@ -20,7 +22,7 @@ export class Topology {
   }
 
   /** Notes which members are lost or draining. @throws StoreError */
-  async refresh(): Promise<void> {
+  async refresh(consistency: Consistency): Promise<void> {
     const { rawStore, now } = this.#context;
     const time = performance.now();
     const unreachable = this.members.flatMap(({ nodeId, isReachable }) => (isReachable ? [] : [nodeId]));
@@ -28,14 +30,16 @@ export class Topology {
     for (const id of unreachable) if (!this.#unreachableSince.has(id)) this.#unreachableSince.set(id, time);
     const { lostAfter } = this.#settings().failureDetection;
     this.#lost = new Set(unreachable.filter((id) => time - (this.#unreachableSince.get(id) ?? time) >= lostAfter));
-    const records = await readAll(
-      { range: (range) => rawStore.range({ ...range, consistency: "stale" }) },
-      keys.draining(),
-    );
-    const isDraining = (id: string, until: number): boolean =>
-      until > now() && this.members.some(({ nodeId }) => nodeId === id);
+    const { entries, revision } = await rawStore.range({ prefix: keys.draining(), consistency });
+    // An overlapping call may have read a newer state.
+    if (revision < this.#revision) return;
+    this.#revision = revision;
+    const records = new Map(entries.map((entry) => [entry.key, decode<DrainRecord>(entry).value]));
     this.#draining = new Map(
-      [...records].flatMap(([id, { since, until }]) => (isDraining(id, until) ? [[id, since]] : [])),
+      this.members.flatMap(({ nodeId }) => {
+        const record = records.get(keys.draining(nodeId));
+        return record !== undefined && record.until > now() ? [[nodeId, record.since]] : [];
+      }),
     );
   }
 
@@ -59,7 +63,7 @@ export class Topology {
 
   /** Changes whenever blocks may have to move. */
   get signature(): string {
-    return JSON.stringify([this.factor, this.active.map(({ nodeId }) => nodeId).sort(), [...this.#draining]]);
+    return JSON.stringify([this.factor, this.active.map(({ nodeId }) => nodeId).sort(), [...this.#draining].sort()]);
   }
 
   get factor(): number {

@@ -19,12 +19,13 @@ export async function drainMember(
   const previous = (await read(store, keys.draining(nodeId)))?.value;
   const since = previous !== undefined && previous.until > now() ? previous.since : now();
   await store.txn({ then: [put(keys.draining(nodeId), { since, until: now() + drainMilliseconds })] });
-  await topology.refresh();
+  await topology.refresh("linearizable");
+  const { active, signature } = topology;
   const waiting: string[] = [];
-  for (const { nodeId: other } of topology.active) {
-    if ((await read(store, keys.settled(other)))?.value !== topology.signature) waiting.push(other);
+  for (const { nodeId: other } of active) {
+    if ((await read(store, keys.settled(other)))?.value !== signature) waiting.push(other);
   }
-  if (waiting.length === 0 && topology.active.length > 0) return;
+  if (waiting.length === 0 && active.length > 0) return;
   const detail = `the blocks of ${nodeId} are being copied to ${waiting.join(", ")}; repeat the request until it succeeds`;
   throw new ApiProblem("member-draining", detail, { headers: { "retry-after": "2" } });
 }

@@ -1,0 +1,90 @@
+/** Garbage collection while the registry is in use. */
+import assert from "node:assert/strict";
+import { randomBytes } from "node:crypto";
+import { join } from "node:path";
+import { test } from "node:test";
+import { setTimeout as delay } from "node:timers/promises";
+import { until } from "../../support/until.ts";
+import { Client, fastCollection, indexType, listFiles, SingleNode, startMembers } from "../support.ts";
+
+test("for two minutes of constant collection on three members, every push and re-push can be pulled", async (t) => {
+  const cluster = await startMembers(t, 3, fastCollection({}, "5s"));
+  const clients = cluster.others().map((id) => new Client(cluster.setup(id)));
+  const any = (): Client => clients[Math.floor(Math.random() * 3)] ?? assert.fail();
+  const end = Date.now() + 120_000;
+  let [pushes, released] = [0, 0];
+  const cycle = async (_: unknown, index: number): Promise<void> => {
+    // Pairs of artifacts share a repository.
+    const [name, tag, layer] = [`cycle${index % 10}`, `v${index}`, randomBytes(150_000)];
+    while (Date.now() < end) {
+      const { digest } = await any().pushImage(name, tag, layer);
+      await delay(Math.random() * 3_000);
+      await any().pull(name, tag);
+      await any().expect(202, "DELETE", `/v2/${name}/manifests/${digest}`);
+      pushes += 1;
+      // The next push meets the blob in any stage of its deletion.
+      await delay(Math.random() * 12_000);
+    }
+  };
+  const collect = async (): Promise<void> => {
+    while (Date.now() < end) {
+      released += Number(
+        (await any().expect(200, "POST", "/api/v1/artifacts/-/garbage-collection")).json["released_blobs"],
+      );
+      await delay(50);
+    }
+  };
+  await Promise.all([...Array.from({ length: 20 }, cycle), collect(), collect()]);
+  t.diagnostic(`${pushes} pushes, ${released} blobs released`);
+  assert.ok(released > 20);
+  await until("all disks are empty", 30_000, async () => {
+    for (const { dataDirectory } of cluster.cluster.members)
+      assert.deepEqual(await listFiles(join(dataDirectory, "artifacts")), []);
+    return true;
+  });
+});
+
+test("retention deletes untagged versions, and keeps what tags, indexes and subjects reach", async (t) => {
+  const node = await SingleNode.start(t, fastCollection({}, "3s"));
+  const { client } = node;
+  const exists = async (name: string, { digest }: { digest: string }) =>
+    (await client.send("GET", `/v2/${name}/manifests/${digest}`)).status === 200;
+  const pushIndex = async (name: string, tag: string) => {
+    const children = [await client.pushImage(name, undefined), await client.pushImage(name, undefined)];
+    const index = await client.pushManifest(name, tag, { manifests: children }, indexType);
+    return [index, ...children, await client.pushImage(name, undefined, undefined, { subject: index })];
+  };
+  const [old, stable, newest] = [
+    await pushIndex("kept", "latest"),
+    await pushIndex("kept", "stable"),
+    await pushIndex("kept", "latest"),
+  ];
+  const unknown = await client.pushBlob("kept", randomBytes(10));
+  await client.pushManifest("kept", "custom", { blobs: [unknown] }, "application/x-unknown+json");
+  const [byDigest, [deleted = assert.fail(), child = assert.fail()]] = [
+    await client.pushImage("plain", undefined),
+    await pushIndex("plain", "v1"),
+  ];
+  await client.reject(409, "DENIED", "DELETE", `/v2/plain/manifests/${child.digest}`);
+  await client.expect(202, "DELETE", `/v2/plain/manifests/${deleted.digest}`);
+
+  await until(
+    "the deleted index's children are collected",
+    20_000,
+    async () => !(await exists("plain", child)) || undefined,
+  );
+  for (const { digest } of old) await client.pull("kept", digest);
+  await client.expect(200, "PUT", "/api/v1/artifacts/kept/-/retention", { keep_versions: 1 });
+  await until("the old version is collected", 20_000, async () => {
+    for (const manifest of old) assert.equal(await exists("kept", manifest), false);
+    return ((await client.metric("garbage_collected_bytes_total")) ?? 0) > 5_000 &&
+      (await client.metric("garbage_bytes")) === 0
+      ? true
+      : undefined;
+  });
+  await node.stop("SIGTERM");
+  await node.start();
+  for (const { digest } of [...stable, ...newest]) await client.pull("kept", digest);
+  await client.pullBlob("kept", unknown.digest);
+  await client.pull("plain", byDigest.digest);
+});

@@ -1,0 +1,152 @@
+/** A standby region: blobs arrive before their names, and only where the placement allows. */
+import assert from "node:assert/strict";
+import { randomBytes } from "node:crypto";
+import { once } from "node:events";
+import { type AddressInfo, connect, createServer, type Socket } from "node:net";
+import { join } from "node:path";
+import { test, type TestContext } from "node:test";
+import { setTimeout as delay } from "node:timers/promises";
+import { until } from "../../support/until.ts";
+import { Client, type Config, fastCollection, findBlock, listFiles, SingleNode } from "../support.ts";
+
+const token = "the-admin-token-of-the-region-tests";
+
+/** The standby's link to the primary. It breaks when it has carried `budget` bytes. */
+async function startLink(t: TestContext, target: string): Promise<{ url: string; budget: number }> {
+  const sockets = new Set<Socket>();
+  const server = createServer((client) => {
+    const upstream = connect(Number(new URL(target).port), "127.0.0.1");
+    for (const socket of [client, upstream]) {
+      sockets.add(socket);
+      socket
+        .on("error", () => undefined)
+        .on("close", () => [client.destroy(), upstream.destroy(), sockets.delete(socket)]);
+    }
+    client.pipe(upstream);
+    upstream.on("data", (chunk: Buffer) => {
+      link.budget -= chunk.length;
+      if (link.budget > 0) client.write(chunk);
+      else upstream.destroy();
+    });
+  });
+  await once(server.listen(0, "127.0.0.1"), "listening");
+  t.after(() => {
+    server.close();
+    for (const socket of sockets) socket.destroy();
+  });
+  const link = { url: `http://127.0.0.1:${(server.address() as AddressInfo).port}`, budget: Infinity };
+  return link;
+}
+
+async function createRegions(t: TestContext, config: Config) {
+  const security = { admin_token: token };
+  const witness = await SingleNode.start(t, { security });
+  const [east, west] = [
+    await SingleNode.create(t, { security, ...config }),
+    await SingleNode.create(t, { security, ...config }),
+  ];
+  const link = await startLink(t, east.setup.url);
+  for (const [region, node] of Object.entries({ east, west })) {
+    const regions = [
+      { name: "east", url: link.url },
+      { name: "west", url: west.setup.url },
+    ];
+    const topology = {
+      mode: "standby",
+      region,
+      primary: "east",
+      regions,
+      witnesses: [witness.setup.url],
+      witness_token: token,
+    };
+    await node.setup.write({ multi_region: { ...topology, disaster_recovery: { lease: "10s" } } });
+  }
+  const untilWritable = ({ setup }: SingleNode): Promise<true> =>
+    until("the region is the primary", 60_000, async () => {
+      const { json } = await new Client(setup, { authorization: `Bearer ${token}` }).send(
+        "GET",
+        "/api/v1/regions/status",
+      );
+      return json["writable"] === true || undefined;
+    });
+  await east.start();
+  await untilWritable(east);
+  return { east, west, link, untilWritable };
+}
+
+async function listTags(client: Client, name: string): Promise<string[]> {
+  const reply = await client.send("GET", `/v2/${name}/tags/list`);
+  return reply.status === 200 ? (reply.json["tags"] as string[]) : [];
+}
+
+test("the link is cut at 20 points while 30 images are copied: the standby can serve every tag that it lists", async (t) => {
+  const { east, west, link, untilWritable } = await createRegions(t, fastCollection({ block_size: "64Ki" }, "3s"));
+  await east.client.pushImage("images", "seeded");
+  await west.start();
+  await until("the standby has its first copy", 30_000, async () => (await listTags(west.client, "images"))[0]);
+  await west.client.reject(421, "DENIED", "POST", "/v2/images/blobs/uploads/");
+  const counts: number[] = [];
+  for (let point = 0, pushed = 0; point < 20; point += 1) {
+    link.budget = 100_000 + Math.random() * 400_000;
+    while (pushed < 1.5 * (point + 1)) await east.client.pushImage("images", `v${pushed++}`, randomBytes(400_000));
+    for (let wait = 0; wait < 50 && link.budget > 0; wait += 1) await delay(100);
+    link.budget = 0;
+    const tags = await listTags(west.client, "images");
+    for (const tag of tags) await west.client.pull("images", tag);
+    counts.push(tags.length);
+  }
+  t.diagnostic(`tags at each cut: ${counts.join(" ")}`);
+  link.budget = Infinity;
+  await until(
+    "the standby has caught up",
+    60_000,
+    async () => (await listTags(west.client, "images")).length === 31 || undefined,
+  );
+
+  const layer = randomBytes(10_000);
+  await east.client.pushImage("deleted", "v1", layer);
+  await until("the blob has arrived", 20_000, () => findBlock(west.dataDirectory, layer));
+  await east.client.expect(204, "DELETE", "/api/v1/artifacts/deleted");
+  await until(
+    "the standby has deleted it too",
+    30_000,
+    async () => !(await findBlock(west.dataDirectory, layer)) || undefined,
+  );
+
+  await east.stop("SIGKILL");
+  await untilWritable(west);
+  for (const tag of await listTags(west.client, "images")) await west.client.pull("images", tag);
+  await west.client.pushImage("images", "after", randomBytes(400_000));
+  await east.start();
+  await until("the old primary serves the new push", 60_000, async () =>
+    east.client.pull("images", "after").then(() => true),
+  );
+});
+
+test("content stays in the regions that its placement names, also after a failover", async (t) => {
+  const placement = {
+    compliance_repositories: ["eu/*"],
+    compliance_data: "specific_region",
+    specific_regions: ["east"],
+  };
+  const { east, west, untilWritable } = await createRegions(t, { artifacts: { placement } });
+  await west.start();
+  const layer = randomBytes(100_000);
+  await east.client.pushImage("eu/records", "v1", layer);
+  const { digest } = await east.client.pushBlob("eu/records", layer);
+  await east.client.expect(202, "POST", `/v2/open/blobs/uploads/?mount=${digest}&from=eu/records`);
+  await east.client.pushImage("open", "v1");
+  await until("the standby has caught up", 30_000, () => west.client.pull("open", "v1").then(() => true));
+  await west.client.reject(403, "placement-denied", "GET", "/api/v1/artifacts/eu/records");
+
+  await east.stop("SIGKILL");
+  await untilWritable(west);
+  await west.client.reject(403, "DENIED", "GET", `/v2/eu/records/blobs/${digest}`);
+  await west.client.reject(403, "placement-denied", "PUT", "/api/v1/artifacts/eu/more", layer);
+  assert.deepEqual(
+    (await listFiles(join(west.dataDirectory, "artifacts"))).filter((path) => !path.includes("-public/")),
+    [],
+  );
+  await east.start();
+  await until("its own region still serves it", 60_000, () => east.client.pull("eu/records", "v1").then(() => true));
+});
