@@ -19,7 +19,6 @@ import {
   toProblem,
 } from "../http/error-handlers.ts";
 import { acceptJson, acceptJsonFromCurl } from "../http/json-body.ts";
-import { ApiProblem } from "../http/problem.ts";
 import { getRequestId, createRequestLogger } from "../http/request.ts";
 import { registerSecurityHeaders } from "../http/security-headers.ts";
 import { registerTrustedProxies, TrustedProxies } from "../http/trusted-proxies.ts";
@@ -75,7 +74,7 @@ export async function buildApp(deps: AppDeps, serverFactory?: FastifyServerFacto
   const { api } = deps.config.current;
   const hasHostnames = api.trustedProxies.some((entry) => !entry.includes("/"));
   const proxies = hasHostnames ? new TrustedProxies(api.trustedProxies, deps.now) : undefined;
-  const rewriteUrl = deps.slot.available ? deps.slot.workload.rewriteUrl?.bind(deps.slot.workload) : undefined;
+  const rewriteUrl = deps.slot.workload.rewriteUrl?.bind(deps.slot.workload);
   const options: FastifyServerOptions = {
     ...(rewriteUrl === undefined ? {} : { rewriteUrl: ({ url = "/" }) => rewriteUrl(url) }),
     ...(serverFactory === undefined ? {} : { serverFactory }),
@@ -120,19 +119,7 @@ export async function buildApp(deps: AppDeps, serverFactory?: FastifyServerFacto
   return app;
 }
 
-/** Routes of a workload that this release lacks respond with 501, which is more informative than 404. */
 function workloadRoutes(app: FastifyInstance, deps: AppDeps): void {
-  const { slot } = deps;
-  if (slot.available) {
-    if (hasReplicatedData(getWorkload(deps.config.current.system).data)) requirePrimaryRegion(app, deps);
-    slot.workload.routes(app);
-    return;
-  }
-  const reject = (): never => {
-    throw new ApiProblem("workload-unavailable", slot.reason);
-  };
-  for (const prefix of slot.prefixes) {
-    app.all(prefix, { schema: { hide: true } }, reject);
-    app.all(`${prefix}/*`, { schema: { hide: true } }, reject);
-  }
+  if (hasReplicatedData(getWorkload(deps.config.current.system).data)) requirePrimaryRegion(app, deps);
+  deps.slot.workload.routes(app);
 }

@@ -35,15 +35,10 @@ interface NodeIdentity {
   startedAt: Date;
 }
 
-export type WorkloadSlot =
-  | { available: true; workload: Workload; engine: EngineSupervisor | undefined }
-  | {
-      available: false;
-      name: string;
-      /** The path prefixes that the workload would serve. */
-      prefixes: readonly string[];
-      reason: string;
-    };
+export interface WorkloadSlot {
+  workload: Workload;
+  engine: EngineSupervisor | undefined;
+}
 
 export interface AppDeps {
   identity: NodeIdentity;

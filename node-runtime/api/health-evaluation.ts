@@ -70,7 +70,7 @@ function unhealthyReason(status: StoreStatus): string | undefined {
 
 /** Evaluates whether the node should receive requests. For a ready node, `reasons` lists its limitations. */
 export async function evaluateReadiness(sources: HealthSources): Promise<{ ready: boolean; reasons: string[] }> {
-  const { state, slot } = sources;
+  const { state } = sources;
   const blocking = [...state.reasons];
   const warnings: string[] = [];
   if (state.phase === "ready") {
@@ -85,7 +85,6 @@ export async function evaluateReadiness(sources: HealthSources): Promise<{ ready
       warnings.push(...collectReasons(await backupCheck(sources)));
     }
   }
-  if (!slot.available) warnings.push(slot.reason);
   return { ready: blocking.length === 0, reasons: [...blocking, ...warnings] };
 }
 
@@ -147,7 +146,6 @@ export async function runAllChecks(sources: HealthSources): Promise<HealthCheck[
   if (certificates !== undefined) checks.push(certificates);
   const quorum = sources.cluster?.current?.quorumCheck();
   if (quorum !== undefined) checks.push(quorum, checkClock(sources));
-  if (!slot.available) return [...checks, { name: slot.name, status: "degraded", reason: slot.reason }];
   if (sources.state.phase === "starting") return checks;
   try {
     return [...checks, ...(await withTimeout(slot.workload.health(), checkTimeoutMs))];

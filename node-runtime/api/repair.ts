@@ -79,7 +79,7 @@ export function repairRoutes(parent: FastifyInstance, deps: AppDeps): void {
   // The repair reads all documents, so it continues after the response.
   const startIndexRepair = (): void => {
     const node = { node_id: deps.identity.nodeId };
-    const repair = deps.slot.available ? deps.slot.workload.repairIndex?.() : undefined;
+    const repair = deps.slot.workload.repairIndex?.();
     if (repair === undefined) return;
     index = { ...node, state: "running" };
     repair.then(

@@ -34,7 +34,7 @@ const balanceResponse = z.object({
 
 /** Returns undefined if the workload has no shards. */
 export async function readShardLayout(deps: AppDeps): Promise<z.input<typeof layoutResponse> | undefined> {
-  const layout = deps.slot.available ? await deps.slot.workload.shards?.() : undefined;
+  const layout = await deps.slot.workload.shards?.();
   if (layout === undefined) return undefined;
   const nodes = getCluster(deps)
     .nodes()

@@ -62,5 +62,5 @@ export function uptimeSeconds({ identity, now }: AppDeps): number {
 
 /** Returns the workload's current activity, or an empty object if it is unavailable. */
 export async function getWorkloadActivity({ slot, state }: AppDeps): Promise<Record<string, unknown>> {
-  return slot.available && state.serving ? slot.workload.activity().catch(() => ({})) : {};
+  return state.serving ? slot.workload.activity().catch(() => ({})) : {};
 }

@@ -83,20 +83,3 @@ test("the log shows the latest revisions without their values", async (t) => {
   const from = await call(url, `/api/debug/raft_log?from_index=${last + 1}`);
   assert.deepEqual(from.body["entries"], []);
 });
-
-test("a system without its workload starts, reports the reason and responds with 501", async (t) => {
-  const { url } = await startTestNode(t, { system: "maif" });
-  const ready = await call(url, "/api/v1/ready");
-  assert.equal(ready.status, 200);
-  assert.deepEqual(ready.body["reasons"], [
-    "workload artifacts is not available in this release; the node serves everything else",
-  ]);
-  const detailed = await call(url, "/api/v1/health/detailed");
-  assert.equal(detailed.body["status"], "degraded");
-  for (const path of ["/api/v1/artifacts", "/api/v1/artifacts/a/versions"]) {
-    const { status, body } = await call(url, path, { method: "POST" });
-    assert.equal(status, 501);
-    assert.equal(body["code"], "workload-unavailable");
-  }
-  assert.equal((await call(url, "/api/v1/kv/a", { method: "PUT", body: 1 })).status, 200);
-});

@@ -41,7 +41,7 @@ import { importKey, type Offload, offloadedStore } from "../store/offloaded-stor
 import type { Store } from "../store/store.ts";
 import { restrictWrites } from "../store/restricted-store.ts";
 import { CertificateSet } from "../tls/certificates.ts";
-import type { AfterReplication, ReplicationBatch, Workload } from "../workloads/workload.ts";
+import type { AfterReplication, ReplicationBatch } from "../workloads/workload.ts";
 import type { RunningApi } from "./api.ts";
 import { describeNodes } from "./cluster-nodes.ts";
 import type { Engine } from "./engine/engine.ts";
@@ -151,11 +151,10 @@ export async function assemble(loaded: LoadedConfig, options: StartOptions): Pro
     node.engine !== undefined && (node.engine.cluster?.raftStatus().role ?? "leader") === "leader";
   const term = (): number => node.engine?.term() ?? 0;
   const { data } = getWorkload(config.system);
-  const offloaded = openOffloaded(config, store, () => (slot.available ? slot.workload.offload : undefined));
+  const offloaded = openOffloaded(config, store, () => slot.workload.offload);
   const values: Store = offloaded?.store ?? store;
-  const getRunningWorkload = (): Workload | undefined => (slot.available ? slot.workload : undefined);
   const beforeReplication = (batch: ReplicationBatch): Promise<AfterReplication> | undefined =>
-    getRunningWorkload()?.beforeReplication?.(batch);
+    slot.workload.beforeReplication?.(batch);
   const regions =
     config.multiRegion?.mode === "standby"
       ? await (
@@ -195,7 +194,7 @@ export async function assemble(loaded: LoadedConfig, options: StartOptions): Pro
   const meter = new RequestMeter(metrics);
   const load = startLoadSampler({
     commits: async () => (await store.opened?.status())?.commitLatency.count,
-    activity: () => (slot.available && state.serving ? slot.workload.activity() : Promise.resolve({})),
+    activity: () => (state.serving ? slot.workload.activity() : Promise.resolve({})),
     loopDelay: () => loop.delay,
     now,
   });
@@ -216,7 +215,7 @@ export async function assemble(loaded: LoadedConfig, options: StartOptions): Pro
     now: () => now() - Math.round(clockOffset()),
     cluster: () => getCluster(deps),
     count: countBackupFailure,
-    managedFiles: getRunningWorkload()?.managedFiles,
+    managedFiles: slot.workload.managedFiles,
     drill: createDrillRunner(options, live, log),
   });
   const p2p = createPeerToPeer({
@@ -225,8 +224,8 @@ export async function assemble(loaded: LoadedConfig, options: StartOptions): Pro
     isReady: () => state.phase === "ready",
     isLeader,
     inFlight: () => meter.inFlight,
-    workload: slot.available ? slot.workload.name : slot.name,
-    sharedBlockDirectory: getRunningWorkload()?.sharedBlockDirectory,
+    workload: slot.workload.name,
+    sharedBlockDirectory: slot.workload.sharedBlockDirectory,
     ...(options.ports?.p2p === undefined ? {} : { overrides: { port: options.ports.p2p } }),
   });
   const faultTolerance = new FaultTolerance({
@@ -236,7 +235,7 @@ export async function assemble(loaded: LoadedConfig, options: StartOptions): Pro
     store: () => store.opened,
     engine: () => node.engine,
     cluster: () => joinedCluster(deps),
-    engines: slot.available ? (slot.workload.engines ?? []) : [],
+    engines: slot.workload.engines ?? [],
   });
 
   const deps: AppDeps = {
@@ -277,7 +276,6 @@ export async function assemble(loaded: LoadedConfig, options: StartOptions): Pro
     log.level = changed.monitoring.logLevel;
   });
   for (const warning of loaded.warnings) log.warn({ path: warning.path }, describeLocated(warning));
-  if (!slot.available) log.warn({ workload: slot.name }, slot.reason);
   return node;
 }
 

@@ -9,23 +9,15 @@ import { workloadModules } from "./workloads.ts";
 export async function loadWorkload(
   config: NodeConfig,
 ): Promise<(context: () => Omit<WorkloadContext, "engine">) => WorkloadSlot> {
-  const { name, routes, engine: declared } = getWorkload(config.system);
+  const { engine: declared } = getWorkload(config.system);
   const factory = await workloadModules.find(({ system }) => system === config.system)?.load();
-  if (factory !== undefined) {
-    return (createContext) => {
-      const context = createContext();
-      const engine =
-        declared?.settings(config).managed === true
-          ? new EngineSupervisor({
-              engine: declared,
-              config: context.config,
-              log: context.log,
-              environment: process.env,
-            })
-          : undefined;
-      return { available: true, engine, workload: factory({ ...context, engine }) };
-    };
-  }
-  const reason = `workload ${name} is not available in this release; the node serves everything else`;
-  return () => ({ available: false, name, prefixes: routes?.plannedPrefixes ?? [], reason });
+  if (factory === undefined) throw new Error(`System ${config.system} has no module in node/workloads.ts.`);
+  return (createContext) => {
+    const context = createContext();
+    const engine =
+      declared?.settings(config).managed === true
+        ? new EngineSupervisor({ engine: declared, config: context.config, log: context.log, environment: process.env })
+        : undefined;
+    return { engine, workload: factory({ ...context, engine }) };
+  };
 }

@@ -187,7 +187,7 @@ async function openEtcd(node: NodeComponents): Promise<Engine> {
 
 async function openEmbedded({ deps: { log, config, now, slot } }: NodeComponents): Promise<Engine> {
   const { openEmbeddedEngine } = await import("./engine/embedded-engine.ts");
-  const quotaPrefixes = slot.available ? (slot.workload.quotaPrefixes ?? []) : [];
+  const quotaPrefixes = slot.workload.quotaPrefixes ?? [];
   return openEmbeddedEngine({ config, log, now, quotaPrefixes });
 }
 
@@ -199,14 +199,11 @@ function workloadPhase(node: NodeComponents): StartPhase {
     startLimitMilliseconds: Number.POSITIVE_INFINITY,
     stopLimitMilliseconds: 30_000,
     start: async () => {
-      if (!slot.available) return;
       const { workload, engine } = slot;
       await engine?.start();
       await retryTransient(node, () => workload.start());
     },
-    stop: async () => {
-      if (slot.available) await slot.workload.stop().finally(() => slot.engine?.stop());
-    },
+    stop: () => slot.workload.stop().finally(() => slot.engine?.stop()),
   };
 }
 

@@ -56,8 +56,6 @@ export interface WorkloadRoutes {
   untimed?: readonly string[];
   /** Regular expressions for routes by which nodes forward requests. SLOs count a request only where it arrived. */
   forwarded?: readonly string[];
-  /** Path prefixes that respond with 501 as long as the node runtime does not implement the workload. */
-  plannedPrefixes?: readonly string[];
   /** The name of its OpenAPI document in docs/. */
   openApiFile?: string;
 }

@@ -1,6 +1,5 @@
 /** What every workload guarantees for its data, on real nodes. The expectations follow from its declarations. */
 import assert from "node:assert/strict";
-import { existsSync } from "node:fs";
 import { rm } from "node:fs/promises";
 import { join } from "node:path";
 import { describe, test, type TestContext } from "node:test";
@@ -119,7 +118,7 @@ function defineContract(workload: WorkloadDefinition, fixture: WorkloadFixture):
 
   const isFenced = hasReplicatedData(workload.data);
   const isReplicated = keyspace.replication === "standby";
-  const isSupported = datasets.every(({ replication }) => replication === "regional");
+  const isSupported = datasets.every((dataset) => dataset.replication === "regional" || "managed" in dataset);
   const title = `a standby ${isFenced ? "rejects" : "accepts"} writes, and ${isReplicated ? "has the primary's" : "keeps its own"} data after a failover`;
 
   test(isSupported ? title : "a node does not start in mode standby", async (t) => {
@@ -169,20 +168,9 @@ function defineContract(workload: WorkloadDefinition, fixture: WorkloadFixture):
 }
 
 for (const workload of workloads) {
-  const path = `node-runtime/workloads/${workload.name}/testing/contract.ts`;
-  const url = new URL(`../../${path}`, import.meta.url);
-  const module = existsSync(url) ? ((await import(url.href)) as { fixture: WorkloadFixture }) : undefined;
+  const path = `../../node-runtime/workloads/${workload.name}/testing/contract.ts`;
+  const { fixture } = (await import(path)) as { fixture: WorkloadFixture };
   describe(`workload ${workload.name}`, () => {
-    if (module !== undefined) {
-      defineContract(workload, module.fixture);
-      return;
-    }
-    test("needs no fixture, because it is not implemented", async (t) => {
-      const { records } = await (await TestNode.create(t, workload)).start();
-      const isUnavailable = records.some(({ msg }) =>
-        String(msg).startsWith(`workload ${workload.name} is not available`),
-      );
-      assert.ok(isUnavailable, `the workload is implemented, so ${path} must export a WorkloadFixture`);
-    });
+    defineContract(workload, fixture);
   });
 }

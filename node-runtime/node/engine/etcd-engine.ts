@@ -115,7 +115,7 @@ async function open(node: NodeComponents, cleanup: CleanupStack): Promise<Engine
             retrier: deps.faultTolerance.retrier,
           }),
     beforeTransfer: stretched ? waitForWritesToQuiesce : undefined,
-    drain: async (nodeId) => (deps.slot.available ? deps.slot.workload.drain?.(nodeId) : undefined),
+    drain: async (nodeId) => deps.slot.workload.drain?.(nodeId),
     now: deps.now,
   });
   cleanup.add(() => cluster.close());
