@@ -126,7 +126,10 @@ class Drill {
     for (const warning of point.warnings) onProgress(warning);
     this.#point = point;
     const { incomplete } = planDatasets(this.#options.datasets ?? getWorkload(config.system).data.datasets, point);
-    if (incomplete !== undefined) throw new BackupError("restore-mismatch", incomplete);
+    // A verifier finds the files that the keys need. A backup from before the dataset existed needs none.
+    if (incomplete !== undefined && this.#options.verifyRestore === undefined) {
+      throw new BackupError("restore-mismatch", incomplete);
+    }
     const [api = 0, client = 0, peer = 0] = await freePorts(3);
     const throwaway = throwawayConfig(config, point, directory, { api, client, peer });
     const engine = engineOfNode(throwaway.config);

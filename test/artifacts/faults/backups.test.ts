@@ -106,15 +106,8 @@ test("with a bucket, blocks stay while a backup needs them, and a drill reads th
 
   await deleteAndWait();
   await node.stop("SIGTERM");
-  const keep = { minimum: 1, daily: 0, weekly: 0, monthly: 0 };
-  await setup.write({
-    backup: {
-      ...backup,
-      keep,
-      delta: { enabled: false },
-      storage: { ...(backup as { storage?: object }).storage, path: folderFor(t) },
-    },
-  });
+  // At a new location, the oldest backup is newer than the deletion.
+  await setup.write({ backup: { ...backup, ...(await createBackupFolder(t)).config["backup"] } });
   await node.start();
   await until(
     "no backup needs the blocks",
