@@ -178,6 +178,7 @@ export async function assemble(loaded: LoadedConfig, options: StartOptions): Pro
       members: () => cluster?.current?.nodes().flatMap((each) => (each.member === null ? [] : [each.nodeId])) ?? [],
       nodes: () => describeNodes(live.current, joinedCluster(deps)?.nodes() ?? []),
     },
+    otherRegions: (signal) => regions?.downloads(signal) ?? [],
     restorePoints: () => backups.restorePoints(),
     permits: (request, permission) => guard.permits(request, "data", permission),
     startup: { signal: stop, report: state.starting.bind(state) },

@@ -9,6 +9,7 @@ import { type Metrics, oncePerScrape, type Unlabelled } from "../metrics/metrics
 import type { Store } from "../store/store.ts";
 import { readPem } from "../tls/material.ts";
 import { liveSettings } from "../workloads/live-settings.ts";
+import type { RegionDownload } from "../workloads/workload.ts";
 import { RegionHttpClient } from "./http-client.ts";
 import { fencedStore } from "./fenced-store.ts";
 import type { Overview } from "./schemas.ts";
@@ -24,6 +25,8 @@ export interface Regions {
   /** The fenced store that clients use. */
   readonly store: Store;
   overview(): Promise<Overview>;
+  /** One for each other region. */
+  downloads(signal: AbortSignal): RegionDownload[];
   /** Waits briefly for the witnesses, so that a node of the primary accepts writes as soon as it is ready. */
   start(): Promise<void>;
   close(): Promise<void>;
@@ -64,6 +67,14 @@ export async function createRegions(deps: RegionsDeps): Promise<Regions> {
     region,
     store: fencedStore(store, region.standing),
     overview: () => getOverview(region),
+    downloads: (signal) =>
+      settings()
+        .regions.filter(({ name }) => name !== settings().region)
+        .map(
+          ({ name }) =>
+            (path) =>
+              region.parts.others.download(name, path, signal),
+        ),
     start: async () => {
       await withTimeout(region.standing.poll(), settings().timeout).catch(() => undefined);
       region.start();

@@ -42,21 +42,25 @@ export interface RestorePoints {
 export interface ManagedFiles {
   /** @returns the files that a backup must contain, with paths that start with the dataset's name */
   list(): Promise<ManagedFile[]>;
-  /** Undefined if no restore point needs the file. @throws if it is needed and cannot be read */
+  /** Undefined if the file is optional and exists nowhere. @throws if it cannot be read */
   read(file: ManagedFile): Promise<Uint8Array | undefined>;
 }
 
 export interface ManagedFile {
   readonly path: string;
   readonly bytes: number;
+  readonly isOptional?: boolean;
 }
+
+/** Sends a GET with the admin token to another region. Undefined for 410. @throws for other failures */
+export type RegionDownload = (path: string) => Promise<Buffer | undefined>;
 
 /** Replicated keys that a standby region is about to write. */
 export interface ReplicationBatch {
   /** A null value is a deletion. */
   readonly changes: readonly (readonly [key: string, value: string | null])[];
-  /** Sends a GET with the admin token to the primary region. Undefined for 410. @throws for other failures */
-  readonly download: (path: string) => Promise<Buffer | undefined>;
+  /** From the primary region. */
+  readonly download: RegionDownload;
 }
 
 /** Runs after the batch has been committed. It does not run if the node crashes in between. */
@@ -79,6 +83,8 @@ export interface WorkloadContext {
   rawStore: Store;
   /** Whether this node leads its cluster, the IDs of the members, and all nodes. The lists are empty until it has joined. */
   cluster: { isLeader: () => boolean; members: () => readonly string[]; nodes: () => readonly ClusterNode[] };
+  /** One for each other region in mode `standby`. */
+  otherRegions: (signal: AbortSignal) => readonly RegionDownload[];
   /** For garbage collection, which must keep the data that a restore needs. */
   restorePoints: () => Promise<RestorePoints>;
   /** Whether an admitted request also has this permission. */

@@ -12,6 +12,8 @@ export interface BucketStorage {
   readonly pathStyle?: boolean | undefined;
   /** Whether to send CRC32 checksums. Default: only to AWS. */
   readonly checksums?: boolean | undefined;
+  /** False if the caller verifies what it reads, which saves the SDK's checksum of each response. */
+  readonly verifiesReads?: false;
   readonly accessKeyId?: string | undefined;
   readonly secretAccessKey?: string | undefined;
   readonly sessionToken?: string | undefined;
@@ -116,6 +118,7 @@ function createS3Client(storage: BucketStorage): S3Client {
       : { endpoint, forcePathStyle: true, requestChecksumCalculation: "WHEN_REQUIRED" as const }),
     ...(pathStyle === undefined ? {} : { forcePathStyle: pathStyle }),
     ...(checksums === undefined ? {} : { requestChecksumCalculation: mode, responseChecksumValidation: mode }),
+    ...(storage.verifiesReads === false ? { responseChecksumValidation: "WHEN_REQUIRED" as const } : {}),
     ...(credentials === undefined ? {} : { credentials }),
     maxAttempts: attempts,
     requestHandler: {

@@ -86,7 +86,7 @@ function createBufferCache(maxSize: number): LRUCache<string, Buffer> {
 }
 
 /** @throws ApiProblem unless the list covers `size` bytes without a gap */
-async function readBlockList(store: Reader, id: string, size: number): Promise<Buffer> {
+export async function readBlockList(store: Reader, id: string, size: number): Promise<Buffer> {
   const lists: Buffer[] = [];
   let covered = 0;
   for await (const { entries } of pagesWithPrefix(store, keys.blockList(id))) {

@@ -23,12 +23,13 @@ import { Links } from "./links.ts";
 import { createManagedFiles } from "./maintenance/backup.ts";
 import { Collector } from "./maintenance/collector.ts";
 import { drainMember } from "./maintenance/drain.ts";
+import { Repairer } from "./maintenance/repairer.ts";
 import { Scrubber } from "./maintenance/scrubber.ts";
 import { prepareReplica } from "./maintenance/standby.ts";
-import { sweep } from "./maintenance/sweeper.ts";
+import { Sweeper } from "./maintenance/sweeper.ts";
 import { createArtifactMetrics } from "./metrics.ts";
 import { Monitor } from "./monitor.ts";
-import { isKeptHere } from "./placement.ts";
+import { isAllowedHere } from "./placement.ts";
 import { ReadViews } from "./read-view.ts";
 import { artifactRoutes } from "./routes/index.ts";
 import { artifactSettings } from "./settings.ts";
@@ -49,10 +50,14 @@ export function createArtifactsWorkload(context: WorkloadContext): Workload {
   const peers = new Peers(context);
   const files = new BlockDirectory(join(settings().directory, storesOriginals ? "blocks" : ".cache"));
   const directory = storesOriginals ? files : undefined;
-  const cacheLimit = (): number => (isKeptHere(context.config(), "cached") ? settings().cacheSize : 0);
+  const cacheLimit = (): number => (isAllowedHere(context.config(), "cached") ? settings().cacheSize : 0);
   const cache = storesOriginals ? undefined : new BlockCache(files, cacheLimit);
   const bucket = options.backend === "s3" ? new Bucket(options.s3, metrics) : undefined;
-  const replicas = new Replicas({ directory, topology, peers, metrics, log });
+  const onUnreadable = (block: BlockRef, error: unknown): void => {
+    repairer.note(block, error);
+  };
+  const replicas = new Replicas({ ...context, directory, topology, peers, metrics, onUnreadable });
+  const repairer = new Repairer({ ...context, replicas });
   const storage = bucket ?? replicas;
   const readOverP2p = (block: BlockRef): Promise<Buffer | undefined> => {
     const owners = bucket === undefined ? topology.owners(block.id).filter(({ isReachable }) => isReachable) : [];
@@ -64,8 +69,8 @@ export function createArtifactsWorkload(context: WorkloadContext): Workload {
   const [content, locks, links] = [new Content(blocks), new RepositoryLocks(store), new Links(base)];
   const uploads = new Uploads({ ...base, content, links, admission: new Admission(base) });
   const parts = { ...base, content, locks, links, uploads };
-  const collector = new Collector(parts);
-  const scrubber = directory && new Scrubber({ ...base, directory, peers });
+  const [collector, sweeper] = [new Collector(parts), new Sweeper(base)];
+  const scrubber = directory && new Scrubber({ ...base, directory, peers, repairer });
   const monitor = new Monitor({ ...base, cache, scrubber, checkBucket: bucket?.check.bind(bucket) }, context.metrics);
   const stopping = new AbortController();
   const loops: Loop[] = [];
@@ -101,7 +106,7 @@ export function createArtifactsWorkload(context: WorkloadContext): Workload {
       startLoop("counting artifacts", () => monitor.refresh());
       startLoop("checking the bucket", () => monitor.checkBucket());
       startLoop("garbage collection", collectIfDue);
-      startLoop("deleting blocks", (signal) => sweep(base, signal));
+      startLoop("deleting blocks", (signal) => sweeper.run(signal));
       if (cache !== undefined) startLoop("maintaining the cache", (signal) => cache.maintain(signal));
       if (scrubber === undefined) return;
       startLoop("scrubbing", (signal) => scrubber.tick(signal));
@@ -121,6 +126,7 @@ export function createArtifactsWorkload(context: WorkloadContext): Workload {
         catalog: new Catalog(parts),
         collector,
         scrubber,
+        monitor,
         stopping: stopping.signal,
       });
     },
@@ -131,7 +137,7 @@ export function createArtifactsWorkload(context: WorkloadContext): Workload {
     health: () => monitor.health(),
     activity: () => Promise.resolve(monitor.activity()),
     drain: async (nodeId) => {
-      if (bucket === undefined) await drainMember(context, topology, nodeId);
+      if (bucket === undefined) await drainMember(base, nodeId);
     },
   };
 }

@@ -64,6 +64,8 @@ export interface BlobRecord {
 
 export interface UploadRecord {
   readonly repository: string;
+  /** The value of `keys.epoch` when it began. */
+  readonly epoch: string;
   readonly size: number;
   readonly touchedAt: number;
 }
@@ -78,6 +80,20 @@ export interface GarbageRecord {
 export interface SweepRecord {
   /** The members that have deleted their copies. */
   readonly doneBy: readonly string[];
+}
+
+export interface MissingBlock {
+  readonly id: string;
+  readonly hash: string;
+  readonly size: number;
+  /** Whether all members have responded that they have no intact copy. */
+  readonly isLost: boolean;
+}
+
+export interface ScrubRecord {
+  readonly finishedAt: number;
+  /** The key at which the running scrub continues. */
+  readonly cursor?: string | undefined;
 }
 
 /** A member that is about to be removed. */
@@ -115,9 +131,13 @@ export const keys = {
   localGarbage: (id = ""): Key<GarbageRecord> => `${local}garbage/${id}`,
   sweep: (id = ""): Key<SweepRecord> => `${local}sweep/${id}`,
   draining: (nodeId = ""): Key<DrainRecord> => `${local}draining/${nodeId}`,
+  /** Random. It is neither backed up nor replicated, so it differs after a restore and after a failover. */
+  epoch: `${local}epoch` as Key<string>,
+  /** Some of the blocks that a member should have and could not repair. */
+  missing: (nodeId = ""): Key<readonly MissingBlock[]> => `${local}missing/${nodeId}`,
   /** The member placement for which this member has all of its blocks. */
   settled: (nodeId: string): Key<string> => `${local}settled/${nodeId}`,
-  scrubbedAt: (nodeId: string): Key<number> => `${local}scrubbed/${nodeId}`,
+  scrub: (nodeId: string): Key<ScrubRecord> => `${local}scrub/${nodeId}`,
   collectedAt: `${local}collected` as Key<number>,
   usage: `${local}usage` as Key<Readonly<Record<string, number>>>,
 };

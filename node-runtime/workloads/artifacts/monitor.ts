@@ -7,7 +7,7 @@ import type { WorkloadContext } from "../workload.ts";
 import type { BlockCache } from "./blocks/cache.ts";
 import type { BlockDirectory } from "./blocks/directory.ts";
 import type { Topology } from "./blocks/topology.ts";
-import { type Key, keys, put, read, scan } from "./layout.ts";
+import { type DataClass, type Key, keys, put, read, readAll, type Reader, scan } from "./layout.ts";
 import type { Scrubber } from "./maintenance/scrubber.ts";
 import type { ArtifactSettings } from "./settings.ts";
 
@@ -32,6 +32,7 @@ export class Monitor {
   #usage: Readonly<Record<string, number>> = {};
   #collectedAt: number | undefined;
   #countAt = 0;
+  #lostIds: ReadonlySet<string> = new Set();
   #bucketProblem: string | undefined;
 
   constructor(deps: MonitorDeps, metrics: WorkloadContext["metrics"]) {
@@ -68,8 +69,14 @@ export class Monitor {
 
   /** The leader counts, and all nodes report its result. @returns the delay until the next call @throws StoreError */
   async refresh(): Promise<number> {
-    const { rawStore, cluster } = this.#deps;
-    const local = { get: (key: string) => rawStore.get(key, { consistency: "stale" }) };
+    const { rawStore, cluster, topology } = this.#deps;
+    const local: Reader = {
+      get: (key) => rawStore.get(key, { consistency: "stale" }),
+      range: (range) => rawStore.range({ ...range, consistency: "stale" }),
+    };
+    const missing = await readAll(local, keys.missing());
+    const blocks = topology.members.flatMap(({ nodeId }) => missing.get(nodeId) ?? []);
+    this.#lostIds = new Set(blocks.flatMap(({ id, isLost }) => (isLost ? [id] : [])));
     this.#usage = (await read(local, keys.usage))?.value ?? {};
     this.#collectedAt = (await read(local, keys.collectedAt))?.value;
     const begin = performance.now();
@@ -80,6 +87,13 @@ export class Monitor {
       this.#usage = usage;
     }
     return refreshMilliseconds;
+  }
+
+  /** Whether a member has found that a block of the blob exists nowhere. */
+  async isLost(store: Reader, digest: string, dataClass: DataClass): Promise<boolean> {
+    return (
+      this.#lostIds.size > 0 && this.#lostIds.has((await read(store, keys.blob(digest, dataClass)))?.value.id ?? "")
+    );
   }
 
   /** @returns the delay until the next call */

@@ -8,26 +8,30 @@ import { artifactProblem } from "./problems.ts";
 
 type Kind = DataClass | "cached";
 
-function isAllowedIn({ artifacts: { placement } }: NodeConfig, kind: Kind, region: string | undefined): boolean {
+function isAllowedIn({ artifacts: { placement } }: NodeConfig, kind: Kind, region: string): boolean {
   const rule = placement[`${kind}Data`];
   if (rule === "anywhere" || rule === "nearest_cluster") return true;
-  if (region === undefined) return false;
+
   if (rule === "specific_region") return placement.specificRegions.includes(region);
   return (placement.onPremisesRegions?.includes(region) ?? false) === (rule === "on_premises");
 }
 
-/** Whether this node's region keeps content of this kind. The members of a stretched cluster all share their blocks. */
-export function isKeptHere(config: NodeConfig, kind: Kind): boolean {
-  const { multiRegion } = config;
-  if (multiRegion === undefined || (multiRegion.mode === "stretched" && kind !== "cached")) return true;
-  return isAllowedIn(config, kind, multiRegion.region);
+/** Whether this node may store and serve content of this kind. */
+export function isAllowedHere(config: NodeConfig, kind: Kind): boolean {
+  return config.multiRegion === undefined || isAllowedIn(config, kind, config.multiRegion.region);
 }
 
-/** Whether new content of this class may be stored by this cluster. */
+/** Whether this node's cluster should have the blocks of this class. Only a region with a cluster of its own omits any. */
+export function isExpectedHere(config: NodeConfig, dataClass: DataClass): boolean {
+  return config.multiRegion?.mode !== "standby" || isAllowedHere(config, dataClass);
+}
+
+/** Whether this cluster takes new content of this class. A member whose region is unknown checks each block itself. */
 export function acceptsClass(context: Pick<WorkloadContext, "config" | "cluster">, dataClass: DataClass): boolean {
   const config = context.config();
-  if (config.multiRegion?.mode !== "stretched") return isKeptHere(config, dataClass);
-  return context.cluster.nodes().every(({ region }) => isAllowedIn(config, dataClass, region));
+  if (!isAllowedHere(config, dataClass)) return false;
+  if (config.multiRegion?.mode !== "stretched") return true;
+  return context.cluster.nodes().every(({ region }) => region === undefined || isAllowedIn(config, dataClass, region));
 }
 
 export function classOfRepository({ artifacts: { placement } }: NodeConfig, name: string): DataClass {

@@ -1,5 +1,5 @@
 /** The error codes of the `artifacts` workload. They are stable, and clients may switch on them. */
-import { type ApiProblem, createProblemFactory } from "../../http/problem.ts";
+import { ApiProblem, createProblemFactory, type ProblemCode } from "../../http/problem.ts";
 
 export const problemCodes = {
   "invalid-name": { status: 400, title: "The repository name is not valid" },
@@ -16,9 +16,10 @@ export const problemCodes = {
   "upload-conflict": { status: 409, title: "The upload is at a different offset" },
   "still-referenced": { status: 409, title: "A manifest refers to the content" },
   "not-a-file": { status: 409, title: "The version is not a single file" },
-  "blob-deleted": { status: 410, title: "The blob has been deleted" },
+  "block-gone": { status: 410, title: "This region does not have the block" },
   "range-not-satisfiable": { status: 416, title: "The range is outside the content" },
   "storage-unavailable": { status: 503, title: "The block storage is unavailable" },
+  "content-lost": { status: 503, title: "The content has no intact copy" },
   "insufficient-storage": { status: 507, title: "The node cannot store more" },
 };
 
@@ -27,6 +28,19 @@ export const artifactProblem = createProblemFactory(problemCodes);
 /** `cause` goes only to the log, because it names hosts and buckets. */
 export function storageUnavailable(detail: string, cause: unknown): ApiProblem {
   return artifactProblem("storage-unavailable", detail, { headers: { "retry-after": "2" }, cause });
+}
+
+/** Every source has responded, and none has an intact copy. */
+export function contentLost(cause: string): ApiProblem {
+  const detail = "the content is missing or corrupted; upload it again, or restore a backup";
+  return artifactProblem("content-lost", detail, { cause: new Error(cause) });
+}
+
+export function hasCode(
+  error: unknown,
+  ...codes: readonly (ProblemCode | keyof typeof problemCodes)[]
+): error is ApiProblem {
+  return error instanceof ApiProblem && (codes as readonly string[]).includes(error.code);
 }
 
 export function diskFull(): ApiProblem {

@@ -1,9 +1,9 @@
 /** Signs download URLs with a key in the store, so that every node and region accepts them. */
-import { createHmac, randomBytes, timingSafeEqual } from "node:crypto";
+import { createHmac, timingSafeEqual } from "node:crypto";
 import { ApiProblem } from "../../http/problem.ts";
 import type { WorkloadContext } from "../workload.ts";
-import { keys, put, read, type Reader, unchanged } from "./layout.ts";
-import { transact } from "./transactions.ts";
+import { keys, read, type Reader } from "./layout.ts";
+import { ensureRandom } from "./transactions.ts";
 
 export interface Grant {
   readonly name: string;
@@ -22,15 +22,7 @@ export class UrlSigner {
 
   /** @throws StoreError */
   async sign(grant: Grant): Promise<string> {
-    const { store } = this.#context;
-    const key = await transact(store, async (commit) => {
-      const existing = await read(store, keys.signingKey);
-      if (existing !== undefined) return existing.value;
-      const created = randomBytes(32).toString("base64url");
-      await commit([put(keys.signingKey, created)], [unchanged(keys.signingKey, undefined)]);
-      return created;
-    });
-    return computeSignature(key, grant);
+    return computeSignature(await ensureRandom(this.#context.store, keys.signingKey), grant);
   }
 
   /** @throws ApiProblem, StoreError */

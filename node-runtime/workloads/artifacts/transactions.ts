@@ -1,10 +1,11 @@
 /** Optimistic transactions, and the lock that keeps the references within a repository consistent. */
+import { randomBytes } from "node:crypto";
 import { setTimeout as delay } from "node:timers/promises";
 import { crc32 } from "node:zlib";
 import { Mutex } from "../../common/mutex.ts";
 import { ApiProblem } from "../../http/problem.ts";
 import type { Compare, Operation, Store } from "../../store/store.ts";
-import { keys, unchanged } from "./layout.ts";
+import { type Key, keys, put, read, unchanged } from "./layout.ts";
 
 const maxAttempts = 30;
 const conflict = new Error("a compared key has changed");
@@ -29,6 +30,17 @@ export async function transact<Result>(store: Store, work: (commit: Commit) => P
   }
   const headers = { "retry-after": "1" };
   throw new ApiProblem("overloaded", "too many concurrent changes to the same content; try again", { headers });
+}
+
+/** Returns the random secret under a key, and creates it if there is none. */
+export function ensureRandom(store: Store, key: Key<string>): Promise<string> {
+  return transact(store, async (commit) => {
+    const existing = await read(store, key);
+    if (existing !== undefined) return existing.value;
+    const created = randomBytes(32).toString("base64url");
+    await commit([put(key, created)], [unchanged(key, undefined)]);
+    return created;
+  });
 }
 
 /** Lock keys are shared and never deleted: a recreated key would compare as unchanged to someone who saw none. */

@@ -9,18 +9,18 @@ import { getPrefixEnd } from "../../store/keys.ts";
 import type { Operation } from "../../store/store.ts";
 import type { WorkloadContext } from "../workload.ts";
 import type { Admission } from "./admission.ts";
-import { classOf, createId, encodeBlockList, idPattern } from "./blocks/block.ts";
+import { classOf, createId, encodeBlockList, idPattern, listBlocks } from "./blocks/block.ts";
 import type { Blocks } from "./blocks/blocks.ts";
 import { BlockWriter } from "./blocks/writer.ts";
-import type { BlobRef, Content } from "./content.ts";
+import { type BlobRef, type Content, readBlockList } from "./content.ts";
 import { type Algorithm, algorithmOf } from "./input/names.ts";
 import { type BlobRecord, discardBlocks, keys, put, read, remove, unchanged, type UploadRecord } from "./layout.ts";
 import type { Links } from "./links.ts";
 import type { ArtifactMetrics } from "./metrics.ts";
 import { acceptsClass, classOfRepository, placementDenied } from "./placement.ts";
-import { artifactProblem } from "./problems.ts";
+import { artifactProblem, hasCode } from "./problems.ts";
 import type { ArtifactSettings } from "./settings.ts";
-import { transact } from "./transactions.ts";
+import { ensureRandom, transact } from "./transactions.ts";
 
 interface UploadDeps extends Pick<WorkloadContext, "store" | "config" | "cluster" | "now"> {
   readonly settings: () => ArtifactSettings;
@@ -35,6 +35,7 @@ interface UploadDeps extends Pick<WorkloadContext, "store" | "config" | "cluster
 export interface Upload {
   readonly id: string;
   readonly repository: string;
+  readonly epoch: string;
   size: number;
   revision: number;
   /** Whether this request has written the record. */
@@ -76,21 +77,26 @@ export class Uploads {
     }
     admission.checkSize(length);
     (await this.#countIfFull(admission.reserve(length)))[Symbol.dispose]();
-    const id = createId(dataClass);
-    const { revision } = await store.txn({ then: [put(keys.upload(id), { repository, size: 0, touchedAt: now() })] });
-    return { id, repository, size: 0, revision, isClaimed: true };
+    const [id, epoch] = [createId(dataClass), await ensureRandom(store, keys.epoch)];
+    const { revision } = await store.txn({
+      then: [put(keys.upload(id), { repository, epoch, size: 0, touchedAt: now() })],
+    });
+    return { id, repository, epoch, size: 0, revision, isClaimed: true };
   }
 
   /** @throws ApiProblem */
   async find(repository: string, id: string): Promise<Upload> {
-    const record = idPattern.test(id) ? await read(this.#deps.store, keys.upload(id)) : undefined;
-    if (record?.value.repository !== repository) {
+    const { store } = this.#deps;
+    const [record, epoch] = idPattern.test(id)
+      ? await Promise.all([read(store, keys.upload(id)), read(store, keys.epoch)])
+      : [];
+    if (record?.value.repository !== repository || record.value.epoch !== epoch?.value) {
       throw artifactProblem(
         "upload-not-found",
         "the upload does not exist: it was completed, discarded or has expired",
       );
     }
-    return { id, repository, size: record.value.size, revision: record.revision, isClaimed: false };
+    return { ...record.value, id, revision: record.revision, isClaimed: false };
   }
 
   /** Uploads a whole blob. A failure leaves nothing behind. @param digest the expected one, if it is known */
@@ -144,8 +150,8 @@ export class Uploads {
     const intact = new Map<string, boolean>();
     return transact(store, async (commit) => {
       const linkKey = keys.link(repository, digest);
-      const [link, current] = await Promise.all([read(store, linkKey), this.find(repository, id)]);
-      if (current.revision !== upload.revision) throw preempted();
+      const [link, current] = await Promise.all([read(store, linkKey), read(store, keys.upload(id))]);
+      if (current?.revision !== upload.revision) throw preempted();
       const dataClass = link?.value.class ?? classOf(id);
       const blobKey = keys.blob(digest, dataClass);
       const blob = await read(store, blobKey);
@@ -153,8 +159,11 @@ export class Uploads {
       if (existing && !intact.has(existing.id)) intact.set(existing.id, await this.#isIntact(existing));
       const links = (existing?.links ?? 0) + (link === undefined ? 1 : 0);
       const operations = [remove(keys.upload(id)), put(linkKey, { size, class: dataClass, touchedAt: now() })];
-      if (existing && (intact.get(existing.id) === true || dataClass !== classOf(id))) {
+      if (existing && intact.get(existing.id) === true) {
         operations.push(put(blobKey, { ...existing, links }), ...discardBlocks(id));
+      } else if (dataClass !== classOf(id)) {
+        const detail = `${repository} has ${digest} in the class ${dataClass}, without an intact copy here; delete it first`;
+        throw new ApiProblem("conflict", detail);
       } else {
         // Uploading the content again repairs a blob that has lost blocks.
         operations.push(put(blobKey, { id, size, links }), removeListsFrom(upload));
@@ -233,7 +242,12 @@ export class Uploads {
 
   async #update(upload: Upload, size: number, operations: readonly Operation[]): Promise<void> {
     const key = keys.upload(upload.id);
-    const record: UploadRecord = { repository: upload.repository, size, touchedAt: this.#deps.now() };
+    const record: UploadRecord = {
+      repository: upload.repository,
+      epoch: upload.epoch,
+      size,
+      touchedAt: this.#deps.now(),
+    };
     const then = [put(key, record), ...operations];
     const { succeeded, revision } = await this.#deps.store.txn({ compare: [unchanged(key, upload)], then });
     if (!succeeded) throw preempted();
@@ -256,16 +270,13 @@ export class Uploads {
     return `${algorithm}:${hash.digest("hex")}`;
   }
 
+  /** Whether an existing blob is as durable as a new upload would be. */
   async #isIntact({ id, size }: BlobRecord): Promise<boolean> {
-    const { store, content } = this.#deps;
-    try {
-      let length = 0;
-      for await (const bytes of content.readStored(store, id, size)) length += bytes.length;
-      return length === size;
-    } catch (error) {
-      if (hasCode(error, "storage-unavailable")) return false;
-      throw error;
+    const { store, blocks } = this.#deps;
+    for (const block of listBlocks(id, await readBlockList(store, id, size))) {
+      if (!(await blocks.storage.has(block, true))) return false;
     }
+    return true;
   }
 
   #countIfFull<Result>(work: Promise<Result>): Promise<Result> {
@@ -274,10 +285,6 @@ export class Uploads {
       throw error;
     });
   }
-}
-
-function hasCode(error: unknown, code: string): error is ApiProblem {
-  return error instanceof ApiProblem && error.code === code;
 }
 
 function preempted(): ApiProblem {

@@ -26,7 +26,7 @@ export const artifactMetrics = {
   ),
   storageErrors: counter(
     "artifact_storage_errors_total",
-    "Blocks that this node could not read from any source or store with enough copies, by operation (read, write).",
+    "Blocks that this node could not read from any source, store with enough copies or delete, by operation (read, write).",
     ["operation"],
   ),
   corrupted: counter("artifact_blocks_corrupted_total", "Copies of blocks that failed verification on this node."),

@@ -4,6 +4,7 @@ import { randomBytes } from "node:crypto";
 import { rm } from "node:fs/promises";
 import { join } from "node:path";
 import { test } from "node:test";
+import { setTimeout as delay } from "node:timers/promises";
 import { createBackupFolder, expectRestore, runProcess } from "../../backups/restore-support.ts";
 import { folderFor } from "../../support/temporary.ts";
 import { until } from "../../support/until.ts";
@@ -26,9 +27,10 @@ async function succeed(...words: string[]): Promise<string> {
   return errors;
 }
 
-/** The first call may join a backup that began earlier. */
-async function backUp(file: string): Promise<void> {
+/** The first call may join a backup that began earlier. @returns the ID of the second */
+async function backUp(file: string, client: Client): Promise<string> {
   for (let call = 0; call < 2; call += 1) await succeed("backup-data", "--config", file);
+  return ((await client.expect(200, "GET", "/api/v1/backups")).json["latest"] as { last_full: string }).last_full;
 }
 
 test("a backup has the blocks that the leader lacks, stores each once, and restores them to another directory", async (t) => {
@@ -38,7 +40,7 @@ test("a backup has the blocks that the leader lacks, stores each once, and resto
   const leader = cluster.setup(await cluster.leader());
   const client = new Client(leader);
   for (let index = 0; index < 12; index += 1) await client.pushImage("saved", `v${index}`, randomBytes(2 * mebibyte));
-  await backUp(leader.file);
+  await backUp(leader.file, client);
   const objects = (): Promise<string[]> => listFiles(join(folder.path, "test", "datasets"));
   const before = (await objects()).length;
   await client.pushImage("saved", "v12", randomBytes(2 * mebibyte));
@@ -61,6 +63,40 @@ test("a backup has the blocks that the leader lacks, stores each once, and resto
   for (let index = 0; index <= 12; index += 1) await node.client.pull("saved", `v${index}`);
 });
 
+test("an upload that is open at the restore point does not cost a newer backup its blob", async (t) => {
+  const [folder, bucket] = [await createBackupFolder(t), await startBucket(t)];
+  const backup = { ...folder.config["backup"], enabled: true, drill: { enabled: false } };
+  const collection = { interval: "1s", grace_period: "3s", upload_ttl: "1h" };
+  const node = await SingleNode.start(t, {
+    ...fastCollection({ storage: bucket.storage, garbage_collection: collection }),
+    backup,
+  });
+  const { client, setup } = node;
+  const layer = randomBytes(100_000);
+  const path = await client.startUpload("late");
+  await client.expect(202, "PATCH", path, layer);
+  const during = await backUp(setup.file, client);
+  await client.expect(201, "PUT", `${path}?digest=${digestOf(layer)}`);
+  await client.pushImage("late", "v1", layer);
+  const after = await backUp(setup.file, client);
+  const restore = async (id: string): Promise<void> => {
+    await node.stop("SIGTERM");
+    await rm(node.dataDirectory, { recursive: true });
+    await expectRestore("--config", setup.file, "--backup-id", id);
+    await node.start();
+  };
+  await restore(during);
+  await client.reject(404, "BLOB_UPLOAD_UNKNOWN", "GET", path);
+  await until(
+    "the upload is garbage",
+    10_000,
+    async () => (await client.metric("garbage_bytes")) === layer.length || undefined,
+  );
+  await delay(6_000);
+  await restore(after);
+  await client.pull("late", "v1");
+});
+
 test("with a bucket, blocks stay while a backup needs them, and a drill reads them", async (t) => {
   const [folder, bucket] = [await createBackupFolder(t), await startBucket(t)];
   const backup = { ...folder.config["backup"], enabled: true, drill: { enabled: false } };
@@ -73,12 +109,9 @@ test("with a bucket, blocks stay while a backup needs them, and a drill reads th
     await until("the blobs are garbage", 20_000, async () => (await collect())["waiting_blobs"] === 3 || undefined);
   };
   await client.pushImage("held", "v1", layer);
-  await backUp(setup.file);
-  const { last_full: withBlob } = (await client.expect(200, "GET", "/api/v1/backups")).json["latest"] as {
-    last_full: string;
-  };
+  const withBlob = await backUp(setup.file, client);
   await deleteAndWait();
-  await backUp(setup.file);
+  await backUp(setup.file, client);
   // Unreferenced too, but never part of a blob, so it shows that sweeps are running.
   await client.expect(400, "POST", `/v2/held/blobs/uploads/?digest=${digestOf(layer)}`, randomBytes(10));
   await until(

@@ -65,6 +65,7 @@ test("an upload continues after kill -9, from its last acknowledged offset", asy
   await node.stop("SIGKILL");
   await node.start();
   assert.equal((await client.expect(200, "GET", path)).json["offset"], 9_000_000);
-  await client.expect(201, "PUT", `${path}?digest=${digestOf(bytes)}`, bytes.subarray(9_000_000));
+  await client.reject(409, "upload-conflict", "PUT", path, bytes.subarray(9_000_000));
+  await client.expect(201, "PUT", path, bytes.subarray(9_000_000), { "upload-offset": "9000000" });
   assert.ok((await client.expect(200, "GET", "/api/v1/artifacts/big")).bytes.equals(bytes));
 });

@@ -62,7 +62,7 @@ test("a disk that fills during an upload fails only that upload", async (t) => {
   await client.pull("during", "v1");
 });
 
-test("a flipped byte in the only copy is never served, and uploading the content again repairs it", async (t) => {
+test("a flipped byte in the only copy is never served, and pushing the content again repairs it", async (t) => {
   const node = await SingleNode.start(t, { artifacts: { block_size: "1Mi" } });
   const { client } = node;
   const bytes = randomBytes(3 * mebibyte);
@@ -83,7 +83,19 @@ test("a flipped byte in the only copy is never served, and uploading the content
   const { missing, damaged } = (await client.expect(200, "POST", "/api/v1/artifacts/-/scrub")).json;
   assert.deepEqual([missing, damaged, await client.metric("blocks_missing")], [1, [digest], 1]);
 
-  await client.expect(201, "POST", `/v2/flipped/blobs/uploads/?digest=${digest}`, bytes);
+  await until(
+    "clients are told to push it",
+    10_000,
+    async () => (await client.send("HEAD", path)).status === 404 || undefined,
+  );
+  await node.stop("SIGTERM");
+  await node.start();
+  await until("a restart does not hide the loss", 10_000, async () => {
+    return (
+      ((await client.metric("blocks_missing")) === 1 && (await client.send("HEAD", path)).status === 404) || undefined
+    );
+  });
+  await client.pushBlob("flipped", bytes);
   await client.pullBlob("flipped", digest);
   await until("nothing is missing", 20_000, async () => (await client.metric("blocks_missing")) === 0 || undefined);
 });

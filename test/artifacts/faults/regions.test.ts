@@ -2,6 +2,7 @@
 import assert from "node:assert/strict";
 import { randomBytes } from "node:crypto";
 import { once } from "node:events";
+import { readFile, writeFile } from "node:fs/promises";
 import { type AddressInfo, connect, createServer, type Socket } from "node:net";
 import { join } from "node:path";
 import { test, type TestContext } from "node:test";
@@ -149,4 +150,10 @@ test("content stays in the regions that its placement names, also after a failov
   );
   await east.start();
   await until("its own region still serves it", 60_000, () => east.client.pull("eu/records", "v1").then(() => true));
+
+  // A region that is allowed later fetches what it has skipped.
+  const config = await readFile(west.setup.file, "utf8");
+  await writeFile(west.setup.file, config.replace("- east", "- east\n      - west"));
+  west.running?.process.kill("SIGHUP");
+  await until("the new region serves it", 30_000, () => west.client.pull("eu/records", "v1").then(() => true));
 });

@@ -16,7 +16,8 @@ export interface BlockStorage {
   read(block: BlockRef): Promise<Buffer>;
   /** Resolves when the block is durable. */
   write(block: BlockRef, bytes: Buffer): Promise<void>;
-  has(block: BlockRef): Promise<boolean>;
+  /** Whether the block is as durable as after a write. @param verify whether a listing is not proof enough */
+  has(block: BlockRef, verify: boolean): Promise<boolean>;
   /** Deletes this node's share of a blob's blocks. Idempotent. */
   remove(id: string): Promise<void>;
 }

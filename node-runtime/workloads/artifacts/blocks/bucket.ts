@@ -5,7 +5,7 @@ import type { StoreOwner } from "../../../storage/object-store.ts";
 import { BucketClient } from "../../../storage/s3/client.ts";
 import { isMissing } from "../../../storage/s3/errors.ts";
 import type { ArtifactMetrics } from "../metrics.ts";
-import { artifactProblem, storageUnavailable } from "../problems.ts";
+import { artifactProblem, contentLost, hasCode, storageUnavailable } from "../problems.ts";
 import type { ArtifactSettings } from "../settings.ts";
 import { type BlockRef, type BlockStorage, folderOf, isIntact, pathOf } from "./block.ts";
 import { collect } from "./peers.ts";
@@ -32,7 +32,7 @@ export class Bucket implements BlockStorage {
 
   constructor(options: ArtifactSettings["storage"]["s3"], metrics?: ArtifactMetrics) {
     const { bucket = "", prefix } = options;
-    this.#client = new BucketClient(owner, { ...options, bucket }, `${prefix}blocks`);
+    this.#client = new BucketClient(owner, { ...options, bucket, verifiesReads: false }, `${prefix}blocks`);
     this.#metrics = metrics;
   }
 
@@ -40,7 +40,12 @@ export class Bucket implements BlockStorage {
     const path = pathOf(block);
     return this.#client.run(`reading ${path}`, async () => {
       for (let attempt = 1; ; attempt += 1) {
-        const { Body } = await this.#client.s3.send(new GetObjectCommand(this.#client.address(path)));
+        const location = `${this.#client.description}/${path}`;
+        const { Body } = await this.#client.s3
+          .send(new GetObjectCommand(this.#client.address(path)))
+          .catch((error: unknown) => {
+            throw isMissing(error) ? contentLost(`${location} is missing`) : error;
+          });
         const bytes = await collect(Body as AsyncIterable<Buffer>, block.size).catch((error: unknown) => {
           if (attempt === readAttempts) throw error;
         });
@@ -50,7 +55,7 @@ export class Bucket implements BlockStorage {
         }
         if (attempt < readAttempts) continue;
         this.#metrics?.corrupted.inc();
-        throw owner.createError("storage-unavailable", `${this.#client.description}/${path} is corrupted`);
+        throw contentLost(`${location} is corrupted`);
       }
     });
   }
@@ -69,14 +74,15 @@ export class Bucket implements BlockStorage {
     await this.#client.run(`writing ${path}`, () => this.#client.s3.send(command));
   }
 
-  has(block: BlockRef): Promise<boolean> {
+  has(block: BlockRef, verify: boolean): Promise<boolean> {
     const path = pathOf(block);
     return this.#client.run(`reading ${path}`, async () => {
       try {
+        if (verify) return (await this.read(block)).length === block.size;
         const { ContentLength } = await this.#client.s3.send(new HeadObjectCommand(this.#client.address(path)));
         return ContentLength === block.size;
       } catch (error) {
-        if (isMissing(error)) return false;
+        if (isMissing(error) || hasCode(error, "content-lost")) return false;
         throw error;
       }
     });

@@ -13,7 +13,12 @@ import { readUpTo } from "./directory.ts";
 
 export const blocksPath = "/api/v1/artifacts/-/blocks";
 
-export function blockUrl({ id, hash, size }: BlockRef): string {
+/** Any node of a region responds to it, with a copy from wherever there is one. */
+export function regionBlockUrl(block: BlockRef): string {
+  return `${blockUrl(block)}&from=cluster`;
+}
+
+function blockUrl({ id, hash, size }: BlockRef): string {
   return `${blocksPath}/${id}/${hash}?size=${size}`;
 }
 

@@ -35,7 +35,15 @@ function setUp(members: number, artifacts: object) {
     writes[writes.push({ ...Promise.withResolvers(), nodeId }) - 1]?.promise ?? assert.fail();
   const peers = { write, read: () => assert.fail(), hasIntactCopy: () => assert.fail() };
   const metrics = createArtifactMetrics(new Metrics(""));
-  const replicas = new Replicas({ directory: undefined, topology, peers, metrics, log: pino({ level: "silent" }) });
+  const replicas = new Replicas({
+    ...context,
+    directory: undefined,
+    onUnreadable: () => undefined,
+    topology,
+    peers,
+    metrics,
+    log: pino({ level: "silent" }),
+  });
   const start = (): (() => Promise<string>) => {
     let state = "pending";
     replicas.write(block, Buffer.of(1)).then(
@@ -78,7 +86,7 @@ test("a spare member takes a failed copy, and too few copies fail the write", as
   }
 });
 
-test("a member that lags gets no more writes until it catches up", async () => {
+test("a member that lags gets only the writes that need it, until it catches up", async () => {
   const { writes, start } = setUp(3, {});
   const toSlow = () => writes.filter(({ nodeId }) => nodeId === "m0");
   const writeOne = async (): Promise<void> => {
@@ -88,10 +96,14 @@ test("a member that lags gets no more writes until it catches up", async () => {
   };
   for (let count = 0; count < 20; count += 1) await writeOne();
   assert.equal(toSlow().length, 5);
+  const needsIt = start();
+  writes.at(-1)?.reject(new Error("down"));
+  writes.at(-2)?.resolve();
+  assert.deepEqual([await needsIt(), toSlow().length], ["pending", 6]);
   for (const write of toSlow()) write.resolve();
   await nextTurn();
   await writeOne();
-  assert.equal(toSlow().length, 6);
+  assert.deepEqual([await needsIt(), toSlow().length], ["acknowledged", 7]);
 });
 
 test("a new member takes copies only for itself", () => {

@@ -1,21 +1,25 @@
 /** Blocks as files on the disks of several members. */
+import { LRUCache } from "lru-cache";
 import type { Logger } from "pino";
 import { ApiProblem } from "../../../http/problem.ts";
-import type { ClusterNode } from "../../workload.ts";
+import type { ClusterNode, WorkloadContext } from "../../workload.ts";
 import type { ArtifactMetrics } from "../metrics.ts";
-import { diskFull, storageUnavailable } from "../problems.ts";
-import { type BlockRef, type BlockStorage, isIntact, pathOf } from "./block.ts";
+import { isAllowedHere, placementDenied } from "../placement.ts";
+import { contentLost, diskFull, hasCode, storageUnavailable } from "../problems.ts";
+import { type BlockRef, type BlockStorage, classOf, isIntact, pathOf } from "./block.ts";
 import type { BlockDirectory } from "./directory.ts";
 import type { Peers } from "./peers.ts";
 import type { Topology } from "./topology.ts";
 
-interface ReplicaDeps {
+interface ReplicaDeps extends Pick<WorkloadContext, "config"> {
   /** Undefined on a gateway. */
   readonly directory: BlockDirectory | undefined;
   readonly topology: Topology;
   readonly peers: Pick<Peers, "read" | "write" | "hasIntactCopy">;
   readonly metrics: ArtifactMetrics;
   readonly log: Pick<Logger, "warn">;
+  /** Called for a block that this member should have, and that a read could not get from anywhere. */
+  readonly onUnreadable: (block: BlockRef, error: unknown) => void;
 }
 
 /** Writes that are already acknowledged hold memory until a slow member has them. Beyond this, it repairs them itself. */
@@ -24,6 +28,8 @@ const maxLaggingWrites = 4;
 export class Replicas implements BlockStorage {
   readonly #deps: ReplicaDeps;
   readonly #lagging = new Map<string, number>();
+  /** The files that have been reported, so that retries do not count them again. */
+  readonly #corrupted = new LRUCache<string, true>({ max: 10_000 });
 
   constructor(deps: ReplicaDeps) {
     this.#deps = deps;
@@ -36,12 +42,14 @@ export class Replicas implements BlockStorage {
       metrics.blockReads.disk.inc();
       return local;
     }
-    const bytes = await this.#readFromPeers(block);
-    if (directory !== undefined && topology.isOwner(block.id)) {
-      await this.#replace(block, bytes).catch((error: unknown) => {
-        log.warn({ err: error, block: pathOf(block) }, "could not repair a block");
-      });
-    }
+    if (directory === undefined || !topology.isOwner(block.id)) return this.#readFromPeers(block);
+    const bytes = await this.#readFromPeers(block).catch((error: unknown) => {
+      this.#deps.onUnreadable(block, error);
+      throw error;
+    });
+    await this.repair(block, () => Promise.resolve(bytes)).catch((error: unknown) => {
+      log.warn({ err: error, block: pathOf(block) }, "could not repair a block");
+    });
     return bytes;
   }
 
@@ -55,22 +63,24 @@ export class Replicas implements BlockStorage {
     } catch (error) {
       cause = error;
     }
+    if (this.#corrupted.has(pathOf(block))) return undefined;
+    this.#corrupted.set(pathOf(block), true);
     metrics.corrupted.inc();
     log.warn({ err: cause, block: pathOf(block) }, "a block on this disk is corrupted or unreadable");
     return undefined;
   }
 
-  /** Replaces this node's copy with one from a peer. */
-  async repair(block: BlockRef): Promise<void> {
-    await this.#replace(block, await this.#readFromPeers(block));
+  /** @param fetch returns verified bytes. Default: from the other members */
+  async repair(block: BlockRef, fetch = (): Promise<Buffer> => this.#readFromPeers(block)): Promise<void> {
+    await this.#admit(block);
+    await this.writeLocal(block, await fetch());
+    this.#corrupted.delete(pathOf(block));
+    this.#deps.metrics.repaired.inc();
   }
 
   async writeLocal(block: BlockRef, bytes: Buffer): Promise<void> {
-    const { directory } = this.#deps;
-    if (directory === undefined) throw new ApiProblem("conflict", "this node stores no original blocks");
     try {
-      if ((await directory.measure()).free < bytes.length) throw diskFull();
-      await directory.write(block, bytes, true);
+      await (await this.#admit(block)).write(block, bytes, true);
     } catch (error) {
       if (error instanceof ApiProblem) throw error;
       const isFull = ["ENOSPC", "EDQUOT"].includes((error as NodeJS.ErrnoException).code ?? "");
@@ -80,25 +90,27 @@ export class Replicas implements BlockStorage {
 
   /** Writes to the owners at once. If one fails, the next member gets the copy instead. */
   write(block: BlockRef, bytes: Buffer): Promise<void> {
-    const { topology } = this.#deps;
+    const { topology, peers } = this.#deps;
     const { factor, required } = topology;
-    const spares = topology.candidates(block.id);
+    const isLagging = ({ nodeId }: ClusterNode): boolean => (this.#lagging.get(nodeId) ?? 0) > maxLaggingWrites;
+    const candidates = topology.candidates(block.id).filter((node) => !topology.isDraining(node.nodeId));
+    const [prompt, lagging] = [candidates.filter((node) => !isLagging(node)), candidates.filter(isLagging)];
     const pending = new Set<string>();
     const failures: unknown[] = [];
     const { promise, resolve, reject } = Promise.withResolvers<undefined>();
     let copies = 0;
-    const storeCopy = async (): Promise<void> => {
-      for (let node = spares.shift(); node !== undefined; node = spares.shift()) {
-        const isLate = copies >= required;
-        if (isLate) this.#addLag(node.nodeId, 1);
+    const storeCopy = async (nodes: ClusterNode[]): Promise<void> => {
+      for (let node = nodes.shift(); node !== undefined; node = nodes.shift()) {
+        if (copies >= required) this.#addLag(node.nodeId, 1);
         pending.add(node.nodeId);
-        const isStored = await this.#writeTo(node, block, bytes).then(
+        const writing = topology.isSelf(node) ? this.writeLocal(block, bytes) : peers.write(node, block, bytes);
+        const isStored = await writing.then(
           () => true,
-          (error: unknown) => failures.push(error) === 0,
+          (error: unknown) => void failures.push(error),
         );
         pending.delete(node.nodeId);
         if (copies >= required) this.#addLag(node.nodeId, -1);
-        if (!isStored) continue;
+        if (isStored !== true) continue;
         copies += 1;
         if (copies !== required) return;
         for (const nodeId of pending) this.#addLag(nodeId, 1);
@@ -106,25 +118,31 @@ export class Replicas implements BlockStorage {
         return;
       }
     };
-    void Promise.all(Array.from({ length: factor }, storeCopy)).then(() => {
+    const storeCopies = async (): Promise<void> => {
+      await Promise.all(Array.from({ length: factor }, () => storeCopy(prompt)));
+      await Promise.all(Array.from({ length: Math.max(0, required - copies) }, () => storeCopy(lagging)));
       if (copies >= required) return;
-      const full = failures.find((error) => error instanceof ApiProblem && error.code === "insufficient-storage");
       const detail = `only ${copies} of the ${required} required members could store the content`;
-      reject(full ?? storageUnavailable(detail, new Error(failures.map(String).join("; "))));
-    });
+      const full = failures.find((error) => hasCode(error, "insufficient-storage"));
+      throw full ?? storageUnavailable(detail, new Error(failures.map(String).join("; ")));
+    };
+    storeCopies().catch(reject);
     return promise;
   }
 
-  async has(block: BlockRef): Promise<boolean> {
+  /** Always verifies. It does not wait for more members than a write would. */
+  has(block: BlockRef): Promise<boolean> {
     const { topology, peers } = this.#deps;
-    const copies = await Promise.all(
-      topology.members.map(async (node) =>
-        topology.isSelf(node)
-          ? (await this.readLocal(block)) !== undefined
-          : node.isReachable && peers.hasIntactCopy(node, block).catch(() => false),
-      ),
-    );
-    return copies.filter(Boolean).length >= topology.required;
+    const { promise, resolve } = Promise.withResolvers<boolean>();
+    let needed = topology.required;
+    const ask = async (node: ClusterNode): Promise<void> => {
+      const hasCopy = topology.isSelf(node)
+        ? (await this.readLocal(block)) !== undefined
+        : await peers.hasIntactCopy(node, block).catch(() => false);
+      if (hasCopy && (needed -= 1) === 0) resolve(true);
+    };
+    const nodes = topology.active.filter(({ isReachable }) => isReachable);
+    return Promise.race([promise, Promise.all(nodes.map(ask)).then(() => needed <= 0)]);
   }
 
   async remove(id: string): Promise<void> {
@@ -135,31 +153,32 @@ export class Replicas implements BlockStorage {
     this.#lagging.set(nodeId, (this.#lagging.get(nodeId) ?? 0) + writes);
   }
 
-  async #writeTo(node: ClusterNode, block: BlockRef, bytes: Buffer): Promise<void> {
-    const { topology, peers } = this.#deps;
-    if ((this.#lagging.get(node.nodeId) ?? 0) > maxLaggingWrites) throw new Error(`${node.nodeId} is too slow`);
-    await (topology.isSelf(node) ? this.writeLocal(block, bytes) : peers.write(node, block, bytes));
-  }
-
-  async #replace(block: BlockRef, bytes: Buffer): Promise<void> {
-    await this.writeLocal(block, bytes);
-    this.#deps.metrics.repaired.inc();
+  /** @throws ApiProblem unless this node may and can store the block */
+  async #admit({ id, size }: BlockRef): Promise<BlockDirectory> {
+    const { directory, config } = this.#deps;
+    if (directory === undefined) throw new ApiProblem("conflict", "this node stores no original blocks");
+    if (!isAllowedHere(config(), classOf(id))) throw placementDenied(classOf(id));
+    if ((await directory.measure()).free < size) throw diskFull();
+    return directory;
   }
 
   async #readFromPeers(block: BlockRef): Promise<Buffer> {
     const { topology, peers, metrics } = this.#deps;
+    const candidates = topology.candidates(block.id);
     const failures: string[] = [];
-    for (const node of topology.candidates(block.id)) {
+    for (const node of candidates) {
       if (topology.isSelf(node)) continue;
       try {
         const bytes = await peers.read(node, block);
-        if (bytes === undefined || !(await isIntact(block, bytes))) throw new Error("it has no intact copy");
+        if (bytes === undefined) continue;
+        if (!(await isIntact(block, bytes))) throw new Error("the block was corrupted in transit");
         metrics.blockReads.peer.inc();
         return bytes;
       } catch (error) {
         failures.push(`${node.nodeId}: ${(error as Error).message}`);
       }
     }
+    if (failures.length === 0 && candidates.length > 0) throw contentLost(`no member has block ${pathOf(block)}`);
     const cause = new Error([`block ${pathOf(block)}`, ...failures].join("; "));
     throw storageUnavailable("no reachable member has an intact copy of the content", cause);
   }

@@ -52,18 +52,24 @@ export class Topology {
     return this.members.filter(({ nodeId }) => !this.#lost.has(nodeId) && !this.#draining.has(nodeId));
   }
 
-  get isDraining(): boolean {
-    return this.#draining.size > 0;
+  /** Without an ID, whether any member is. */
+  isDraining(nodeId?: string): boolean {
+    return nodeId === undefined ? this.#draining.size > 0 : this.#draining.has(nodeId);
   }
 
   /** Whether every node ranks the members in the same order. */
   get isStable(): boolean {
-    return this.#lost.size === 0 && !this.isDraining;
+    return this.#lost.size === 0 && !this.isDraining();
   }
 
   /** Changes whenever blocks may have to move. */
   get signature(): string {
-    return JSON.stringify([this.factor, this.active.map(({ nodeId }) => nodeId).sort(), [...this.#draining].sort()]);
+    return JSON.stringify([
+      this.factor,
+      this.#settings().placement,
+      this.active.map(({ nodeId }) => nodeId).sort(),
+      [...this.#draining].sort(),
+    ]);
   }
 
   get factor(): number {

@@ -4,18 +4,11 @@ import { formatSize } from "../../../common/format-size.ts";
 import { pagesWithPrefix } from "../../../store/pages.ts";
 import type { RestoredData } from "../../module.ts";
 import type { ManagedFile, ManagedFiles, WorkloadContext } from "../../workload.ts";
-import {
-  type BlockRef,
-  type BlockStorage,
-  classOf,
-  decodeBlockList,
-  isIntact,
-  isLive,
-  pathOf,
-} from "../blocks/block.ts";
+import { type BlockRef, type BlockStorage, classOf, decodeBlockList, isIntact, pathOf } from "../blocks/block.ts";
 import { BlockDirectory } from "../blocks/directory.ts";
 import { type BlobRecord, keys, scan } from "../layout.ts";
-import { isKeptHere } from "../placement.ts";
+import { isExpectedHere } from "../placement.ts";
+import { hasCode } from "../problems.ts";
 
 const blocksFolder = "artifacts/blocks";
 
@@ -28,26 +21,30 @@ export function createManagedFiles(
     list: async () => {
       if (config().artifacts.storage.backend === "s3") return [];
       const { newestBackup } = await restorePoints();
-      const omitted = new Set<string>();
-      for await (const { suffix } of scan(store, keys.upload())) omitted.add(suffix);
+      // Blobs are read before garbage, so that one that is deleted meanwhile is seen at least once.
+      const isOptional = new Map<string, boolean>();
+      for await (const {
+        value: { id },
+      } of scan(store, keys.blobs))
+        isOptional.set(id, !isExpectedHere(config(), classOf(id)));
       // A restore point within this backup may still have a blob that has been deleted since.
       for await (const { suffix, revision } of scan(store, keys.garbage()))
-        if (revision <= newestBackup) omitted.add(suffix);
+        if (revision > newestBackup) isOptional.set(suffix, true);
       const files = new Map<string, ManagedFile>();
       for await (const { entries } of pagesWithPrefix(store, keys.blockLists)) {
         for (const block of entries.flatMap((entry) => decodeBlockList(entry).blocks)) {
-          const path = `${blocksFolder}/${pathOf(block)}`;
-          if (!omitted.has(block.id)) files.set(path, { path, bytes: block.size });
+          const [path, optional] = [`${blocksFolder}/${pathOf(block)}`, isOptional.get(block.id)];
+          if (optional !== undefined) files.set(path, { path, bytes: block.size, isOptional: optional });
         }
       }
       return [...files.values()];
     },
-    read: async ({ path, bytes: size }) => {
+    read: async ({ path, bytes: size, isOptional }) => {
       const [id = "", hash = ""] = path.split("/").slice(-2);
       try {
         return await storage.read({ id, hash, size });
       } catch (error) {
-        if (!isKeptHere(config(), classOf(id)) || !(await isLive(store, id))) return undefined;
+        if (isOptional === true && hasCode(error, "content-lost")) return undefined;
         throw new Error(`${path} cannot be backed up: ${(error as Error).message}`, { cause: error });
       }
     },
@@ -74,7 +71,7 @@ export async function verifyRestore({ config, dataDirectory, entries, signal }: 
         if (entry.key.startsWith(keys.blobs)) {
           const { id, size } = JSON.parse(entry.value) as BlobRecord;
           const digest = entry.key.slice(keys.blobs.length, entry.key.indexOf("@"));
-          if (isKeptHere(config, classOf(id))) blobs.set(id, { digest, unverified: size });
+          if (isExpectedHere(config, classOf(id))) blobs.set(id, { digest, unverified: size });
         }
         for (const block of entry.key.startsWith(keys.blockLists) ? decodeBlockList(entry).blocks : []) {
           const blob = blobs.get(block.id);

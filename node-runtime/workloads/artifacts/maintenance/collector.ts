@@ -9,7 +9,7 @@ import { remove, scan, type Stored, unchanged } from "../layout.ts";
 import type { Links } from "../links.ts";
 import type { ArtifactMetrics } from "../metrics.ts";
 import type { ArtifactSettings } from "../settings.ts";
-import type { Commit, RepositoryLocks } from "../transactions.ts";
+import { type Commit, ensureRandom, type RepositoryLocks } from "../transactions.ts";
 import type { Uploads } from "../uploads.ts";
 import { findUnreachable } from "./reachability.ts";
 
@@ -67,9 +67,18 @@ export class Collector {
 
   async #expireUploads(report: CollectionReport): Promise<void> {
     const { store, uploads, settings, now } = this.#deps;
-    for await (const { suffix: id, value, revision } of scan(store, keys.upload())) {
-      if (now() - value.touchedAt < settings().collection.uploadTtl) continue;
-      if (await uploads.discard({ id, revision })) report.expired_uploads += 1;
+    const epoch = await ensureRandom(store, keys.epoch);
+    for await (const upload of scan(store, keys.upload())) {
+      const { key, suffix: id, value, revision } = upload;
+      let isExpired = false;
+      if (value.epoch !== epoch) {
+        // It may have become a blob after the restore point, which newer backups then still need.
+        const then = [remove(key), put(keys.garbage(id), { size: value.size, deletedAt: now() })];
+        isExpired = (await store.txn({ compare: [unchanged(key, upload)], then })).succeeded;
+      } else if (now() - value.touchedAt >= settings().collection.uploadTtl) {
+        isExpired = await uploads.discard({ id, revision });
+      }
+      report.expired_uploads += Number(isExpired);
     }
   }
 

@@ -2,23 +2,42 @@
 import { ApiProblem } from "../../../http/problem.ts";
 import type { WorkloadContext } from "../../workload.ts";
 import type { Topology } from "../blocks/topology.ts";
-import { keys, put, read } from "../layout.ts";
+import { decode, type DrainRecord, keys, put, read, type UploadRecord } from "../layout.ts";
+import type { ArtifactSettings } from "../settings.ts";
+
+interface DrainDeps extends Pick<WorkloadContext, "rawStore" | "now"> {
+  readonly topology: Topology;
+  readonly settings: () => ArtifactSettings;
+}
 
 /** A member stores blocks again if nobody has asked for its removal for this long. */
 const drainMilliseconds = 15 * 60_000;
 
 /** @throws ApiProblem `member-draining` until the other members have all blocks without this one; StoreError */
 export async function drainMember(
-  { rawStore: store, now }: Pick<WorkloadContext, "rawStore" | "now">,
-  topology: Topology,
+  { rawStore: store, topology, settings, now }: DrainDeps,
   nodeId: string,
 ): Promise<void> {
   const { members } = topology;
   if (members.length < 2 || !members.some((member) => member.nodeId === nodeId)) return;
-  if ((await store.range({ prefix: keys.blockLists, limit: 1, keysOnly: true })).entries.length === 0) return;
-  const previous = (await read(store, keys.draining(nodeId)))?.value;
-  const since = previous !== undefined && previous.until > now() ? previous.since : now();
-  await store.txn({ then: [put(keys.draining(nodeId), { since, until: now() + drainMilliseconds })] });
+  // The only copy of a block that an open request has written, and not listed yet, may be on this member.
+  const hasEarlierUploads = async (revision = Infinity): Promise<boolean> => {
+    if (topology.required > 1) return false;
+    const { entries } = await store.range({ prefix: keys.upload() });
+    const activeSince = now() - 2 * settings().idleTimeout;
+    return entries.some(
+      (entry) => entry.createRevision < revision && decode<UploadRecord>(entry).value.touchedAt > activeSince,
+    );
+  };
+  const { entries: lists } = await store.range({ prefix: keys.blockLists, limit: 1, keysOnly: true });
+  if (lists.length === 0 && !(await hasEarlierUploads())) return;
+  const marker = await store.get(keys.draining(nodeId));
+  const previous = marker && decode<DrainRecord>(marker).value;
+  // Changing `since` makes all members check their blocks again.
+  const isCurrent = previous !== null && previous.until > now() && !(await hasEarlierUploads(marker?.createRevision));
+  await store.txn({
+    then: [put(keys.draining(nodeId), { since: isCurrent ? previous.since : now(), until: now() + drainMilliseconds })],
+  });
   await topology.refresh("linearizable");
   const { active, signature } = topology;
   const waiting: string[] = [];

@@ -1,22 +1,25 @@
 /** Keeps this member's disk in line with the store: it fetches the blocks that it should have, and drops the others. */
 import { setTimeout as delay } from "node:timers/promises";
 import { Mutex } from "../../../common/mutex.ts";
-import { pagesWithPrefix } from "../../../store/pages.ts";
+import { getPrefixEnd } from "../../../store/keys.ts";
+import { pagesBetween } from "../../../store/pages.ts";
 import type { Entry } from "../../../store/store.ts";
 import type { WorkloadContext } from "../../workload.ts";
-import { type BlockRef, classOf, decodeBlockList, isLive, pathOf } from "../blocks/block.ts";
+import { type BlockRef, classOf, decodeBlockList, pathOf } from "../blocks/block.ts";
 import type { BlockDirectory } from "../blocks/directory.ts";
 import type { Peers } from "../blocks/peers.ts";
 import type { Replicas } from "../blocks/replicas.ts";
 import type { Topology } from "../blocks/topology.ts";
-import { keys, put, read, scan } from "../layout.ts";
-import { isKeptHere } from "../placement.ts";
+import { keys, put, read, remove, scan, type ScrubRecord } from "../layout.ts";
+import { isExpectedHere } from "../placement.ts";
 import type { ArtifactSettings } from "../settings.ts";
+import type { Repairer } from "./repairer.ts";
 
 interface ScrubberDeps extends Pick<WorkloadContext, "nodeId" | "rawStore" | "config" | "log" | "now"> {
   readonly settings: () => ArtifactSettings;
   readonly directory: BlockDirectory;
   readonly replicas: Replicas;
+  readonly repairer: Repairer;
   readonly topology: Topology;
   readonly peers: Pick<Peers, "hasIntactCopy">;
 }
@@ -33,73 +36,72 @@ export interface ScrubReport {
 /** The last copy of a new block is usually still on its way when the store lists it. */
 const settleMilliseconds = 1_000;
 const maxReportedBlobs = 100;
+/** A periodic scrub pauses this often, to store its position and to let more urgent repairs run. */
+const sliceMilliseconds = 10_000;
 
 export class Scrubber {
   readonly #deps: ScrubberDeps;
   readonly #mutex = new Mutex();
-  /** The blocks that could not be repaired, by path. */
-  readonly #missing = new Map<string, BlockRef>();
   #retryAt = 0;
-  /** The topology for which all blocks were last checked, and the one that was last reported as settled. */
+  /** The topology for which all blocks were last checked. */
   #checked: string | undefined;
-  #reported: string | undefined;
-  #scrubbedAt: number | undefined;
+  /** The value of `keys.settled`; null if it has been removed. */
+  #reported: string | null | undefined;
+  #record: ScrubRecord | undefined;
 
   constructor(deps: ScrubberDeps) {
     this.#deps = deps;
   }
 
   get missing(): number {
-    return this.#missing.size;
+    return this.#deps.repairer.missing.size;
   }
 
   /** Milliseconds since the next scrub was due. */
   get overdue(): number {
     const { enabled, interval } = this.#deps.settings().repair;
-    return enabled && this.#scrubbedAt !== undefined ? Math.max(0, this.#deps.now() - this.#scrubbedAt - interval) : 0;
+    return enabled && this.#record !== undefined
+      ? Math.max(0, this.#deps.now() - this.#record.finishedAt - interval)
+      : 0;
   }
 
-  /** Does whatever is due. @throws StoreError */
-  async tick(signal: AbortSignal): Promise<void> {
-    const { nodeId, rawStore, topology, settings, now } = this.#deps;
-    if (!settings().repair.enabled && !topology.isDraining) {
-      this.#checked = undefined;
-      return;
-    }
-    this.#scrubbedAt ??= (await read(rawStore, keys.scrubbedAt(nodeId)))?.value ?? 0;
-    if (this.#scrubbedAt === 0) await this.#recordScrub();
-    // Restoring missing copies is more urgent than verifying the existing ones.
-    if (this.#checked !== topology.signature) await this.run(false, signal);
-    else if (this.overdue > 0) await this.run(true, signal);
-    if (this.#missing.size > 0 && now() >= this.#retryAt) {
-      await this.#check([...this.#missing.values()], true, signal);
+  /** Does whatever is due. @returns 0 if there is more to do @throws StoreError */
+  async tick(signal: AbortSignal): Promise<0 | undefined> {
+    const { nodeId, rawStore, topology, repairer, settings, now } = this.#deps;
+    await repairer.publish();
+    if (!settings().repair.enabled && !topology.isDraining()) return (this.#checked = undefined);
+    this.#record ??= (await read(rawStore, keys.scrub(nodeId)))?.value;
+    if (this.#record === undefined) await this.#save({ finishedAt: now() });
+    // With few copies, a corrupted one must not count when a member leaves.
+    if (this.#checked !== topology.signature) await this.run(topology.isDraining() && topology.factor < 3, signal);
+    else if (this.overdue > 0) await this.#scrubSlice(signal);
+    if (this.missing > 0 && now() >= this.#retryAt) {
+      await this.#check(repairer.oldest, true, signal);
       this.#retryAt = now() + settings().failureDetection.interval;
     }
-    const checked = this.#checked;
-    if (this.#missing.size > 0 || checked === undefined || checked === this.#reported) return;
-    await rawStore.txn({ then: [put(keys.settled(nodeId), checked)] });
-    this.#reported = checked;
+    const settled = this.missing === 0 ? (this.#checked ?? null) : null;
+    const key = keys.settled(nodeId);
+    if (settled !== this.#reported) await rawStore.txn({ then: [settled === null ? remove(key) : put(key, settled)] });
+    this.#reported = settled;
+    return this.overdue > 0 ? 0 : undefined;
   }
 
   /** Checks all blocks. @param verify whether to read them, or only check that they exist @throws StoreError */
   run(verify: boolean, signal: AbortSignal): Promise<ScrubReport> {
     return this.#mutex.runExclusive(async () => {
-      const { rawStore, topology, log } = this.#deps;
+      const { topology, log, now } = this.#deps;
       const { signature } = topology;
       const report: ScrubReport = { blobs: 0, repaired: 0, missing: 0, damaged: [] };
       let previous: string | undefined;
-      for await (const { entries } of pagesWithPrefix(rawStore, keys.blockLists)) {
-        for (const entry of entries) {
-          const { id, blocks } = decodeBlockList(entry);
-          if (id !== previous) report.blobs += 1;
-          previous = id;
-          report.repaired += await this.#check(blocks, verify, signal);
-        }
+      for await (const { id, blocks } of this.#listFrom(keys.blockLists)) {
+        if (id !== previous) report.blobs += 1;
+        previous = id;
+        report.repaired += await this.#check(blocks, verify, signal);
       }
       this.#checked = signature;
-      if (verify) await this.#recordScrub();
-      Object.assign(report, { missing: this.#missing.size, damaged: await this.#findDamagedBlobs() });
-      if (report.missing > 0) log.error(report, "some blocks have no intact copy on any reachable member");
+      if (verify) await this.#save({ finishedAt: now() });
+      Object.assign(report, { missing: this.missing, damaged: await this.#findDamagedBlobs() });
+      if (report.missing > 0) log.error(report, "some blocks could not be repaired");
       else if (report.repaired > 0) log.info(report, "repaired blocks");
       return report;
     });
@@ -120,16 +122,30 @@ export class Scrubber {
     }
   }
 
-  async #recordScrub(): Promise<void> {
-    const { nodeId, rawStore, now } = this.#deps;
-    const time = now();
-    await rawStore.txn({ then: [put(keys.scrubbedAt(nodeId), time)] });
-    this.#scrubbedAt = time;
+  async #scrubSlice(signal: AbortSignal): Promise<void> {
+    const { finishedAt = 0, cursor = keys.blockLists } = this.#record ?? {};
+    const end = performance.now() + sliceMilliseconds;
+    for await (const { key, blocks } of this.#listFrom(cursor)) {
+      await this.#check(blocks, true, signal);
+      if (performance.now() > end) return this.#save({ finishedAt, cursor: `${key}\0` });
+    }
+    return this.#save({ finishedAt: this.#deps.now() });
+  }
+
+  async *#listFrom(start: string): AsyncGenerator<{ key: string; id: string; blocks: BlockRef[] }, void> {
+    for await (const { entries } of pagesBetween(this.#deps.rawStore, start, getPrefixEnd(keys.blockLists) ?? "")) {
+      for (const entry of entries) yield { key: entry.key, ...decodeBlockList(entry) };
+    }
+  }
+
+  async #save(record: ScrubRecord): Promise<void> {
+    await this.#deps.rawStore.txn({ then: [put(keys.scrub(this.#deps.nodeId), record)] });
+    this.#record = record;
   }
 
   /** @returns the number of repaired blocks */
   async #check(blocks: readonly BlockRef[], verify: boolean, signal: AbortSignal): Promise<number> {
-    const { directory, replicas, topology, config } = this.#deps;
+    const { directory, replicas, repairer, topology, config } = this.#deps;
     let repaired = 0;
     for (const [id, ofBlob] of Map.groupBy(blocks, (block) => block.id)) {
       const present = await directory.list(id);
@@ -137,34 +153,15 @@ export class Scrubber {
       for (const block of ofBlob) {
         signal.throwIfAborted();
         const isPresent = present.has(block.hash);
-        if (!isOwner || !isKeptHere(config(), classOf(id))) {
-          this.#missing.delete(pathOf(block));
+        if (!isOwner || !isExpectedHere(config(), classOf(id))) {
+          repairer.forget(block);
           if (isPresent && !isOwner) await this.#dropIfSurplus(block);
         } else if (!isPresent || (verify && (await replicas.readLocal(block)) === undefined)) {
-          if (await this.#repair(block)) repaired += 1;
-        } else if (verify) this.#missing.delete(pathOf(block));
+          if (await repairer.repair(block, signal)) repaired += 1;
+        } else if (verify) repairer.forget(block);
       }
     }
     return repaired;
-  }
-
-  async #repair(block: BlockRef): Promise<boolean> {
-    const { rawStore, replicas, log } = this.#deps;
-    const path = pathOf(block);
-    if (!(await isLive(rawStore, block.id))) {
-      this.#missing.delete(path);
-      return false;
-    }
-    try {
-      await replicas.repair(block);
-      this.#missing.delete(path);
-      return true;
-    } catch (error) {
-      if (this.#missing.size === 0)
-        log.warn({ err: (error as Error).cause ?? error, block: path }, "could not repair a block");
-      this.#missing.set(path, block);
-      return false;
-    }
   }
 
   /** With a stable topology, a member gives way only to members that rank higher, so two cannot rely on each other. */
@@ -177,7 +174,7 @@ export class Scrubber {
   }
 
   async #findDamagedBlobs(): Promise<string[]> {
-    const ids = new Set([...this.#missing.values()].map(({ id }) => id));
+    const ids = new Set([...this.#deps.repairer.missing.values()].map(({ id }) => id));
     const digests: string[] = [];
     if (ids.size === 0) return digests;
     for await (const { suffix, value } of scan(this.#deps.rawStore, keys.blobs)) {

@@ -2,9 +2,9 @@
 import type { AfterReplication, ReplicationBatch, WorkloadContext } from "../../workload.ts";
 import { type BlockRef, classOf, decodeBlockList, isIntact, isListed } from "../blocks/block.ts";
 import type { Blocks } from "../blocks/blocks.ts";
-import { blockUrl } from "../blocks/peers.ts";
+import { regionBlockUrl } from "../blocks/peers.ts";
 import { keys, put } from "../layout.ts";
-import { isKeptHere } from "../placement.ts";
+import { isExpectedHere } from "../placement.ts";
 
 type Context = Pick<WorkloadContext, "rawStore" | "config" | "now">;
 
@@ -17,8 +17,9 @@ export async function prepareReplica(
 ): Promise<AfterReplication> {
   const copy = async (block: BlockRef): Promise<void> => {
     // The regions may share a bucket, or an earlier attempt may have copied it.
-    if (await blocks.storage.has(block)) return;
-    const bytes = await download(`${blockUrl(block)}&from=cluster`);
+    if (await blocks.storage.has(block, false)) return;
+    const bytes = await download(regionBlockUrl(block));
+    // It is deleted, lost or not allowed there. Waiting would stall all replication; a scrub looks for it in other regions.
     if (bytes === undefined) return;
     if (!(await isIntact(block, bytes))) throw new Error(`the primary sent a corrupted block of ${block.id}`);
     await blocks.write(block, bytes);
@@ -28,7 +29,7 @@ export async function prepareReplica(
     .flatMap(([key, value]) =>
       key.startsWith(keys.blockLists) && value !== null ? decodeBlockList({ key, value }).blocks : [],
     )
-    .filter(({ id }) => isKeptHere(context.config(), classOf(id)));
+    .filter(({ id }) => isExpectedHere(context.config(), classOf(id)));
   for (let start = 0; start < wanted.length; start += concurrentDownloads) {
     await Promise.all(wanted.slice(start, start + concurrentDownloads).map(copy));
   }

@@ -5,7 +5,7 @@ import { z } from "zod";
 import { ApiProblem, problemResponses } from "../../../http/problem.ts";
 import { idPattern, isIntact, isLive } from "../blocks/block.ts";
 import { blocksPath, collect } from "../blocks/peers.ts";
-import { artifactProblem } from "../problems.ts";
+import { artifactProblem, hasCode } from "../problems.ts";
 import { readBody, type RouteDeps } from "./common.ts";
 import { base, tags } from "./schemas.ts";
 
@@ -83,9 +83,10 @@ function blockRoutes(parent: FastifyInstance, deps: RouteDeps): void {
       const bytes = await (query.from === undefined
         ? replicas.readLocal(block)
         : blocks.storage.read(block).catch(async (error: unknown) => {
-            throw (await isLive(rawStore, block.id))
-              ? error
-              : artifactProblem("blob-deleted", "the blob has been deleted");
+            const isGone = hasCode(error, "content-lost") || !(await isLive(rawStore, block.id));
+            throw isGone
+              ? artifactProblem("block-gone", "the block has been deleted, is lost, or is not stored here")
+              : error;
           }));
       if (bytes === undefined) throw artifactProblem("blob-not-found", "this node has no intact copy of the block");
       // Hijacked, because signing the response would hash it again.

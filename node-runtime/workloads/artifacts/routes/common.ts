@@ -12,6 +12,7 @@ import type { Links } from "../links.ts";
 import type { Collector } from "../maintenance/collector.ts";
 import type { Scrubber } from "../maintenance/scrubber.ts";
 import type { ArtifactMetrics } from "../metrics.ts";
+import type { Monitor } from "../monitor.ts";
 import { artifactProblem } from "../problems.ts";
 import type { ReadViews } from "../read-view.ts";
 import type { ArtifactSettings } from "../settings.ts";
@@ -24,6 +25,7 @@ export interface RouteDeps extends Pick<
 > {
   readonly settings: () => ArtifactSettings;
   readonly metrics: ArtifactMetrics;
+  readonly monitor: Monitor;
   readonly views: ReadViews;
   readonly blocks: Blocks;
   readonly replicas: Replicas;

@@ -3,7 +3,7 @@ import type { OutgoingHttpHeaders, ServerResponse } from "node:http";
 import type { FastifyReply, FastifyRequest } from "fastify";
 import type { BlobRef } from "../content.ts";
 import { parseRange } from "../input/range.ts";
-import { isKeptHere, placementDenied } from "../placement.ts";
+import { isAllowedHere, placementDenied } from "../placement.ts";
 import type { ReadView } from "../read-view.ts";
 import type { RouteDeps } from "./common.ts";
 
@@ -25,7 +25,7 @@ export async function sendBlob(
   reply: FastifyReply,
   { view, blob, ...download }: Download,
 ): Promise<void> {
-  if (!isKeptHere(config(), blob.class)) throw placementDenied(blob.class);
+  if (!isAllowedHere(config(), blob.class)) throw placementDenied(blob.class);
   const etag = `"${download.etag}"`;
   const { range: rangeHeader, "if-range": ifRange = etag, "if-none-match": ifNoneMatch } = request.headers;
   const respond = (status: number, headers?: OutgoingHttpHeaders): ServerResponse => {

@@ -2,9 +2,10 @@
 import type { FastifyInstance, FastifyReply, FastifyRequest } from "fastify";
 import { algorithmOf, matchesAny, parseDigest, parseName } from "../input/names.ts";
 import { parseContentRange } from "../input/range.ts";
-import { keys, read } from "../layout.ts";
+import { keys, type LinkRecord, read, type Stored } from "../layout.ts";
 import { acceptsClass, classOfRepository } from "../placement.ts";
 import { artifactProblem, blobNotFound } from "../problems.ts";
+import type { ReadView } from "../read-view.ts";
 import type { Body, Upload } from "../uploads.ts";
 import { authorize, mayRead, readBody, readConfig, type RouteDeps, transferConfig, writeConfig } from "./common.ts";
 import { sendBlob } from "./download.ts";
@@ -23,7 +24,7 @@ export function blobRoutes(app: FastifyInstance, deps: RouteDeps): void {
       const [name, digest] = [authorize(deps, request, "read"), parseDigest(request.params.digest)];
       const view = views.open(reply);
       const link = await read(view, keys.link(name, digest));
-      if (link === undefined || (request.method === "HEAD" && !(await renewLink(deps, view, link)))) {
+      if (link === undefined || (request.method === "HEAD" && !(await mayBeSkipped(deps, view, digest, link)))) {
         throw blobNotFound(name, digest);
       }
       // Ollama fails without a Location, even if the status is 200.
@@ -85,6 +86,16 @@ export function blobRoutes(app: FastifyInstance, deps: RouteDeps): void {
   });
 }
 
+/** A client does not upload a blob whose HEAD succeeds. For a lost blob, the upload is the repair. */
+async function mayBeSkipped(
+  deps: RouteDeps,
+  view: ReadView,
+  digest: string,
+  link: Stored<LinkRecord>,
+): Promise<boolean> {
+  return !(await deps.monitor.isLost(view, digest, link.value.class)) && renewLink(deps, view, link);
+}
+
 /** A path without a host is correct behind any proxy. */
 function blobHeaders(name: string, digest: string): Record<string, string> {
   return { location: `/v2/${name}/blobs/${digest}`, "docker-content-digest": digest };
@@ -122,5 +133,6 @@ async function mountBlob(
   const dataClass = classOfRepository(deps.config(), name);
   const source = await read(deps.store, keys.link(from, digest));
   if (source?.value.class !== dataClass || !acceptsClass(deps, dataClass)) return false;
+  if (await deps.monitor.isLost(deps.store, digest, dataClass)) return false;
   return (await deps.links.mount(name, digest, dataClass)) !== undefined;
 }

@@ -114,11 +114,7 @@ export function uploadRoutes(parent: FastifyInstance, deps: RouteDeps): void {
     },
     async (request, reply) => {
       const upload = await find(request);
-      const offset = Number(request.headers["upload-offset"]);
-      if (offset !== upload.size) {
-        const detail = `Upload-Offset is ${offset}, but the upload has ${upload.size} bytes`;
-        throw artifactProblem("upload-conflict", detail, { members: { offset: upload.size } });
-      }
+      requireOffset(request, upload);
       await uploads.append(upload, readBody(deps, request), { keepsPartial: true, algorithm: "sha256" });
       return describe(reply, upload);
     },
@@ -129,7 +125,7 @@ export function uploadRoutes(parent: FastifyInstance, deps: RouteDeps): void {
       config: transferConfig,
       schema: {
         ...{ tags, summary: "Complete an upload as a new version", params: uploadParams },
-        description: "Content-Type is that of the file. A body is appended first.",
+        description: "Content-Type is that of the file. A body is appended first, and needs Upload-Offset.",
         ...{
           querystring: fileQuery,
           headers: conditionHeaders,
@@ -141,7 +137,10 @@ export function uploadRoutes(parent: FastifyInstance, deps: RouteDeps): void {
       const upload = await find(request);
       const [name, { digest }] = [upload.repository, request.query];
       await checkCondition(request, name);
-      await uploads.append(upload, readBody(deps, request), { keepsPartial: false, algorithm: algorithmOf(digest) });
+      const body = readBody(deps, request);
+      // A repeated request would otherwise append its body twice.
+      if (body.length !== 0) requireOffset(request, upload);
+      await uploads.append(upload, body, { keepsPartial: false, algorithm: algorithmOf(digest) });
       return createVersion(deps, request, reply, {
         ...request.query,
         name,
@@ -165,6 +164,12 @@ export function uploadRoutes(parent: FastifyInstance, deps: RouteDeps): void {
       return reply.code(204).send(null);
     },
   );
+}
+
+function requireOffset({ headers }: FastifyRequest, { size }: Upload): void {
+  if (headers["upload-offset"] === String(size)) return;
+  const detail = `the upload has ${size} bytes, so a body needs the header Upload-Offset: ${size}`;
+  throw artifactProblem("upload-conflict", detail, { members: { offset: size } });
 }
 
 /** A file is stored as the manifest that `oras push` would create for it. */
