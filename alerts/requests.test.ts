@@ -45,7 +45,15 @@ test("excludes task claims from latency", () => {
     (route) => matches(clientRequests.route, route) && !matches(timedRequests("coordinator").route, route),
   );
   assert.deepEqual(timed.sort(), ["/api/tasks/claim", "/api/v1/tasks/claim"]);
-  assert.deepEqual(timedRequests("maif"), clientRequests);
+});
+
+test("excludes artifact transfers from latency, but not manifests and lists", () => {
+  const timed = ["/v2/:name/manifests/:reference", "/api/v1/artifacts", "/api/v1/artifacts/:name/-/versions"];
+  const transfers = ["/v2/:name/blobs/:digest", "/api/v1/artifacts/:name", "/api/v1/artifacts/-/scrub"];
+  assert.deepEqual(
+    [...timed, ...transfers].filter((route) => matches(timedRequests("maif").route, route)),
+    timed,
+  );
 });
 
 test("excludes model responses and forwarded requests from latency", () => {
