@@ -17,7 +17,7 @@ const pages = readdirSync(folder)
 /** The API operations of all systems, by path and method. */
 const api: Record<string, Record<string, unknown>> = Object.assign(
   {},
-  ...["openapi.json", "openapi-ollamamax.json", "openapi-grape.json"].map(
+  ...["openapi.json", "openapi-ollamamax.json", "openapi-grape.json", "openapi-maif.json"].map(
     (file) => (JSON.parse(readFileSync(join(docs, file), "utf8")) as { paths: Record<string, object> }).paths,
   ),
 ) as Record<string, Record<string, unknown>>;

@@ -1,6 +1,7 @@
 /** The test cases of all alerts. */
 import type { AlertGroup, KnownAlertKey } from "../alert-rules.ts";
 import type { CasesOf, RuleCases, WatchdogCases } from "./case.ts";
+import { artifactCases } from "../workloads/artifacts/testing/cases.ts";
 import { backupCases, drillCases } from "./cases/backups.ts";
 import { faultCases, faultToleranceCases } from "./cases/fault-tolerance.ts";
 import { inferenceCases } from "../workloads/inference/testing/request-cases.ts";
@@ -36,6 +37,7 @@ const groups: { readonly [Group in AlertGroup]: CasesOf<Group> } = {
   modelServers: modelServerCases,
   tasks: taskCases,
   vectors: vectorCases,
+  artifacts: artifactCases,
   loadBalancer: loadBalancerCases,
   watching: monitoringCases,
 };

@@ -1,11 +1,12 @@
 /** The registry of the workloads that have alerts. */
 import type { WorkloadName } from "@quorumkit/schema/internal/workloads.ts";
+import { artifacts } from "./artifacts/index.ts";
 import type { WorkloadAlerts } from "./definition.ts";
 import { inference } from "./inference/index.ts";
 import { tasks } from "./tasks/index.ts";
 import { vectors } from "./vectors/index.ts";
 
-const registry = { inference, tasks, vectors };
+const registry = { inference, tasks, vectors, artifacts };
 
 export const workloadAlerts: Readonly<Partial<Record<WorkloadName, WorkloadAlerts>>> = registry;
 

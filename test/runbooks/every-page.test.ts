@@ -39,8 +39,8 @@ const notFollowed: Readonly<Record<string, readonly string[]>> = {
   "has a workload that this cluster doesn't run": ["ModelServerRestarting", "ModelTransferFailing"],
 };
 
-/** Runbooks of other workloads, which inference.test.ts and vectors.test.ts cover. */
-const workloadPage = /^(?:Inference|Vector|Embedding|HighSearchLatency)/;
+/** Runbooks of other workloads, which inference.test.ts, vectors.test.ts and artifacts.test.ts cover. */
+const workloadPage = /^(?:Inference|Vector|Embedding|HighSearchLatency|Artifact)/;
 
 /** Commands for things that this cluster lacks, and commands that other files run. */
 const notHere = [
