@@ -1,4 +1,5 @@
 /** Renders the dashboards with data from live clusters under load: `node test/dashboards/render.ts [folder] [system]`. */
+import { randomBytes } from "node:crypto";
 import { join } from "node:path";
 import { setTimeout as delay } from "node:timers/promises";
 import { dashboardsFor } from "@quorumkit/dashboards";
@@ -12,10 +13,12 @@ import { draw } from "./render/draw.ts";
 /** Observation times in seconds: before the leader is stopped, while it is down, and afterwards. */
 const [before, gone, after] = [80, 12, 80];
 
-const [folder = join(import.meta.dirname, "../../docs/images/dashboards"), only] = process.argv.slice(2);
-for (const system of ["coordinator", "grape"] as const) if ((only ?? system) === system) await render(system);
+const systems = ["coordinator", "grape", "maif"] as const;
 
-async function render(system: "coordinator" | "grape"): Promise<void> {
+const [folder = join(import.meta.dirname, "../../docs/images/dashboards"), only] = process.argv.slice(2);
+for (const system of systems) if ((only ?? system) === system) await render(system);
+
+async function render(system: (typeof systems)[number]): Promise<void> {
   await using cleanup = new AsyncDisposableStack();
   const test = {
     after: (work: unknown) => {
@@ -31,6 +34,7 @@ async function render(system: "coordinator" | "grape"): Promise<void> {
     ...(isGrape && { nodes: { vectors: { dimension } } }),
   });
   if (isGrape) cleanup.use(startVectorLoad(observed));
+  if (system === "maif") cleanup.use(startArtifactLoad(observed));
   const { cluster, prometheus, clusterName, spec } = observed;
   const start = new Date();
   await delay(before * 1000);
@@ -42,7 +46,8 @@ async function render(system: "coordinator" | "grape"): Promise<void> {
   await delay(after * 1000);
   const shown = { start, end: new Date(), step: 2.5 };
   const all = dashboardsFor({ system, alerts: spec.observability.alerts, runbooks: runbookBase });
-  const dashboards = all.filter(({ uid }) => !isGrape || uid === "quorumkit-grape-vectors");
+  // The dashboards that all systems have are drawn once.
+  const dashboards = all.filter(({ uid }) => system === "coordinator" || /-(?:vectors|artifacts)$/.test(uid ?? ""));
   await draw({ dashboards, prometheus, cluster: clusterName, shown }, folder, (file, bytes) => {
     process.stdout.write(`${file}: ${Math.round(bytes / 1024)} KiB\n`);
   });
@@ -57,4 +62,16 @@ function startVectorLoad({ cluster }: ObservedCluster): Disposable {
     const [path, body] = round % 10 === 0 ? ["documents/batch", batchOf(round, 10)] : ["search", query];
     client?.send("POST", path, body).catch(() => undefined);
   }, 100);
+}
+
+/** Each second, pushes two files of 256 KiB to 20 repositories in turn, and pulls each file three times. */
+function startArtifactLoad({ balancer }: ObservedCluster): Disposable {
+  const pushAndPull = async (url: string): Promise<void> => {
+    await (await fetch(url, { method: "PUT", body: randomBytes(256 * 1024) })).arrayBuffer();
+    for (let pull = 0; pull < 3; pull += 1) await (await fetch(url)).arrayBuffer();
+  };
+  let round = 0;
+  return setInterval(() => {
+    pushAndPull(`${balancer.url}/api/v1/artifacts/builds/app-${(round += 1) % 20}`).catch(() => undefined);
+  }, 500);
 }

@@ -1,0 +1,195 @@
+/** The dashboard of the `artifacts` workload: traffic, capacity and the integrity of blocks. */
+import {
+  units,
+  type DashboardDefinition,
+  type DashboardContext,
+  type Query,
+  type Row,
+  type StatPanel,
+} from "../../definition.ts";
+import { stat, timeSeries } from "../../kit/panel-kinds.ts";
+import { maximum, minimum, rate, sum } from "../../kit/query.ts";
+import { badFrom, neutral, yesOrNo } from "../../kit/thresholds.ts";
+
+export function artifactsDashboard(context: DashboardContext): DashboardDefinition {
+  return {
+    name: "artifacts",
+    title: "Artifacts",
+    description: "Pushes and pulls, how much capacity is left, and whether every block has its copies.",
+    rows: [overviewRow(context), trafficRow(context), capacityRow(context), integrityRow(context)],
+  };
+}
+
+const bucketIsUsed = "The blocks are in a bucket.";
+
+function perNode(expression: string): Query[] {
+  return [{ expression: maximum(expression, "instance"), legend: "{{instance}}" }];
+}
+
+function overviewRow({ metrics: { artifacts }, select: { nodes } }: DashboardContext): Row {
+  // Every node reports the totals of the cluster.
+  const total = (metric: string, legend: string): Pick<StatPanel, "queries" | "thresholds" | "trend"> => ({
+    queries: [{ expression: maximum(nodes(metric)), legend }],
+    thresholds: neutral(),
+    trend: true,
+  });
+  return {
+    title: "Overview",
+    panels: [
+      stat("Repositories", {
+        description: "Repositories in the cluster.",
+        unit: units.count,
+        ...total(artifacts.repositories, "repositories"),
+      }),
+      stat("Blobs", {
+        description: "Distinct blobs. A blob that several repositories share counts once.",
+        unit: units.count,
+        ...total(artifacts.blobs, "blobs"),
+      }),
+      stat("Stored", {
+        description: "The size of the distinct blobs, without replicas.",
+        unit: units.bytes,
+        ...total(artifacts.storedBytes, "stored"),
+      }),
+      stat("Incomplete uploads", {
+        description: "Uploads that are running, or that a client may still resume.",
+        unit: units.count,
+        ...total(artifacts.uploads, "uploads"),
+      }),
+      stat("Replicas", {
+        description: "Whether every node reaches enough members for the replication factor.",
+        queries: [
+          {
+            expression: minimum(`${nodes(artifacts.replicasAvailable)} >= bool ${nodes(artifacts.replicasWanted)}`),
+            legend: "replicas",
+          },
+        ],
+        meanings: yesOrNo({ text: "degraded", color: "orange" }, { text: "healthy", color: "green" }),
+        alerts: ["ArtifactReplicasDegraded"],
+      }),
+      stat("Missing blocks", {
+        description: "Blocks that repair has not been able to restore, on the member that lacks the most.",
+        unit: units.count,
+        queries: [{ expression: maximum(nodes(artifacts.missingBlocks)), legend: "missing" }],
+        thresholds: badFrom(1),
+        mayBeEmpty: bucketIsUsed,
+        alerts: ["ArtifactBlocksMissing"],
+      }),
+    ],
+  };
+}
+
+function trafficRow({ metrics: { artifacts }, select: { chosen } }: DashboardContext): Row {
+  return {
+    title: "Traffic",
+    panels: [
+      timeSeries("Throughput", {
+        description: "Content that clients upload and download.",
+        unit: units.bytesPerSecond,
+        queries: [{ expression: sum(rate(chosen(artifacts.transferred)), "direction"), legend: "{{direction}}" }],
+      }),
+      timeSeries("Pushes", {
+        description: "Manifests and versions pushed per second, and rejected uploads by reason.",
+        unit: units.perSecond,
+        queries: [
+          { expression: sum(rate(chosen(artifacts.pushes))), legend: "pushed" },
+          { expression: sum(rate(chosen(artifacts.rejected)), "reason"), legend: "rejected: {{reason}}" },
+        ],
+      }),
+      timeSeries("Block reads", {
+        description: "Verified blocks per second, by source. Reads from a peer or the bucket use the network.",
+        unit: units.perSecond,
+        queries: [{ expression: sum(rate(chosen(artifacts.blockReads)), "source"), legend: "{{source}}" }],
+      }),
+    ],
+  };
+}
+
+function capacityRow({ metrics: { artifacts }, select: { nodes, chosen }, alerts }: DashboardContext): Row {
+  return {
+    title: "Capacity",
+    panels: [
+      timeSeries("Block disk", {
+        width: 6,
+        description: "The share of each member's block disk that is used or reserved. At 100%, uploads are rejected.",
+        unit: units.share,
+        minimum: 0,
+        maximum: 1,
+        queries: perNode(`1 - ${chosen(artifacts.diskFree)} / ${chosen(artifacts.diskSize)}`),
+        thresholds: badFrom(alerts.thresholds.diskUsage),
+        mayBeEmpty: bucketIsUsed,
+        alerts: ["ArtifactDiskSpace"],
+      }),
+      timeSeries("Stored and garbage", {
+        width: 6,
+        description: "Garbage is deleted content that waits for the grace period, a backup or a checkpoint.",
+        unit: units.bytes,
+        queries: [
+          { expression: maximum(nodes(artifacts.storedBytes)), legend: "stored" },
+          { expression: maximum(nodes(artifacts.garbageBytes)), legend: "garbage" },
+        ],
+      }),
+      timeSeries("Garbage collected", {
+        width: 6,
+        description: "Storage that each node releases per second.",
+        unit: units.bytesPerSecond,
+        queries: perNode(rate(chosen(artifacts.collectedBytes))),
+      }),
+      timeSeries("Cache usage", {
+        width: 6,
+        description: "Each node's block cache as a share of artifacts.cache_size. A full cache is normal.",
+        unit: units.share,
+        minimum: 0,
+        maximum: 1,
+        queries: perNode(`${chosen(artifacts.cacheBytes)} / (${chosen(artifacts.cacheLimit)} > 0)`),
+        mayBeEmpty: "No node has a cache.",
+      }),
+    ],
+  };
+}
+
+function integrityRow({ metrics: { artifacts }, select: { nodes, chosen } }: DashboardContext): Row {
+  return {
+    title: "Integrity",
+    panels: [
+      timeSeries("Copies of new blocks", {
+        width: 6,
+        description:
+          "The replication factor, and the copies that the node with the fewest reachable members can write.",
+        minimum: 0,
+        queries: [
+          { expression: maximum(nodes(artifacts.replicasWanted)), legend: "wanted" },
+          { expression: minimum(nodes(artifacts.replicasAvailable)), legend: "available" },
+        ],
+        alerts: ["ArtifactReplicasDegraded"],
+      }),
+      timeSeries("Corruption and repair", {
+        width: 6,
+        description: "Blocks per second that fail verification or are repaired. A member also repairs what it missed.",
+        unit: units.perSecond,
+        queries: [
+          { expression: sum(rate(chosen(artifacts.corrupted))), legend: "corrupted" },
+          { expression: sum(rate(chosen(artifacts.repaired))), legend: "repaired" },
+        ],
+        alerts: ["ArtifactBlocksCorrupted"],
+      }),
+      timeSeries("Storage errors", {
+        width: 6,
+        description: "Blocks per second that could not be read from any source, or stored with enough copies.",
+        unit: units.perSecond,
+        queries: [{ expression: sum(rate(chosen(artifacts.storageErrors)), "operation"), legend: "{{operation}}" }],
+        alerts: ["ArtifactStorageErrors"],
+      }),
+      timeSeries("Overdue maintenance", {
+        width: 6,
+        description: "How late garbage collection and the most delayed scrub are.",
+        unit: units.seconds,
+        queries: [
+          { expression: maximum(chosen(artifacts.scrubOverdue)), legend: "scrub" },
+          { expression: maximum(nodes(artifacts.collectionOverdue)), legend: "garbage collection" },
+        ],
+        alerts: ["ArtifactScrubOverdue", "ArtifactGarbageCollectionOverdue"],
+      }),
+    ],
+  };
+}
