@@ -42,7 +42,7 @@ export interface Health {
   uptime_seconds: number;
   phase: string;
   checks: Check[];
-  activity: Partial<TasksActivity & VectorsActivity>;
+  activity: Partial<TasksActivity & VectorsActivity & ArtifactsActivity>;
 }
 
 export interface VectorsActivity {
@@ -64,6 +64,31 @@ export interface VectorsActivity {
 export interface SearchResults {
   mode: string;
   results: { id: string; score: number; content: string | null; metadata: unknown }[];
+}
+
+export interface ArtifactsActivity {
+  repositories: number;
+  blobs: number;
+  stored_bytes: number;
+  uploads: number;
+}
+
+export interface Repository {
+  name: string;
+  updated_at: string;
+}
+
+export interface ArtifactVersion {
+  name: string;
+  version: number;
+  manifest: string;
+  media_type: string;
+  artifact_type: string | null;
+  size: number;
+  tags: string[];
+  created_at: string;
+  created_by: string | null;
+  file: { size: number; media_type: string; filename: string | null } | null;
 }
 
 export interface Status {

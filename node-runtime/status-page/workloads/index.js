@@ -1,4 +1,5 @@
 /** The panels of the workloads. To add one, create its folder, list it here, and add its section to index.html. */
+import { artifactsPanel } from "./artifacts/panel.js";
 import { inferencePanel } from "./inference/panel.js";
 import { tasksPanel } from "./tasks/panel.js";
 import { vectorsPanel } from "./vectors/panel.js";
@@ -24,4 +25,4 @@ import { vectorsPanel } from "./vectors/panel.js";
  */
 
 /** @type {readonly WorkloadPanel[]} */
-export const workloadPanels = [tasksPanel, inferencePanel, vectorsPanel];
+export const workloadPanels = [tasksPanel, inferencePanel, vectorsPanel, artifactsPanel];
