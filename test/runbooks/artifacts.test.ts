@@ -51,7 +51,7 @@ test("artifacts", async (t) => {
     await scrub("node-1");
   };
 
-  // This alert and the two with `stays` below end with their rate window, so they share one wait.
+  // Most of these alerts end with their rate window, so `stays` lets them share one wait at the end.
   await runner.follow({ alert: "ArtifactBlocksCorrupted", cause: () => corrupt(copies.slice(0, 1)), stays: true });
 
   await runner.follow({

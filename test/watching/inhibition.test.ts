@@ -97,6 +97,11 @@ test("inhibits the consequences of a notified alert, but not its causes or other
     alert("InferenceBackendDown", "warning", { cluster: "models", instance: "models-1", backend: "models-1/local" }),
     alert("InferenceErrors", "warning", { cluster: "models", operation: "chat" }),
     alert("ModelServerRestarting", "warning", { cluster: "models", instance: "models-1" }),
+    alert("DiskSpace", "warning", { cluster: "files", instance: "files-1" }),
+    alert("ArtifactDiskSpace", "warning", { cluster: "files", instance: "files-1" }),
+    alert("DiskSpace", "warning", { cluster: "files", instance: "files-2" }),
+    alert("ArtifactDiskSpace", "critical", { cluster: "files", instance: "files-2" }),
+    alert("ArtifactStorageErrors", "critical", { cluster: "files", operation: "write" }),
     alert("MaintenanceForgotten", "info"),
     alert("Watchdog", "none"),
   ];
@@ -116,9 +121,12 @@ test("inhibits the consequences of a notified alert, but not its causes or other
     const groups = messages.flatMap(({ alerts: sent }) =>
       sent.map(({ labels }) => `${labels.cluster} ${labels.severity}`),
     );
-    return Promise.resolve(new Set(groups).size >= 5 ? names : undefined);
+    return Promise.resolve(new Set(groups).size >= 7 ? names : undefined);
   });
   assert.deepEqual(told.sort(), [
+    "files ArtifactDiskSpace critical files-2",
+    "files DiskSpace warning files-1",
+    "files DiskSpace warning files-2",
     "models InferenceAllBackendsDown critical",
     "models ModelServerRestarting warning models-1",
     "orders DiskSpace critical orders-2",

@@ -15,7 +15,8 @@ export function artifactAlerts({ node, nodeIncrease, metrics: { artifacts }, inp
       description: "Blocks that {{ $labels.instance }} should store and has not been able to restore: {{ $value }}.",
     },
     "ArtifactReplicasDegraded/warning": {
-      expression: `min by (cluster) (${node(artifacts.replicasAvailable)} < ${node(artifacts.replicasWanted)})`,
+      // A bucket counts as one replica. ArtifactStorageErrors reports its outage.
+      expression: `min by (cluster) (${node(artifacts.replicasAvailable)} < (${node(artifacts.replicasWanted)} > 1))`,
       for: "15m",
       summary: "New artifacts in {{ $labels.cluster }} get too few copies",
       description: "The number of reachable members is {{ $value }}, which is below the replication factor.",
@@ -23,7 +24,7 @@ export function artifactAlerts({ node, nodeIncrease, metrics: { artifacts }, inp
     "ArtifactBlocksCorrupted/warning": {
       expression: `round(sum by (cluster, instance) (${nodeIncrease(artifacts.corrupted, {}, window("6h"))})) > 0`,
       summary: "Node {{ $labels.instance }} has found corrupted blocks",
-      description: "Copies that failed verification on {{ $labels.instance }} in the last 6 hours: {{ $value }}.",
+      description: "Failed block verifications on {{ $labels.instance }} in the last 6 hours: {{ $value }}.",
     },
     "ArtifactStorageErrors/critical": {
       expression: `sum by (cluster, operation) (rate(${node(artifacts.storageErrors, {}, window("5m"))})) > 0`,

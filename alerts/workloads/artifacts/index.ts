@@ -16,6 +16,14 @@ export const artifacts: WorkloadAlerts<typeof groups, never> = {
   ],
   inhibitions: [
     inhibit(["ClusterSizeReduced"], ["ArtifactReplicasDegraded"]),
+    // Each attempt to repair a lost block finds its corrupted copy again.
+    inhibit(["ArtifactBlocksMissing"], ["ArtifactBlocksCorrupted"], ["cluster", "instance"]),
+    // A write to a full disk also counts as a storage error.
+    {
+      sources: [matchAlerts("ArtifactDiskSpace"), 'severity="critical"'],
+      targets: [matchAlerts("ArtifactStorageErrors"), 'operation="write"'],
+      equal: ["cluster"],
+    },
     // By default, the blocks are on the disk of the data directory. Rejected uploads are always reported.
     {
       sources: [matchAlerts("DiskSpace")],

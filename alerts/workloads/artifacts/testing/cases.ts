@@ -4,9 +4,9 @@ import type { SeriesValues } from "../../../testing/sample.ts";
 export const artifactCases: CasesOf<"artifacts"> = ({ node, metrics: { artifacts } }) => {
   const labels = { instance: "orders-1" };
   const missing = (values: string): SeriesValues => ({ [node(artifacts.missingBlocks)]: values });
-  const replicas = (available: string): SeriesValues => ({
+  const replicas = (available: string, wanted = 3): SeriesValues => ({
     [node(artifacts.replicasAvailable)]: available,
-    [node(artifacts.replicasWanted)]: "3x30",
+    [node(artifacts.replicasWanted)]: `${wanted}x30`,
   });
   const corrupted = (values: string): SeriesValues => ({ [node(artifacts.corrupted)]: values });
   const failedWrites = (values: string): SeriesValues => ({
@@ -27,7 +27,10 @@ export const artifactCases: CasesOf<"artifacts"> = ({ node, metrics: { artifacts
     },
     "ArtifactReplicasDegraded/warning": {
       fires: [{ about: "a member stays down", series: replicas("2x30"), at: "20m", alerts: [{ value: "2" }] }],
-      silent: [{ about: "a rolling update takes ten minutes", series: replicas("2x10 3x20"), at: "20m" }],
+      silent: [
+        { about: "a rolling update takes ten minutes", series: replicas("2x10 3x20"), at: "20m" },
+        { about: "the bucket is down", series: replicas("0x30", 1), at: "20m" },
+      ],
     },
     "ArtifactBlocksCorrupted/warning": {
       fires: [
