@@ -46,7 +46,7 @@ test("pages and filters repositories, and shows their versions as text", async (
   await page.getByRole("button", { name: "models/tiny" }).click();
   assert.equal((await readColumn(page, "version", "11")).length, 10);
   const cells = await page.locator("#version-list td").allInnerTexts();
-  assert.deepEqual(cells.slice(0, 4), ["11", "v20", "8 B", filename]);
+  assert.deepEqual(cells.slice(0, 4), ["11", "v20", "8 B", `file: ${filename}`]);
   await page.locator("#version-next").click();
   assert.deepEqual(await readColumn(page, "version", "1"), ["1"]);
   await page.locator("#version-previous").click();

@@ -191,17 +191,12 @@ test("reports an unreachable node and recovers when it is back", async () => {
   await page.context().close();
 });
 
-test("shows no tasks for a workload that has none", async () => {
+test("shows only the panel of the node's own workload", async () => {
   await using node = await startNode({ system: "maif" });
   const { page, problems } = await openPage(browser, node.url);
   await expectText(page, "#subtitle", `system maif · cluster default · leader · version ${runtimeVersion}`);
-  await expectText(
-    page,
-    "#reasons li",
-    "workload artifacts is not available in this release; the node serves everything else",
-  );
-  await page.locator("#load").waitFor();
-  for (const id of ["tasks", "operations", "maintenance"])
+  await page.locator("#artifacts").waitFor();
+  for (const id of ["tasks", "operations", "maintenance", "inference", "vectors"])
     assert.equal(await page.locator(`#${id}`).isVisible(), false);
   assert.deepEqual(problems, []);
   await page.context().close();

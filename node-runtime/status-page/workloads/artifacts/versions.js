@@ -15,7 +15,8 @@ function isImage({ media_type: mediaType, artifact_type: artifactType }) {
 /** @param {Types & Pick<ArtifactVersion, "file">} version */
 export function describeType(version) {
   if (isImage(version)) return index.test(version.media_type) ? "image index" : "image";
-  return version.file?.filename ?? version.file?.media_type ?? version.artifact_type ?? version.media_type;
+  if (version.file !== null) return `file: ${version.file.filename ?? version.file.media_type}`;
+  return version.artifact_type ?? version.media_type;
 }
 
 /**
