@@ -16,7 +16,7 @@ export const artifacts: WorkloadAlerts<typeof groups, never> = {
   ],
   inhibitions: [
     inhibit(["ClusterSizeReduced"], ["ArtifactReplicasDegraded"]),
-    // Each attempt to repair a lost block finds its corrupted copy again.
+    // A block that cannot be repaired was usually found corrupted first.
     inhibit(["ArtifactBlocksMissing"], ["ArtifactBlocksCorrupted"], ["cluster", "instance"]),
     // A write to a full disk also counts as a storage error.
     {
