@@ -58,7 +58,10 @@ export class Monitor {
     gauge(definitions.uploads, () => this.#usage["uploads"]);
     gauge(definitions.missingBlocks, () => scrubber?.missing);
     gauge(definitions.replicasWanted, () => this.#replicas.wanted);
-    gauge(definitions.replicasAvailable, () => this.#replicas.available);
+    // A node that has not joined yet knows no members.
+    gauge(definitions.replicasAvailable, () =>
+      deps.topology.members.length === 0 ? undefined : this.#replicas.available,
+    );
     gauge(definitions.scrubOverdue, () => (scrubber?.overdue ?? 0) / 1000);
     gauge(definitions.collectionOverdue, () => this.#collectionOverdue / 1000);
     gauge(definitions.cacheBytes, () => cache?.bytes ?? 0);

@@ -115,7 +115,10 @@ test("20 clients read from a cold cache, and the bucket sends the blob once", as
   assert.deepEqual(new Set(copies), new Set([digest]));
   assert.equal(Math.floor(bucket.sentBytes / mebibyte), 256);
 
-  const second = cluster.setup(await addGateway(cluster));
+  // By default, a new node would list the first gateway as a member.
+  const { api, peer, client, p2p } = cluster.setup("node-1").ports;
+  const peers = [{ id: "node-1", host: "127.0.0.1", port: api, peer_port: peer, client_port: client, p2p_port: p2p }];
+  const second = cluster.setup(await addGateway(cluster, { cluster: { peers } }));
   await until("a second cache reads from the first", 30_000, async () => {
     const range = `bytes=${Math.floor(Math.random() * 64) * 4 * mebibyte}-`;
     await (await fetch(second.url + path, { headers: { range } })).body?.cancel();
