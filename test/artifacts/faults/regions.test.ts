@@ -6,9 +6,8 @@ import { readFile, writeFile } from "node:fs/promises";
 import { type AddressInfo, connect, createServer, type Socket } from "node:net";
 import { join } from "node:path";
 import { test, type TestContext } from "node:test";
-import { setTimeout as delay } from "node:timers/promises";
 import { until } from "../../support/until.ts";
-import { Client, type Config, fastCollection, findBlock, listFiles, SingleNode } from "../support.ts";
+import { Client, type Config, fastCollection, findBlock, listFiles, SingleNode, startBucket } from "../support.ts";
 
 const token = "the-admin-token-of-the-region-tests";
 
@@ -86,23 +85,23 @@ test("the link is cut at 20 points while 30 images are copied: the standby can s
   await west.start();
   await until("the standby has its first copy", 30_000, async () => (await listTags(west.client, "images"))[0]);
   await west.client.reject(421, "DENIED", "POST", "/v2/images/blobs/uploads/");
-  const counts: number[] = [];
-  for (let point = 0, pushed = 0; point < 20; point += 1) {
-    link.budget = 100_000 + Math.random() * 400_000;
-    while (pushed < 1.5 * (point + 1)) await east.client.pushImage("images", `v${pushed++}`, randomBytes(400_000));
-    for (let wait = 0; wait < 50 && link.budget > 0; wait += 1) await delay(100);
-    link.budget = 0;
+  let cutsDuringCopy = 0;
+  for (let point = 1, pushed = 0; point <= 20; point += 1) {
+    // Less than one image, so the link breaks between its blocks.
+    link.budget = 50_000 + Math.random() * 300_000;
+    while (pushed < 1.5 * point) await east.client.pushImage("images", `v${pushed++}`, randomBytes(400_000));
+    await until("the link breaks", 30_000, () => Promise.resolve(link.budget <= 0 || undefined));
     const tags = await listTags(west.client, "images");
     for (const tag of tags) await west.client.pull("images", tag);
-    counts.push(tags.length);
+    if (tags.length <= pushed) cutsDuringCopy += 1;
+    link.budget = Infinity;
+    await until(
+      "the standby catches up",
+      60_000,
+      async () => (await listTags(west.client, "images")).length > pushed || undefined,
+    );
   }
-  t.diagnostic(`tags at each cut: ${counts.join(" ")}`);
-  link.budget = Infinity;
-  await until(
-    "the standby has caught up",
-    60_000,
-    async () => (await listTags(west.client, "images")).length === 31 || undefined,
-  );
+  assert.equal(cutsDuringCopy, 20);
 
   const layer = randomBytes(10_000);
   await east.client.pushImage("deleted", "v1", layer);
@@ -122,6 +121,19 @@ test("the link is cut at 20 points while 30 images are copied: the standby can s
   await until("the old primary serves the new push", 60_000, async () =>
     east.client.pull("images", "after").then(() => true),
   );
+});
+
+test("regions that share a bucket store each block once", async (t) => {
+  const bucket = await startBucket(t);
+  const { east, west, untilWritable } = await createRegions(t, { artifacts: { storage: bucket.storage } });
+  await west.start();
+  await east.client.pushImage("shared", "v1", randomBytes(100_000));
+  await until("the standby serves it", 30_000, () => west.client.pull("shared", "v1").then(() => true));
+  await east.stop("SIGKILL");
+  await untilWritable(west);
+  await west.client.pushImage("shared", "v2", randomBytes(100_000));
+  await west.client.pull("shared", "v1");
+  assert.equal((await listFiles(bucket.directory)).length, 5, "one config, two layers and two manifests");
 });
 
 test("content stays in the regions that its placement names, also after a failover", async (t) => {
