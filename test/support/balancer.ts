@@ -9,7 +9,7 @@ import { nginxConfig } from "../../components/services/load-balancer/nginx-confi
 import { type MemberSetup, nodeCommand } from "./running-cluster.ts";
 import { startProgram, type RunningProgram } from "./prometheus.ts";
 import { ensureDebianPackages } from "./toolchain.ts";
-import { folderFor } from "./temporary.ts";
+import { temporaryFolder } from "./temporary.ts";
 
 /** Its local ports. The HTTP and HTTPS ports come from the spec. */
 export interface BalancerPorts {
@@ -37,7 +37,8 @@ export async function startBalancer(
   ports: BalancerPorts,
 ): Promise<RunningBalancer> {
   await ensureDebianPackages(["nginx"]);
-  const directory = folderFor(test);
+  const folder = temporaryFolder();
+  const directory = folder.path;
   const address = "127.0.0.1";
   const placement: Partial<BalancerLayout> = {
     listenAddress: address,
@@ -64,6 +65,11 @@ export async function startBalancer(
     args: ["balance", "--config", files.balancer],
     address: `${address}:${ports.status}`,
     ready: "/stub_status",
+  }).finally(() => {
+    // Hooks run in the order of registration, and the load balancer writes to this folder until it has stopped.
+    test.after(() => {
+      folder[Symbol.dispose]();
+    });
   });
   return {
     program,
