@@ -91,7 +91,7 @@ export const parts = {
   artifacts: {
     folders: ["node-runtime/workloads/artifacts"],
     needs: ["etcd", "versitygw", "ollama", "oras", "conformance"],
-    debian: ["nginx", "curl", "skopeo"],
+    debian: ["nginx", "curl", "skopeo", "docker.io", "containerd"],
   },
   // Chromium aborts all requests when the host gains a network interface, and other tests create them constantly.
   browser: { folders: ["node-runtime/status-page"], debian: ["chromium", "iproute2"], ownNetwork: true },
