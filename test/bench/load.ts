@@ -17,13 +17,15 @@ function uniqueValue(key: number): string {
 }
 
 await generate((url) => {
-  const { host, port } = new URL(url);
+  const { host, port, pathname } = new URL(url);
+  // An address with a path names one object in a registry. docker-registry requires Accept for an OCI manifest.
+  const pull = `GET ${pathname} HTTP/1.1\r\nhost: ${host}\r\naccept: application/vnd.oci.image.manifest.v1+json\r\n\r\n`;
   let connection: Connection | undefined;
   return (key, done) => {
     connection ??= new Connection(Number(port), (gone) => {
       if (gone === connection) connection = undefined;
     });
-    connection.send(formatRequest(key, host), {
+    connection.send(pathname === "/" ? formatRequest(key, host) : pull, {
       ended: ({ status, how }) => {
         done(status === 200 && how === "whole");
       },

@@ -3,10 +3,12 @@
  * tables, or one JSON document with --json.
  * - `--seconds N`: duration of each measurement (default 5).
  * - `--kills N`: number of leader kills (default 20).
- * - `--only lone-node|cluster|growth|inference|vectors|fault-tolerance|kubernetes|inference-soak`: runs one benchmark. `kubernetes`
- *   (needs root) and `inference-soak` (`--minutes N`, default 15) run only if selected. `fault-tolerance` takes 25 minutes.
+ * - `--only lone-node|cluster|growth|inference|vectors|artifacts|fault-tolerance|kubernetes|inference-soak`: runs one benchmark.
+ *   `kubernetes` (needs root) and `inference-soak` (`--minutes N`, default 15) run only if selected. `fault-tolerance` takes
+ *   25 minutes.
  * - `--targets direct,nginx,litellm,quorumkit`: the proxies that `inference` compares.
  * - `--datasets clustered,sentences,uniform,million`: the data for `vectors`. `million` runs only if selected.
+ * - `--gibibytes N`: the size of the file that `artifacts` streams to measure memory (default and maximum 10).
  * - `--program FILE`: another build of the node, such as an earlier release, for `lone-node`, `cluster` and `growth`.
  */
 import { mkdtempSync, rmSync } from "node:fs";
@@ -16,6 +18,7 @@ import { parseArgs } from "node:util";
 import { bundleRuntime } from "../../toolchain/release/bundle.ts";
 import { ensureEtcd } from "../support/toolchain.ts";
 import { describeSoak, soak } from "../inference/soak.ts";
+import { describeArtifacts, measureArtifacts } from "./artifacts/artifacts.ts";
 import { describeCluster, measureCluster } from "./cluster.ts";
 import { describeFaultTolerance, measureFaultTolerance } from "./fault-tolerance.ts";
 import { describeGrowth, measureGrowth } from "./growth.ts";
@@ -34,6 +37,7 @@ const { values } = parseArgs({
     minutes: { type: "string", default: "15" },
     targets: { type: "string", default: targetNames.join(",") },
     datasets: { type: "string", default: "clustered,sentences,uniform" },
+    gibibytes: { type: "string", default: "10" },
     only: { type: "string" },
     program: { type: "string" },
   },
@@ -82,6 +86,11 @@ if (values.only === undefined || values.only === "vectors") {
   const vectors = await measureVectors(values.datasets.split(","), seconds, program);
   report["vectors"] = vectors;
   if (!values.json) process.stdout.write(`${describeVectors(vectors)}\n`);
+}
+if (values.only === undefined || values.only === "artifacts") {
+  const artifacts = await measureArtifacts(seconds, Number(values.gibibytes), program);
+  report["artifacts"] = artifacts;
+  if (!values.json) process.stdout.write(`${describeArtifacts(artifacts)}\n`);
 }
 if (values.only === undefined || values.only === "fault-tolerance") {
   process.env["QUORUMKIT_ETCD"] ??= await ensureEtcd();

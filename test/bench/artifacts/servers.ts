@@ -1,0 +1,65 @@
+/** Starts the servers that the artifacts benchmark compares. Each stops with the `resources` that it is given. */
+import { writeFile } from "node:fs/promises";
+import { join } from "node:path";
+import { stringify } from "yaml";
+import { freePorts } from "../../support/ports.ts";
+import { createNodeSetup, spawnNode } from "../../support/running-cluster.ts";
+import { temporaryFolder } from "../../support/temporary.ts";
+import { ensureDebianPackages } from "../../support/toolchain.ts";
+import { until } from "../../support/until.ts";
+import { type S3Server, startS3Server } from "../../support/versitygw.ts";
+import { startProgram } from "../processes.ts";
+
+export const bucket = "artifacts";
+
+export interface Server {
+  url: string;
+  pid: number;
+}
+
+/** Starts a single node, on the filesystem or with its blocks in `s3`. */
+export async function startNode(resources: AsyncDisposableStack, program: string, s3?: S3Server): Promise<Server> {
+  const setup = await createNodeSetup({ system: "maif", artifacts: s3 === undefined ? {} : toS3Options(s3) });
+  resources.defer(setup.remove);
+  const node = await spawnNode({ ...setup, command: program });
+  resources.defer(async () => {
+    node.process.kill();
+    await node.ended;
+  });
+  return { url: setup.url, pid: node.process.pid ?? 0 };
+}
+
+function toS3Options({ url, owner }: S3Server): object {
+  const credentials = { access_key_id: owner.accessKeyId, secret_access_key: owner.secretAccessKey };
+  return {
+    // Half of one large blob, so that every read comes from the bucket and pays for filling the cache.
+    cache_size: "32Mi",
+    storage: { backend: "s3", s3: { bucket, endpoint: url, path_style: true, ...credentials } },
+  };
+}
+
+export async function startBucket(resources: AsyncDisposableStack): Promise<S3Server> {
+  const s3 = await startS3Server();
+  resources.defer(s3.stop);
+  await s3.createBucket(bucket);
+  return s3;
+}
+
+/** Starts Debian's docker-registry with the package's descriptor cache, but without authentication and request logs. */
+export async function startDockerRegistry(resources: AsyncDisposableStack): Promise<Server> {
+  await ensureDebianPackages(["docker-registry"]);
+  const { path } = resources.use(temporaryFolder());
+  const [port = 0] = await freePorts(1);
+  const config = {
+    version: 0.1,
+    log: { level: "error", accesslog: { disabled: true } },
+    storage: { filesystem: { rootdirectory: join(path, "data") }, cache: { blobdescriptor: "inmemory" } },
+    http: { addr: `127.0.0.1:${port}` },
+  };
+  await writeFile(join(path, "config.yml"), stringify(config));
+  const registry = startProgram(["docker-registry", "serve", join(path, "config.yml")], { log: join(path, "log") });
+  resources.defer(registry.stop);
+  const url = `http://127.0.0.1:${port}`;
+  await until("docker-registry responds", 10_000, async () => (await fetch(`${url}/v2/`)).ok || undefined);
+  return { url, pid: registry.process.pid ?? 0 };
+}
