@@ -10,7 +10,7 @@ export async function loadWorkload(
   config: NodeConfig,
 ): Promise<(context: () => Omit<WorkloadContext, "engine">) => WorkloadSlot> {
   const { engine: declared } = getWorkload(config.system);
-  const factory = await workloadModules.find(({ system }) => system === config.system)?.load();
+  const factory = await workloadModules.find(({ system }) => system === config.system)?.load(config);
   if (factory === undefined) throw new Error(`System ${config.system} has no module in node/workloads.ts.`);
   return (createContext) => {
     const context = createContext();

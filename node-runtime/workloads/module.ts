@@ -29,7 +29,7 @@ export type RestoreVerifier = (restored: RestoredData) => Promise<string>;
 export interface WorkloadModule {
   system: SystemName;
   /** Only nodes of this system call it. The other workloads would cost them memory and a tenth of their start time. */
-  load: () => Promise<(context: WorkloadContext) => Workload>;
+  load: (config: NodeConfig) => Promise<(context: WorkloadContext) => Workload>;
   /** The OpenAPI tags of its routes. */
   apiTags?: readonly { name: string; description: string }[];
   commands?: readonly WorkloadCommand[];

@@ -1,8 +1,9 @@
-/** Reads the content of blobs, one verified block at a time. */
+/** Reads the content of blobs, one verified block at a time. Each is valid only until the next one is requested. */
 import { LRUCache } from "lru-cache";
 import { pagesWithPrefix } from "../../store/pages.ts";
 import { type BlockRef, listBlocks } from "./blocks/block.ts";
-import type { Blocks } from "./blocks/blocks.ts";
+import type { Blocks, Lease } from "./blocks/blocks.ts";
+import { maxUnpooledBytes, recycle } from "./blocks/pool.ts";
 import type { ByteRange } from "./input/range.ts";
 import { type DataClass, keys, read, type Reader } from "./layout.ts";
 import { artifactProblem, storageUnavailable } from "./problems.ts";
@@ -15,7 +16,7 @@ export interface BlobRef {
 }
 
 /** Manifests and configs are small, and are read far more often than layers. */
-const smallBlobBytes = 128 * 1024;
+const smallBlobBytes = maxUnpooledBytes;
 const smallBlobCacheBytes = 16 * 1024 * 1024;
 const blockListCacheBytes = 8 * 1024 * 1024;
 const entryOverhead = 300;
@@ -45,7 +46,7 @@ export class Content {
     const { id, size } = record.value;
     const list = this.#blockLists.get(id) ?? (await readBlockList(store, id, size));
     this.#blockLists.set(id, list);
-    const fetch = (block: BlockRef): Promise<Buffer> => this.#blocks.read(block);
+    const fetch = (block: BlockRef): Promise<Lease> => this.#blocks.read(block);
     for await (const { block, bytes } of this.#readAhead(listBlocks(id, list, range), fetch)) {
       if (block.size === size && size <= smallBlobBytes) this.#small.set(blob.digest, bytes);
       yield bytes.subarray(Math.max(0, range.start - block.offset), range.end - block.offset);
@@ -55,29 +56,42 @@ export class Content {
   /** Reads a whole blob or upload, bypassing all caches. @throws ApiProblem, StoreError */
   async *readStored(store: Reader, id: string, size: number): AsyncGenerator<Buffer, void> {
     const blocks = listBlocks(id, await readBlockList(store, id, size), { start: 0, end: size });
-    for await (const { bytes } of this.#readAhead(blocks, (block) => this.#blocks.storage.read(block))) yield bytes;
+    const fetch = async (block: BlockRef): Promise<Lease> => {
+      const bytes = await this.#blocks.storage.read(block);
+      return { bytes, release: recycle.bind(undefined, bytes) };
+    };
+    for await (const { bytes } of this.#readAhead(blocks, fetch)) yield bytes;
   }
 
   async *#readAhead<Block extends BlockRef>(
     blocks: Iterable<Block>,
-    fetch: (block: Block) => Promise<Buffer>,
+    fetch: (block: Block) => Promise<Lease>,
   ): AsyncGenerator<{ block: Block; bytes: Buffer }, void> {
-    const queue: Promise<{ block: Block; bytes: Buffer }>[] = [];
+    const queue: Promise<Lease & { block: Block }>[] = [];
     this.#readers += 1;
     try {
       for (const block of blocks) {
-        const fetching = fetch(block).then((bytes) => ({ block, bytes }));
+        const fetching = fetch(block).then((lease) => ({ ...lease, block }));
         // The error is thrown when it is this block's turn.
         fetching.catch(() => undefined);
         queue.push(fetching);
         const budget = Math.min(readAheadBytes.each, readAheadBytes.all / this.#readers);
         const due = queue.length - Math.min(8, Math.floor(budget / block.size));
-        for (const next of queue.splice(0, due)) yield await next;
+        yield* lend(queue.splice(0, due));
       }
-      for (const next of queue) yield await next;
+      yield* lend(queue);
     } finally {
       this.#readers -= 1;
     }
+  }
+}
+
+/** A consumer that stops early may still be writing the block, so that one is not released. */
+async function* lend<Item extends Lease>(leases: readonly Promise<Item>[]): AsyncGenerator<Item, void> {
+  for (const next of leases) {
+    const lease = await next;
+    yield lease;
+    lease.release();
   }
 }
 

@@ -9,7 +9,7 @@ import type { Workload, WorkloadContext } from "../workload.ts";
 import { Admission } from "./admission.ts";
 import type { BlockRef } from "./blocks/block.ts";
 import { Blocks } from "./blocks/blocks.ts";
-import { Bucket } from "./blocks/bucket.ts";
+import type { Bucket } from "./blocks/bucket.ts";
 import { BlockCache } from "./blocks/cache.ts";
 import { BlockDirectory } from "./blocks/directory.ts";
 import { Peers } from "./blocks/peers.ts";
@@ -41,7 +41,8 @@ const pollMilliseconds = 1_000;
 /** Asking a cache node that lacks the block costs a round trip. */
 const maxCachePeers = 2;
 
-export function createArtifactsWorkload(context: WorkloadContext): Workload {
+/** @param BucketClass only with the backend s3 */
+export function createArtifactsWorkload(context: WorkloadContext, BucketClass: typeof Bucket | undefined): Workload {
   const { store, cluster, log } = context;
   const settings = liveSettings(context.config, artifactSettings);
   const { isGateway, storesOriginals, storage: options } = settings();
@@ -52,7 +53,7 @@ export function createArtifactsWorkload(context: WorkloadContext): Workload {
   const directory = storesOriginals ? files : undefined;
   const cacheLimit = (): number => (isAllowedHere(context.config(), "cached") ? settings().cacheSize : 0);
   const cache = storesOriginals ? undefined : new BlockCache(files, cacheLimit);
-  const bucket = options.backend === "s3" ? new Bucket(options.s3, metrics) : undefined;
+  const bucket = BucketClass && new BucketClass(options.s3, metrics);
   const onUnreadable = (block: BlockRef, error: unknown): void => {
     repairer.note(block, error);
   };

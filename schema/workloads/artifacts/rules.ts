@@ -6,7 +6,7 @@ import type { SharedConfig } from "../../sections.ts";
 const placementOptions = ["sensitiveData", "publicData", "cachedData", "complianceData"] as const;
 
 /** `nearest_cluster` is always true, because a region reads only its own copies. */
-export function isRestricted(placement: string): boolean {
+function isRestricted(placement: string): boolean {
   return placement !== "anywhere" && placement !== "nearest_cluster";
 }
 

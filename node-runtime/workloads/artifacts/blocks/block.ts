@@ -1,5 +1,5 @@
 /** Blocks: the parts of a blob, each stored under the blob's ID and its own SHA-256. */
-import { hash, randomBytes, subtle } from "node:crypto";
+import { createCipheriv, hash, randomBytes, subtle } from "node:crypto";
 import type { Entry, Store } from "../../../store/store.ts";
 import { type DataClass, keys } from "../layout.ts";
 
@@ -8,13 +8,15 @@ export interface BlockRef {
   /** SHA-256 in hex. */
   readonly hash: string;
   readonly size: number;
+  /** From {@link computeMac}. Without it, verification uses the hash. */
+  readonly mac?: Buffer;
 }
 
 /** Where the durable copies of blocks are. Every method throws ApiProblem if the storage is unavailable. */
 export interface BlockStorage {
-  /** The result is verified. */
+  /** The result is verified, and belongs to the caller. */
   read(block: BlockRef): Promise<Buffer>;
-  /** Resolves when the block is durable. */
+  /** Resolves when the block is durable. It takes over the bytes, and recycles them. */
   write(block: BlockRef, bytes: Buffer): Promise<void>;
   /** Whether the block is as durable as after a write. @param verify whether a listing is not proof enough */
   has(block: BlockRef, verify: boolean): Promise<boolean>;
@@ -49,19 +51,31 @@ export async function hashBlock(bytes: Buffer): Promise<string> {
   return Buffer.from(await subtle.digest("SHA-256", bytes as Buffer<ArrayBuffer>)).toString("hex");
 }
 
-export async function isIntact(block: BlockRef, bytes: Buffer): Promise<boolean> {
-  return bytes.length === block.size && (await hashBlock(bytes)) === block.hash;
+/**
+ * Returns a GMAC key followed by its tag. GMAC costs a third of SHA-256, and someone who can change a file or an object
+ * cannot forge it either, because the key is only in the store.
+ */
+export function computeMac(bytes: Buffer, key: Buffer = randomBytes(16)): Buffer {
+  const cipher = createCipheriv("aes-128-gcm", key, Buffer.alloc(12)).setAAD(bytes);
+  cipher.final();
+  return Buffer.concat([key, cipher.getAuthTag()]);
 }
 
-// A list of blocks is the base64 of 36 bytes for each block: its SHA-256, and its size in big-endian order.
+export async function isIntact({ size, hash: expected, mac }: BlockRef, bytes: Buffer): Promise<boolean> {
+  if (bytes.length !== size) return false;
+  return mac === undefined ? (await hashBlock(bytes)) === expected : computeMac(bytes, mac.subarray(0, 16)).equals(mac);
+}
 
-const entryBytes = 36;
+// A list of blocks is the base64 of 68 bytes for each block: its SHA-256, its size in big-endian order, and its MAC.
 
-export function encodeBlockList(blocks: readonly BlockRef[]): string {
+const entryBytes = 68;
+
+export function encodeBlockList(blocks: readonly Required<BlockRef>[]): string {
   const list = Buffer.alloc(blocks.length * entryBytes);
   for (const [index, block] of blocks.entries()) {
     list.write(block.hash, index * entryBytes, "hex");
     list.writeUInt32BE(block.size, index * entryBytes + 32);
+    list.set(block.mac, index * entryBytes + 36);
   }
   return list.toString("base64");
 }
@@ -74,7 +88,9 @@ export function* listBlocks(
 ): Generator<BlockRef & { offset: number }, void> {
   for (let at = 0, offset = 0; at < list.length && offset < end; at += entryBytes) {
     const size = list.readUInt32BE(at + 32);
-    if (offset + size > start) yield { id, hash: list.toString("hex", at, at + 32), size, offset };
+    if (offset + size > start) {
+      yield { id, hash: list.toString("hex", at, at + 32), size, mac: list.subarray(at + 36, at + entryBytes), offset };
+    }
     offset += size;
   }
 }

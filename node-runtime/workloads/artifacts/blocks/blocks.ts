@@ -2,6 +2,7 @@
 import type { ArtifactMetrics } from "../metrics.ts";
 import { type BlockRef, type BlockStorage, isIntact, pathOf } from "./block.ts";
 import type { BlockCache } from "./cache.ts";
+import { recycle } from "./pool.ts";
 
 interface BlocksDeps {
   readonly storage: BlockStorage;
@@ -11,31 +12,39 @@ interface BlocksDeps {
   readonly metrics: ArtifactMetrics;
 }
 
+/** A verified block, which other readers may share. */
+export interface Lease {
+  readonly bytes: Buffer;
+  /** Call it at most once, when nothing uses the bytes any more. */
+  readonly release: () => void;
+}
+
+interface Fetch {
+  readonly bytes: Promise<Buffer>;
+  /** The readers, and the fetch itself until it has filled the cache. */
+  users: number;
+}
+
 export class Blocks {
   readonly storage: BlockStorage;
   readonly #deps: BlocksDeps;
   /** Concurrent readers share one fetch, until the cache has the block. */
-  readonly #fetches = new Map<string, Promise<Buffer>>();
+  readonly #fetches = new Map<string, Fetch>();
 
   constructor(deps: BlocksDeps) {
     this.storage = deps.storage;
     this.#deps = deps;
   }
 
-  /** The result is verified, and shared: do not modify it. @throws ApiProblem */
-  read(block: BlockRef): Promise<Buffer> {
-    const path = pathOf(block);
-    const running = this.#fetches.get(path);
-    if (running !== undefined) return running;
-    const { promise, resolve, reject } = Promise.withResolvers<Buffer>();
-    this.#fetches.set(path, promise);
-    void this.#fetch(block, resolve)
-      .catch((error: unknown) => {
-        this.#deps.metrics.storageErrors.read.inc();
-        reject(error);
-      })
-      .finally(() => this.#fetches.delete(path));
-    return promise;
+  /** @throws ApiProblem */
+  async read(block: BlockRef): Promise<Lease> {
+    const fetch = this.#fetches.get(pathOf(block)) ?? this.#startFetch(block);
+    fetch.users += 1;
+    const bytes = await fetch.bytes;
+    const release = (): void => {
+      if ((fetch.users -= 1) === 0) recycle(bytes);
+    };
+    return { bytes, release };
   }
 
   /** @throws ApiProblem */
@@ -48,19 +57,39 @@ export class Blocks {
     }
   }
 
-  async #fetch(block: BlockRef, deliver: (bytes: Buffer) => void): Promise<void> {
+  #startFetch(block: BlockRef): Fetch {
+    const path = pathOf(block);
+    const { promise, resolve, reject } = Promise.withResolvers<Buffer>();
+    const fetch = { bytes: promise, users: 1 };
+    this.#fetches.set(path, fetch);
+    this.#fetch(block, resolve).then(
+      (bytes) => {
+        this.#fetches.delete(path);
+        if ((fetch.users -= 1) === 0) recycle(bytes);
+      },
+      (error: unknown) => {
+        this.#fetches.delete(path);
+        this.#deps.metrics.storageErrors.read.inc();
+        reject(error);
+      },
+    );
+    return fetch;
+  }
+
+  async #fetch(block: BlockRef, deliver: (bytes: Buffer) => void): Promise<Buffer> {
     const { cache, metrics } = this.#deps;
     const cached = await cache?.get(block);
     if (Buffer.isBuffer(cached)) {
       metrics.blockReads.cache.inc();
       deliver(cached);
-      return;
+      return cached;
     }
     if (cached === "corrupted") metrics.corrupted.inc();
     const bytes = (await this.#readOverP2p(block)) ?? (await this.storage.read(block));
     if (cached === "corrupted") metrics.repaired.inc();
     deliver(bytes);
     await cache?.add(block, bytes);
+    return bytes;
   }
 
   async #readOverP2p(block: BlockRef): Promise<Buffer | undefined> {

@@ -9,6 +9,7 @@ import { artifactProblem, contentLost, hasCode, storageUnavailable } from "../pr
 import type { ArtifactSettings } from "../settings.ts";
 import { type BlockRef, type BlockStorage, folderOf, isIntact, pathOf } from "./block.ts";
 import { collect } from "./peers.ts";
+import { recycle } from "./pool.ts";
 
 const owner: StoreOwner = {
   name: "artifact",
@@ -72,13 +73,17 @@ export class Bucket implements BlockStorage {
       { step: "build" },
     );
     await this.#client.run(`writing ${path}`, () => this.#client.s3.send(command));
+    recycle(bytes);
   }
 
   has(block: BlockRef, verify: boolean): Promise<boolean> {
     const path = pathOf(block);
     return this.#client.run(`reading ${path}`, async () => {
       try {
-        if (verify) return (await this.read(block)).length === block.size;
+        if (verify)
+          return await this.read(block)
+            .then(recycle)
+            .then(() => true);
         const { ContentLength } = await this.#client.s3.send(new HeadObjectCommand(this.#client.address(path)));
         return ContentLength === block.size;
       } catch (error) {

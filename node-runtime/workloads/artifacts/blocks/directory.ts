@@ -4,6 +4,7 @@ import { mkdir, open, readdir, rename, rm, rmdir, statfs } from "node:fs/promise
 import { dirname, join } from "node:path";
 import { ignoreMissing, syncDirectories } from "../../../common/files.ts";
 import { type BlockRef, folderOf, pathOf } from "./block.ts";
+import { allocate } from "./pool.ts";
 
 /** The store may share the disk, and must not run out of space because of blocks. */
 const reserve = { share: 0.05, maxBytes: 1024 ** 3 };
@@ -76,7 +77,7 @@ export class BlockDirectory {
 /** Reads one byte more than expected if there is one, so that verification notices a file that has grown. */
 export async function readUpTo(path: string, size: number): Promise<Buffer> {
   await using file = await open(path);
-  const bytes = Buffer.allocUnsafeSlow(size + 1);
+  const bytes = allocate(size + 1);
   let length = 0;
   while (length < size) {
     const { bytesRead } = await file.read(bytes, length, bytes.length - length, length);

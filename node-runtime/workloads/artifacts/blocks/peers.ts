@@ -10,6 +10,7 @@ import type { ClusterNode, WorkloadContext } from "../../workload.ts";
 import { diskFull } from "../problems.ts";
 import { type BlockRef, folderOf } from "./block.ts";
 import { readUpTo } from "./directory.ts";
+import { allocate } from "./pool.ts";
 
 export const blocksPath = "/api/v1/artifacts/-/blocks";
 
@@ -30,7 +31,7 @@ const p2pMilliseconds = 10_000;
 
 /** Reads a body into one buffer. A longer body is cut off after one extra byte, which fails verification. */
 export async function collect(body: AsyncIterable<Buffer> | Iterable<Buffer>, size: number): Promise<Buffer> {
-  const bytes = Buffer.allocUnsafeSlow(size + 1);
+  const bytes = allocate(size + 1);
   let length = 0;
   for await (const chunk of body) {
     length += chunk.copy(bytes, length);

@@ -9,6 +9,7 @@ import { contentLost, diskFull, hasCode, storageUnavailable } from "../problems.
 import { type BlockRef, type BlockStorage, classOf, isIntact, pathOf } from "./block.ts";
 import type { BlockDirectory } from "./directory.ts";
 import type { Peers } from "./peers.ts";
+import { recycle } from "./pool.ts";
 import type { Topology } from "./topology.ts";
 
 interface ReplicaDeps extends Pick<WorkloadContext, "config"> {
@@ -47,7 +48,7 @@ export class Replicas implements BlockStorage {
       this.#deps.onUnreadable(block, error);
       throw error;
     });
-    await this.repair(block, () => Promise.resolve(bytes)).catch((error: unknown) => {
+    await this.repair(block, bytes).catch((error: unknown) => {
       log.warn({ err: error, block: pathOf(block) }, "could not repair a block");
     });
     return bytes;
@@ -70,10 +71,18 @@ export class Replicas implements BlockStorage {
     return undefined;
   }
 
-  /** @param fetch returns verified bytes. Default: from the other members */
-  async repair(block: BlockRef, fetch = (): Promise<Buffer> => this.#readFromPeers(block)): Promise<void> {
+  async hasLocal(block: BlockRef): Promise<boolean> {
+    const bytes = await this.readLocal(block);
+    if (bytes !== undefined) recycle(bytes);
+    return bytes !== undefined;
+  }
+
+  /** @param replacement verified bytes. Default: those of another member */
+  async repair(block: BlockRef, replacement?: Buffer): Promise<void> {
     await this.#admit(block);
-    await this.writeLocal(block, await fetch());
+    const bytes = replacement ?? (await this.#readFromPeers(block));
+    await this.writeLocal(block, bytes);
+    if (replacement === undefined) recycle(bytes);
     this.#corrupted.delete(pathOf(block));
     this.#deps.metrics.repaired.inc();
   }
@@ -121,6 +130,7 @@ export class Replicas implements BlockStorage {
     const storeCopies = async (): Promise<void> => {
       await Promise.all(Array.from({ length: factor }, () => storeCopy(prompt)));
       await Promise.all(Array.from({ length: Math.max(0, required - copies) }, () => storeCopy(lagging)));
+      recycle(bytes);
       if (copies >= required) return;
       const detail = `only ${copies} of the ${required} required members could store the content`;
       const full = failures.find((error) => hasCode(error, "insufficient-storage"));
@@ -137,7 +147,7 @@ export class Replicas implements BlockStorage {
     let needed = topology.required;
     const ask = async (node: ClusterNode): Promise<void> => {
       const hasCopy = topology.isSelf(node)
-        ? (await this.readLocal(block)) !== undefined
+        ? await this.hasLocal(block)
         : await peers.hasIntactCopy(node, block).catch(() => false);
       if (hasCopy && (needed -= 1) === 0) resolve(true);
     };

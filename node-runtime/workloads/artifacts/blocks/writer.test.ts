@@ -16,6 +16,9 @@ test("any chunks become blocks from which any range can be read back", async () 
         const files = new Map<string, Buffer>();
         const write = async (block: BlockRef, bytes: Buffer): Promise<void> => {
           assert.ok(bytes.length <= blockSize && (await isIntact(block, bytes)));
+          const { mac, ...withoutMac } = block;
+          const flipped = Buffer.from(bytes.map((byte, index) => (index === start % bytes.length ? byte ^ 1 : byte)));
+          assert.ok(mac !== undefined && !(await isIntact(block, flipped)) && !(await isIntact(withoutMac, flipped)));
           files.set(block.hash, bytes);
         };
         const writer = new BlockWriter("id", { write }, blockSize);

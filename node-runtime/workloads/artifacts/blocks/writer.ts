@@ -1,24 +1,27 @@
 /** Cuts a stream into blocks and stores them, while the next ones are still arriving. */
-import { type BlockRef, hashBlock } from "./block.ts";
+import { type BlockRef, computeMac, hashBlock } from "./block.ts";
 import type { Blocks } from "./blocks.ts";
+import { allocate, maxUnpooledBytes, recycle } from "./pool.ts";
 
 /** While all uploads together buffer more than this, each uses small blocks and one write at a time. */
 const pressureBytes = 64 * 1024 * 1024;
 const smallBlockBytes = 1024 * 1024;
 const concurrentWriteBytes = 12 * 1024 * 1024;
 
+const empty = Buffer.alloc(0);
 let bufferedByAll = 0;
 
 export class BlockWriter {
   readonly #id: string;
   readonly #blocks: Pick<Blocks, "write">;
   readonly #blockSize: number;
-  #chunks: Buffer[] = [];
+  /** The incomplete block is its first `#length` bytes. */
+  #buffer: Buffer = empty;
   #length = 0;
   /** Oldest first. */
-  readonly #writes: Promise<BlockRef>[] = [];
+  readonly #writes: Promise<Required<BlockRef>>[] = [];
   /** The blocks that are durable, in order. The caller removes those that it has recorded. */
-  readonly stored: BlockRef[] = [];
+  readonly stored: Required<BlockRef>[] = [];
 
   constructor(id: string, blocks: Pick<Blocks, "write">, blockSize: number) {
     this.#id = id;
@@ -32,8 +35,8 @@ export class BlockWriter {
       const isUnderPressure = bufferedByAll > pressureBytes;
       const limit = isUnderPressure ? Math.min(this.#blockSize, smallBlockBytes) : this.#blockSize;
       const part = rest.subarray(0, Math.max(0, limit - this.#length));
-      this.#chunks.push(part);
-      this.#length += part.length;
+      if (this.#length + part.length > this.#buffer.length) this.#grow(this.#length + part.length, limit);
+      this.#length += part.copy(this.#buffer, this.#length);
       bufferedByAll += part.length;
       rest = rest.subarray(part.length);
       if (this.#length < limit) return;
@@ -51,21 +54,29 @@ export class BlockWriter {
   /** Drops the incomplete block. Afterwards, no write is running. */
   async close(): Promise<void> {
     bufferedByAll -= this.#length;
-    [this.#chunks, this.#length] = [[], 0];
+    [this.#buffer, this.#length] = [empty, 0];
     await Promise.allSettled(this.#writes);
   }
 
+  /** Most blobs are small, and need no buffer of a whole block. */
+  #grow(needed: number, limit: number): void {
+    const previous = this.#buffer;
+    this.#buffer = allocate(needed > maxUnpooledBytes ? limit : Math.min(limit, maxUnpooledBytes));
+    previous.copy(this.#buffer, 0, 0, this.#length);
+    recycle(previous);
+  }
+
   #startWrite(): void {
-    const bytes = Buffer.concat(this.#chunks, this.#length);
-    [this.#chunks, this.#length] = [[], 0];
+    const bytes = this.#buffer.subarray(0, this.#length);
+    [this.#buffer, this.#length] = [empty, 0];
     const write = this.#store(bytes).finally(() => (bufferedByAll -= bytes.length));
     // The error is thrown when it is this block's turn.
     write.catch(() => undefined);
     this.#writes.push(write);
   }
 
-  async #store(bytes: Buffer): Promise<BlockRef> {
-    const block = { id: this.#id, hash: await hashBlock(bytes), size: bytes.length };
+  async #store(bytes: Buffer): Promise<Required<BlockRef>> {
+    const block = { id: this.#id, hash: await hashBlock(bytes), size: bytes.length, mac: computeMac(bytes) };
     await this.#blocks.write(block, bytes);
     return block;
   }

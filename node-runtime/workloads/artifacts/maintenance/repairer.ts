@@ -82,8 +82,7 @@ export class Repairer {
     const { replicas, otherRegions } = this.#deps;
     for (const download of hasCode(cause, "content-lost", "storage-unavailable") ? otherRegions(signal) : []) {
       const bytes = await download(regionBlockUrl(block)).catch(() => undefined);
-      if (bytes !== undefined && (await isIntact(block, bytes)))
-        return replicas.repair(block, () => Promise.resolve(bytes));
+      if (bytes !== undefined && (await isIntact(block, bytes))) return replicas.repair(block, bytes);
     }
     throw cause;
   }

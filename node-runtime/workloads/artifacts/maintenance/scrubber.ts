@@ -156,7 +156,7 @@ export class Scrubber {
         if (!isOwner || !isExpectedHere(config(), classOf(id))) {
           repairer.forget(block);
           if (isPresent && !isOwner) await this.#dropIfSurplus(block);
-        } else if (!isPresent || (verify && (await replicas.readLocal(block)) === undefined)) {
+        } else if (!isPresent || (verify && !(await replicas.hasLocal(block)))) {
           if (await repairer.repair(block, signal)) repaired += 1;
         } else if (verify) repairer.forget(block);
       }

@@ -5,6 +5,7 @@ import { z } from "zod";
 import { ApiProblem, problemResponses } from "../../../http/problem.ts";
 import { idPattern, isIntact, isLive } from "../blocks/block.ts";
 import { blocksPath, collect } from "../blocks/peers.ts";
+import { recycle } from "../blocks/pool.ts";
 import { artifactProblem, hasCode } from "../problems.ts";
 import { readBody, type RouteDeps } from "./common.ts";
 import { base, tags } from "./schemas.ts";
@@ -93,7 +94,9 @@ function blockRoutes(parent: FastifyInstance, deps: RouteDeps): void {
       reply
         .hijack()
         .raw.writeHead(200, { "content-type": "application/octet-stream", "content-length": bytes.length })
-        .end(bytes);
+        .end(bytes, () => {
+          recycle(bytes);
+        });
     },
   });
   app.route({
@@ -105,6 +108,7 @@ function blockRoutes(parent: FastifyInstance, deps: RouteDeps): void {
       if (!(await isIntact(block, bytes)))
         throw artifactProblem("invalid-digest", "the block was corrupted in transit");
       await replicas.writeLocal(block, bytes);
+      recycle(bytes);
       return reply.code(204).send();
     },
   });
