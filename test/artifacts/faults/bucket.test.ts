@@ -2,7 +2,9 @@
 import assert from "node:assert/strict";
 import { createHash, randomBytes } from "node:crypto";
 import { once } from "node:events";
+import { readFile } from "node:fs/promises";
 import { get } from "node:http";
+import { connect } from "node:net";
 import { test } from "node:test";
 import { setTimeout as delay } from "node:timers/promises";
 import { until } from "../../support/until.ts";
@@ -28,7 +30,8 @@ test("while the bucket responds with 503 for a minute, nothing is acknowledged o
   await client.pushBlob("multi", randomBytes(1_000));
 
   bucket.isDown = true;
-  for (const end = Date.now() + 60_000; Date.now() < end; await delay(2_000)) {
+  for (const end = Date.now() + 60_000; Date.now() < end;) {
+    await delay(2_000);
     await client.reject(503, "storage-unavailable", "PUT", "/api/v1/artifacts/during", randomBytes(1_000));
     await client.reject(503, "UNAVAILABLE", "GET", `/v2/multi/blobs/${digestOf(layer)}`);
   }
@@ -65,6 +68,22 @@ test("a corrupted object is not served, and clients that disconnect leak no conn
   const reply = await client.reject(503, "UNAVAILABLE", "GET", path);
   assert.doesNotMatch(reply.bytes.toString(), /s3:|127\.0/);
   assert.equal(await client.metric("blocks_corrupted_total"), 1);
+});
+
+test("500 MB in chunks of 500 bytes are not kept in memory", async (t) => {
+  const bucket = await startBucket(t);
+  const { client, running } = await SingleNode.start(t, { artifacts: { storage: bucket.storage } });
+  const socket = connect(Number(new URL(client.url).port), "127.0.0.1");
+  t.after(() => socket.destroy());
+  socket.write("PUT /api/v1/artifacts/chunks HTTP/1.1\r\nhost: 127.0.0.1\r\ntransfer-encoding: chunked\r\n\r\n");
+  const chunks = Array.from({ length: 1_000 }, () => `1f4\r\n${randomBytes(250).toString("hex")}\r\n`).join("");
+  for (let batch = 0; batch < 1_000; batch += 1) await new Promise((resolve) => socket.write(chunks, resolve));
+  socket.write("0\r\n\r\n");
+  assert.match(String(await once(socket, "data")), /^HTTP\/1.1 201 .*"size":500000000/s);
+  const peak =
+    Number(/VmHWM:\s+(\d+)/.exec(await readFile(`/proc/${running?.process.pid}/status`, "utf8"))?.[1]) / 1024;
+  t.diagnostic(`peak RSS with small chunks: ${Math.round(peak)} MiB`);
+  assert.ok(peak < 320, `${peak} MiB`);
 });
 
 test("a blob of 6 GiB is uploaded in chunks of 1 GiB, without a final copy", async (t) => {

@@ -1,7 +1,7 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
 import fc from "fast-check";
-import { type BlockRef, encodeBlockList, isIntact, listBlocks } from "./block.ts";
+import { type BlockRef, createId, encodeBlockList, folderOf, isIntact, listBlocks } from "./block.ts";
 import { BlockWriter } from "./writer.ts";
 
 test("any chunks become blocks from which any range can be read back", async () => {
@@ -42,4 +42,10 @@ test("no block after a failed one counts as stored", async () => {
   await writer.write(Buffer.of(1, 2, 3));
   for (let attempt = 0; attempt < 2; attempt += 1) await assert.rejects(writer.flush(), /full/);
   assert.equal(writer.stored.length, 1);
+});
+
+test("100,000 blobs put fewer than 1,000 entries into any directory", () => {
+  const folders = Array.from({ length: 100_000 }, () => folderOf(createId("public")));
+  const shards = [...Map.groupBy(folders, (folder) => folder.split("/")[0]).values()];
+  assert.ok(Math.max(shards.length, ...shards.map(({ length }) => length)) < 1_000);
 });
