@@ -4,7 +4,9 @@ import { randomBytes } from "node:crypto";
 import { rm } from "node:fs/promises";
 import { join } from "node:path";
 import { test } from "node:test";
-import type { RunningCluster } from "../../support/running-cluster.ts";
+import { setDefaultCACertificates } from "node:tls";
+import { createTestCa, writeCertificate } from "../../support/certificates.ts";
+import { RunningCluster } from "../../support/running-cluster.ts";
 import { until } from "../../support/until.ts";
 import {
   Client,
@@ -151,4 +153,28 @@ test("a member with the only copies is removed only after they have moved", asyn
   await cluster.kill("node-3");
   await cluster.leader(cluster.others("node-3"));
   for (let index = 0; index < 20; index += 1) await client.pull("drained", `v${index}`);
+});
+
+test("members that require TLS and credentials copy blocks to each other", async (t) => {
+  const key = "a-key-for-this-test-only";
+  const security = {
+    auth: { enabled: true },
+    api_keys: [{ name: "ci", key, permissions: ["data:read", "data:write"] }],
+  };
+  const cluster = await RunningCluster.create(t, 3, { system: "maif", security, artifacts: { replication_factor: 2 } });
+  const ca = await createTestCa();
+  setDefaultCACertificates([ca.certificate]);
+  for (const { id, directory, ports, write } of cluster.cluster.members) {
+    const files = await writeCertificate(ca, join(directory, `${id}-tls`), id, "127.0.0.1");
+    const tls = { enabled: true, cert_file: files.certificate, key_file: files.key, ca_file: files.authority };
+    await write({ api: { tls, tls_port: ports.api, port: ports.weaviate, plain_http: "off" } });
+  }
+  await Promise.all(cluster.others().map((id) => cluster.launch(id).logged("ready")));
+  const clients = cluster.cluster.members.map(
+    (setup) => new Client({ ...setup, url: setup.url.replace("http", "https") }, { "x-api-key": key }),
+  );
+  const layer = randomBytes(9 * mebibyte);
+  await until("the members know each other", 10_000, async () => clients[0]?.pushImage("secure", "v1", layer));
+  assert.equal(await countCopies(cluster, cluster.others(), layer.subarray(-mebibyte)), 2);
+  for (const client of clients) await client.pull("secure", "v1");
 });
