@@ -52,7 +52,7 @@ export const regionsRules: readonly Rule<ClusterSpec>[] = [
       return known.length === 0
         ? []
         : regionOptions.flatMap((path) =>
-            (valueAt(spec, path.split(".")) as string[]).flatMap((name, index) =>
+            ((valueAt(spec, path.split(".")) ?? []) as string[]).flatMap((name, index) =>
               violationIf(!known.includes(name), {
                 path: `${path}.${index}`,
                 message: `there is no region ${JSON.stringify(name)} in regions.list`,
