@@ -18,11 +18,18 @@ before(async () => {
 after(() => project.remove());
 
 /** These need Docker, and are previewed and deployed in test/docker. */
-const withDocker = ["coordinator-compose", "ollamamax-compose", "grape-compose"];
+const withDocker = ["coordinator-compose", "ollamamax-compose", "grape-compose", "maif-compose"];
 
 /** These need a Kubernetes cluster, and are previewed and deployed in test/kubernetes. */
 const withKubernetes = "prod-us-west";
-const alsoWithKubernetes = ["ollamamax-kubernetes", "grape-kubernetes", "prod-us-east", "prod-eu-west", "prod-global"];
+const alsoWithKubernetes = [
+  "ollamamax-kubernetes",
+  "grape-kubernetes",
+  "maif-kubernetes",
+  "prod-us-east",
+  "prod-eu-west",
+  "prod-global",
+];
 
 /** Clusters of local processes. */
 const clusters = ["dev-cluster", "ollamamax-dev"];
@@ -33,6 +40,7 @@ test("there are stacks for each target, and one for each system and preset", () 
     "dev",
     "grape-dev",
     "grape-semantic",
+    "maif-dev",
     ...clusters,
     ...withDocker,
     withKubernetes,
