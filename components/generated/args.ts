@@ -1325,7 +1325,7 @@ export interface VectorsWeaviateArgs {
 
 /** The workload of system maif: an artifact store and OCI registry. */
 export interface ArtifactsArgs {
-  /** Accepted for compatibility. `node.role` decides: every member accepts writes and stores copies, and a gateway is a cache node. A change is applied: rolling. Since 0.1.0. */
+  /** Accepted for compatibility. `node.role` decides: every member accepts writes and stores copies, and a gateway is a cache node. Only checked. A change is applied: rolling. Since 0.1.0. */
   role?: Input<"primary" | "secondary" | "cache">;
   /** Copies of each block on the backend `filesystem`, each on a different member. Default: 3, or the number of members if that is lower. Range: 1 to 20. Unit: copies. A change is applied: hot. Since 0.1.0. */
   replicationFactor?: Input<number>;
@@ -1349,7 +1349,7 @@ export interface ArtifactsArgs {
 
 /** Where the blocks of artifacts are stored. */
 export interface ArtifactsStorageArgs {
-  /** `filesystem` stores blocks on the disks of the members, and `s3` in a bucket that all nodes share. Default: "filesystem". A change is applied: migrate. Since 0.1.0. */
+  /** Stores blocks on the disks of the members (`filesystem`), or in a bucket that all nodes share (`s3`). Default: "filesystem". A change is applied: migrate. Since 0.1.0. */
   backend?: Input<"filesystem" | "s3">;
   /** Directory of the blocks and the cache. Default: `artifacts` in the node's data directory. A change is applied: migrate. Since 0.1.0. */
   directory?: Input<string>;

@@ -22,19 +22,19 @@ test("a planned option that is set gets one warning, in a spec and in a node con
 });
 
 test("a planned section gets one warning for all its options, including list items, without values", () => {
-  const s3 = { access_key_id: "the-key", secret_access_key: "the-secret" };
   const list = ["east", "west"].map((name) => ({
     name,
     role: name === "east" ? "primary" : "secondary",
     capacity: { cpu: 8 },
   }));
-  const { warnings } = spec({ artifacts: { storage: { s3 } }, regions: { list } });
+  const { warnings } = spec({ regions: { list } });
   assert.deepEqual(
     warnings.map(({ path, message, got }) => [path, message, got]),
-    [
-      ["artifacts.storage.s3.access_key_id", "artifacts.storage.s3.secret_access_key"],
-      ["regions.list[0].capacity.cpu", "regions.list[1].capacity.cpu"],
-    ].map((paths) => [paths[0], `${paths.join(", ")} are planned, and have no effect yet`, undefined]),
+    [["regions.list[0].capacity.cpu", "regions.list[1].capacity.cpu"]].map((paths) => [
+      paths[0],
+      `${paths.join(", ")} are planned, and have no effect yet`,
+      undefined,
+    ]),
   );
 });
 

@@ -61,8 +61,11 @@ export interface OptionDetails extends Details {
   onlyChecked?: true;
   /** The value is the path of a file that must exist, because a node or the section's service reads it. */
   reads?: "file";
-  /** The value is a path that a node writes. Not used for the data directory and backups, which targets handle themselves. */
-  writes?: "file" | "file-if-missing" | "directory";
+  /**
+   * The value is a path that a node writes. Not used for the data directory and backups, which targets handle themselves. A
+   * target that cannot provide an `optional-directory` unsets it with a warning.
+   */
+  writes?: "file" | "file-if-missing" | "directory" | "optional-directory";
   /** The environment variables that set it on a node. The first one wins. */
   env?: readonly string[];
   /** The release that introduced it. */

@@ -66,6 +66,8 @@ export interface WorkloadDefinition extends WorkloadShape {
   clusterEngine?: ClusterEngineSpec;
   /** The volumes of each member, in addition to its data volume and those of its engine. */
   volumes?: readonly VolumeSpec[];
+  /** The S3 bucket that its nodes use, if any, so that network policies allow it. The endpoint defaults to that of AWS. */
+  bucket?: (spec: ClusterSpec) => { endpoint?: string | undefined } | undefined;
   /** Validation rules for cluster specs and node configs. They run on every system. */
   rules?: readonly Rule<SharedConfig>[];
   /** Validation rules for cluster specs only. */

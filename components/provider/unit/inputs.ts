@@ -97,11 +97,15 @@ export function renderUnitFile(
 /** Lists the paths that a node writes to, excluding files that it may only need to read. /tmp is private to it (PrivateTmp). */
 export function listWritablePaths(config: NodeConfig): { directories: string[]; files: string[] } {
   const named = listPaths(nodeConfigSchema, config, "writes");
-  const ofKind = (wanted: string) => named.filter(({ kind }) => kind === wanted).map(({ path }) => path);
+  const ofKind = (...wanted: string[]) => named.filter(({ kind }) => wanted.includes(kind)).map(({ path }) => path);
   const outsideTmp = (paths: readonly (string | undefined)[]) =>
     [...new Set(paths)].filter((path) => path !== undefined).filter((path) => !`${path}/`.startsWith("/tmp/"));
   return {
-    directories: outsideTmp([config.storage.dataDir, ...ofKind("directory"), backupFolder(config)]),
+    directories: outsideTmp([
+      config.storage.dataDir,
+      ...ofKind("directory", "optional-directory"),
+      backupFolder(config),
+    ]),
     files: outsideTmp(ofKind("file")),
   };
 }

@@ -15,6 +15,7 @@ import { clusterProblems, configProblems } from "../../plan/clustered.ts";
 import { dockerHostProblems } from "../../plan/docker-host.ts";
 import { apiEndpoint, portsConflict } from "../../plan/endpoints.ts";
 import { mustBe } from "../../plan/invalid-option.ts";
+import { onDataVolume, withUsableDirectories } from "../../plan/optional-directories.ts";
 import { sidecarProblems } from "../../plan/sidecar-problems.ts";
 import type { PlannedNode } from "../../plan/plan.ts";
 import type { PlannedService } from "../../plan/service.ts";
@@ -55,7 +56,8 @@ export function publishedAddress(spec: ClusterSpec, node: PlannedNode, position:
 
 /** Validates the args (camelCase, all Outputs resolved) and plans all services. */
 export function planCompose(args: Readonly<Record<string, unknown>>): Validation<ComposePlan> {
-  const { value: spec, errors, warnings: specWarnings } = readClusterArgs(args, "compose");
+  const read = withUsableDirectories(readClusterArgs(args, "compose"), onDataVolume);
+  const { value: spec, errors, warnings: specWarnings } = read;
   if (spec === undefined) return { value: undefined, errors, warnings: specWarnings };
   const pathIssues = pathProblems(spec);
   const warnings = [...specWarnings, ...pathIssues.filter(({ severity }) => severity === "warning")];

@@ -11,6 +11,7 @@ import {
 } from "@quorumkit/schema";
 import { applyOverride, checkOverrides, type Override, overrideProblem } from "../../plan/args/overrides.ts";
 import { configProblems, getMaxGateways } from "../../plan/clustered.ts";
+import { onDataVolume, withUsableDirectories } from "../../plan/optional-directories.ts";
 import { planCluster } from "../../plan/plan.ts";
 import { getCurrentRegion } from "../../plan/regions/hosts.ts";
 import { type RegionPart, getRegionParts } from "../../plan/regions/parts.ts";
@@ -53,7 +54,7 @@ export function planKubernetes(
   discovered: Discovered = { operator: false, certManager: false },
   overrides: Readonly<Record<string, Override>> = {},
 ): Validation<KubernetesPlan> {
-  const { value: spec, errors, warnings } = readClusterArgs(args, "kubernetes");
+  const { value: spec, errors, warnings } = withUsableDirectories(readClusterArgs(args, "kubernetes"), onDataVolume);
   if (spec === undefined) return { value: undefined, errors, warnings };
   const reject = (problems: Problem[]) => ({ value: undefined, errors: problems, warnings });
   const regionErrors = regionProblems(spec);

@@ -149,12 +149,12 @@ test("advertises a wildcard address to peers as loopback", () => {
   );
 });
 
-test("only warns about a directory that members would share once they use it", () => {
+test("ignores an optional directory that members would share, with a warning", () => {
   const args = { name: "files", system: "maif", members: 3, artifacts: { storage: { directory: "/srv/blocks" } } };
   const { value, warnings } = planLocalCluster(args, "/state");
-  assert.ok(value);
+  assert.ok(value?.plan.nodes.every(({ config }) => config.artifacts.storage.directory === undefined));
   assert.deepEqual(
     warnings.map(({ path, rule }) => `${path} ${rule}`),
-    ["artifacts.storage.directory planned"],
+    ["artifacts.storage.directory directory-is-usable"],
   );
 });

@@ -15,6 +15,7 @@ import { backupPasswordFile } from "../../plan/backups.ts";
 import { clusterProblems, configProblems, getClusterCredentialFiles } from "../../plan/clustered.ts";
 import type { NodePlacement, Placement } from "../../plan/derive.ts";
 import { type Endpoint, portsConflict, toConnectHost } from "../../plan/endpoints.ts";
+import { type DirectoryConstraint, withUsableDirectories } from "../../plan/optional-directories.ts";
 import { sidecarProblems } from "../../plan/sidecar-problems.ts";
 import { type Plan, planCluster } from "../../plan/plan.ts";
 
@@ -45,6 +46,12 @@ export interface LocalClusterPlan {
   plan: Plan;
 }
 
+const unshared: DirectoryConstraint = {
+  allows: (_path, { members }) => members < 2,
+  reason: "the nodes of this host would share it",
+  want: "no value, or members: 1",
+};
+
 /**
  * Validates the args (camelCase, all Outputs resolved) and plans the nodes. Each node gets `<directory>/<id>` for its config
  * and files, and for its data unless the args set a data directory.
@@ -53,7 +60,7 @@ export function planLocalCluster(
   args: Readonly<Record<string, unknown>>,
   directory: string,
 ): Validation<LocalClusterPlan> {
-  const { value: spec, errors, warnings } = readClusterArgs(args);
+  const { value: spec, errors, warnings } = withUsableDirectories(readClusterArgs(args), unshared);
   if (spec === undefined) return { value: undefined, errors, warnings };
   const problems = [...errors, ...clusterProblems(spec), ...sidecarProblems(spec), ...sharedPathProblems(spec)];
   if (problems.length > 0) return { value: undefined, errors: problems, warnings };

@@ -18,6 +18,7 @@ import { getCredentialFiles } from "../../plan/clustered.ts";
 import type { NodePlacement, Placement } from "../../plan/derive.ts";
 import type { Endpoint } from "../../plan/endpoints.ts";
 import { dockerHostProblems } from "../../plan/docker-host.ts";
+import { onDataVolume, withUsableDirectories } from "../../plan/optional-directories.ts";
 import { sidecarProblems } from "../../plan/sidecar-problems.ts";
 import { formatNodeId, type Plan, planCluster, type PlannedNode } from "../../plan/plan.ts";
 import { unitConfigDirectory } from "../../plan/systemd-unit.ts";
@@ -61,7 +62,9 @@ export interface SingleNodePlan {
  * host, the schema determines the paths.
  */
 export function planSingleNode(args: Readonly<Record<string, unknown>>, directory = ""): Validation<SingleNodePlan> {
-  const { value: spec, errors, warnings } = readClusterArgs(withDataDirectory(args, `${directory}/data`));
+  const read = readClusterArgs(withDataDirectory(args, `${directory}/data`));
+  const isContainer = read.value?.target.singleNode.runOn === "container";
+  const { value: spec, errors, warnings } = isContainer ? withUsableDirectories(read, onDataVolume) : read;
   const found = spec === undefined ? [] : [...countProblems(spec), ...dockerProblems(spec), ...sidecarProblems(spec)];
   const problems = [...errors, ...found];
   if (spec === undefined || problems.length > 0) return { value: undefined, errors: problems, warnings };

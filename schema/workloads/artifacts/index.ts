@@ -13,6 +13,7 @@ export const artifactsWorkload: TypedWorkload<typeof shape> = {
   ...shape,
   data,
   routes,
+  bucket: ({ artifacts: { storage } }) => (storage.backend === "s3" ? storage.s3 : undefined),
   rules,
   clusterRules,
   regionOptions: ["artifacts.placement.specificRegions", "artifacts.placement.onPremisesRegions"],

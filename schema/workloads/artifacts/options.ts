@@ -76,13 +76,14 @@ const storage = section(
   { title: "Artifact storage", description: "Where the blocks of artifacts are stored." },
   {
     backend: option(z.enum(["filesystem", "s3"]).default("filesystem"), {
-      description: "`filesystem` stores blocks on the disks of the members, and `s3` in a bucket that all nodes share.",
+      description:
+        "Stores blocks on the disks of the members (`filesystem`), or in a bucket that all nodes share (`s3`).",
       apply: "migrate",
     }),
     directory: option(absolutePath().optional(), {
       description: "Directory of the blocks and the cache. Default: `artifacts` in the node's data directory.",
       apply: "migrate",
-      writes: "directory",
+      writes: "optional-directory",
       example: "/var/lib/maif/artifacts",
     }),
     s3: s3.prefault({}),
@@ -210,6 +211,7 @@ export const artifacts = section(
       description:
         "Accepted for compatibility. `node.role` decides: every member accepts writes and stores copies, and a gateway is a cache node.",
       apply: "rolling",
+      onlyChecked: true,
       example: "cache",
     }),
     replicationFactor: option(z.int().min(1).max(20).optional(), {

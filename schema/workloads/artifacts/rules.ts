@@ -1,5 +1,6 @@
 /** Validation rules for the `artifacts` workload. */
 import type { ClusterSpec } from "../../cluster-spec.ts";
+import { parseSize } from "../../kit/size.ts";
 import { type Rule, violationIf } from "../../rules/rule.ts";
 import type { SharedConfig } from "../../sections.ts";
 
@@ -50,7 +51,7 @@ export const rules: readonly Rule<SharedConfig>[] = [
         want: "at least one region",
       });
     },
-    counterexample: { artifacts: { placement: { compliance_data: "specific_region" } } },
+    counterexample: { artifacts: { placement: { public_data: "specific_region" } } },
   },
   {
     id: "consistency-all-stops-at-one-failure",
@@ -162,20 +163,27 @@ export const clusterRules: readonly Rule<ClusterSpec>[] = [
     counterexample: { system: "maif", artifacts: { replication_factor: 3 } },
   },
   {
-    id: "artifacts-have-a-primary",
-    severity: "error",
-    description: "A whole cluster can't be secondary or cache: nothing would hold the originals.",
-    reads: ["system", "artifacts.role"],
-    check: ({ system, artifacts: { role } }) =>
-      system === "maif" && role !== undefined && role !== "primary"
-        ? [
-            {
-              path: "artifacts.role",
-              message: `as every node would be ${role}, nothing would hold the originals`,
-              want: "no role in the spec: members are primaries and secondaries, gateways caches",
-            },
-          ]
-        : [],
-    counterexample: { system: "maif", artifacts: { role: "cache" } },
+    id: "artifact-cache-fits-volume",
+    severity: "warning",
+    description: "On Kubernetes, the cache leaves a tenth of the node's volume for its other files.",
+    reads: [
+      "system",
+      "gateways",
+      "autoscaling.enabled",
+      "resources.requests.storage",
+      "artifacts.cacheSize",
+      "artifacts.storage.backend",
+    ],
+    check: ({ system, gateways, autoscaling, resources, artifacts: { cacheSize, storage } }) => {
+      if (system !== "maif") return [];
+      const hasGateways = gateways > 0 || autoscaling.enabled;
+      const volume = resources.requests.storage;
+      return violationIf((hasGateways || storage.backend === "s3") && parseSize(cacheSize) > 0.9 * parseSize(volume), {
+        path: "artifacts.cacheSize",
+        message: `a cache of ${cacheSize} can fill the volume of ${volume}${hasGateways ? ", and Kubernetes then evicts the gateway" : ""}`,
+        want: "at most 90% of resources.requests.storage",
+      });
+    },
+    counterexample: { system: "maif", gateways: 1, target: { kind: "kubernetes" }, artifacts: { cache_size: "50Gi" } },
   },
 ];

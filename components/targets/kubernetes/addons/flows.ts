@@ -1,5 +1,6 @@
 /** The allowed network flows of a cluster on Kubernetes. Everything else is denied. Pure. */
 import { isIP } from "node:net";
+import { getWorkload } from "@quorumkit/schema/internal/workloads.ts";
 import { metricsPorts } from "../../../services/prometheus/service.ts";
 import { getEnabledServices } from "../../../services/monitoring.ts";
 import { grafanaPort } from "../../../services/grafana.ts";
@@ -210,27 +211,34 @@ function egressFlows(layout: Layout): Flow[] {
       ],
     },
     ...(egressNetworks.length === 0 ? [] : [networks]),
-    ...bucketFlows(layout),
+    ...backupBucketFlows(layout),
+    ...workloadBucketFlows(layout),
   ];
 }
 
+function backupBucketFlows({ spec }: Layout): Flow[] {
+  const { enabled, storage } = spec.backup;
+  if (!(enabled && storage.type === "s3") && spec.restore?.from.startsWith("s3://") !== true) return [];
+  const description = "members bring backups to their bucket, and restore drills fetch them";
+  return [{ name: "backup-bucket", description, from: [{ pods: ["node"] }], ...toBucket(storage.endpoint) }];
+}
+
+function workloadBucketFlows(layout: Layout): Flow[] {
+  const bucket = getWorkload(layout.spec.system).bucket?.(layout.spec);
+  if (bucket === undefined) return [];
+  const description = "nodes reach the bucket that stores the workload's data";
+  const from = [{ pods: nodeComponents(layout) }];
+  return [{ name: "workload-bucket", description, from, ...toBucket(bucket.endpoint) }];
+}
+
 /** Policies cannot match host names, so unless the endpoint is an IP address, any address is allowed on its port. */
-function bucketFlows(layout: Layout): Flow[] {
-  const { backup, restore } = layout.spec;
-  const { enabled, storage } = backup;
-  if (!(enabled && storage.type === "s3") && restore?.from.startsWith("s3://") !== true) return [];
-  const endpoint = storage.endpoint ?? "https://s3.amazonaws.com";
+function toBucket(endpoint = "https://s3.amazonaws.com"): Pick<Flow, "to" | "ports"> {
   const address = new URL(endpoint).hostname.replace(/^\[|\]$/g, "");
   const prefixLength = { 4: 32, 6: 128 }[isIP(address)];
-  return [
-    {
-      name: "backup-bucket",
-      description: "members bring backups to their bucket, and restore drills fetch them",
-      from: [{ pods: ["node"] }],
-      to: prefixLength === undefined ? { everybody: true } : { networks: [`${address}/${prefixLength}`] },
-      ports: toPorts([getUrlPort(endpoint)]),
-    },
-  ];
+  return {
+    to: prefixLength === undefined ? { everybody: true } : { networks: [`${address}/${prefixLength}`] },
+    ports: toPorts([getUrlPort(endpoint)]),
+  };
 }
 
 function toPorts(ports: readonly number[]): FlowPort[] {
