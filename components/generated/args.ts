@@ -1187,7 +1187,7 @@ export interface InferencePullsArgs {
   enabled?: Input<boolean>;
   /** Registries that models may be pulled from, pushed to and created from. Default: ["registry.ollama.ai"]. A change is applied: hot. Since 0.1.0. */
   registries?: Input<Input<string>[]>;
-  /** Allows `insecure`, which doesn't check the registry's certificate. Default: false. A change is applied: hot. Since 0.1.0. */
+  /** Allows clients to send `insecure`, with which Ollama uses plain HTTP to reach the registry. Default: false. A change is applied: hot. Since 0.1.0. */
   insecure?: Input<boolean>;
 }
 

@@ -223,7 +223,7 @@ const pulls = section(
       example: ["registry.ollama.ai", "hf.co"],
     }),
     insecure: option(z.boolean().default(false), {
-      description: "Allows `insecure`, which doesn't check the registry's certificate.",
+      description: "Allows clients to send `insecure`, with which Ollama uses plain HTTP to reach the registry.",
       apply: "hot",
     }),
   },
