@@ -71,6 +71,9 @@ test("finds each checked option at the right position in a node's file", () => {
       "vectors.cache.metadata",
       "vectors.cache.queries",
       "vectors.search.threads",
+      "artifacts.replication_factor",
+      "artifacts.retention.keep_versions",
+      "artifacts.retention.max_age",
     ],
   );
   assert.equal(findValue(file, "monitoring.log_level"), "info");
