@@ -66,6 +66,13 @@ test("reports a rejection with the node's message", async () => {
   );
 });
 
+test("repeats the removal while the member's data is moving", async () => {
+  const codes = ["member-draining", "not-a-member"];
+  const response = { toJSON: () => ({ code: codes.shift() }) };
+  const requests = await withServer(409, response, (node) => nodeApi("orders", token).remove(node, "orders-3", signal));
+  assert.equal(requests.length, 2);
+});
+
 test("treats an already removed member as success", async () => {
   await withServer(409, { code: "not-a-member" }, (node) => nodeApi("orders", token).remove(node, "orders-3", signal));
 });

@@ -1,5 +1,6 @@
 /** The provider's client for the API of a cluster's nodes. */
 import { createHash, randomUUID } from "node:crypto";
+import { setTimeout as delay } from "node:timers/promises";
 import { SignJWT } from "jose";
 import { isMap } from "@quorumkit/schema";
 import { parseJson } from "@quorumkit/schema/internal/kit/json.ts";
@@ -124,6 +125,8 @@ export interface NodeApi {
 /** A removal takes longer because it transfers leadership first. */
 const timeoutsMs = { question: 3_000, removal: 30_000 };
 
+const drainPollMs = 1_000;
+
 /** Connects to the nodes that share a join token. Nodes may still have `previousToken`. */
 export type ConnectNodes<Api> = (cluster: string, joinToken: string, previousToken?: string) => Api;
 
@@ -152,9 +155,11 @@ export const nodeApi: ConnectNodes<NodeApi> = (cluster, joinToken, previousToken
         const code = isMap(body) ? body["code"] : undefined;
         // A member that is already removed counts as success.
         if (status < 300 || code === "not-a-member") return;
-        // The node has already waited for some seconds, and responds with another code if the data cannot move.
-        if (code === "member-draining") continue;
-        throw new Error(`${via.id} refused to remove ${id}: ${getErrorDetail(body) ?? `status ${status}`}`);
+        if (code !== "member-draining") {
+          throw new Error(`${via.id} refused to remove ${id}: ${getErrorDetail(body) ?? `status ${status}`}`);
+        }
+        // There is no deadline, because the time that a member's data takes to move depends on its size.
+        await delay(drainPollMs, undefined, { signal });
       }
     },
   };
