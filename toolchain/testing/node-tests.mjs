@@ -18,7 +18,7 @@ const seed = new URL("seed.mjs", import.meta.url).href;
  */
 
 /** Runs a command in a new network namespace with only a loopback interface. Empty unless the user is root. */
-const ownNetworkPrefix =
+export const ownNetworkPrefix =
   process.getuid?.() === 0 ? ["unshare", "--net", "sh", "-c", 'ip link set lo up && exec "$@"', "sh"] : [];
 
 /** @param {string} line @returns {any} the reporter's object, or undefined for any other line */

@@ -97,7 +97,8 @@ export const parts = {
   browser: { folders: ["node-runtime/status-page"], debian: ["chromium", "iproute2"], ownNetwork: true },
   engine: {
     folders: ["components", "schema", "stacks", "examples", "toolchain"],
-    needs: ["pulumi", "etcd", "ollama", "versitygw"],
+    needs: ["pulumi", "etcd", "ollama", "versitygw", "oras"],
+    debian: ["curl", "iproute2"],
   },
   previews: { folders: ["cli/preview", "examples/pull-request"], needs: ["pulumi", "etcd", "actionlint"] },
   watching: {

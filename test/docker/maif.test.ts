@@ -1,0 +1,100 @@
+/** The maif-compose stack on a real Docker daemon, deployed by Pulumi and as a Swarm stack. */
+import assert from "node:assert/strict";
+import { once } from "node:events";
+import { type AddressInfo, connect, createServer } from "node:net";
+import { join } from "node:path";
+import { pipeline } from "node:stream";
+import { after, before, test } from "node:test";
+import { assertPulled, pushFile } from "../support/artifact-files.ts";
+import { run } from "../support/command.ts";
+import { buildImages, type Docker, provideDocker } from "../support/docker.ts";
+import { provideImages } from "../support/images.ts";
+import { freePorts } from "../support/ports.ts";
+import { folderFor } from "../support/temporary.ts";
+import { root } from "../support/toolchain.ts";
+import { timed, until } from "../support/until.ts";
+import { ComposeStack } from "./compose-stack.ts";
+
+let docker: Docker;
+
+before(async () => {
+  docker = await provideDocker();
+  await buildImages(docker);
+  await provideImages(docker);
+});
+
+after(() => docker.stop());
+
+/** Swarm cannot publish a port on localhost only, so this forwards one to the load balancer's bridge address. */
+async function publishBalancer(resources: AsyncDisposableStack): Promise<string> {
+  const id = (await docker.docker("ps", "--quiet", "--no-trunc", "--filter", "name=maif_load-balancer")).trim();
+  const format = `{{(index .Containers "${id}").IPv4Address}}`;
+  const [address] = (await docker.docker("network", "inspect", "--format", format, "docker_gwbridge")).split("/");
+  const server = createServer((client) => pipeline(client, connect(8000, address), client, () => undefined));
+  await once(server.listen(0, "127.0.0.1"), "listening");
+  resources.defer(() => void server.close());
+  return `http://127.0.0.1:${(server.address() as AddressInfo).port}`;
+}
+
+test("files pushed through the load balancer survive the loss of a member, and the removal of two", async (t) => {
+  const place = { name: "maif-compose", subnet: "10.213.98.0/24", gateway: "10.213.98.1" };
+  const compose = await ComposeStack.open(docker, place);
+  t.after(() => compose.remove());
+  const { balancer } = compose;
+  await timed(t, "three members", () => compose.up());
+  // Larger than load_balancer.max_body_size.
+  const files = [await pushFile(balancer, "test/large", 120 * 1024 * 1024)];
+  await until("Prometheus scrapes all members", 60_000, async () => {
+    return (await compose.query('up{job="maif"} == 1')).length === 3 || undefined;
+  });
+
+  // The leader received the upload.
+  await docker.docker("kill", compose.container(`maif-${await compose.leader()}`));
+  await assertPulled(balancer, files);
+  files.push(await timed(t, "push after the loss", () => pushFile(balancer, "test/after-loss")));
+  await assertPulled(balancer, files);
+
+  // With one copy of each new file, the removed members have blocks that the remaining one lacks.
+  const artifacts = { replication_factor: 1 };
+  await timed(t, "one copy", () => compose.up({ artifacts }));
+  for (let index = 0; index < 12; index += 1) files.push(await pushFile(balancer, `test/single-${index}`, 100_000));
+  await timed(t, "one member", () => compose.up({ artifacts, members: 1, consensus: { engine: "etcd" } }));
+  await assertPulled(balancer, files);
+});
+
+test("as a Swarm stack, it keeps its files if a member is lost", async (t) => {
+  await using resources = new AsyncDisposableStack();
+  if ((await docker.docker("info", "--format", "{{.Swarm.LocalNodeState}}")).trim() === "inactive") {
+    const address = `127.0.0.1:${(await freePorts(1)).join("")}`;
+    await docker.docker("swarm", "init", "--advertise-addr", address, "--listen-addr", address);
+    resources.defer(async () => {
+      await docker.docker("swarm", "leave", "--force");
+    });
+  }
+  const output = join(folderFor(t), "swarm");
+  const command = ["cli/quorumkit.mjs", "compose-file", "--stack", "maif-compose", "--swarm", "--json"];
+  const printed = await run(process.execPath, [...command, "--output", output], { cwd: root });
+  const host = (await docker.docker("info", "--format", "{{.Swarm.NodeID}}")).trim();
+  for (const label of (JSON.parse(printed) as { before: string[] }).before) {
+    await docker.docker(...label.replace("MACHINE", host).split(" ").slice(1));
+  }
+  const file = join(output, "stack.yaml");
+  await docker.docker("stack", "deploy", "--resolve-image", "never", "--compose-file", file, "maif");
+  resources.defer(async () => {
+    await docker.docker("stack", "rm", "maif");
+  });
+  await until("all services run", 240_000, async () => {
+    const replicas = await docker.docker("stack", "services", "--format", "{{.Name}} {{.Replicas}}", "maif");
+    assert.doesNotMatch(replicas, / 0\//);
+    return true;
+  });
+
+  const balancer = await publishBalancer(resources);
+  const files = [await pushFile(balancer, "test/before-loss")];
+  await docker.docker("service", "rm", "maif_maif-1");
+  await until("the member has stopped", 120_000, async () => {
+    return (await docker.docker("ps", "--quiet", "--filter", "name=maif_maif-1")) === "" || undefined;
+  });
+  files.push(await timed(t, "push after the loss", () => pushFile(balancer, "test/after-loss")));
+  await assertPulled(balancer, files);
+});
