@@ -12,13 +12,22 @@ export interface Example extends AsyncDisposable {
   up: () => Promise<Record<string, unknown>>;
 }
 
-/** Copies an example and installs the package. `more` is added to the cluster's args, since its default ports may be in use. */
-export async function copyExample(name: string, tarball: string, more: string): Promise<Example> {
+/**
+ * Copies an example and installs the package. Its default ports may be in use, so `more` is added to the coordinator's args,
+ * or rewrites the program.
+ */
+export async function copyExample(
+  name: string,
+  tarball: string,
+  more: string | ((program: string) => string),
+): Promise<Example> {
+  const rewrite =
+    typeof more === "string" ? (text: string) => text.replace(/system: "coordinator",/, `$& ${more},`) : more;
   const project = await createConsumerProject(join(root, "examples", name));
   project.env["QUORUMKIT_ETCD"] = await ensureEtcd();
   for (const file of ["index.ts", "main.ts", "team-queue.ts"].map((program) => join(project.directory, program))) {
     const text = await readFile(file, "utf8").catch(() => "");
-    if (text !== "") await writeFile(file, text.replace(/system: "coordinator",/, `$& ${more},`));
+    if (text !== "") await writeFile(file, rewrite(text));
   }
   await project.run("npm", "install", "--no-audit", "--no-fund", "--prefer-offline", tarball);
   await project.run("npx", "tsc", "--noEmit", "--project", ".");
