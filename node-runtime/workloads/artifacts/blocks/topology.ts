@@ -72,6 +72,15 @@ export class Topology {
     ]);
   }
 
+  /**
+   * Whether another member's signature describes the same topology. Its factor may differ, because an update that shrinks the
+   * cluster reconfigures only the members that stay. The owners under the lower factor are owners under both.
+   */
+  agreesWith(signature: string | undefined): boolean {
+    const withoutFactor = (text: string): string => text.slice(text.indexOf(","));
+    return signature !== undefined && withoutFactor(signature) === withoutFactor(this.signature);
+  }
+
   get factor(): number {
     const { replicationFactor } = this.#settings();
     const limit = Math.max(1, this.members.length - this.#draining.size);
