@@ -4,6 +4,7 @@ import { connect } from "node:net";
 import { tlsPortOf, type NodeConfig } from "@quorumkit/schema";
 import { Agent, request } from "undici";
 import { parseJson } from "@quorumkit/schema/internal/kit/json.ts";
+import { sharedLookup } from "../common/shared-lookup.ts";
 import { readCredentials, readJoinToken } from "../config/credentials.ts";
 import { getPeerApiUrl, readPeerTls } from "./peer-auth/peer-tls.ts";
 import { computeDigest, PeerSigner } from "./peer-auth/signer.ts";
@@ -179,7 +180,10 @@ export function getErrorDetail({ status, body }: { status: number; body: Readonl
 
 /** Uses a short connect timeout to detect unreachable hosts quickly. */
 function createAgent(connect: object): Agent {
-  return new Agent({ connect: { timeout: connectMilliseconds, ...connect }, keepAliveTimeout: 10_000 });
+  return new Agent({
+    connect: { timeout: connectMilliseconds, lookup: sharedLookup, ...connect },
+    keepAliveTimeout: 10_000,
+  });
 }
 
 function classifyError(error: unknown): RequestOutcome {
@@ -194,7 +198,7 @@ function classifyError(error: unknown): RequestOutcome {
 
 function canConnect(host: string, port: number): Promise<boolean> {
   return new Promise((resolve) => {
-    const socket = connect({ host, port, timeout: connectMilliseconds });
+    const socket = connect({ host, port, timeout: connectMilliseconds, lookup: sharedLookup });
     const end = (reached: boolean): void => {
       socket.destroy();
       resolve(reached);

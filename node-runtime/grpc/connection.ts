@@ -1,5 +1,6 @@
 /** One HTTP/2 connection to an endpoint, monitored by pings and closed when it is no longer needed. */
 import { type ClientHttp2Session, connect } from "node:http2";
+import { sharedLookup } from "../common/shared-lookup.ts";
 import { InFlightList, type InFlightEntry } from "../common/in-flight.ts";
 
 /** PEM certificates. Without `key` and `cert`, the client presents no certificate. */
@@ -39,6 +40,7 @@ export class Connection {
   /** @param pings false for a server that closes connections that ping */
   constructor(endpoint: string, tls: EtcdTls | undefined, onEnd: (connection: Connection) => void, pings = true) {
     const session = connect(endpoint, {
+      lookup: sharedLookup,
       ...tls,
       settings: { enablePush: false, initialWindowSize: windowBytes },
       // In MB. The callers bound the number of calls.

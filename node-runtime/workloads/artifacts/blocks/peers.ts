@@ -3,6 +3,7 @@ import { rm } from "node:fs/promises";
 import { join } from "node:path";
 import { isDeepStrictEqual } from "node:util";
 import { Agent, type Dispatcher, request } from "undici";
+import { sharedLookup } from "../../../common/shared-lookup.ts";
 import type { PeerTls } from "../../../cluster/peer-auth/peer-tls.ts";
 import { computeDigest } from "../../../cluster/peer-auth/signer.ts";
 import { getBlockDirectory } from "../../../p2p/settings.ts";
@@ -116,7 +117,7 @@ export class Peers {
     const tls = await readTls();
     const previous = this.#current;
     const { ca, ...identity } = tls;
-    const connect = { ...identity, ...(ca && { ca: [...ca] }), timeout: connectMilliseconds };
+    const connect = { ...identity, ...(ca && { ca: [...ca] }), timeout: connectMilliseconds, lookup: sharedLookup };
     const agent = previous && isDeepStrictEqual(previous.tls, tls) ? previous.agent : new Agent({ connect });
     if (agent !== previous?.agent) previous?.agent.close().catch(() => undefined);
     this.#current = { agent, tls, checkedAt };
