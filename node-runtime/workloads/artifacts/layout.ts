@@ -135,7 +135,7 @@ export const keys = {
   epoch: `${local}epoch` as Key<string>,
   /** Some of the blocks that a member should have and could not repair. */
   missing: (nodeId = ""): Key<readonly MissingBlock[]> => `${local}missing/${nodeId}`,
-  /** The member placement for which this member has all of its blocks. */
+  /** The `Topology.membership` for which this member has all of its blocks. */
   settled: (nodeId: string): Key<string> => `${local}settled/${nodeId}`,
   scrub: (nodeId: string): Key<ScrubRecord> => `${local}scrub/${nodeId}`,
   collectedAt: `${local}collected` as Key<number>,

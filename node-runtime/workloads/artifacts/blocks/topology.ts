@@ -62,23 +62,17 @@ export class Topology {
     return this.#lost.size === 0 && !this.isDraining();
   }
 
-  /** Changes whenever blocks may have to move. */
-  get signature(): string {
-    return JSON.stringify([
-      this.factor,
-      this.#settings().placement,
-      this.active.map(({ nodeId }) => nodeId).sort(),
-      [...this.#draining].sort(),
-    ]);
+  /**
+   * Who stores blocks. It omits the options, because an update that shrinks the cluster reconfigures only the members that stay.
+   * The owners under the lower factor are owners under both.
+   */
+  get membership(): string {
+    return JSON.stringify([this.active.map(({ nodeId }) => nodeId).sort(), [...this.#draining].sort()]);
   }
 
-  /**
-   * Whether another member's signature describes the same topology. Its factor may differ, because an update that shrinks the
-   * cluster reconfigures only the members that stay. The owners under the lower factor are owners under both.
-   */
-  agreesWith(signature: string | undefined): boolean {
-    const withoutFactor = (text: string): string => text.slice(text.indexOf(","));
-    return signature !== undefined && withoutFactor(signature) === withoutFactor(this.signature);
+  /** Changes whenever blocks may have to move. */
+  get signature(): string {
+    return JSON.stringify([this.membership, this.factor, this.#settings().placement]);
   }
 
   get factor(): number {

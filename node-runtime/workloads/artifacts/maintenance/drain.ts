@@ -39,10 +39,10 @@ export async function drainMember(
     then: [put(keys.draining(nodeId), { since: isCurrent ? previous.since : now(), until: now() + drainMilliseconds })],
   });
   await topology.refresh("linearizable");
-  const { active } = topology;
+  const { active, membership } = topology;
   const waiting: string[] = [];
   for (const { nodeId: other } of active) {
-    if (!topology.agreesWith((await read(store, keys.settled(other)))?.value)) waiting.push(other);
+    if ((await read(store, keys.settled(other)))?.value !== membership) waiting.push(other);
   }
   if (waiting.length === 0 && active.length > 0) return;
   const detail = `the blocks of ${nodeId} are being copied to ${waiting.join(", ")}; repeat the request until it succeeds`;

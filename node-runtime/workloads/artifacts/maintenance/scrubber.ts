@@ -79,7 +79,7 @@ export class Scrubber {
       await this.#check(repairer.oldest, true, signal);
       this.#retryAt = now() + settings().failureDetection.interval;
     }
-    const settled = this.missing === 0 ? (this.#checked ?? null) : null;
+    const settled = this.missing === 0 && this.#checked === topology.signature ? topology.membership : null;
     const key = keys.settled(nodeId);
     if (settled !== this.#reported) await rawStore.txn({ then: [settled === null ? remove(key) : put(key, settled)] });
     this.#reported = settled;
