@@ -64,7 +64,13 @@ export function createArtifactsWorkload(context: WorkloadContext, BucketClass: t
     const owners = bucket === undefined ? topology.owners(block.id).filter(({ isReachable }) => isReachable) : [];
     return peers.readOverP2p([...topology.otherCaches(block.id).slice(0, maxCachePeers), ...owners], block);
   };
-  const blocks = new Blocks({ storage, cache, metrics, readOverP2p: isGateway ? readOverP2p : undefined });
+  const blocks = new Blocks({
+    storage,
+    cache,
+    metrics,
+    isCacheNode: isGateway,
+    readOverP2p: isGateway ? readOverP2p : undefined,
+  });
 
   const base = { ...context, settings, metrics, topology, directory, storage, replicas, blocks };
   const [content, locks, links] = [new Content(blocks), new RepositoryLocks(store), new Links(base)];

@@ -64,6 +64,12 @@ test("a corrupted object is not served, and clients that disconnect leak no conn
   await Promise.all(Array.from({ length: 200 }, disconnect));
   await client.pullBlob("big", digest);
 
+  const small = await client.pushBlob("big", randomBytes(200_000));
+  await until("a block that is read again comes from the cache", 5_000, async () => {
+    await client.pullBlob("big", small.digest);
+    return ((await client.metric('block_reads_total{source="cache"}')) ?? 0) > 0 || undefined;
+  });
+
   await flipByte(await findBlock(bucket.directory, bytes.subarray(0, mebibyte)));
   const reply = await client.reject(503, "UNAVAILABLE", "GET", path);
   assert.doesNotMatch(reply.bytes.toString(), /s3:|127\.0/);

@@ -32,8 +32,7 @@ export async function startNode(resources: AsyncDisposableStack, program: string
 function toS3Options({ url, owner }: S3Server): object {
   const credentials = { access_key_id: owner.accessKeyId, secret_access_key: owner.secretAccessKey };
   return {
-    // Half of one large blob, so that every read comes from the bucket and pays for filling the cache.
-    cache_size: "32Mi",
+    // Each blob is read once, so every read comes from the bucket.
     storage: { backend: "s3", s3: { bucket, endpoint: url, path_style: true, ...credentials } },
   };
 }

@@ -1,4 +1,5 @@
 /** Reads blocks through the cache, and writes them to the storage. */
+import { LRUCache } from "lru-cache";
 import type { ArtifactMetrics } from "../metrics.ts";
 import { type BlockRef, type BlockStorage, isIntact, pathOf } from "./block.ts";
 import type { BlockCache } from "./cache.ts";
@@ -7,6 +8,8 @@ import { recycle } from "./pool.ts";
 interface BlocksDeps {
   readonly storage: BlockStorage;
   readonly cache: BlockCache | undefined;
+  /** A member shares its disk with the store, so it caches a block only when it is read for the second time. */
+  readonly isCacheNode: boolean;
   /** Tried before the storage. The result is not verified. */
   readonly readOverP2p: ((block: BlockRef) => Promise<Buffer | undefined>) | undefined;
   readonly metrics: ArtifactMetrics;
@@ -25,11 +28,15 @@ interface Fetch {
   users: number;
 }
 
+const maxBackgroundFills = 2;
+
 export class Blocks {
   readonly storage: BlockStorage;
   readonly #deps: BlocksDeps;
   /** Concurrent readers share one fetch, until the cache has the block. */
   readonly #fetches = new Map<string, Fetch>();
+  readonly #readOnce = new LRUCache<string, true>({ max: 20_000 });
+  #fills = 0;
 
   constructor(deps: BlocksDeps) {
     this.storage = deps.storage;
@@ -87,9 +94,23 @@ export class Blocks {
     if (cached === "corrupted") metrics.corrupted.inc();
     const bytes = (await this.#readOverP2p(block)) ?? (await this.storage.read(block));
     if (cached === "corrupted") metrics.repaired.inc();
+    if (cache === undefined || !(cached === "corrupted" || this.#isWorthCaching(block))) {
+      deliver(bytes);
+      return bytes;
+    }
+    // Downloads slow down to the disk's speed, instead of piling up blocks in memory.
+    if ((this.#fills += 1) <= maxBackgroundFills) deliver(bytes);
+    await cache.add(block, bytes);
+    this.#fills -= 1;
     deliver(bytes);
-    await cache?.add(block, bytes);
     return bytes;
+  }
+
+  #isWorthCaching(block: BlockRef): boolean {
+    const path = pathOf(block);
+    if (this.#deps.isCacheNode || this.#readOnce.delete(path)) return true;
+    this.#readOnce.set(path, true);
+    return false;
   }
 
   async #readOverP2p(block: BlockRef): Promise<Buffer | undefined> {

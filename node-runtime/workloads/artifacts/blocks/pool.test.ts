@@ -13,7 +13,7 @@ test("concurrent readers share one fetch, whose memory is reused only after the 
   let fetches = 0;
   const storage = { read: () => Promise.resolve(allocate(size).fill((fetches += 1))) } as unknown as BlockStorage;
   const metrics = createArtifactMetrics(new Metrics(""));
-  const blocks = new Blocks({ storage, cache: undefined, readOverP2p: undefined, metrics });
+  const blocks = new Blocks({ storage, cache: undefined, isCacheNode: false, readOverP2p: undefined, metrics });
   const block = { id: "a", hash: "b", size };
   const [first, second] = await Promise.all([blocks.read(block), blocks.read(block)]);
   await nextTurn();
