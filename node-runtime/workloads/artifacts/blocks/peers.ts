@@ -25,6 +25,7 @@ function blockUrl({ id, hash, size }: BlockRef): string {
 }
 
 const timeouts = { headersTimeout: 20_000, bodyTimeout: 20_000 };
+const collectAfterBytes = 1024 * 1024;
 const connectMilliseconds = 3_000;
 const tlsRecheckMilliseconds = 5_000;
 /** libp2p's own stall timeout would keep a client waiting for too long. */
@@ -38,6 +39,8 @@ export async function collect(body: AsyncIterable<Buffer> | Iterable<Buffer>, si
     length += chunk.copy(bytes, length);
     if (length > size) break;
   }
+  // Node.js allocates each chunk, and V8 would let them pile up: the chunks are large, but their objects are tiny.
+  if (length > collectAfterBytes) globalThis.gc?.({ type: "minor" });
   return bytes.subarray(0, length);
 }
 
