@@ -28,7 +28,7 @@ const gateway = {
 test("allows more heap growth for a gateway, in any config format", () => {
   assert.deepEqual(getProcessSettings([]), memory);
   assert.deepEqual(getProcessSettings(["system: coordinator\n", "node: { id: ollamamax }\n"]), memory);
-  assert.deepEqual(getProcessSettings(["# system: ollamamax\nsystem: maif\n"]), memory);
+  assert.deepEqual(getProcessSettings(["# system: ollamamax\nsystem: grape\n"]), memory);
   for (const text of ["node: { id: a }\nsystem: ollamamax\n", "system: 'ollamamax'", '{\n  "system": "ollamamax" }'])
     assert.deepEqual(getProcessSettings([text]), gateway, text);
   assert.deepEqual(getProcessSettings(["node: { id: a }\n", '{"system":"ollamamax"}']), gateway);
