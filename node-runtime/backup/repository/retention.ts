@@ -44,6 +44,15 @@ export function retentionPolicy({ schedule, retention, keep, delta }: NodeConfig
   };
 }
 
+/** Returns the archived or unreadable full backups, which may become restorable again. */
+export function unreadableFullBackups(
+  problems: BackupListing["problems"],
+): NonNullable<ReturnType<typeof parseRecordId>>[] {
+  return problems
+    .flatMap(({ id, code }) => (code === "backup-unfinished" ? [] : (parseRecordId(id) ?? [])))
+    .filter(({ kind }) => kind === "full");
+}
+
 /** Returns the total time up to `now` that does not count as age. @param previous the newest full backup */
 export function uncountedUntil(now: Date, previous: BackupRecord | undefined, schedule: string): number {
   if (previous === undefined) return 0;
@@ -81,11 +90,8 @@ export function expiredBackups({ backups, problems }: BackupListing, options: Re
   const kept = fulls.filter((full) => needed.includes(full) || guaranteed.has(full) || full.id === verified);
 
   const windowStart = base === undefined ? 0 : backups.indexOf(base);
-  // An archived or unreadable full backup may become readable again, and then needs its deltas.
-  const unreadable = problems.flatMap(({ id, code }) =>
-    code === "backup-unfinished" ? [] : (parseRecordId(id) ?? []),
-  );
-  const bases = [...kept, ...unreadable.filter(({ kind }) => kind === "full").map((id) => ({ ...id, timeline: null }))];
+  // A full backup that becomes readable again needs its deltas.
+  const bases = [...kept, ...unreadableFullBackups(problems).map((id) => ({ ...id, timeline: null }))];
   const isKept = (backup: BackupRecord, index: number): boolean =>
     isFull(backup)
       ? kept.includes(backup)

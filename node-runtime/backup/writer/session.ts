@@ -7,8 +7,7 @@ import { isDue } from "../../common/schedule.ts";
 import type { Store } from "../../store/store.ts";
 import { readCurrentStatus, StatusWriter } from "../status.ts";
 import { chainEnd } from "../repository/chain.ts";
-import { parseRecordId } from "../repository/record.ts";
-import { expiredBackups, retentionPolicy, uncountedUntil } from "../repository/retention.ts";
+import { expiredBackups, retentionPolicy, uncountedUntil, unreadableFullBackups } from "../repository/retention.ts";
 import { isFull } from "../repository/timelines.ts";
 import { BackupError } from "../errors.ts";
 import type { BackupKind, BackupListing, BackupRecord, BackupRepository, BackupWriter, StateSource } from "../types.ts";
@@ -309,13 +308,9 @@ export class BackupSession {
       const kept = own.filter(({ id }) => !expired.includes(id));
       this.#stored = countKinds(kept);
       this.#oldestFull = kept.find(isFull)?.toTime ?? this.#oldestFull;
-      // An unreadable or archived backup may become restorable again.
-      const unreadable = problems.flatMap(({ id, code }) =>
-        code === "backup-unfinished" ? [] : (parseRecordId(id) ?? []),
+      const revisions = [...kept.filter(isFull), ...unreadableFullBackups(problems)].map(
+        ({ toRevision }) => toRevision,
       );
-      const revisions = [...kept, ...unreadable]
-        .filter(({ kind }) => kind === "full")
-        .map(({ toRevision }) => toRevision);
       await this.#updateStatus({ oldestRevision: revisions.length === 0 ? undefined : Math.min(...revisions) });
     } catch (error) {
       if (!this.#stop.signal.aborted) failures.failed("retention", error);
