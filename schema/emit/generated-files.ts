@@ -23,7 +23,7 @@ export function generatedFiles(): Map<string, string> {
   files.set("schema/generated/environment.json", json(environmentMap()));
   files.set("components/generated/args.ts", componentArgs(clusterSpecSchema));
   files.set("cli/generated/systems.ts", systemSummaries());
-  for (const [file, text] of referencePages()) files.set(`docs/reference/${file}`, text);
+  for (const [file, text] of referencePages()) files.set(`docs/reference/options/${file}`, text);
   return files;
 }
 

@@ -22,7 +22,7 @@ const read = (name: string) => readFileSync(new URL(name, directory), "utf8");
 const rulings = readRulings();
 
 function readRulings(): string[] {
-  const page = readFileSync(new URL("../../docs/guide-rulings.md", import.meta.url), "utf8");
+  const page = readFileSync(new URL("../../docs/migration.md", import.meta.url), "utf8");
   return [...page.matchAll(/^- `([a-z]+\.[a-z0-9_-]+)` \([\d:, -]+\): \S/gm)].map(([, id]) => id ?? "");
 }
 
@@ -128,7 +128,7 @@ for (const [name, reasons] of Object.entries(rejected)) {
   });
 }
 
-test("every ruling that an import cites exists in docs/guide-rulings.md", () => {
+test("every ruling that an import cites exists in docs/migration.md", () => {
   const outcomes = names.map((name) => importConfig(read(name), accepted[name]?.options ?? {}));
   const named = [
     ...outcomes.flatMap(({ notes, problems }) => [...notes, ...problems].map(({ ruling }) => ruling)),
@@ -168,7 +168,7 @@ test("every table maps to existing options", () => {
   }
 });
 
-test("docs/guide-rulings.md has one entry for every finding and no duplicate IDs", () => {
+test("docs/migration.md has one entry for every finding and no duplicate IDs", () => {
   const list = JSON.parse(readFileSync(new URL("finding-ids.json", import.meta.url), "utf8")) as string[];
   assert.equal(list.length, 115);
   assert.equal(new Set(rulings).size, rulings.length);

@@ -88,7 +88,7 @@ test("changing a planned option needs no restart or migration", () => {
 test("the reference, the args and the JSON Schema mark the options of a planned section", () => {
   const files = generatedFiles();
   const text = "Share of requests that are traced.";
-  assert.ok(files.get("docs/reference/monitoring.md")?.includes(`**Planned, no effect yet:** ${text}`));
+  assert.ok(files.get("docs/reference/options/monitoring.md")?.includes(`**Planned, no effect yet:** ${text}`));
   for (const file of ["components/generated/args.ts", "schema/generated/stack.schema.json"]) {
     assert.ok(files.get(file)?.includes(`Planned, no effect yet: ${text}`), file);
   }

@@ -15,7 +15,7 @@ export interface SystemDefinition<Name extends string = string> {
   title: string;
   /** A short description for `quorumkit init --help`. */
   summary: string;
-  /** The number of its guide in docs/guide-rulings.md, if it has one. */
+  /** The number of its guide in docs/migration.md, if it has one. */
   guide?: string;
   /** Lists the system before the others, which follow the order of the registry. */
   listedFirst?: true;
