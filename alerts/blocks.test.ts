@@ -56,8 +56,8 @@ test("the building blocks produce a rule file for a custom service", () => {
           team: shop
           job: checkout
         annotations:
-          summary: Nothing is collected for job checkout
-          description: "Prometheus has no target of job checkout: no alert about it can fire."
+          summary: Job checkout has no scrape targets
+          description: Prometheus has no targets for job checkout, so its alerts cannot fire.
           runbook_url: https://wiki.example.com/CheckoutAbsent.md
           dashboard_url: https://grafana.example.com/d/a
       - alert: Watchdog
@@ -66,8 +66,8 @@ test("the building blocks produce a rule file for a custom service", () => {
           severity: none
           team: shop
         annotations:
-          summary: The alarm works
-          description: This alert always fires. When it no longer arrives, no other alert does either.
+          summary: The alerting pipeline is working
+          description: This alert always fires. If it stops arriving, other alerts are not being delivered either.
           runbook_url: https://wiki.example.com/Watchdog.md
           dashboard_url: https://grafana.example.com/d/a
 `,

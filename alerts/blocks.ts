@@ -44,9 +44,9 @@ export interface Objective<Name extends string> {
   objective: number;
   /** Returns the expression for the fraction of bad events in a window, one series per subject of the SLO. */
   errorRatio: (window: BurnWindow) => string;
-  /** The problem as a sentence: "Requests of {{ $labels.cluster }} fail". */
+  /** The problem as a sentence: "Requests to {{ $labels.cluster }} fail". */
   summary: string;
-  /** Text that follows the error ratio in the description: "of the requests failed". */
+  /** Text that follows the error ratio in the description: "of requests failed". */
   bad: string;
   when?: boolean;
 }
@@ -82,7 +82,7 @@ export function burnRateAlerts<const Name extends string>(
         for: burn.for,
         labels: { window: long },
         summary: `${summary} too often`,
-        description: `{{ $value | humanizePercentage }} ${bad} within ${long}, and it goes on. The objective allows ${decimal((1 - objective) * 100)}% over 30 days: at ${factor} times that the month's budget lasts ${formatBudgetLifetime(factor)}.`,
+        description: `{{ $value | humanizePercentage }} ${bad} in the last ${long}, and the error budget is still burning. The SLO allows ${decimal((1 - objective) * 100)}% over 30 days. At a burn rate of ${factor}, the budget lasts ${formatBudgetLifetime(factor)}.`,
         when,
       },
     ];
@@ -100,8 +100,8 @@ function formatBudgetLifetime(factor: number): string {
 export function watchdog(): AlertDefinition {
   return {
     expression: "vector(1)",
-    summary: "The alarm works",
-    description: "This alert always fires. When it no longer arrives, no other alert does either.",
+    summary: "The alerting pipeline is working",
+    description: "This alert always fires. If it stops arriving, other alerts are not being delivered either.",
   };
 }
 
@@ -117,8 +117,8 @@ export function absentTarget(job: string, matchers: Matchers = {}, when = true):
     for: "5m",
     // The expression also yields this label. Setting it here distinguishes the rules of different jobs.
     labels: { job },
-    summary: `Nothing is collected for job ${job}`,
-    description: `Prometheus has no target of job ${job}: no alert about it can fire.`,
+    summary: `Job ${job} has no scrape targets`,
+    description: `Prometheus has no targets for job ${job}, so its alerts cannot fire.`,
     when,
   };
 }

@@ -66,7 +66,7 @@ export function parseAlertKey(key: string): { name: string; severity: Severity }
   const [name = "", second] = key.split("/");
   const severity = severities.find((known) => known === second);
   if (name === "" || severity === undefined) {
-    throw new RangeError(`not the key of an alert: ${key}; write it like NodeDown/critical`);
+    throw new RangeError(`invalid alert key: ${key}; expected a name and a severity, such as NodeDown/critical`);
   }
   return { name, severity };
 }

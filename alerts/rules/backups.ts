@@ -25,8 +25,8 @@ export function backupAlerts({ node, nodeIncrease, metrics, input, window }: Rul
     `time() - (${latest(metric, "> 0")}) > ${decimal((parseDuration(age) * times) / 1_000)} ${ifEnabled}`;
   const old = {
     for: "10m",
-    summary: "The latest backup of {{ $labels.cluster }} is old",
-    description: `The latest backup of {{ $labels.cluster }} began {{ $value | humanizeDuration }} ago (limit ${toPromDuration(backupAge)}).`,
+    summary: "The latest backup of {{ $labels.cluster }} is too old",
+    description: `The latest backup of {{ $labels.cluster }} started {{ $value | humanizeDuration }} ago (threshold ${toPromDuration(backupAge)}).`,
   };
   const failing = (operations: string, times: number, reason: string) => ({
     expression: `sum by (cluster, operation) (${nodeIncrease(backupFailures, { operation: { matches: operations } }, window("1h"))}) >= ${times}`,
@@ -42,9 +42,9 @@ export function backupAlerts({ node, nodeIncrease, metrics, input, window }: Rul
     "BackupTimelineConflict/critical": {
       expression: `${latest(backupTimelineConflict, "== 1")} ${ifEnabled}`,
       for: "1m",
-      summary: "Cluster {{ $labels.cluster }} writes no backups: its backup location holds another timeline",
+      summary: "Backups of {{ $labels.cluster }} are blocked: the backup location contains a different timeline",
       description:
-        "Cluster {{ $labels.cluster }} was not restored from the backups at its backup location and may have lost its data. Restore them, or start a new history with an unused backup.storage.prefix.",
+        "Cluster {{ $labels.cluster }} was not restored from the backups at its backup location and may have lost its data. Restore them, or start a new timeline with an unused backup.storage.prefix.",
     },
     // The alerts on the age of backups cannot fire while a timestamp is in the future.
     "BackupClockAhead/warning": {
@@ -52,21 +52,21 @@ export function backupAlerts({ node, nodeIncrease, metrics, input, window }: Rul
       for: "5m",
       summary: "Backups of {{ $labels.cluster }} are dated in the future",
       description:
-        "A backup or drill of {{ $labels.cluster }} is dated {{ $value | humanizeDuration }} ahead, so its real age is unknown.",
+        "A backup or restore drill of {{ $labels.cluster }} is dated {{ $value | humanizeDuration }} in the future, so its real age is unknown.",
     },
     "BackupMissing/critical": {
       expression: `${latest(backupLastSuccess, "== 0")} ${ifEnabled}`,
       for: toPromDuration(backupAge),
       summary: "Cluster {{ $labels.cluster }} has no backup",
-      description: `Cluster {{ $labels.cluster }} is to be backed up, and has had no backup for ${toPromDuration(backupAge)}.`,
+      description: `Backups are enabled for cluster {{ $labels.cluster }}, but it has had no backup for ${toPromDuration(backupAge)}.`,
     },
     // A missing series does not mean healthy (cloudnative-pg/charts#331).
     "BackupMissing/warning": {
       expression: `${latest(backupEnabled, "== 1")} unless on (cluster) ${latest(backupLastSuccess, ">= 0")}`,
       for: "1h",
-      summary: "Nobody knows whether cluster {{ $labels.cluster }} has a backup",
+      summary: "The backup status of cluster {{ $labels.cluster }} is unknown",
       description:
-        "Cluster {{ $labels.cluster }} is to be backed up, and no node has known of its backups for an hour.",
+        "Backups are enabled for cluster {{ $labels.cluster }}, but no node has reported their status for an hour.",
     },
     "BackupTooOld/warning": { ...old, expression: olderThan(backupLastSuccess, backupAge, 1) },
     "BackupTooOld/critical": { ...old, expression: olderThan(backupLastSuccess, backupAge, 2) },
@@ -74,41 +74,41 @@ export function backupAlerts({ node, nodeIncrease, metrics, input, window }: Rul
       expression: olderThan(backupLastVerified, verificationAge, 1),
       for: "10m",
       labels: { reason: "old" },
-      summary: "No backup of {{ $labels.cluster }} has been tried of late",
-      description: `A backup of {{ $labels.cluster }} was last restored to check it {{ $value | humanizeDuration }} ago (limit ${toPromDuration(verificationAge)}).`,
+      summary: "No backup of {{ $labels.cluster }} has been verified recently",
+      description: `The last successful restore drill of {{ $labels.cluster }} was {{ $value | humanizeDuration }} ago (threshold ${toPromDuration(verificationAge)}).`,
     },
     "BackupUnverified/warning/never": {
       expression: `${latest(backupLastVerified, "== 0")} ${ifEnabled} and on (cluster) ${latest(backupLastSuccess, "> 0")}`,
       for: toPromDuration(verificationAge),
       labels: { reason: "never" },
-      summary: "No backup of {{ $labels.cluster }} was ever tried",
-      description: `Cluster {{ $labels.cluster }} has backups, and none was restored to check it within ${toPromDuration(verificationAge)}.`,
+      summary: "No backup of {{ $labels.cluster }} has ever been verified",
+      description: `Cluster {{ $labels.cluster }} has backups, but no restore drill has verified one in ${toPromDuration(verificationAge)}.`,
     },
     "BackupChangesLate/warning": {
       expression: olderThan(backupCoveredUntil, changesAge ?? backupAge, 1),
       for: "5m",
-      summary: "Changes of {{ $labels.cluster }} are not backed up",
-      description: `The latest changes of {{ $labels.cluster }} that are backed up were made {{ $value | humanizeDuration }} ago (limit ${changesAge ?? toPromDuration(backupAge)}).`,
+      summary: "Incremental backups of {{ $labels.cluster }} are lagging",
+      description: `The latest recovery point of {{ $labels.cluster }} is {{ $value | humanizeDuration }} old (threshold ${changesAge ?? toPromDuration(backupAge)}).`,
       when: changesAge !== null,
     },
     // Full backups are infrequent, so a single failure counts.
     "BackupFailing/warning/full": {
       ...failing("full", 1, "failed"),
-      summary: "A backup of {{ $labels.cluster }} failed",
-      description: 'A full backup of {{ $labels.cluster }} failed {{ $value | printf "%.0f" }} times within an hour.',
+      summary: "A full backup of {{ $labels.cluster }} failed",
+      description: 'Failed full backups of {{ $labels.cluster }} in the last hour: {{ $value | printf "%.0f" }}.',
     },
     "BackupFailing/warning/repeated": {
       ...failing("delta|retention|checkpoint", repeatedFailures, "repeated"),
       summary: "Backups of {{ $labels.cluster }} keep failing ({{ $labels.operation }})",
       description:
-        'Operation {{ $labels.operation }} of the backups of {{ $labels.cluster }} failed {{ $value | printf "%.0f" }} times within an hour.',
+        'The backup operation {{ $labels.operation }} of {{ $labels.cluster }} failed {{ $value | printf "%.0f" }} times in the last hour.',
     },
     "BackupShrunk/warning": {
       expression: `${size} / on (cluster) (${largest} > ${minComparableBytes}) < ${shrinkRatio}`,
       for: "10m",
-      summary: "Backups of {{ $labels.cluster }} have become much smaller",
+      summary: "The backup size of {{ $labels.cluster }} has dropped sharply",
       description:
-        "The latest full backup of {{ $labels.cluster }} has {{ $value | humanizePercentage }} of the size of the largest of the last two days.",
+        "The latest full backup of {{ $labels.cluster }} is {{ $value | humanizePercentage }} of the size of the largest one in the last two days.",
     },
   } satisfies AlertDefinitions;
 }
@@ -130,17 +130,17 @@ export function drillAlerts({ node, metrics, input }: RuleContext) {
       expression: `${result(drillSucceeded)} == 0 ${ifEnabled}`,
       for: "5m",
       summary: "A backup of {{ $labels.cluster }} could not be restored",
-      description: "The latest restore drill of {{ $labels.cluster }} did not give back the state that was backed up.",
+      description: "The latest restore drill of {{ $labels.cluster }} failed to restore the data that was backed up.",
     },
     "DrillOverTarget/warning/point": {
       ...exceeds(drillRecoveryPoint, recoveryPoint, "point"),
-      summary: "A restore of {{ $labels.cluster }} would lose too much",
-      description: `The state that the latest drill of {{ $labels.cluster }} gave back was {{ $value | humanizeDuration }} old (limit ${toPromDuration(recoveryPoint)}).`,
+      summary: "The restore drill of {{ $labels.cluster }} missed its RPO",
+      description: `The latest restore drill of {{ $labels.cluster }} restored data that was {{ $value | humanizeDuration }} old (target ${toPromDuration(recoveryPoint)}).`,
     },
     "DrillOverTarget/warning/time": {
       ...exceeds(drillRecoveryTime, recoveryTime, "time"),
-      summary: "A restore of {{ $labels.cluster }} takes long",
-      description: `The latest drill of {{ $labels.cluster }} took {{ $value | humanizeDuration }} until the restored node was ready (limit ${toPromDuration(recoveryTime)}).`,
+      summary: "The restore drill of {{ $labels.cluster }} missed its RTO",
+      description: `In the latest restore drill of {{ $labels.cluster }}, the restored node took {{ $value | humanizeDuration }} to become ready (target ${toPromDuration(recoveryTime)}).`,
     },
   } satisfies AlertDefinitions;
 }

@@ -24,56 +24,56 @@ export function faultToleranceAlerts({ node, nodeIncrease, metrics, input, windo
       expression: `max by (cluster, instance, signal) (${node(nodeMetrics.predictionConfidence)}) >= ${decimal(confidence)}`,
       for: "10m",
       keepFiringFor: "10m",
-      summary: "Trouble is ahead of {{ $labels.instance }}: {{ $labels.signal }}",
+      summary: "Node {{ $labels.instance }} predicts a problem with {{ $labels.signal }}",
       description:
-        "Node {{ $labels.instance }} has been {{ $value | humanizePercentage }} sure for 10 minutes that {{ $labels.signal }} is out of order or soon will be.",
+        "For 10 minutes, node {{ $labels.instance }} has predicted that {{ $labels.signal }} is abnormal or soon will be (confidence {{ $value | humanizePercentage }}).",
       when: features.includes("predictive_detection"),
     },
     "PredictionsUnreliable/info": {
       expression: `${outcomes("confirmed")} / on (cluster) (${outcomes("confirmed|false-alarm")} >= ${accuracy.judged}) < ${accuracy.atLeast}`,
       for: "1h",
-      summary: "Predictions of {{ $labels.cluster }} seldom come true",
+      summary: "Fault predictions of {{ $labels.cluster }} are often wrong",
       description:
-        "{{ $value | humanizePercentage }} of the predictions of {{ $labels.cluster }} came true within a day.",
+        "Only {{ $value | humanizePercentage }} of the fault predictions of {{ $labels.cluster }} were confirmed in the last day.",
       when: features.includes("predictive_detection"),
     },
     "HealingRefused/warning": {
       expression: `sum by (cluster, reason) (increase(${node(nodeMetrics.healingRefused, { reason: { matches: "budget|quorum|attempts" } }, window("10m"))})) > 0`,
       for: "30m",
-      summary: "Cluster {{ $labels.cluster }} may not heal itself ({{ $labels.reason }})",
+      summary: "Self-healing of {{ $labels.cluster }} is blocked ({{ $labels.reason }})",
       description:
-        "For half an hour something in {{ $labels.cluster }} has been due to be healed, and was left alone by its limits: {{ $labels.reason }}.",
+        "A safety limit ({{ $labels.reason }}) has blocked a self-healing action in {{ $labels.cluster }} for 30 minutes.",
     },
     "HealingRepeating/warning": {
       expression: `sum by (cluster, instance, target) (${nodeIncrease(nodeMetrics.healingAttempts, {}, window("1h"))}) >= ${repeatedHealingAttempts}`,
       keepFiringFor: "10m",
-      summary: "Node {{ $labels.instance }} heals {{ $labels.target }} over and over",
+      summary: "Node {{ $labels.instance }} is repeatedly healing {{ $labels.target }}",
       description:
-        'Node {{ $labels.instance }} has healed {{ $labels.target }} {{ $value | printf "%.0f" }} times within an hour: the cause is still there.',
+        'Node {{ $labels.instance }} tried to heal {{ $labels.target }} {{ $value | printf "%.0f" }} times in the last hour. The root cause persists.',
     },
     "NodeSuspected/warning": {
       expression: `max by (cluster, peer) (${node(nodeMetrics.suspicion)}) > ${phiThreshold} unless on (cluster, peer) ${down}`,
       for: "2m",
-      summary: "Nodes of {{ $labels.cluster }} don't hear of {{ $labels.peer }}",
+      summary: "Node {{ $labels.peer }} of {{ $labels.cluster }} is suspected to have failed",
       description:
-        'Another node has not heard of {{ $labels.peer }} for so long that it takes it for gone (suspicion {{ $value | printf "%.1f" }}), while Prometheus reaches it.',
+        'Another node has stopped receiving heartbeats from {{ $labels.peer }} (phi {{ $value | printf "%.1f" }}), although Prometheus can scrape it.',
       when: input.members + input.gateways > 1,
     },
     "RedundancyReduced/warning": {
       expression: `${copies(nodeMetrics.redundancyCopies)} < ${copies(nodeMetrics.redundancyWanted)}`,
       for: "10m",
-      summary: "Cluster {{ $labels.cluster }} has too few copies of its {{ $labels.component }}",
+      summary: "Redundancy of {{ $labels.component }} in {{ $labels.cluster }} is reduced",
       description:
-        "There are {{ $value }} copies of the {{ $labels.component }} of {{ $labels.cluster }}, fewer than are wanted.",
+        "The number of replicas of {{ $labels.component }} in {{ $labels.cluster }} is {{ $value }}, which is below the desired number.",
       // A single node has one copy by design.
       when: features.includes("redundancy") && input.members > 1,
     },
     "FaultToleranceOff/info": {
       expression: `min by (cluster, feature) (${node(nodeMetrics.faultToleranceEnabled, { feature: { matches: features.join("|") } })}) == 0`,
       for: "4h",
-      summary: "Fault tolerance of {{ $labels.cluster }} is still off ({{ $labels.feature }})",
+      summary: "A fault tolerance feature of {{ $labels.cluster }} is still disabled ({{ $labels.feature }})",
       description:
-        "{{ $labels.feature }} of {{ $labels.cluster }} has been off on a node for more than four hours, and the spec has it on.",
+        "The spec of {{ $labels.cluster }} enables {{ $labels.feature }}, but it has been disabled on a node for more than four hours.",
       when: features.length > 0,
     },
   } satisfies AlertDefinitions;
@@ -90,15 +90,15 @@ export function faultAlerts({ node, recorded, metrics, input }: RuleContext) {
       expression: `label_replace(${open}, "node_id", "$1", "target", ".*/(.+)") unless on (cluster, node_id) label_replace(${down}, "node_id", "$1", "instance", "(.+)")`,
       for: "2m",
       keepFiringFor: "5m",
-      summary: "Node {{ $labels.instance }} no longer calls {{ $labels.target }}",
+      summary: "The circuit breaker from {{ $labels.instance }} to {{ $labels.target }} is open",
       description:
-        "The circuit breaker of node {{ $labels.instance }} has kept requests away from {{ $labels.target }} for more than two minutes.",
+        "The circuit breaker of node {{ $labels.instance }} has blocked requests to {{ $labels.target }} for more than two minutes.",
     },
     "FaultToleranceFailure/critical": {
       expression: `${recorded(records.healingSuccess)} < ${decimal(healingSuccess)}`,
       for: "10m",
-      summary: "Cluster {{ $labels.cluster }} does not heal itself",
-      description: `{{ $value | humanizePercentage }} of the attempts of the last hour to heal a part of {{ $labels.cluster }} succeeded (at least ${percent(healingSuccess)} should).`,
+      summary: "Self-healing of {{ $labels.cluster }} is failing",
+      description: `Only {{ $value | humanizePercentage }} of the self-healing attempts in {{ $labels.cluster }} succeeded in the last hour (threshold ${percent(healingSuccess)}).`,
     },
   } satisfies AlertDefinitions;
 }

@@ -24,8 +24,9 @@ export function loadBalancerAlerts(context: RuleContext) {
   const certificate = expiryAlerts({
     ends: `min by (cluster, instance) (${service("loadBalancer", certificateExpiry)})`,
     warning: input.thresholds.certificateExpiry,
-    summary: "The certificate that clients of {{ $labels.cluster }} see ends soon",
-    description: "The certificate of the load balancer ends in {{ $value | humanizeDuration }}.",
+    summary: "The load balancer certificate of {{ $labels.cluster }} expires soon",
+    description:
+      "The certificate that the load balancer presents to clients expires in {{ $value | humanizeDuration }}.",
     when,
   });
   return {
@@ -33,60 +34,61 @@ export function loadBalancerAlerts(context: RuleContext) {
       expression: `${service("loadBalancer", up)} == 0`,
       for: "1m",
       summary: "The load balancer of {{ $labels.cluster }} is down",
-      description: "Prometheus has not reached {{ $labels.instance }} for more than a minute.",
+      description: "Prometheus has been unable to scrape {{ $labels.instance }} for more than a minute.",
       when,
     },
     "NginxDown/critical": {
       expression: `${service("nginx", nginxUp)} == 0`,
       for: "1m",
-      summary: "The nginx of {{ $labels.cluster }} does not answer",
-      description: "The nginx of the load balancer has not answered its exporter for more than a minute.",
+      summary: "nginx in the load balancer of {{ $labels.cluster }} is not responding",
+      description: "The nginx exporter has been unable to reach nginx for more than a minute.",
       when: withExporter,
     },
     "LoadBalancerNoBackend/critical": {
       expression: `max by (cluster) (${ready}) == 0`,
       for: "30s",
-      summary: "The load balancer of {{ $labels.cluster }} has no node to send requests to",
-      description: "The load balancer finds no node of {{ $labels.cluster }} ready: every request fails.",
+      summary: "The load balancer of {{ $labels.cluster }} has no ready backends",
+      description:
+        "No node of {{ $labels.cluster }} passes the load balancer's health check. All requests are failing.",
       when,
     },
     "LoadBalancerNoLeader/warning": {
       expression: `max by (cluster) (${service("loadBalancer", backendLeads)}) == 0`,
       for: "2m",
-      summary: "The load balancer of {{ $labels.cluster }} knows no leader",
+      summary: "The load balancer of {{ $labels.cluster }} cannot find the leader",
       description:
-        "The load balancer has found no ready node of {{ $labels.cluster }} that leads for more than two minutes: writes take a detour.",
+        "The load balancer has not found a ready leader of {{ $labels.cluster }} for more than two minutes. Writes take an extra hop.",
       // In a stretched cluster the leader may be in another region.
       when: when && input.regions?.mode !== "stretched",
     },
     "LoadBalancerBackendOut/warning": {
       expression: `max by (cluster, node_id) (${ready}) == 0 and on (cluster, node_id) ${node(metrics.node.nodeStatus)} == 1`,
       for: "5m",
-      summary: "Node {{ $labels.node_id }} is ready and gets no requests",
+      summary: "Node {{ $labels.node_id }} is ready but receives no traffic",
       description:
-        "Node {{ $labels.node_id }} of {{ $labels.cluster }} says that it is ready, and the load balancer has not reached it for more than five minutes.",
+        "Node {{ $labels.node_id }} of {{ $labels.cluster }} reports that it is ready, but has failed the load balancer's health check for more than five minutes.",
       when,
     },
     "LoadBalancerRetries/warning": {
       expression: `${recorded(records.balancerRetries)} > ${maxRetryRatio}`,
       for: "10m",
       keepFiringFor: "5m",
-      summary: "Many requests of {{ $labels.cluster }} need a second node",
-      description: `For each request through the load balancer there are {{ $value | humanizePercentage }} further tries at other nodes (limit ${percent(maxRetryRatio)}).`,
+      summary: "The load balancer of {{ $labels.cluster }} is retrying many requests",
+      description: `Retries on another node amount to {{ $value | humanizePercentage }} of the requests through the load balancer (threshold ${percent(maxRetryRatio)}).`,
       when,
     },
     "LoadBalancerReloadRefused/warning": {
       expression: `sum by (cluster, instance) (${rejectedReloads}) > 0`,
-      summary: "The load balancer of {{ $labels.cluster }} refused new settings",
-      description: `nginx has refused new settings {{ $value | printf "%.0f" }} times within 15 minutes, and runs with the old ones.`,
+      summary: "The load balancer of {{ $labels.cluster }} failed to reload its config",
+      description: `nginx is still using its previous config. Rejected reloads in the last 15 minutes: {{ $value | printf "%.0f" }}.`,
       when,
     },
     "LoadBalancerConnectionsDropped/warning": {
       expression: `${connections(nginxAccepted)} - ${connections(nginxHandled)} >= 1`,
       for: "2m",
       keepFiringFor: "5m",
-      summary: "The load balancer of {{ $labels.cluster }} drops connections",
-      description: `nginx has dropped {{ $value | printf "%.0f" }} connections within 5 minutes: it has reached a limit.`,
+      summary: "The load balancer of {{ $labels.cluster }} is dropping connections",
+      description: `nginx reached a limit and dropped {{ $value | printf "%.0f" }} connections in the last 5 minutes.`,
       when: withExporter,
     },
     "LoadBalancerCertificateExpiry/warning": certificate.warning,

@@ -12,18 +12,18 @@ export function nodeAlerts({ node, metrics, input, window }: RuleContext) {
       expression: `${node(metrics.exporter.up)} == 0`,
       for: "1m",
       summary: "Node {{ $labels.instance }} of {{ $labels.cluster }} is down",
-      description: "Prometheus has not reached node {{ $labels.instance }} for more than a minute.",
+      description: "Prometheus has been unable to scrape node {{ $labels.instance }} for more than a minute.",
     },
     "NodeNotReady/warning": {
       expression: `${node(metrics.node.nodeStatus)} == 0`,
       for: "2m",
       summary: "Node {{ $labels.instance }} of {{ $labels.cluster }} is not ready",
-      description: "Node {{ $labels.instance }} runs, and has not been ready to serve for more than two minutes.",
+      description: "Node {{ $labels.instance }} is running, but has not been ready for more than two minutes.",
     },
     "NodeRestarting/warning": {
       expression: `changes(${node(metrics.process.startTime, {}, window("30m"))}) > 2`,
       summary: "Node {{ $labels.instance }} of {{ $labels.cluster }} keeps restarting",
-      description: "Node {{ $labels.instance }} has started {{ $value }} times within 30 minutes.",
+      description: "Node {{ $labels.instance }} restarted {{ $value }} times in the last 30 minutes.",
       keepFiringFor: "10m",
     },
     "ClusterSizeReduced/warning": {
@@ -36,8 +36,9 @@ export function nodeAlerts({ node, metrics, input, window }: RuleContext) {
     "VersionsDiffer/warning": {
       expression: `count by (cluster) (count by (cluster, version) (${node(metrics.node.buildInfo)})) > 1`,
       for: "1h",
-      summary: "The nodes of {{ $labels.cluster }} run different versions",
-      description: "The nodes of {{ $labels.cluster }} have run {{ $value }} versions for more than an hour.",
+      summary: "The nodes of {{ $labels.cluster }} are running different versions",
+      description:
+        "The nodes of {{ $labels.cluster }} have been running {{ $value }} different versions for more than an hour.",
       when: expected > 1,
     },
   } satisfies AlertDefinitions;

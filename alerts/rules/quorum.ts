@@ -12,55 +12,59 @@ export function quorumAlerts(context: RuleContext) {
       // If no node exports the metric, falls back to the number of nodes that are up.
       expression: `(max by (cluster) (${node(metrics.node.quorumOk)}) or sum by (cluster) (${node(metrics.exporter.up)})) == 0`,
       for: "30s",
-      summary: "Cluster {{ $labels.cluster }} has lost its quorum",
-      description: "No node of {{ $labels.cluster }} knows of a leader and a healthy majority: writes are refused.",
+      summary: "Cluster {{ $labels.cluster }} has lost quorum",
+      description:
+        "No node of {{ $labels.cluster }} sees a leader and a healthy majority of members. Writes are rejected.",
     },
     "QuorumAtRisk/critical": {
       expression: `${spareVoters(context)} == 0`,
       for: "2m",
-      summary: "One more failure stops cluster {{ $labels.cluster }}",
-      description: "Just enough voters of {{ $labels.cluster }} are healthy: {{ $value }} more may fail.",
+      summary: "Cluster {{ $labels.cluster }} will lose quorum if one more member fails",
+      description:
+        "Cluster {{ $labels.cluster }} has just enough healthy members for a quorum. It can tolerate {{ $value }} more failures.",
       when: input.members > 2 && input.engine === "managed",
     },
     "NoLeader/critical": {
       expression: `max by (cluster) (${leaders}) == 0`,
       for: "30s",
       summary: "Cluster {{ $labels.cluster }} has no leader",
-      description: "No node of {{ $labels.cluster }} has led for more than 30 seconds: writes are refused.",
+      description: "Cluster {{ $labels.cluster }} has had no leader for more than 30 seconds. Writes are rejected.",
       // In a stretched cluster the leader may be in another region. QuorumLost fires if no node sees a leader.
       when: input.regions?.mode !== "stretched",
     },
     "MultipleLeaders/critical": {
       expression: `sum by (cluster) (${leaders}) > 1`,
       for: "1m",
-      summary: "Cluster {{ $labels.cluster }} has several leaders",
+      summary: "Cluster {{ $labels.cluster }} has multiple leaders",
       description:
-        "{{ $value }} nodes say that they lead {{ $labels.cluster }}: there may be two clusters of one name.",
+        "{{ $value }} nodes report that they are the leader of {{ $labels.cluster }}. Two clusters may be running under the same name (split brain).",
     },
     // An occasional election needs no action.
     "LeaderFlapping/warning": {
       expression: `max by (cluster) (increase(${node(metrics.node.leadershipChanges, {}, window("1h"))})) >= ${thresholds.leaderChanges}`,
       summary: "The leader of {{ $labels.cluster }} keeps changing",
-      description: `The leader of {{ $labels.cluster }} has changed {{ $value | printf "%.0f" }} times within an hour.`,
+      description: `The leader of {{ $labels.cluster }} changed {{ $value | printf "%.0f" }} times in the last hour.`,
       keepFiringFor: "10m",
     },
     "LearnerStuck/warning": {
       expression: `max by (cluster) (${node(metrics.node.clusterMembers, { role: "learner" })}) > 0`,
       for: "15m",
-      summary: "A new member of {{ $labels.cluster }} does not catch up",
-      description: "{{ $value }} member of {{ $labels.cluster }} has had no vote for more than 15 minutes.",
+      summary: "A learner in {{ $labels.cluster }} is not catching up",
+      description:
+        "Cluster {{ $labels.cluster }} has had a learner that is not promoted for more than 15 minutes (learners: {{ $value }}).",
     },
     "StateDiffers/critical": {
       expression: `min by (cluster) (${node(metrics.node.integrityOk)}) == 0`,
-      summary: "The members of {{ $labels.cluster }} hold different states",
-      description: "A comparison of the members of {{ $labels.cluster }} at one revision found different hashes.",
+      summary: "The members of {{ $labels.cluster }} have inconsistent data",
+      description:
+        "An integrity check found that the members of {{ $labels.cluster }} have different hashes at the same revision.",
     },
     "ClockSkew/warning": {
       expression: `max by (cluster, peer) (abs(${node(metrics.node.clockSkew)})) > ${seconds(thresholds.clockSkew)}`,
       for: "5m",
       keepFiringFor: "5m",
-      summary: "The clocks of {{ $labels.cluster }} differ",
-      description: `The clock of node {{ $labels.peer }} is {{ $value | humanizeDuration }} away from that of another node (limit ${toPromDuration(thresholds.clockSkew)}).`,
+      summary: "The clocks in {{ $labels.cluster }} are out of sync",
+      description: `The clock of node {{ $labels.peer }} differs from another node's by {{ $value | humanizeDuration }} (threshold ${toPromDuration(thresholds.clockSkew)}).`,
     },
   } satisfies AlertDefinitions;
 }

@@ -28,13 +28,13 @@ export function recoveryAlerts({ node, metrics }: RuleContext) {
       ...detected(severe),
       for: "1m",
       description:
-        "The nodes of {{ $labels.cluster }} have found {{ $labels.condition }} for more than a minute: recovery is due.",
+        "The nodes of {{ $labels.cluster }} have reported the condition {{ $labels.condition }} for more than a minute. The cluster needs recovery.",
     },
     "RecoveryConditionFound/warning": {
       ...detected(tolerable),
       for: "5m",
       description:
-        "The nodes of {{ $labels.cluster }} have found {{ $labels.condition }} for more than five minutes, and have not mended it themselves.",
+        "The nodes of {{ $labels.cluster }} have reported the condition {{ $labels.condition }} for more than five minutes, and self-healing has not fixed it.",
     },
   } satisfies AlertDefinitions;
 }

@@ -11,7 +11,7 @@ export function regionAlerts({ node, metrics: { node: metrics }, input }: RuleCo
   const max = (metric: string) => `max by (cluster) (${node(metric)})`;
   const lag = `(min by (cluster) (${node(metrics.regionLag)}) < +Inf)`;
   const late = `${lag} > ${max(metrics.regionLagThreshold)}`;
-  const lagging = { for: "1m", when, summary: "A standby of {{ $labels.cluster }} is behind" };
+  const lagging = { for: "1m", when, summary: "A standby region of {{ $labels.cluster }} is lagging" };
   const exceeds = (measured: string, target: string, reason: string) => ({
     expression: `${max(measured)} > ${max(target)}`,
     for: "5m",
@@ -23,16 +23,17 @@ export function regionAlerts({ node, metrics: { node: metrics }, input }: RuleCo
     "RegionNoPrimary/critical": {
       expression: `${max(metrics.regionPrimaryAlive)} == 0 and ${max(metrics.regionWitnessed)} == 1`,
       for: "1m",
-      summary: "No region of {{ $labels.cluster }} takes writes",
-      description: "No region of {{ $labels.cluster }} has renewed the lease of the primary for more than a minute.",
+      summary: "Cluster {{ $labels.cluster }} has no primary region",
+      description:
+        "No region of {{ $labels.cluster }} has renewed the primary lease for more than a minute. Writes are rejected.",
       when,
     },
     "RegionWitnessesUnreachable/critical": {
       expression: `${max(metrics.regionWitnessed)} == 0`,
       for: "1m",
-      summary: "A region of {{ $labels.cluster }} can't reach the witnesses",
+      summary: "A region of {{ $labels.cluster }} cannot reach the witnesses",
       description:
-        "No majority of the witnesses of {{ $labels.cluster }} has answered this region for more than a minute: it can neither take writes nor take over.",
+        "This region has been unable to reach a majority of the witnesses of {{ $labels.cluster }} for more than a minute. It cannot accept writes or be promoted.",
       when,
     },
     // Without a quorum every witness fails the probe, and the previous alert fires instead.
@@ -48,36 +49,36 @@ export function regionAlerts({ node, metrics: { node: metrics }, input }: RuleCo
     "RegionMultiplePrimaries/critical": {
       expression: `${max(metrics.regionPrimaries)} > 1`,
       for: "1m",
-      summary: "More than one region of {{ $labels.cluster }} is the primary",
+      summary: "Cluster {{ $labels.cluster }} has multiple primary regions",
       description:
-        "{{ $value }} regions of {{ $labels.cluster }} accept writes as the primary, and their data diverges.",
+        "{{ $value }} regions of {{ $labels.cluster }} are accepting writes as the primary, and their data is diverging.",
       when,
     },
     "RegionLagging/warning": {
       ...lagging,
       expression: late,
       description:
-        "This region's copy of {{ $labels.cluster }} is {{ $value | humanizeDuration }} old, more than replication_lag_threshold.",
+        "The replication lag of {{ $labels.cluster }} in this region is {{ $value | humanizeDuration }}, which exceeds replication_lag_threshold.",
     },
     "RegionLagging/critical": {
       ...lagging,
       expression: `${late} > ${max(metrics.regionRpoTarget)}`,
       description:
-        "This region's copy of {{ $labels.cluster }} is {{ $value | humanizeDuration }} old, more than rpo_target: it won't take over by itself.",
+        "The replication lag of {{ $labels.cluster }} in this region is {{ $value | humanizeDuration }}, which exceeds rpo_target. The region will not be promoted automatically.",
     },
     // A missing series does not mean healthy.
     "RegionLagUnknown/critical": {
       expression: `${max(metrics.nodeStatus)} == 1 unless ${lag}`,
       for: "5m",
-      summary: "Nobody knows how far a standby of {{ $labels.cluster }} is behind",
+      summary: "The replication lag of a standby region of {{ $labels.cluster }} is unknown",
       description:
-        "This region has had no whole copy of {{ $labels.cluster }} for more than five minutes, or doesn't say so: it won't take over by itself.",
+        "For more than five minutes, this region has had no complete copy of {{ $labels.cluster }} or has not reported its lag. It will not be promoted automatically.",
       when,
     },
     "RegionWritesSetAside/warning": {
       expression: `${max(metrics.regionSetAside)} > 0`,
       for: "1m",
-      summary: "A failover of {{ $labels.cluster }} has left writes behind",
+      summary: "A failover of {{ $labels.cluster }} left unreplicated writes",
       description:
         "This region lists {{ $value }} writes that may not have reached the new primary of {{ $labels.cluster }}.",
       when,
@@ -85,21 +86,22 @@ export function regionAlerts({ node, metrics: { node: metrics }, input }: RuleCo
     "RegionDrillFailed/critical": {
       expression: `${max(metrics.regionDrillSucceeded)} == 0`,
       for: "5m",
-      summary: "A drill of a failover of {{ $labels.cluster }} failed",
-      description: "In the latest drill of {{ $labels.cluster }} no other region took over and gave the primary back.",
+      summary: "A failover drill of {{ $labels.cluster }} failed",
+      description:
+        "The latest failover drill of {{ $labels.cluster }} did not complete the failover to another region and the switch back.",
       when,
     },
     "RegionDrillOverTarget/warning/point": {
       ...exceeds(metrics.regionDrillRecoveryPoint, metrics.regionRpoTarget, "point"),
-      summary: "A failover of {{ $labels.cluster }} would lose too much",
+      summary: "The failover drill of {{ $labels.cluster }} missed its RPO",
       description:
-        "The latest drill of {{ $labels.cluster }} measured an RPO of {{ $value | humanizeDuration }}, more than rpo_target.",
+        "The latest failover drill of {{ $labels.cluster }} measured an RPO of {{ $value | humanizeDuration }}, which exceeds rpo_target.",
     },
     "RegionDrillOverTarget/warning/time": {
       ...exceeds(metrics.regionDrillRecoveryTime, metrics.regionRtoTarget, "time"),
-      summary: "A failover of {{ $labels.cluster }} takes too long",
+      summary: "The failover drill of {{ $labels.cluster }} missed its RTO",
       description:
-        "The latest drill of {{ $labels.cluster }} measured an RTO of {{ $value | humanizeDuration }}, more than rto_target.",
+        "The latest failover drill of {{ $labels.cluster }} measured an RTO of {{ $value | humanizeDuration }}, which exceeds rto_target.",
     },
   } satisfies AlertDefinitions;
 }

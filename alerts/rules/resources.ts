@@ -29,8 +29,8 @@ export function resourceAlerts({ node, service, recorded, metrics, input, window
   const when = input.parts.nodeExporter;
   const space = {
     for: "5m",
-    summary: "The disk of {{ $labels.instance }} is running full",
-    description: "{{ $value | humanizePercentage }} of the disk of the data of {{ $labels.instance }} is used.",
+    summary: "The data disk of {{ $labels.instance }} is almost full",
+    description: "The data disk of {{ $labels.instance }} is {{ $value | humanizePercentage }} full.",
   };
   return {
     "DiskSpace/warning": { ...space, expression: `${disk} > ${decimal(diskUsage)}` },
@@ -38,57 +38,57 @@ export function resourceAlerts({ node, service, recorded, metrics, input, window
     "DiskFillingUp/warning": {
       expression: `${disk} > ${decimal(diskUsage * minUsageForPrediction)} and on (cluster, instance) predict_linear(${node(diskFree, {}, window("6h"))}, 86400) < 0`,
       for: "30m",
-      summary: "The disk of {{ $labels.instance }} will be full within a day",
+      summary: "The data disk of {{ $labels.instance }} is predicted to fill up within a day",
       description:
-        "{{ $value | humanizePercentage }} of the disk of the data of {{ $labels.instance }} is used; as it grows now, it is full within 24 hours.",
+        "The data disk of {{ $labels.instance }} is {{ $value | humanizePercentage }} full. At the current rate, it will run out of space within 24 hours.",
     },
     "MemoryUsage/warning": {
       expression: `${used} > ${decimal(memoryUsage)}`,
       for: "5m",
-      summary: "Node {{ $labels.instance }} is short of memory",
-      description: "Node {{ $labels.instance }} uses {{ $value | humanizePercentage }} of the memory that it may have.",
+      summary: "Node {{ $labels.instance }} is low on memory",
+      description: "Node {{ $labels.instance }} is using {{ $value | humanizePercentage }} of its memory limit.",
     },
     "MemoryFillingUp/warning": {
       expression: `${used} > ${decimal(memoryUsage * minUsageForPrediction)} and on (cluster, instance) predict_linear(${node(memory, {}, window("1h"))}, 14400) > ${node(memoryLimit)}`,
       for: "30m",
-      summary: "Node {{ $labels.instance }} will run out of memory within hours",
+      summary: "Node {{ $labels.instance }} is predicted to run out of memory within four hours",
       description:
-        "Node {{ $labels.instance }} uses {{ $value | humanizePercentage }} of the memory that it may have; as it grows now, all of it within 4 hours.",
+        "Node {{ $labels.instance }} is using {{ $value | humanizePercentage }} of its memory limit. At the current rate, it will reach the limit within 4 hours.",
     },
     "OpenFiles/warning": {
       expression: `${node(openFiles)} / ${node(maximumFiles)} > ${maxOpenFilesRatio}`,
       for: "10m",
-      summary: "Node {{ $labels.instance }} has many files open",
+      summary: "Node {{ $labels.instance }} is running out of file descriptors",
       description:
-        "Node {{ $labels.instance }} has {{ $value | humanizePercentage }} of the files open that it may have.",
+        "Node {{ $labels.instance }} is using {{ $value | humanizePercentage }} of its file descriptor limit.",
     },
     "WatchesNearLimit/warning": {
       expression: `${node(watches)} / ${node(watchLimit)} > ${maxWatchesRatio}`,
       for: "5m",
-      summary: "Node {{ $labels.instance }} has many watches open",
+      summary: "Node {{ $labels.instance }} is close to its watch limit",
       description:
-        "Node {{ $labels.instance }} has {{ $value | humanizePercentage }} of the watches open that it allows; at 100% new ones are refused.",
+        "Node {{ $labels.instance }} is using {{ $value | humanizePercentage }} of its watch limit. At 100%, new watches are rejected.",
     },
     "HighCpuUsage/warning": {
       expression: `${recorded(records.machineCpuUsed)} > ${decimal(cpuUsage)}`,
       for: "5m",
       keepFiringFor: "5m",
-      summary: "The processors of {{ $labels.instance }} are busy",
-      description: `The processors of machine {{ $labels.instance }} are {{ $value | humanizePercentage }} busy (limit ${percent(cpuUsage)}).`,
+      summary: "CPU usage on host {{ $labels.instance }} is high",
+      description: `CPU usage on host {{ $labels.instance }} is {{ $value | humanizePercentage }} (threshold ${percent(cpuUsage)}).`,
       when,
     },
     "MachineMemory/warning": {
       expression: `${recorded(records.machineMemoryUsed)} > ${decimal(memoryUsage)}`,
       for: "5m",
-      summary: "Machine {{ $labels.instance }} is short of memory",
-      description: `{{ $value | humanizePercentage }} of the memory of machine {{ $labels.instance }} is used (limit ${percent(memoryUsage)}).`,
+      summary: "Host {{ $labels.instance }} is low on memory",
+      description: `Memory usage on host {{ $labels.instance }} is {{ $value | humanizePercentage }} (threshold ${percent(memoryUsage)}).`,
       when,
     },
     "MachineDiskSpace/warning": {
       expression: `1 - ${service("nodeExporter", machineDiskFree, realFilesystems)} / ${service("nodeExporter", machineDisk, realFilesystems)} > ${decimal(diskUsage)}`,
       for: "10m",
-      summary: "A disk of machine {{ $labels.instance }} is running full",
-      description: `{{ $value | humanizePercentage }} of {{ $labels.mountpoint }} on machine {{ $labels.instance }} is used (limit ${percent(diskUsage)}).`,
+      summary: "A file system on host {{ $labels.instance }} is almost full",
+      description: `{{ $labels.mountpoint }} on host {{ $labels.instance }} is {{ $value | humanizePercentage }} full (threshold ${percent(diskUsage)}).`,
       when,
     },
   } satisfies AlertDefinitions;

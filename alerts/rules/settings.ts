@@ -8,16 +8,17 @@ export function settingAlerts({ node, metrics, input }: RuleContext) {
   const certificate = expiryAlerts({
     ends: `min by (cluster, instance, use) (${node(metrics.node.certificateExpiry)})`,
     warning: input.thresholds.certificateExpiry,
-    summary: "A certificate of {{ $labels.instance }} ends soon",
+    summary: "A certificate of {{ $labels.instance }} expires soon",
     description:
-      "The certificate of {{ $labels.instance }} for {{ $labels.use }} ends in {{ $value | humanizeDuration }}.",
+      "The {{ $labels.use }} certificate of {{ $labels.instance }} expires in {{ $value | humanizeDuration }}.",
   });
   return {
     "ConfigReloadRefused/warning": {
       expression: `${node(metrics.node.configReloadFailed)} == 1`,
       for: "2m",
-      summary: "Node {{ $labels.instance }} refused its new config",
-      description: "Node {{ $labels.instance }} runs with its old config: the latest reload was refused.",
+      summary: "Node {{ $labels.instance }} failed to reload its config",
+      description:
+        "Node {{ $labels.instance }} rejected the latest config reload and is still using its previous config.",
     },
     "CertificateExpiry/warning": certificate.warning,
     "CertificateExpiry/critical": certificate.critical,

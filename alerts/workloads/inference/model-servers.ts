@@ -22,70 +22,71 @@ export function modelServerAlerts({ node, nodeIncrease, metrics, window }: RuleC
     "InferenceBackendDown/warning": {
       expression: withNodeInstance(`max by (cluster, backend) (${healthy}) == 0`),
       for: "2m",
-      summary: "Model server {{ $labels.backend }} does not answer",
+      summary: "Model server {{ $labels.backend }} is down",
       description:
-        "Model server {{ $labels.backend }} of {{ $labels.cluster }} has not been healthy for more than two minutes.",
+        "Model server {{ $labels.backend }} of {{ $labels.cluster }} has been unhealthy for more than two minutes.",
     },
     "InferenceAllBackendsDown/critical": {
       // Also fires if no node reports any model server.
       expression: `max by (cluster) (${node(metrics.exporter.up)}) == 1 unless on (cluster) (${healthy} == 1 unless on (cluster, instance, backend) ${node(names.backendDraining)} == 1)`,
       for: "1m",
-      summary: "Cluster {{ $labels.cluster }} has no model server",
+      summary: "Cluster {{ $labels.cluster }} has no available model servers",
       description:
-        "No model server of {{ $labels.cluster }} takes requests: each is down or drained. Every request to a model fails.",
+        "Every model server of {{ $labels.cluster }} is down or drained. All inference requests are failing.",
     },
     "InferenceDrainForgotten/info": {
       expression: withNodeInstance(`max by (cluster, backend) (${node(names.backendDraining)}) == 1`),
       for: "4h",
       summary: "Model server {{ $labels.backend }} is still drained",
-      description: "Model server {{ $labels.backend }} has had no requests for more than four hours: it is drained.",
+      description:
+        "Model server {{ $labels.backend }} has been drained for more than four hours and receives no requests.",
     },
     "InferenceBreakerOpen/warning": {
       // A model server that is down has its own alert.
       expression: `max by (cluster, instance, backend) (${node(names.breakerOpen)}) > 0 and on (cluster, backend) max by (cluster, backend) (${healthy}) == 1`,
       for: "2m",
       keepFiringFor: "5m",
-      summary: "Node {{ $labels.instance }} leaves model server {{ $labels.backend }} out",
+      summary: "The circuit breaker from {{ $labels.instance }} to model server {{ $labels.backend }} is open",
       description:
-        "Model server {{ $labels.backend }} is well, but the breaker of node {{ $labels.instance }} has kept requests away from it for more than two minutes.",
+        "Model server {{ $labels.backend }} is healthy, but the circuit breaker of node {{ $labels.instance }} has blocked requests to it for more than two minutes.",
     },
     "InferenceBreakerFlapping/warning": {
       expression: `max by (cluster, instance, backend) (changes(${node(names.breakerOpen, {}, window("15m"))})) >= ${breakerFlapThreshold}`,
       keepFiringFor: "15m",
-      summary: "Model server {{ $labels.backend }} comes and goes",
-      description: `The breaker of node {{ $labels.instance }} for model server {{ $labels.backend }} has changed {{ $value }} times within ${window("15m")}.`,
+      summary: "The circuit breaker for model server {{ $labels.backend }} is flapping",
+      description: `The circuit breaker of node {{ $labels.instance }} for model server {{ $labels.backend }} changed state {{ $value }} times in the last ${window("15m")}.`,
     },
     "InferenceModelWithoutCopy/critical": {
       expression: `${maxBy(names.modelCopiesWanted, "model")} > 0 unless on (cluster, model) ${maxBy(names.modelCopies, "model")} > 0`,
       for: "2m",
-      summary: "No model server of {{ $labels.cluster }} has {{ $labels.model }}",
+      summary: "Model {{ $labels.model }} of {{ $labels.cluster }} has no replicas",
       description:
-        "Model {{ $labels.model }} is wanted on {{ $value }} model servers of {{ $labels.cluster }}, and none that is there has it: every request for it fails.",
+        "No available model server of {{ $labels.cluster }} has model {{ $labels.model }} (desired replicas: {{ $value }}). All requests for it are failing.",
     },
     "InferenceModelCopiesMissing/warning": {
       expression: `${missing} > 0 and on (cluster, model) ${maxBy(names.modelCopies, "model")} > 0`,
       for: "30m",
-      summary: "Model {{ $labels.model }} of {{ $labels.cluster }} lacks copies",
-      description: "Model {{ $labels.model }} is on {{ $value }} model servers fewer than it should be.",
+      summary: "Model {{ $labels.model }} of {{ $labels.cluster }} is under-replicated",
+      description: "Missing replicas of model {{ $labels.model }}: {{ $value }}.",
     },
     "InferenceModelThrashing/warning": {
       expression: `sum by (cluster, instance, model) (${nodeIncrease(names.modelLoads, {}, window("15m"))}) >= ${thrashingThreshold}`,
       for: "5m",
       keepFiringFor: "15m",
-      summary: "Node {{ $labels.instance }} loads {{ $labels.model }} again and again",
-      description: `Model {{ $labels.model }} was loaded {{ $value | humanize }} times within ${window("15m")} on node {{ $labels.instance }}: models push each other out of memory.`,
+      summary: "Node {{ $labels.instance }} keeps reloading model {{ $labels.model }}",
+      description: `Node {{ $labels.instance }} loaded model {{ $labels.model }} {{ $value | humanize }} times in the last ${window("15m")}. Models are evicting each other from memory.`,
     },
     "ModelServerRestarting/warning": {
       expression: `round(increase(${node(names.modelServerRestarts, {}, window("30m"))})) >= ${restartThreshold}`,
       keepFiringFor: "15m",
       summary: "The model server of {{ $labels.instance }} keeps restarting",
-      description: `Node {{ $labels.instance }} has started its model server {{ $value }} times within ${window("30m")}.`,
+      description: `Node {{ $labels.instance }} restarted its model server {{ $value }} times in the last ${window("30m")}.`,
     },
     "ModelTransferFailing/warning": {
       expression: `sum by (cluster, instance, way) (${nodeIncrease(names.transfers, { outcome: "failed" }, window("30m"))}) >= ${failedTransfers}`,
       keepFiringFor: "15m",
-      summary: "Node {{ $labels.instance }} can't fetch models",
-      description: `Node {{ $labels.instance }} failed {{ $value | humanize }} times within ${window("30m")} to fetch a copy of a model ({{ $labels.way }}).`,
+      summary: "Model transfers to node {{ $labels.instance }} are failing",
+      description: `{{ $value | humanize }} model transfers ({{ $labels.way }}) to node {{ $labels.instance }} failed in the last ${window("30m")}.`,
     },
   } satisfies AlertDefinitions;
 }

@@ -26,9 +26,9 @@ export function inferenceAlerts({ node, metrics, input, window }: RuleContext) {
   const range = window("5m");
   const rejectedRatio = `${perSecond(node(refused, { reason: { matches: capacityReasons } }, range), "cluster")} / ${perSecond(node(requests, {}, range), "cluster")}`;
   const rejection = {
-    summary: "Cluster {{ $labels.cluster }} refuses requests to models",
+    summary: "Cluster {{ $labels.cluster }} is rejecting inference requests",
     description:
-      "{{ $value | humanizePercentage }} of the requests to models of {{ $labels.cluster }} are refused: no model server had room for them.",
+      "{{ $value | humanizePercentage }} of inference requests to {{ $labels.cluster }} are rejected because no model server has capacity.",
   };
   // Sets `instance` to the node that served the request, so that NodeDown inhibits the alert for its aborted streams.
   const byWorker = (metric: string) =>
@@ -37,9 +37,9 @@ export function inferenceAlerts({ node, metrics, input, window }: RuleContext) {
     "InferenceQueueFilling/warning": {
       expression: `${node(queued)} / ${node(queueLimit)} > ${maxQueueUsage}`,
       for: "2m",
-      summary: "The queue of {{ $labels.instance }} is filling up",
+      summary: "The inference queue of {{ $labels.instance }} is filling up",
       description:
-        "{{ $value | humanizePercentage }} of the requests that may wait on node {{ $labels.instance }} for a model server are waiting.",
+        "The queue of requests that wait for a model server on node {{ $labels.instance }} is {{ $value | humanizePercentage }} full.",
     },
     "InferenceRequestsRefused/warning": {
       ...rejection,
@@ -57,38 +57,38 @@ export function inferenceAlerts({ node, metrics, input, window }: RuleContext) {
       expression: `${perSecond(node(requests, { code: serverErrorStatus }, range), "cluster, operation")} / ${perSecond(node(requests, {}, range), "cluster, operation")} > ${maxErrorRatio}`,
       for: "5m",
       keepFiringFor: "5m",
-      summary: "Requests to models of {{ $labels.cluster }} fail ({{ $labels.operation }})",
-      description: `{{ $value | humanizePercentage }} of the requests "{{ $labels.operation }}" are answered with 5xx (limit ${percent(maxErrorRatio)}).`,
+      summary: "Inference requests to {{ $labels.cluster }} are failing ({{ $labels.operation }})",
+      description: `{{ $value | humanizePercentage }} of {{ $labels.operation }} requests fail with a 5xx status (threshold ${percent(maxErrorRatio)}).`,
     },
     // Uses time to first token, because the total latency depends on the response length.
     "InferenceFirstTokenSlow/warning": {
       expression: `histogram_quantile(0.95, sum by (cluster, model, le) (rate(${node(`${firstTokenSeconds}_bucket`, {}, range)}))) > ${seconds(requestLatency)}`,
       for: "10m",
       keepFiringFor: "5m",
-      summary: "Model {{ $labels.model }} of {{ $labels.cluster }} is slow to begin",
-      description: `1 of 20 answers of {{ $labels.model }} takes longer than {{ $value | humanizeDuration }} to begin (limit ${toPromDuration(requestLatency)}).`,
+      summary: "Model {{ $labels.model }} of {{ $labels.cluster }} has a high time to first token",
+      description: `The p95 time to first token of {{ $labels.model }} is {{ $value | humanizeDuration }} (threshold ${toPromDuration(requestLatency)}).`,
     },
     "InferenceStreamsCut/warning": {
       expression: `${byWorker(cutStreams)} / ${byWorker(requests)} > ${maxAbortedRatio}`,
       for: "5m",
       keepFiringFor: "10m",
-      summary: "Answers from {{ $labels.instance }} break off",
+      summary: "Response streams from {{ $labels.instance }} are being aborted",
       description:
-        "{{ $value | humanizePercentage }} of the answers that the model servers of node {{ $labels.instance }} began were not brought to their end.",
+        "{{ $value | humanizePercentage }} of responses from the model servers of node {{ $labels.instance }} were aborted mid-stream.",
     },
     "InferenceRetryBudgetSpent/warning": {
       expression: `sum by (cluster) (rate(${node(retriesDenied, {}, range)})) > 0`,
       for: "5m",
-      summary: "Cluster {{ $labels.cluster }} has more failures than it may try again",
+      summary: "Cluster {{ $labels.cluster }} has exhausted its retry budget",
       description:
-        "{{ $value | humanize }} requests a second fail in {{ $labels.cluster }} without a further try: the budget for retries is used up.",
+        "{{ $value | humanize }} requests per second fail in {{ $labels.cluster }} without a retry, because the retry budget is exhausted.",
     },
     "InferenceOverheadHigh/warning": {
       expression: `histogram_quantile(0.99, sum by (cluster, instance, le) (rate(${node(`${overheadSeconds}_bucket`, {}, range)}))) > ${decimal(maxOverheadSeconds)}`,
       for: "10m",
       keepFiringFor: "5m",
-      summary: "Node {{ $labels.instance }} holds requests to models up",
-      description: `1 of 100 requests waits {{ $value | humanizeDuration }} in node {{ $labels.instance }} itself, the queue apart (limit ${decimal(maxOverheadSeconds * 1000)}ms).`,
+      summary: "Node {{ $labels.instance }} is adding latency to inference requests",
+      description: `The p99 gateway overhead on node {{ $labels.instance }} is {{ $value | humanizeDuration }}, excluding queue time (threshold ${decimal(maxOverheadSeconds * 1000)}ms).`,
     },
   } satisfies AlertDefinitions;
 }

@@ -19,40 +19,42 @@ export function taskAlerts({ node, recorded, metrics, input, window }: RuleConte
     "QueueTimeHigh/warning": {
       expression: `${recorded(records.queueSeconds)} > ${seconds(queueWait)}`,
       for: "10m",
-      summary: "Tasks of {{ $labels.cluster }} wait for long",
-      description: `1 of 20 tasks waits longer than {{ $value | humanizeDuration }} until a worker takes it (limit ${toPromDuration(queueWait)}).`,
+      summary: "Tasks in {{ $labels.cluster }} are waiting too long",
+      description: `The p95 time until a worker claims a task is {{ $value | humanizeDuration }} (threshold ${toPromDuration(queueWait)}).`,
     },
     "TasksNotClaimed/warning": {
       // Queue wait is measured on claim, so QueueTimeHigh cannot fire if no worker claims tasks.
       expression: `${inCluster(node(tasks, { status: "pending" }))} > 0 and on (cluster) sum by (cluster) (rate(${node(claimed, {}, range)})) == 0 and on (cluster) ${inCluster(node(maintenance))} == 0`,
       for: "5m",
-      summary: "Nobody works on the tasks of {{ $labels.cluster }}",
-      description: `{{ $value }} tasks of {{ $labels.cluster }} are due, and no worker has claimed any for ${range}.`,
+      summary: "No worker is claiming tasks in {{ $labels.cluster }}",
+      description: `{{ $value }} tasks in {{ $labels.cluster }} are pending, and no worker has claimed a task for ${range}.`,
     },
     "QueueFull/warning": {
       expression: `${waiting} / on (cluster) ${inCluster(node(queueLimit))} > ${maxQueueUsage}`,
       for: "5m",
-      summary: "The queue of {{ $labels.cluster }} is nearly full",
-      description: "{{ $value | humanizePercentage }} of the tasks that may wait in {{ $labels.cluster }} are waiting.",
+      summary: "The task queue of {{ $labels.cluster }} is almost full",
+      description: "The task queue of {{ $labels.cluster }} is {{ $value | humanizePercentage }} full.",
     },
     "QueueFull/critical": {
       expression: `sum by (cluster) (rate(${node(rejected, { reason: "queue-full" }, window("5m"))})) > 0`,
       for: "1m",
-      summary: "Cluster {{ $labels.cluster }} refuses tasks",
-      description: "The queue of {{ $labels.cluster }} is full: {{ $value | humanize }} tasks a second are refused.",
+      summary: "Cluster {{ $labels.cluster }} is rejecting tasks",
+      description:
+        "The task queue of {{ $labels.cluster }} is full. {{ $value | humanize }} tasks per second are rejected.",
     },
     "TasksFailing/warning": {
       expression: `${recorded(records.taskFailures)} > ${maxFailureRatio}`,
       for: "15m",
-      summary: "Tasks of {{ $labels.cluster }} fail",
-      description: "{{ $value | humanizePercentage }} of the tasks of {{ $labels.cluster }} that end fail for good.",
+      summary: "Tasks in {{ $labels.cluster }} are failing",
+      description:
+        "{{ $value | humanizePercentage }} of the finished tasks in {{ $labels.cluster }} failed permanently.",
     },
     "MaintenanceForgotten/info": {
       expression: `${inCluster(node(maintenance))} == 1`,
       for: "4h",
-      summary: "Cluster {{ $labels.cluster }} is still in maintenance",
+      summary: "Cluster {{ $labels.cluster }} is still in maintenance mode",
       description:
-        "Cluster {{ $labels.cluster }} has been in maintenance mode for more than four hours: no task is taken.",
+        "Cluster {{ $labels.cluster }} has been in maintenance mode for more than four hours. New tasks and claims are rejected.",
     },
   } satisfies AlertDefinitions;
 }

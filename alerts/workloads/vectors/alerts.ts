@@ -14,8 +14,8 @@ export function vectorAlerts({ node, recorded, metrics, input, window }: RuleCon
       expression: `${recorded(records.searchSeconds)} > ${seconds(searchLatency)}`,
       for: "2m",
       keepFiringFor: "5m",
-      summary: "Searches of {{ $labels.cluster }} are slow",
-      description: `1 of 20 searches takes longer than {{ $value | humanizeDuration }} (limit ${toPromDuration(searchLatency)}).`,
+      summary: "Searches in {{ $labels.cluster }} are slow",
+      description: `The p95 search latency is {{ $value | humanizeDuration }} (threshold ${toPromDuration(searchLatency)}).`,
     },
     "VectorCapacity/warning": {
       expression: `max by (cluster) (${node(indexMemory)} / ${node(indexMemoryLimit)}) > 0.9`,
@@ -44,7 +44,7 @@ export function vectorAlerts({ node, recorded, metrics, input, window }: RuleCon
     "EmbeddingFailing/warning": {
       expression: `${embedded({ result: "error" })} / ${embedded({})} > 0.1`,
       for: "5m",
-      summary: "The embedding endpoint of {{ $labels.cluster }} fails",
+      summary: "The embedding endpoint of {{ $labels.cluster }} is failing",
       description: "{{ $value | humanizePercentage }} of the requests to the embedding endpoint fail.",
     },
   } satisfies AlertDefinitions;
