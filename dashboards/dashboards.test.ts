@@ -88,7 +88,7 @@ for (const system of systemNames) {
         assert.deepEqual([node?.name, node?.multi, node?.includeAll, node?.allValue], ["node", true, true, ".+"]);
         assert.deepEqual(
           annotations.list?.map(({ name }) => name),
-          ["Starts of nodes", "Changes of config", "Elections", "Alerts"],
+          ["Node starts", "Config reloads", "Elections", "Alerts"],
         );
         assert.deepEqual(tags, ["quorumkit", `quorumkit-${system}`]);
         assert.deepEqual(links[0]?.tags, [`quorumkit-${system}`]);
@@ -143,7 +143,7 @@ describe("dashboard options", () => {
   it("set the SLOs", () => {
     const fast = text(createOptions("coordinator", { alerts: { objectives: { latency: "1s", availability: 0.99 } } }));
     assert.ok(fast.includes(String.raw`le=~\"1(\\\\.0)?\"`));
-    assert.ok(fast.includes("99 % of requests"));
+    assert.ok(fast.includes("99% of requests"));
     assert.ok(text(createOptions("coordinator")).includes(String.raw`le=\"0.25\"`));
   });
 
@@ -153,7 +153,7 @@ describe("dashboard options", () => {
     const [panel] = getPanels([dashboard]);
     assert.ok(panel !== undefined);
     panel.targets = [{ expr: 'up{job="$other"}', refId: "A" } as unknown as NonNullable<Panel["targets"]>[number]];
-    assert.throws(() => listQueries(dashboard, { cluster: "test" }), /there is no variable \$other/);
+    assert.throws(() => listQueries(dashboard, { cluster: "test" }), /unknown variable \$other/);
   });
 });
 

@@ -78,7 +78,7 @@ function variableQuery({ name, query }: VariableModel): PanelQuery[] {
 function annotationQuery({ name, expr }: AnnotationQuery): PanelQuery[] {
   if (expr === undefined) return [];
   const query: PanelQuery = { from: "annotation", title: name, expression: expr, instant: false };
-  return [expr.startsWith(`${alertSeries.name}{`) ? { ...query, mayBeEmpty: "no alert fires" } : query];
+  return [expr.startsWith(`${alertSeries.name}{`) ? { ...query, mayBeEmpty: "no alert is firing" } : query];
 }
 
 function substitute(expression: string, { cluster, node = ".+", rateInterval = "1m" }: VariableValues): string {
@@ -89,7 +89,7 @@ function substitute(expression: string, { cluster, node = ".+", rateInterval = "
   };
   return expression.replaceAll(/\$\w+/g, (variable) => {
     const value = replacements[variable];
-    if (value === undefined) throw new Error(`there is no variable ${variable}: ${expression}`);
+    if (value === undefined) throw new Error(`unknown variable ${variable}: ${expression}`);
     return value;
   });
 }

@@ -4,8 +4,8 @@ import { stat, timeSeries } from "../kit/panel-kinds.ts";
 import { increase, maximum, minimum, orZero, sum } from "../kit/query.ts";
 import { badFrom, neutral, yesOrNo } from "../kit/thresholds.ts";
 
-const noBackup = "there was no backup yet";
-const noDrill = "there was no drill yet";
+const noBackup = "no backup has been taken yet";
+const noDrill = "no restore drill has run yet";
 
 export function storageRow({ metrics: { node }, select: { nodes, chosen } }: DashboardContext): Row {
   // Every node reports the cluster-wide value.
@@ -13,30 +13,30 @@ export function storageRow({ metrics: { node }, select: { nodes, chosen } }: Das
   return {
     title: "Storage",
     panels: [
-      timeSeries("Size of the latest backup", {
-        description: "As it is stored, compressed and encrypted. One that is suddenly small has lost something.",
+      timeSeries("Latest backup size", {
+        description: "Stored size, after compression and encryption. A sudden drop can indicate data loss.",
         unit: units.bytes,
         queries: byKind(node.backupSize),
         minimum: 0,
         mayBeEmpty: noBackup,
         alerts: ["BackupShrunk"],
       }),
-      timeSeries("Duration of the latest backup", {
-        description: "From its beginning until its record was stored.",
+      timeSeries("Latest backup duration", {
+        description: "Time from the start of the backup until its record was stored.",
         unit: units.seconds,
         queries: byKind(node.backupDuration),
         minimum: 0,
         mayBeEmpty: noBackup,
       }),
-      timeSeries("Backups in the storage", {
-        description: "Full ones and those of changes, when they were last listed. Retention keeps the lines level.",
+      timeSeries("Stored backups", {
+        description: "Full and incremental backups at the last listing. Retention keeps these counts steady.",
         unit: units.count,
         queries: byKind(node.backupCount),
         minimum: 0,
         mayBeEmpty: noBackup,
       }),
-      timeSeries("Failures within an hour", {
-        description: "By operation. The log of the leader has the reason of each.",
+      timeSeries("Failures (1h)", {
+        description: "Failures in the last hour, by operation. The leader logs the cause of each.",
         unit: units.count,
         queries: ["full", "delta", "retention", "drill", "checkpoint"].map((operation) => ({
           expression: orZero(
@@ -49,11 +49,11 @@ export function storageRow({ metrics: { node }, select: { nodes, chosen } }: Das
         alerts: ["BackupFailing"],
       }),
       timeSeries("Checkpoints", {
-        description: "Full backups that each node keeps for itself, beside those in the storage.",
+        description: "Full backups that each node keeps locally, in addition to those in the backup storage.",
         unit: units.count,
         queries: [{ expression: minimum(chosen(node.checkpoints), "instance"), legend: "{{instance}}" }],
         minimum: 0,
-        mayBeEmpty: "recovery.enabled is off",
+        mayBeEmpty: "recovery.enabled is false",
       }),
     ],
   };
@@ -65,15 +65,15 @@ export function drillRow({ metrics: { node }, select: { nodes } }: DashboardCont
     title: "Restore drills",
     panels: [
       stat("Latest drill", {
-        description: "Whether it gave back the state that was backed up.",
+        description: "Whether the latest drill restored the data that was backed up.",
         width: 6,
         queries: [{ expression: maximum(nodes(node.drillSucceeded)), legend: "drill" }],
         meanings: yesOrNo({ text: "failed", color: "red" }, { text: "succeeded", color: "green" }),
         mayBeEmpty: noDrill,
         alerts: ["DrillFailed"],
       }),
-      stat("Since the latest drill", {
-        description: "Whatever came of it.",
+      stat("Time since latest drill", {
+        description: "Time since the latest drill, whether it succeeded or failed.",
         unit: units.seconds,
         width: 6,
         queries: [{ expression: `time() - (${last} > 0)`, legend: "age" }],
@@ -82,19 +82,19 @@ export function drillRow({ metrics: { node }, select: { nodes } }: DashboardCont
         alerts: ["BackupUnverified"],
       }),
       timeSeries("Recovery point (RPO)", {
-        description: "How old the state was that a drill gave back.",
+        description: "Age of the data that the drill restored.",
         unit: units.seconds,
         width: 6,
-        queries: [{ expression: maximum(nodes(node.drillRecoveryPoint)), legend: "point" }],
+        queries: [{ expression: maximum(nodes(node.drillRecoveryPoint)), legend: "RPO" }],
         minimum: 0,
         mayBeEmpty: noDrill,
         alerts: ["DrillOverTarget"],
       }),
       timeSeries("Recovery time (RTO)", {
-        description: "From the start of a drill until the restored node was ready.",
+        description: "Time from the start of the drill until the restored node was ready.",
         unit: units.seconds,
         width: 6,
-        queries: [{ expression: maximum(nodes(node.drillRecoveryTime)), legend: "time" }],
+        queries: [{ expression: maximum(nodes(node.drillRecoveryTime)), legend: "RTO" }],
         minimum: 0,
         mayBeEmpty: noDrill,
         alerts: ["DrillOverTarget"],

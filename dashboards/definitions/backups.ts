@@ -12,7 +12,7 @@ export function backupsDashboard(context: DashboardContext): DashboardDefinition
   return {
     name: "backups",
     title: "Backups",
-    description: "How much would be lost if all nodes were gone now, and is it sure that the rest could be restored?",
+    description: "Backup age, size and failures, and the results of restore drills (RPO and RTO).",
     rows: [stateRow(context), storageRow(context), drillRow(context), ageRow(context)],
   };
 }
@@ -42,10 +42,11 @@ function stateRow({ metrics: { node }, select: { nodes }, alerts: { thresholds }
   const enabled = maximum(nodes(node.backupEnabled));
   const conflict = maximum(nodes(node.backupTimelineConflict));
   return {
-    title: "Now",
+    title: "Status",
     panels: [
       stat("Backups", {
-        description: "Whether the config asks for backups, and whether another timeline at their location blocks them.",
+        description:
+          "Whether backups are enabled, and whether a different timeline at the backup location blocks them.",
         width: 5,
         queries: [{ expression: `${enabled} * (1 + ${conflict}) or ${enabled}`, legend: "backups" }],
         meanings: {
@@ -54,8 +55,8 @@ function stateRow({ metrics: { node }, select: { nodes }, alerts: { thresholds }
         },
         alerts: ["BackupMissing", "BackupTimelineConflict"],
       }),
-      stat("Age of the latest backup", {
-        description: "Changes since its beginning would be lost with the cluster.",
+      stat("Latest backup age", {
+        description: "Time since the latest successful backup started.",
         unit: units.seconds,
         width: 5,
         queries: [{ expression: ageExpression(latest), legend: "age" }],
@@ -64,7 +65,7 @@ function stateRow({ metrics: { node }, select: { nodes }, alerts: { thresholds }
         alerts: ["BackupTooOld"],
       }),
       stat("Latest verified restore", {
-        description: "Since a backup was restored to check it. A backup that was never restored is a hope.",
+        description: "Time since a restore drill last verified a backup.",
         unit: units.seconds,
         width: 5,
         queries: [{ expression: ageExpression(verified), legend: "age" }],
@@ -72,16 +73,16 @@ function stateRow({ metrics: { node }, select: { nodes }, alerts: { thresholds }
         thresholds: ageThresholds(toSeconds(thresholds.verificationAge)),
         alerts: ["BackupUnverified"],
       }),
-      stat("Changes backed up", {
-        description: "How far behind the backed-up changes are: what would be lost with the cluster now.",
+      stat("Recovery point age", {
+        description: "Age of the latest backed-up change. Newer writes would be lost if the cluster were lost now.",
         unit: units.seconds,
         width: 5,
-        queries: [{ expression: ageExpression(maximum(nodes(node.backupCoveredUntil))), legend: "behind" }],
+        queries: [{ expression: ageExpression(maximum(nodes(node.backupCoveredUntil))), legend: "age" }],
         meanings: neverMapping,
         thresholds: ageThresholds(limit),
         alerts: ["BackupChangesLate", "BackupClockAhead"],
       }),
-      stat("Data to back up", {
+      stat("Database size", {
         description: "Size of the largest node's database.",
         unit: units.bytes,
         queries: [{ expression: maximum(nodes(node.storeSize, { file: "=database" })), legend: "database" }],
@@ -95,23 +96,23 @@ function ageRow({ metrics: { node }, select: { nodes, chosen }, alerts: { thresh
   const age = (time: string): string => `clamp_min(${ageExpression(maximum(nodes(time)))}, 0)`;
   const perNode = (time: string): string => ageExpression(maximum(chosen(time), "instance"));
   return {
-    title: "Over time",
+    title: "History",
     panels: [
-      timeSeries("Age of the latest backup", {
-        description: "Rises by a second a second and falls with each backup; 0 before the first.",
+      timeSeries("Latest backup age", {
+        description: "Resets with each backup. It is 0 before the first backup.",
         unit: units.seconds,
         queries: [{ expression: age(node.backupLastSuccess), legend: "age" }],
         thresholds: badFrom(toSeconds(thresholds.backupAge)),
         alerts: ["BackupTooOld"],
       }),
-      timeSeries("Room on the nodes' disks", {
-        description: "The least free space of a node: a backup is made there before it goes to its store.",
+      timeSeries("Free disk space", {
+        description: "Free space on each node's data disk. A backup is staged there before it is uploaded.",
         unit: units.bytes,
         queries: [{ expression: minimum(chosen(node.diskFree), "instance"), legend: "{{instance}}" }],
         alerts: ["DiskSpace"],
       }),
       table("Backups by node", {
-        description: "Whether a node is to make backups, and how old its latest are.",
+        description: "Whether backups are enabled on each node, and the age of its latest and latest verified backup.",
         width: 8,
         labels: [{ name: "instance", title: "Node" }],
         columns: [

@@ -15,7 +15,7 @@ export function clusterDashboard(context: DashboardContext): DashboardDefinition
   return {
     name: "cluster",
     title: "Cluster",
-    description: "Is the cluster well, what does it do, and what does it need?",
+    description: "Overview of cluster health, traffic and resource usage.",
     rows: [stateRow(context), requestRow(context), resourceRow(context), alertRow(context)],
   };
 }
@@ -24,49 +24,50 @@ function stateRow({ metrics: { node, engine, exporter }, select: { nodes, chosen
   const voters = maximum(nodes(node.clusterMembers, { role: "=voter" }));
   const votersUp = sum(`${nodes(engine.up)} * on (cluster, instance) (1 - ${nodes(engine.isLearner)})`);
   return {
-    title: "State",
+    title: "Status",
     panels: [
       stat("Quorum", {
         description:
-          "Whether every node knows of a leader and of a majority of healthy voters. Lost: no write is taken.",
+          "Whether every node sees a leader and a healthy majority of members. Without quorum, writes are rejected.",
         queries: [{ expression: minimum(nodes(node.quorumOk)), legend: "quorum" }],
-        meanings: yesOrNo({ text: "lost", color: "red" }, { text: "held", color: "green" }),
+        meanings: yesOrNo({ text: "lost", color: "red" }, { text: "OK", color: "green" }),
         alerts: ["QuorumLost"],
       }),
       stat("Leader", {
-        description: "The node that decides about writes.",
+        description: "The current leader, which orders all writes.",
         shows: "name",
         queries: [{ expression: `${maximum(nodes(node.leaderStatus), "instance")} == 1`, legend: "{{instance}}" }],
         alerts: ["NoLeader"],
       }),
       stat("Nodes ready", {
-        description: "Nodes that serve requests, of those that belong to the cluster.",
+        description: "Nodes that are ready to serve requests, and all nodes in the cluster.",
         queries: [
           { expression: sum(nodes(node.nodeStatus)), legend: "ready" },
-          { expression: sum(maximum(nodes(node.clusterMembers), "role")), legend: "members" },
+          { expression: sum(maximum(nodes(node.clusterMembers), "role")), legend: "total" },
         ],
         thresholds: neutral("text"),
         alerts: ["NodeDown", "NodeNotReady"],
       }),
-      stat("Failures it can take", {
-        description: "So many voters more may fail before the quorum is lost.",
+      stat("Failures tolerated", {
+        description: "Number of members that can still fail without a loss of quorum.",
         queries: [{ expression: `${votersUp} - floor(${voters} / 2) - 1`, legend: "failures" }],
         thresholds: badBelow(1, 0),
         alerts: ["QuorumAtRisk"],
       }),
-      stat("Copies agree", {
-        description: "Whether the last comparison found the same state on all members.",
-        queries: [{ expression: minimum(nodes(node.integrityOk)), legend: "copies" }],
-        meanings: yesOrNo({ text: "differ", color: "red" }, { text: "agree", color: "green" }),
+      stat("Data integrity", {
+        description: "Whether the latest integrity check found the same data on all members.",
+        queries: [{ expression: minimum(nodes(node.integrityOk)), legend: "integrity" }],
+        meanings: yesOrNo({ text: "divergent", color: "red" }, { text: "consistent", color: "green" }),
         alerts: ["StateDiffers"],
       }),
       stat("Alerts firing", {
-        description: "Alerts of this cluster that fire now; the table below names them.",
+        description: "Number of alerts that are firing for this cluster. The Alerts table lists them.",
         queries: [{ expression: `count(${firingAlerts}) or vector(0)`, legend: "alerts" }],
         thresholds: badFrom(1),
       }),
-      states("Status of the nodes", {
-        description: "Ready: it serves. Not ready: it runs, and says why at /api/v1/ready. Gone: it gives no metrics.",
+      states("Node status", {
+        description:
+          "Ready: serving requests. Not ready: running, and /api/v1/ready gives the reason. Down: cannot be scraped.",
         queries: [
           {
             expression:
@@ -76,14 +77,14 @@ function stateRow({ metrics: { node, engine, exporter }, select: { nodes, chosen
           },
         ],
         meanings: {
-          "0": { text: "gone", color: "red" },
+          "0": { text: "down", color: "red" },
           "1": { text: "not ready", color: "orange" },
           "2": { text: "ready", color: "green" },
         },
         alerts: ["NodeDown", "NodeNotReady"],
       }),
-      states("Role of the nodes", {
-        description: "Which node leads; many changes are a sign of a slow disk or network.",
+      states("Node roles", {
+        description: "The leader over time. Frequent changes indicate a slow disk or network.",
         queries: [{ expression: maximum(chosen(node.leaderStatus), "instance"), legend: "{{instance}}" }],
         meanings: yesOrNo({ text: "follower", color: "blue" }, { text: "leader", color: "purple" }),
         alerts: ["LeaderFlapping"],
@@ -100,12 +101,12 @@ function requestRow({ metrics: { node }, select: { nodes, chosen }, alerts: { th
     title: "Requests",
     panels: [
       timeSeries("Requests by node", {
-        description: "Answered requests per second.",
+        description: "Completed requests per second.",
         unit: units.requestsPerSecond,
         queries: [{ expression: sum(rate(chosen(node.requests)), "instance"), legend: "{{instance}}" }],
       }),
-      timeSeries("Answers by status", {
-        description: "2xx: done. 4xx: the client's mistake, or a limit. 5xx: the cluster's fault.",
+      timeSeries("Responses by status", {
+        description: "2xx: success. 4xx: client error or rate limit. 5xx: server error.",
         unit: units.requestsPerSecond,
         stacked: true,
         queries: ["2", "3", "4", "5"].map((digit) => ({
@@ -117,16 +118,15 @@ function requestRow({ metrics: { node }, select: { nodes, chosen }, alerts: { th
         })),
         alerts: ["AvailabilityBudgetBurn"],
       }),
-      timeSeries("Time of a request", {
-        description:
-          "From a request's headers to the end of its answer; streams and requests that wait by intent apart.",
+      timeSeries("Request latency", {
+        description: "Time from the request headers to the end of the response, excluding streams and long polls.",
         unit: units.seconds,
         queries: percentiles(node.requestDuration, nodes),
         thresholds: badFrom(limit),
         alerts: ["HighLatency"],
       }),
       table("Routes", {
-        description: "What is asked for most: requests per second, 95th percentile of their time, share of 5xx.",
+        description: "The busiest routes, with request rate, p95 latency and 5xx error rate.",
         width: 16,
         labels: [
           { name: "method", title: "Method" },
@@ -155,8 +155,8 @@ function requestRow({ metrics: { node }, select: { nodes, chosen }, alerts: { th
         ],
         sortBy: "Requests",
       }),
-      bars("Data by node", {
-        description: "Where the data lies: the size of each node's database.",
+      bars("Database size by node", {
+        description: "Size of each node's database.",
         unit: units.bytes,
         queries: [
           { expression: maximum(chosen(node.storeSize, { file: "=database" }), "instance"), legend: "{{instance}}" },
@@ -175,18 +175,18 @@ function resourceRow({
   return {
     title: "Data and resources",
     panels: [
-      timeSeries("Changes of the data", {
-        description: "Revisions per second: each is a transaction that changed something.",
+      timeSeries("Write rate", {
+        description: "Revisions per second. Each revision is a transaction that changed data.",
         unit: units.perSecond,
         queries: [{ expression: median(rate(nodes(node.revision))), legend: "revisions" }],
       }),
-      timeSeries("Processor", {
-        description: "Cores that a node uses together with its consensus engine.",
+      timeSeries("CPU", {
+        description: "CPU cores used by each node, including its etcd.",
         decimals: 2,
         queries: [{ expression: `${used(process.cpuSeconds)} + ${used(engine.cpuSeconds)}`, legend: "{{instance}}" }],
       }),
       timeSeries("Memory", {
-        description: "Share of the memory that the node may have, its consensus engine included.",
+        description: "Memory used by each node, including its etcd, as a percentage of its limit.",
         unit: units.share,
         maximum: 1,
         queries: [
@@ -207,13 +207,13 @@ function alertRow(context: DashboardContext): Row {
 }
 
 const alertTable = table("Alerts", {
-  description: "Alerts that fire now, and what is concerned.",
-  mayBeEmpty: "no alert fires",
+  description: "Alerts that are firing, and the affected instances.",
+  mayBeEmpty: "no alert is firing",
   height: 6,
   labels: [
     { name: "alertname", title: "Alert" },
     { name: "severity", title: "Severity" },
-    { name: "instance", title: "Concerned" },
+    { name: "instance", title: "Instance" },
   ],
   columns: [{ title: "Firing", expression: `sum by (alertname, severity, instance) (${firingAlerts})` }],
 });
@@ -221,8 +221,8 @@ const alertTable = table("Alerts", {
 function healthPanels({ metrics: { node }, select: { nodes, chosen }, alerts }: DashboardContext): PanelDefinition[] {
   const expiry = toSeconds(alerts.thresholds.certificateExpiry);
   return [
-    stat("Certificates end in", {
-      description: "Time until the first certificate of a node ends.",
+    stat("Certificate expiry", {
+      description: "Time until the first node certificate expires.",
       unit: units.seconds,
       decimals: 0,
       height: 6,
@@ -231,8 +231,8 @@ function healthPanels({ metrics: { node }, select: { nodes, chosen }, alerts }: 
       thresholds: badBelow(expiry, expiry / 3),
       alerts: ["CertificateExpiry"],
     }),
-    bars("Disk in use", {
-      description: "Used share of the disk of the data directory.",
+    bars("Disk usage", {
+      description: "Usage of the disk that contains the data directory.",
       unit: units.share,
       maximum: 1,
       height: 6,

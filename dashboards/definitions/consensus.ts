@@ -9,7 +9,7 @@ export function consensusDashboard(context: DashboardContext): DashboardDefiniti
   return {
     name: "consensus",
     title: "Consensus",
-    description: "Do the members agree, and how long does it take them?",
+    description: "Raft leadership and proposals, write latency, and etcd's database and process.",
     rows: [leadershipRow(context), proposalRow(context), latencyRow(context), databaseRow(context), engineRow(context)],
   };
 }
@@ -20,50 +20,50 @@ function leadershipRow({ metrics: { node, engine }, select: { nodes, chosen }, a
     title: "Leadership",
     panels: [
       stat("Leader", {
-        description: "The member that leads.",
+        description: "The current Raft leader.",
         shows: "name",
         queries: [{ expression: `${maximum(nodes(node.leaderStatus), "instance")} == 1`, legend: "{{instance}}" }],
         alerts: ["NoLeader"],
       }),
       stat("Term", {
-        description: "Rises with each election.",
+        description: "The Raft term, which increases with each election.",
         queries: [{ expression: maximum(nodes(node.term)), legend: "term" }],
         thresholds: neutral(),
       }),
-      stat("Changes of the leader", {
-        description: "Within the last hour, as the member sees it that has seen most.",
+      stat("Leader changes (1h)", {
+        description: "Leader changes in the last hour, as the highest count of any member.",
         decimals: 0,
         queries: [{ expression: maximum(changes), legend: "changes" }],
         thresholds: badAbove(alerts.thresholds.leaderChanges, 1),
         alerts: ["LeaderFlapping"],
       }),
       stat("Members by role", {
-        description: "Voters decide, learners get the log only, gateways have none.",
+        description: "Voters form the quorum. Learners replicate the log but do not vote. Gateways have no log.",
         width: 6,
         queries: [{ expression: maximum(nodes(node.clusterMembers), "role"), legend: "{{role}}" }],
         thresholds: neutral("text"),
       }),
-      stat("Members that know a leader", {
-        description: "A member that knows none takes no writes.",
+      stat("Members with a leader", {
+        description: "Members that see a leader. A member without a leader rejects writes.",
         width: 6,
         queries: [{ expression: sum(nodes(engine.hasLeader)), legend: "members" }],
         thresholds: neutral("text"),
         alerts: ["NoLeader"],
       }),
-      states("Who leads", {
-        description: "Each band is a member.",
+      states("Leader history", {
+        description: "The role of each member over time.",
         queries: [{ expression: maximum(chosen(engine.isLeader), "instance"), legend: "{{instance}}" }],
         meanings: yesOrNo({ text: "follower", color: "blue" }, { text: "leader", color: "purple" }),
         alerts: ["LeaderFlapping"],
       }),
       timeSeries("Elections", {
-        description: "Elections and changes of the leader per minute, as the member sees it that has seen most.",
+        description: "Elections and leader changes per minute, as the highest rate of any member.",
         unit: units.count,
         width: 12,
         height: 6,
         queries: [
           { expression: `60 * ${maximum(rate(chosen(node.elections)))}`, legend: "elections" },
-          { expression: `60 * ${maximum(rate(chosen(node.leadershipChanges)))}`, legend: "changes of the leader" },
+          { expression: `60 * ${maximum(rate(chosen(node.leadershipChanges)))}`, legend: "leader changes" },
         ],
       }),
     ],
@@ -75,43 +75,44 @@ function proposalRow({ metrics: { node, engine }, select: { nodes, chosen } }: D
     title: "Proposals",
     panels: [
       timeSeries("Proposals committed", {
-        description: "Changes per second that a majority has. Followers show the same as the leader, or they lag.",
+        description: "Proposals committed per second. A follower with a lower rate than the leader is lagging.",
         unit: units.perSecond,
         queries: [{ expression: maximum(rate(chosen(engine.proposalsCommitted)), "instance"), legend: "{{instance}}" }],
       }),
-      timeSeries("Proposals waiting", {
-        description: "Changes that wait for a majority, and those that have one and are not carried out yet.",
+      timeSeries("Proposals pending", {
+        description: "Proposals that are waiting for a quorum, and committed proposals that are not applied yet.",
         unit: units.count,
         queries: [
-          { expression: maximum(chosen(engine.proposalsPending), "instance"), legend: "{{instance}} for a majority" },
+          { expression: maximum(chosen(engine.proposalsPending), "instance"), legend: "{{instance}} pending" },
           {
             expression: `clamp_min(${maximum(`${chosen(engine.proposalsCommitted)} - ${chosen(engine.proposalsApplied)}`, "instance")}, 0)`,
-            legend: "{{instance}} to be applied",
+            legend: "{{instance}} unapplied",
           },
         ],
         alerts: ["SlowFsync"],
       }),
       timeSeries("Proposals failed", {
-        description: "Changes per second that came to nothing: no leader, or no majority in time.",
+        description: "Proposals per second that failed because there was no leader or no quorum in time.",
         unit: units.perSecond,
         queries: [{ expression: maximum(rate(chosen(engine.proposalsFailed)), "instance"), legend: "{{instance}}" }],
         alerts: ["NoLeader"],
       }),
       timeSeries("Transactions and commits", {
-        description: "Transactions of clients share commits: the further the lines are apart, the better they group.",
+        description:
+          "Client transactions are batched into commits. A wider gap between the lines means larger batches.",
         unit: units.perSecond,
         queries: [
           { expression: sum(rate(nodes(`${node.writeDuration}_count`))), legend: "transactions" },
           { expression: sum(rate(nodes(node.commits))), legend: "commits" },
         ],
       }),
-      timeSeries("Log kept for watches", {
-        description: "Revisions between the latest compaction and now.",
+      timeSeries("Retained revisions", {
+        description: "Revisions since the latest compaction. Watches can resume from any of them.",
         unit: units.count,
         queries: [{ expression: maximum(chosen(node.logEntries), "instance"), legend: "{{instance}}" }],
       }),
-      timeSeries("Lag of learners", {
-        description: "Log entries that a learner lacks before it can vote.",
+      timeSeries("Learner lag", {
+        description: "Log entries that a learner must still replicate before it can be promoted.",
         unit: units.count,
         mayBeEmpty: "no member is a learner",
         queries: [{ expression: maximum(nodes(node.learnerLag), "node_id"), legend: "{{node_id}}" }],
@@ -127,39 +128,39 @@ function latencyRow({
   alerts: { thresholds },
 }: DashboardContext): Row {
   return {
-    title: "Time",
+    title: "Latency",
     panels: [
-      timeSeries("Time of a write", {
-        description: "Until a transaction is durable on a majority, waiting for its group included.",
+      timeSeries("Write latency", {
+        description: "Time until a transaction is durable on a majority of members, including the wait for its batch.",
         unit: units.seconds,
         queries: percentiles(node.writeDuration, nodes),
       }),
-      timeSeries("Time of an fsync of the log (p99)", {
-        description: "A slow disk makes every write slow, and beats get lost.",
+      timeSeries("WAL fsync latency (p99)", {
+        description: "A slow disk slows down every write and causes missed heartbeats.",
         unit: units.seconds,
         queries: [{ expression: quantile(0.99, engine.fsync, chosen, "instance"), legend: "{{instance}}" }],
         thresholds: badFrom(toSeconds(thresholds.fsync)),
         alerts: ["SlowFsync"],
       }),
-      timeSeries("Time of a commit of the database (p99)", {
-        description: "Writing what the log has to the database file.",
+      timeSeries("Backend commit latency (p99)", {
+        description: "Time that etcd takes to commit applied changes to its database file.",
         unit: units.seconds,
         queries: [{ expression: quantile(0.99, engine.commit, chosen, "instance"), legend: "{{instance}}" }],
         thresholds: badFrom(toSeconds(thresholds.commit)),
         alerts: ["SlowCommit"],
       }),
-      timeSeries("Round trip between members (p99)", {
-        description: "A message to another member and back. The election timeout has to be ten times as long.",
+      timeSeries("Peer round-trip time (p99)", {
+        description: "Round-trip time between members. The election timeout must be at least ten times as long.",
         unit: units.seconds,
         queries: [{ expression: quantile(0.99, engine.peerRoundTrip, chosen, "instance"), legend: "{{instance}}" }],
       }),
-      timeSeries("Commits as the node sees them", {
-        description: "Over the latest 1024 durable commits: the median, the 99th percentile, the longest.",
+      timeSeries("Commit latency seen by nodes", {
+        description: "Median, p99 and maximum of the last 1024 durable commits.",
         unit: units.seconds,
         queries: [{ expression: maximum(nodes(node.commitDuration), "quantile"), legend: "quantile {{quantile}}" }],
       }),
-      timeSeries("Differences of the clocks", {
-        description: "The largest difference that a node sees to another's clock.",
+      timeSeries("Clock skew", {
+        description: "The largest offset that each node measures between its clock and another node's.",
         unit: units.seconds,
         queries: [{ expression: maximum(`abs(${chosen(node.clockSkew)})`, "instance"), legend: "{{instance}}" }],
         thresholds: badFrom(toSeconds(thresholds.clockSkew)),

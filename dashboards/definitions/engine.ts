@@ -13,25 +13,25 @@ export function databaseRow({
   return {
     title: "Database",
     panels: [
-      stat("Writes are taken", {
-        description: "Whether every node's store takes writes.",
+      stat("Store health", {
+        description: "Whether the store of every node accepts writes.",
         height: 8,
         queries: [{ expression: minimum(nodes(node.storeHealthy)), legend: "stores" }],
-        meanings: yesOrNo({ text: "not by all", color: "red" }, { text: "by all", color: "green" }),
+        meanings: yesOrNo({ text: "unhealthy", color: "red" }, { text: "healthy", color: "green" }),
         alerts: ["StoreUnhealthy"],
       }),
-      bars("Quota in use", {
+      bars("Quota usage", {
         width: 6,
-        description: "At the quota the database takes no writes. Compaction and defragmentation make room.",
+        description: "At the quota, the database rejects writes. Compaction and defragmentation free space.",
         unit: units.share,
         maximum: 1,
         queries: [{ expression: quotaUsage, legend: "{{instance}}" }],
         thresholds: badFrom(thresholds.quotaUsage),
         alerts: ["QuotaUsage"],
       }),
-      timeSeries("Size of the database", {
+      timeSeries("Database size", {
         width: 7,
-        description: "On the disk, and what of it is in use: a defragmentation frees the rest.",
+        description: "Total size on disk, and the size in use. Defragmentation reclaims the difference.",
         unit: units.bytes,
         queries: [
           { expression: maximum(chosen(engine.databaseSize), "instance"), legend: "{{instance}}" },
@@ -40,7 +40,7 @@ export function databaseRow({
       }),
       timeSeries("Keys and watches", {
         width: 7,
-        description: "Live keys of the store, and open watches of clients.",
+        description: "Keys in the store, and open client watches.",
         unit: units.count,
         queries: [
           { expression: maximum(nodes(node.keys)), legend: "keys" },
@@ -54,28 +54,28 @@ export function databaseRow({
 
 export function engineRow({ metrics: { engine }, select: { chosen } }: DashboardContext): Row {
   return {
-    title: "Engine",
+    title: "etcd",
     panels: [
-      timeSeries("Processor of etcd", {
-        description: "Cores in use.",
+      timeSeries("etcd CPU", {
+        description: "CPU cores in use.",
         decimals: 2,
         width: 6,
         queries: [{ expression: sum(rate(chosen(engine.cpuSeconds)), "instance"), legend: "{{instance}}" }],
       }),
-      timeSeries("Memory of etcd", {
+      timeSeries("etcd memory", {
         description: "Resident memory.",
         unit: units.bytes,
         width: 6,
         queries: [{ expression: maximum(chosen(engine.residentMemory), "instance"), legend: "{{instance}}" }],
       }),
-      timeSeries("Open files of etcd", {
-        description: "Files and connections.",
+      timeSeries("etcd file descriptors", {
+        description: "Open files and connections.",
         unit: units.count,
         width: 6,
         queries: [{ expression: maximum(chosen(engine.openFiles), "instance"), legend: "{{instance}}" }],
       }),
-      table("Engines", {
-        description: "Whether each member's etcd answers, and how often it was started again.",
+      table("etcd status", {
+        description: "Whether each member's etcd is responding, and how often it has restarted.",
         width: 6,
         labels: [{ name: "instance", title: "Node" }],
         columns: [

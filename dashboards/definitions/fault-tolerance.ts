@@ -5,13 +5,13 @@ import { increase, maximum, minimum, orZero, quantile, sum } from "../kit/query.
 import { badAbove, badBelow, badFrom, neutral, yesOrNo } from "../kit/thresholds.ts";
 import { predictionRow } from "./prediction.ts";
 
-const notHealed = "nothing had to be healed";
+const notHealed = "no self-healing was needed";
 
 export function faultToleranceDashboard(context: DashboardContext): DashboardDefinition {
   return {
     name: "fault-tolerance",
     title: "Fault tolerance",
-    description: "Is trouble ahead, does the cluster mend itself, and is it allowed to?",
+    description: "Fault prediction, self-healing and its safety limits, and recovery conditions.",
     rows: [
       stateRow(context),
       predictionRow(context),
@@ -25,18 +25,19 @@ export function faultToleranceDashboard(context: DashboardContext): DashboardDef
 
 function stateRow({ metrics: { node }, select: { nodes, chosen }, alerts: { thresholds } }: DashboardContext): Row {
   return {
-    title: "Now",
+    title: "Status",
     panels: [
       stat("Health score", {
-        description: "Of the node that is worst off. Below healing_threshold it is healed.",
+        description: "The lowest health score of any node. Self-healing starts below healing_threshold.",
         unit: units.share,
         width: 5,
         queries: [{ expression: minimum(nodes(node.healthScore)), legend: "health" }],
         thresholds: badBelow(0.9, 0.7),
-        mayBeEmpty: "self-healing is switched off",
+        mayBeEmpty: "self-healing is disabled",
       }),
-      stat("Healing that succeeded", {
-        description: "Share of the attempts within the performance tracking window, of all nodes.",
+      stat("Healing success rate", {
+        description:
+          "Percentage of attempts that succeeded in the performance tracking window, averaged over all nodes.",
         unit: units.share,
         width: 5,
         queries: [{ expression: `avg(${nodes(node.healingSuccessRate)})`, legend: "success" }],
@@ -44,23 +45,25 @@ function stateRow({ metrics: { node }, select: { nodes, chosen }, alerts: { thre
         mayBeEmpty: notHealed,
         alerts: ["FaultToleranceFailure"],
       }),
-      stat("Predictions that came true", {
-        description: "Share of those that were judged within the performance tracking window, of all nodes.",
+      stat("Prediction accuracy", {
+        description:
+          "Percentage of predictions that were confirmed in the performance tracking window, averaged over all nodes.",
         unit: units.share,
         width: 5,
         queries: [{ expression: `avg(${nodes(node.predictionAccuracy)})`, legend: "accuracy" }],
         thresholds: badBelow(0.8, 0.5),
-        mayBeEmpty: "no prediction was judged",
+        mayBeEmpty: "no prediction has been evaluated",
         alerts: ["PredictionsUnreliable"],
       }),
-      stat("Conditions found", {
-        description: "Conditions to recover from, as a node finds them on the cluster.",
+      stat("Active conditions", {
+        description: "Number of recovery conditions that the nodes currently detect.",
         queries: [{ expression: `sum(max by (condition) (${nodes(node.recoveryConditions)}))`, legend: "conditions" }],
         thresholds: badFrom(1),
         alerts: ["RecoveryConditionFound"],
       }),
-      stat("Copies of the state", {
-        description: "Of the component that has the fewest beyond what is wanted; below 0 some are missing.",
+      stat("Spare replicas", {
+        description:
+          "Actual minus desired replicas, for the worst component. A negative value means that replicas are missing.",
         width: 5,
         queries: [
           {
@@ -69,11 +72,11 @@ function stateRow({ metrics: { node }, select: { nodes, chosen }, alerts: { thre
           },
         ],
         thresholds: badBelow(0),
-        mayBeEmpty: "redundancy management is switched off",
+        mayBeEmpty: "redundancy management is disabled",
         alerts: ["RedundancyReduced"],
       }),
-      states("Switches", {
-        description: "Which parts of fault tolerance are on; the node that has the fewest on counts.",
+      states("Features", {
+        description: "Which fault tolerance features are enabled. A feature is shown as off if it is off on any node.",
         width: 24,
         queries: [{ expression: minimum(chosen(node.faultToleranceEnabled), "feature"), legend: "{{feature}}" }],
         meanings: yesOrNo({ text: "off", color: "orange" }, { text: "on", color: "green" }),
@@ -91,34 +94,35 @@ function healingRow({ metrics: { node }, select: { nodes, chosen } }: DashboardC
     legend: `{{target}} ${legend}`,
   });
   return {
-    title: "Healing",
+    title: "Self-healing",
     panels: [
       timeSeries("Health score by node", {
-        description: "From 0 to 1; 1 is well.",
+        description: "100% is fully healthy.",
         unit: units.share,
         queries: [{ expression: minimum(chosen(node.healthScore), "instance"), legend: "{{instance}}" }],
         minimum: 0,
         maximum: 1,
-        mayBeEmpty: "self-healing is switched off",
+        mayBeEmpty: "self-healing is disabled",
       }),
-      timeSeries("Attempts within an hour", {
-        description: "By the part that was healed. One that comes again and again has a cause that is still there.",
+      timeSeries("Attempts (1h)", {
+        description:
+          "Self-healing attempts in the last hour, by component. Repeated attempts mean that the root cause persists.",
         unit: units.count,
         queries: [{ expression: hourly(node.healingAttempts, "target"), legend: "{{target}}" }],
         minimum: 0,
         mayBeEmpty: notHealed,
         alerts: ["HealingRepeating"],
       }),
-      timeSeries("Successes within an hour", {
-        description: "Attempts after which the part was well again.",
+      timeSeries("Successes (1h)", {
+        description: "Attempts in the last hour after which the component was healthy again.",
         unit: units.count,
         queries: [{ expression: hourly(node.healingSuccesses, "target"), legend: "{{target}}" }],
         minimum: 0,
         mayBeEmpty: notHealed,
         alerts: ["FaultToleranceFailure"],
       }),
-      timeSeries("Refused within an hour", {
-        description: "Attempts that were due and not made, by the limit that refused them.",
+      timeSeries("Blocked attempts (1h)", {
+        description: "Attempts in the last hour that a safety limit blocked, by limit.",
         unit: units.count,
         queries: blockReasons.map((reason) => ({
           expression: orZero(
@@ -130,14 +134,14 @@ function healingRow({ metrics: { node }, select: { nodes, chosen } }: DashboardC
         minimum: 0,
         alerts: ["HealingRefused"],
       }),
-      timeSeries("Time of an attempt", {
-        description: "95 of 100 attempts were over by then, by part.",
+      timeSeries("Attempt duration (p95)", {
+        description: "Duration of self-healing attempts, by component.",
         unit: units.seconds,
         queries: [latency(0.95, node.healingLatency, "p95")],
         mayBeEmpty: notHealed,
       }),
-      timeSeries("Time until well again", {
-        description: "From the failure of a part on; median and 95th percentile.",
+      timeSeries("Time to recover", {
+        description: "Median and p95 time from the failure of a component until it was healthy again.",
         unit: units.seconds,
         queries: [latency(0.5, node.recoveryTime, "p50"), latency(0.95, node.recoveryTime, "p95")],
         mayBeEmpty: notHealed,
@@ -150,16 +154,16 @@ function recoveryRow({ metrics: { node }, select: { nodes, chosen } }: Dashboard
   return {
     title: "Failures",
     panels: [
-      states("Conditions", {
-        description:
-          "The ten conditions that recovery knows, and a lost quorum. `quorumkit-node recover` says what to do.",
+      states("Recovery conditions", {
+        description: "The ten recovery conditions, and loss of quorum. `quorumkit-node recover` suggests a fix.",
         height: 10,
         queries: [{ expression: maximum(nodes(node.recoveryConditions), "condition"), legend: "{{condition}}" }],
-        meanings: yesOrNo({ text: "no", color: "green" }, { text: "found", color: "red" }),
+        meanings: yesOrNo({ text: "clear", color: "green" }, { text: "detected", color: "red" }),
         alerts: ["RecoveryConditionFound"],
       }),
-      timeSeries("Failures of nodes within an hour", {
-        description: "Times that another node was gone or started anew without having left, as each node saw it.",
+      timeSeries("Node failures (1h)", {
+        description:
+          "How often each node saw another node fail or restart without a graceful shutdown in the last hour.",
         unit: units.count,
         width: 6,
         height: 10,
@@ -169,17 +173,17 @@ function recoveryRow({ metrics: { node }, select: { nodes, chosen } }: Dashboard
         minimum: 0,
         thresholds: badFrom(1),
       }),
-      timeSeries("Copies", {
-        description: "There, and wanted, by component.",
+      timeSeries("Replicas", {
+        description: "Actual and desired replicas, by component.",
         unit: units.count,
         width: 6,
         height: 10,
         queries: [
           { expression: maximum(nodes(node.redundancyCopies), "component"), legend: "{{component}}" },
-          { expression: maximum(nodes(node.redundancyWanted), "component"), legend: "{{component}} wanted" },
+          { expression: maximum(nodes(node.redundancyWanted), "component"), legend: "{{component}} desired" },
         ],
         minimum: 0,
-        mayBeEmpty: "redundancy management is switched off",
+        mayBeEmpty: "redundancy management is disabled",
         alerts: ["RedundancyReduced"],
       }),
     ],
@@ -191,8 +195,9 @@ function adaptationRow({ metrics: { node }, select: { nodes } }: DashboardContex
   return {
     title: "Retries and adaptation",
     panels: [
-      timeSeries("Retries within an hour", {
-        description: "Of calls to other nodes and storages. Those over the budget were not made.",
+      timeSeries("Retries (1h)", {
+        description:
+          "Retries of calls to other nodes and to storage in the last hour. Over-budget retries were not sent.",
         unit: units.count,
         queries: ["succeeded", "failed", "over-budget"].map((outcome) => ({
           expression: orZero(sum(increase(nodes(node.retries, { outcome: `=${outcome}` }), "1h")), enabled),
@@ -201,22 +206,23 @@ function adaptationRow({ metrics: { node }, select: { nodes } }: DashboardContex
         minimum: 0,
       }),
       timeSeries("Adapted options", {
-        description: "Values in effect of what config adaptation may change.",
+        description: "Current values of the options that config adaptation can change.",
         unit: units.seconds,
         queries: [{ expression: maximum(nodes(node.adaptedValue), "option"), legend: "{{option}}" }],
-        mayBeEmpty: "config adaptation is switched off",
+        mayBeEmpty: "config adaptation is disabled",
       }),
-      timeSeries("Adaptations within a day", {
-        description: "Times that an option was changed, of all nodes.",
+      timeSeries("Adaptations (1d)", {
+        description: "How often each option was changed in the last day, summed over all nodes.",
         unit: units.count,
         queries: [{ expression: sum(increase(nodes(node.adaptations), "1d"), "option"), legend: "{{option}}" }],
         minimum: 0,
-        mayBeEmpty: "nothing was adapted",
+        mayBeEmpty: "no option was adapted",
       }),
-      timeSeries("Gateways asked for", {
-        description: "How many the load asks for, for whatever scales them; 0 where scaling is off.",
+      timeSeries("Desired gateways", {
+        description:
+          "Gateways needed for the current load, as input for an autoscaler. It is 0 if scaling is disabled.",
         unit: units.count,
-        queries: [{ expression: maximum(nodes(node.wantedGateways)), legend: "wanted" }],
+        queries: [{ expression: maximum(nodes(node.wantedGateways)), legend: "desired" }],
         minimum: 0,
       }),
     ],
@@ -225,27 +231,27 @@ function adaptationRow({ metrics: { node }, select: { nodes } }: DashboardContex
 
 function costRow({ metrics: { node }, select: { chosen } }: DashboardContext): Row {
   return {
-    title: "Cost",
+    title: "Overhead",
     panels: [
-      timeSeries("Processor time", {
-        description: "Of the node and its engine; 100 % is one core used in full.",
+      timeSeries("CPU", {
+        description: "CPU usage of the node and its engine. 100% is one core.",
         unit: units.share,
         queries: [
           { expression: `${maximum(chosen(node.faultToleranceCpu), "instance")} / 100`, legend: "{{instance}}" },
         ],
         minimum: 0,
         thresholds: neutral(),
-        mayBeEmpty: "performance tracking is switched off",
+        mayBeEmpty: "performance tracking is disabled",
       }),
       timeSeries("Memory", {
-        description: "Of the node and its engine.",
+        description: "Memory usage of the node and its engine.",
         unit: units.bytes,
         queries: [{ expression: maximum(chosen(node.faultToleranceMemory), "instance"), legend: "{{instance}}" }],
         minimum: 0,
-        mayBeEmpty: "performance tracking is switched off",
+        mayBeEmpty: "performance tracking is disabled",
       }),
-      timeSeries("Time of a round of predictions", {
-        description: "99 of 100 rounds were over by then.",
+      timeSeries("Prediction latency (p99)", {
+        description: "Duration of one round of predictions.",
         unit: units.seconds,
         queries: [
           {
@@ -254,7 +260,7 @@ function costRow({ metrics: { node }, select: { chosen } }: DashboardContext): R
           },
         ],
         thresholds: badAbove(0.1),
-        mayBeEmpty: "predictive detection is switched off",
+        mayBeEmpty: "predictive detection is disabled",
       }),
     ],
   };

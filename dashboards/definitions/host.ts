@@ -14,10 +14,10 @@ export function hostRow({ metrics: { exporter }, select: { host }, alerts: { thr
   const traffic = (name: string): string => sum(rate(host(name, realDevices)), "instance");
   const disk = (name: string): string => maximum(host(name, realFileSystems), "instance", "device");
   return {
-    title: "Machine",
+    title: "Host",
     panels: [
-      timeSeries("Processor of the machine", {
-        description: "Share of the time of all cores in which they worked.",
+      timeSeries("Host CPU", {
+        description: "CPU utilization across all cores.",
         unit: units.share,
         maximum: 1,
         width: 6,
@@ -25,8 +25,8 @@ export function hostRow({ metrics: { exporter }, select: { host }, alerts: { thr
         thresholds: badFrom(thresholds.cpuUsage),
         alerts: ["HighCpuUsage"],
       }),
-      timeSeries("Memory of the machine", {
-        description: "Used share; what can be had at once counts as free.",
+      timeSeries("Host memory", {
+        description: "Memory usage. Memory that can be reclaimed immediately counts as free.",
         unit: units.share,
         maximum: 1,
         width: 6,
@@ -39,8 +39,8 @@ export function hostRow({ metrics: { exporter }, select: { host }, alerts: { thr
         thresholds: badFrom(thresholds.memoryUsage),
         alerts: ["MachineMemory"],
       }),
-      timeSeries("Disks of the machine", {
-        description: "Used share of each file system.",
+      timeSeries("Host disks", {
+        description: "Usage of each file system.",
         unit: units.share,
         maximum: 1,
         width: 6,
@@ -53,8 +53,8 @@ export function hostRow({ metrics: { exporter }, select: { host }, alerts: { thr
         thresholds: badFrom(thresholds.diskUsage),
         alerts: ["MachineDiskSpace"],
       }),
-      timeSeries("Network of the machine", {
-        description: "Bytes per second of its network cards.",
+      timeSeries("Host network", {
+        description: "Throughput of the host's network interfaces.",
         unit: units.bytesPerSecond,
         width: 6,
         queries: [

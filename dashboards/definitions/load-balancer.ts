@@ -9,7 +9,7 @@ export function loadBalancerDashboard(context: DashboardContext): DashboardDefin
   return {
     name: "load-balancer",
     title: "Load balancer",
-    description: "What clients get, and which nodes it comes from.",
+    description: "Backend health, client traffic, retries and nginx connections.",
     rows: [
       backendRow(context),
       requestRow(context),
@@ -28,22 +28,22 @@ function backendRow({
   const failures = orZero(sum(rate(loadBalancer(names.requests, { status: serverErrorStatus }))), all);
   const expiry = toSeconds(alerts.thresholds.certificateExpiry);
   return {
-    title: "Nodes behind it",
+    title: "Backends",
     panels: [
       stat("Load balancer", {
-        description: "Whether Prometheus reaches it.",
+        description: "Whether Prometheus can scrape the load balancer.",
         queries: [{ expression: minimum(loadBalancer(exporter.up)), legend: "load balancer" }],
-        meanings: yesOrNo({ text: "gone", color: "red" }, { text: "up", color: "green" }),
+        meanings: yesOrNo({ text: "down", color: "red" }, { text: "up", color: "green" }),
         alerts: ["LoadBalancerDown"],
       }),
-      stat("Nodes that get requests", {
-        description: "Nodes that say of themselves that they are ready.",
+      stat("Ready backends", {
+        description: "Nodes that pass the health check and receive traffic.",
         queries: [{ expression: sum(loadBalancer(names.backendReady)), legend: "nodes" }],
         thresholds: badBelow(2, 1),
         alerts: ["LoadBalancerNoBackend"],
       }),
-      stat("Writes go to", {
-        description: "The node that leads, as the load balancer knows it.",
+      stat("Leader", {
+        description: "The node to which the load balancer routes writes.",
         shows: "name",
         queries: [
           { expression: `${maximum(loadBalancer(names.backendLeads), "node_id")} == 1`, legend: "{{node_id}}" },
@@ -51,14 +51,14 @@ function backendRow({
         alerts: ["LoadBalancerNoLeader"],
       }),
       stat("Requests", {
-        description: "Answered requests per second.",
+        description: "Completed requests per second.",
         unit: units.requestsPerSecond,
         trend: true,
         queries: [{ expression: all, legend: "requests" }],
         thresholds: neutral(),
       }),
-      stat("Failed", {
-        description: "Share of requests answered by 5xx.",
+      stat("Error rate", {
+        description: "Percentage of requests that failed with a 5xx status.",
         unit: units.share,
         decimals: 2,
         trend: true,
@@ -66,23 +66,23 @@ function backendRow({
         thresholds: badAbove(0.05, 0.001),
         alerts: ["BalancerAvailabilityBudgetBurn"],
       }),
-      stat("Certificate ends in", {
-        description: "Time until the certificate ends that clients are shown.",
+      stat("Certificate expiry", {
+        description: "Time until the certificate that is presented to clients expires.",
         unit: units.seconds,
         decimals: 0,
-        mayBeEmpty: "no TLS towards clients",
+        mayBeEmpty: "the load balancer does not serve TLS",
         queries: [{ expression: `${minimum(loadBalancer(names.certificateExpiry))} - time()`, legend: "certificate" }],
         thresholds: badBelow(expiry, expiry / 3),
         alerts: ["LoadBalancerCertificateExpiry"],
       }),
-      states("Ready nodes", {
-        description: "Nodes that are left out get no requests until they are ready again.",
+      states("Backend status", {
+        description: "A node that is out of rotation receives no traffic until it is ready again.",
         queries: [{ expression: maximum(loadBalancer(names.backendReady), "node_id"), legend: "{{node_id}}" }],
-        meanings: yesOrNo({ text: "left out", color: "red" }, { text: "gets requests", color: "green" }),
+        meanings: yesOrNo({ text: "out of rotation", color: "red" }, { text: "in rotation", color: "green" }),
         alerts: ["LoadBalancerBackendOut"],
       }),
-      states("Where writes go", {
-        description: "Follows the leader of the cluster.",
+      states("Write routing", {
+        description: "The node that receives writes, which is the leader.",
         queries: [{ expression: maximum(loadBalancer(names.backendLeads), "node_id"), legend: "{{node_id}}" }],
         meanings: yesOrNo({ text: "no writes", color: "blue" }, { text: "writes", color: "purple" }),
       }),
@@ -96,12 +96,12 @@ function requestRow({ metrics: { loadBalancer: names }, select: { loadBalancer }
     title: "Requests",
     panels: [
       timeSeries("Requests by kind", {
-        description: "Reads go to all nodes, writes and administration to the leader.",
+        description: "Reads go to all nodes. Writes and admin requests go to the leader.",
         unit: units.requestsPerSecond,
         queries: [{ expression: sum(rate(loadBalancer(names.requests)), "kind"), legend: "{{kind}}" }],
       }),
-      timeSeries("Answers by status", {
-        description: "Answers per second.",
+      timeSeries("Responses by status", {
+        description: "Responses per second.",
         unit: units.requestsPerSecond,
         stacked: true,
         queries: ["2", "3", "4", "5"].map((digit) => ({
@@ -110,8 +110,9 @@ function requestRow({ metrics: { loadBalancer: names }, select: { loadBalancer }
         })),
         alerts: ["BalancerAvailabilityBudgetBurn"],
       }),
-      timeSeries("Time of a request (p95)", {
-        description: "From the first byte of a request to the last of its answer, by kind, streams apart.",
+      timeSeries("Request latency (p95)", {
+        description:
+          "Time from the first byte of the request to the last byte of the response, by kind, excluding streams.",
         unit: units.seconds,
         queries: [{ expression: quantile(0.95, names.requestDuration, loadBalancer, "kind"), legend: "{{kind}}" }],
         thresholds: badFrom(toSeconds(alerts.thresholds.requestLatency)),
@@ -123,14 +124,14 @@ function requestRow({ metrics: { loadBalancer: names }, select: { loadBalancer }
 
 function activityRow({ metrics: { loadBalancer: names }, select: { loadBalancer } }: DashboardContext): Row {
   return {
-    title: "What it does about it",
+    title: "Retries, health checks and reloads",
     panels: [
-      timeSeries("Further tries and refusals", {
-        description: "Requests given to a further node because the one before failed, and those refused by a limit.",
+      timeSeries("Retries and rate limiting", {
+        description: "Requests retried on another node after a failure, and requests rejected by a limit.",
         unit: units.perSecond,
         queries: [
-          { expression: sum(rate(loadBalancer(names.upstreamTries))), legend: "further tries" },
-          { expression: sum(rate(loadBalancer(names.limited))), legend: "refused by a limit" },
+          { expression: sum(rate(loadBalancer(names.upstreamTries))), legend: "retries" },
+          { expression: sum(rate(loadBalancer(names.limited))), legend: "rate limited" },
         ],
         alerts: ["LoadBalancerRetries"],
       }),
@@ -139,8 +140,8 @@ function activityRow({ metrics: { loadBalancer: names }, select: { loadBalancer 
         unit: units.perSecond,
         queries: [{ expression: sum(rate(loadBalancer(names.checks)), "outcome"), legend: "{{outcome}}" }],
       }),
-      timeSeries("New settings", {
-        description: "How often nginx took over new settings within five minutes, by outcome.",
+      timeSeries("Config reloads (5m)", {
+        description: "nginx config reloads in the last five minutes, by outcome.",
         unit: units.count,
         decimals: 0,
         queries: [{ expression: sum(increase(loadBalancer(names.reloads), "5m"), "outcome"), legend: "{{outcome}}" }],
@@ -156,30 +157,30 @@ function nginxRow({ metrics: { exporter }, select: { nginx } }: DashboardContext
     title: "nginx",
     panels: [
       stat("nginx", {
-        description: "Whether nginx answers its exporter.",
+        description: "Whether the exporter can reach nginx.",
         height: 8,
         queries: [{ expression: minimum(nginx(exporter.nginxUp)), legend: "nginx" }],
-        meanings: yesOrNo({ text: "silent", color: "red" }, { text: "answers", color: "green" }),
+        meanings: yesOrNo({ text: "down", color: "red" }, { text: "up", color: "green" }),
         alerts: ["NginxDown"],
       }),
       timeSeries("Open connections", {
-        description: "Of clients and of the exporter.",
+        description: "Connections from clients and from the exporter.",
         unit: units.count,
         width: 6,
         queries: [{ expression: sum(nginx(exporter.nginxConnections)), legend: "connections" }],
       }),
-      timeSeries("Connections taken and dropped", {
-        description: "Dropped: a limit of nginx was reached.",
+      timeSeries("Accepted and dropped connections", {
+        description: "nginx drops connections when it reaches a limit.",
         unit: units.perSecond,
         width: 7,
         queries: [
-          { expression: accepted, legend: "taken" },
+          { expression: accepted, legend: "accepted" },
           { expression: `clamp_min(${accepted} - ${sum(rate(nginx(exporter.nginxHandled)))}, 0)`, legend: "dropped" },
         ],
         alerts: ["LoadBalancerConnectionsDropped"],
       }),
-      timeSeries("Requests of nginx", {
-        description: "With those of health checks and of the exporter.",
+      timeSeries("nginx requests", {
+        description: "All requests, including health checks and those of the exporter.",
         unit: units.requestsPerSecond,
         width: 7,
         queries: [{ expression: sum(rate(nginx(exporter.nginxRequests))), legend: "requests" }],

@@ -15,7 +15,7 @@ export function nodeDashboard(context: DashboardContext): DashboardDefinition {
   return {
     name: "node",
     title: "Nodes",
-    description: "What does each node do, and what does it lack?",
+    description: "Resource usage, peers and self-healing of each node.",
     rows: [
       overviewRow(context),
       processRow(context),
@@ -33,7 +33,7 @@ function overviewRow({ metrics: { node, process }, select: { chosen } }: Dashboa
     title: "Overview",
     panels: [
       table("Nodes", {
-        description: "What runs, for how long, and which config it has.",
+        description: "Version, readiness, uptime and config of each node.",
         width: 16,
         height: 6,
         labels: [
@@ -48,14 +48,14 @@ function overviewRow({ metrics: { node, process }, select: { chosen } }: Dashboa
             thresholds: badBelow(1),
           },
           {
-            title: "Up for",
+            title: "Uptime",
             expression: withBuild(perNode(`time() - ${chosen(process.startTime)}`)),
             unit: units.seconds,
             decimals: 1,
           },
           { title: "Config generation", expression: withBuild(perNode(chosen(node.configGeneration))) },
           {
-            title: "Reload refused",
+            title: "Reload failed",
             expression: withBuild(perNode(chosen(node.configReloadFailed))),
             thresholds: badFrom(1, "orange"),
           },
@@ -63,14 +63,14 @@ function overviewRow({ metrics: { node, process }, select: { chosen } }: Dashboa
         alerts: ["ConfigReloadRefused", "NodeRestarting", "VersionsDiffer"],
       }),
       stat("Requests in flight", {
-        description: "Requests being answered now, event streams apart.",
+        description: "Requests that are being processed, excluding event streams.",
         height: 6,
         trend: true,
         queries: [{ expression: sum(chosen(node.requestsInFlight)), legend: "requests" }],
         thresholds: neutral(),
       }),
-      stat("Breakers open", {
-        description: "Circuit breakers that keep requests away from something that fails.",
+      stat("Open circuit breakers", {
+        description: "Circuit breakers that are blocking requests to a failing target.",
         height: 6,
         queries: [
           { expression: orZero(sum(chosen(node.breakerOpen)), `sum(${chosen(node.nodeStatus)})`), legend: "breakers" },
@@ -93,8 +93,8 @@ function processRow({ metrics: { node, engine, process }, select: { chosen }, al
   return {
     title: "Process",
     panels: [
-      timeSeries("Processor", {
-        description: "Cores in use by the node and by its consensus engine.",
+      timeSeries("CPU", {
+        description: "CPU cores used by the node and by its etcd.",
         decimals: 2,
         queries: [
           { expression: cores(process.cpuSeconds), legend: "{{instance}}" },
@@ -102,34 +102,34 @@ function processRow({ metrics: { node, engine, process }, select: { chosen }, al
         ],
       }),
       timeSeries("Memory", {
-        description: "Resident memory of the node and of its consensus engine.",
+        description: "Resident memory of the node and of its etcd.",
         unit: units.bytes,
         queries: [
           { expression: memory(process.residentMemory), legend: "{{instance}}" },
           { expression: memory(engine.residentMemory), legend: "{{instance}} etcd" },
         ],
       }),
-      timeSeries("Memory of the limit", {
-        description: "Used share of the memory that the node may have, its consensus engine included.",
+      timeSeries("Memory usage (% of limit)", {
+        description: "Memory used by the node, including its etcd, as a percentage of its limit.",
         unit: units.share,
         maximum: 1,
         queries: [{ expression: `${memory(node.memoryUsage)} / ${memory(node.memoryLimit)}`, legend: "{{instance}}" }],
         thresholds: badFrom(alerts.thresholds.memoryUsage),
         alerts: ["MemoryUsage", "MemoryFillingUp"],
       }),
-      timeSeries("Delay of the event loop (p99)", {
-        description: "How long work waits for the one thread that answers requests.",
+      timeSeries("Event loop lag (p99)", {
+        description: "How long work waits for the thread that handles requests.",
         unit: units.seconds,
         queries: [{ expression: memory(process.eventLoopLag), legend: "{{instance}}" }],
         thresholds: badFrom(0.1, "orange"),
       }),
-      timeSeries("Heap and garbage collection", {
-        description: "Heap in use; it falls with each collection.",
+      timeSeries("Heap usage", {
+        description: "Heap in use. It drops with each garbage collection.",
         unit: units.bytes,
         queries: [{ expression: memory(process.heapUsed), legend: "{{instance}}" }],
       }),
-      timeSeries("Time of a garbage collection", {
-        description: "Mean time; work waits meanwhile.",
+      timeSeries("GC pause time", {
+        description: "Mean duration of a garbage collection. Requests wait during the pause.",
         unit: units.seconds,
         queries: [{ expression: mean(process.garbageCollection, chosen, "instance"), legend: "{{instance}}" }],
       }),
@@ -143,16 +143,16 @@ function diskRow({ metrics: { node, process }, select: { chosen }, alerts }: Das
   return {
     title: "Disk and files",
     panels: [
-      timeSeries("Disk in use", {
-        description: "Used share of the disk of the data directory.",
+      timeSeries("Disk usage", {
+        description: "Usage of the disk that contains the data directory.",
         unit: units.share,
         maximum: 1,
         queries: [{ expression: used, legend: "{{instance}}" }],
         thresholds: badFrom(alerts.thresholds.diskUsage),
         alerts: ["DiskSpace"],
       }),
-      bars("Room in four hours", {
-        description: "Free space that the disk will have in four hours if it goes on as in the last one.",
+      bars("Predicted free space in 4h", {
+        description: "Free disk space in four hours, extrapolated from the last hour.",
         unit: units.bytes,
         queries: [
           {
@@ -162,8 +162,8 @@ function diskRow({ metrics: { node, process }, select: { chosen }, alerts }: Das
         ],
         alerts: ["DiskFillingUp"],
       }),
-      timeSeries("Open files", {
-        description: "Share of the files and connections that the process may have open.",
+      timeSeries("File descriptors", {
+        description: "Open files and connections as a percentage of the process's limit.",
         unit: units.share,
         queries: [{ expression: files, legend: "{{instance}}" }],
         thresholds: badFrom(0.8),
@@ -180,10 +180,10 @@ function peerRow(context: DashboardContext): Row {
   const peers = { expression: maximum(chosen(p2p.peersConnected), "instance"), legend: "{{instance}} peers" };
   const perNode = (name: string): string => sum(rate(chosen(name)), "instance");
   return {
-    title: "Neighbours",
+    title: "Peers",
     panels: [
-      timeSeries("Connections to other nodes", {
-        description: `Nodes of the cluster that the node is connected to${peerToPeer ? ", and its connections of libp2p" : ""}.`,
+      timeSeries("Peer connections", {
+        description: `Cluster nodes to which each node is connected${peerToPeer ? ", and its libp2p connections" : ""}.`,
         queries: [
           { expression: maximum(chosen(node.nodesConnected), "instance"), legend: "{{instance}} nodes" },
           ...(peerToPeer ? [peers] : []),
@@ -191,15 +191,16 @@ function peerRow(context: DashboardContext): Row {
         alerts: ["ClusterSizeReduced"],
       }),
       ...(peerToPeer ? peerPanels(context) : []),
-      timeSeries("Clocks", {
-        description: "How far the other nodes' clocks are ahead of a node's (behind: below 0).",
+      timeSeries("Clock skew", {
+        description:
+          "Offset of each peer's clock from the node's clock. A negative value means that the peer is behind.",
         unit: units.seconds,
         queries: [{ expression: chosen(node.clockSkew), legend: "{{instance}} to {{peer}}" }],
         thresholds: badFrom(toSeconds(alerts.thresholds.clockSkew)),
         alerts: ["ClockSkew"],
       }),
-      timeSeries("Failures of other nodes", {
-        description: "How often a node saw another one go, per minute.",
+      timeSeries("Peer failures", {
+        description: "Failures of other nodes that each node detected, per minute.",
         unit: units.count,
         queries: [{ expression: `60 * ${perNode(node.nodeFailures)}`, legend: "{{instance}}" }],
       }),
@@ -211,22 +212,22 @@ function peerRow(context: DashboardContext): Row {
 function peerPanels({ metrics: { p2p }, select: { chosen } }: DashboardContext): PanelDefinition[] {
   const perNode = (name: string): string => sum(rate(chosen(name)), "instance");
   return [
-    timeSeries("Load records", {
-      description: "What nodes tell each other of their load, by direction.",
+    timeSeries("Gossip messages", {
+      description: "Load reports that the nodes exchange, by direction.",
       unit: units.perSecond,
       queries: [{ expression: sum(rate(chosen(p2p.gossipMessages)), "direction"), legend: "{{direction}}" }],
     }),
-    timeSeries("Blocks", {
-      description: "Bytes of blocks between nodes, by direction.",
+    timeSeries("Block transfers", {
+      description: "Block traffic between nodes, by direction.",
       unit: units.bytesPerSecond,
       queries: [{ expression: sum(rate(chosen(p2p.blockBytes)), "direction"), legend: "{{direction}}" }],
     }),
-    timeSeries("Refused and failed connections", {
-      description: "Peers that did not answer, that were not let in, and workers of libp2p that were started again.",
+    timeSeries("Rejected and failed connections", {
+      description: "Failed dials, rejected peers, and restarts of the libp2p worker.",
       unit: units.perSecond,
       queries: [
-        { expression: perNode(p2p.dialFailures), legend: "{{instance}} did not answer" },
-        { expression: perNode(p2p.refusedPeers), legend: "{{instance}} not let in" },
+        { expression: perNode(p2p.dialFailures), legend: "{{instance}} dial failures" },
+        { expression: perNode(p2p.refusedPeers), legend: "{{instance}} rejected" },
         { expression: perNode(p2p.workerRestarts), legend: "{{instance}} restarts" },
       ],
     }),
@@ -240,8 +241,8 @@ function healingRow({ metrics: { node }, select: { chosen }, alerts }: Dashboard
   return {
     title: "Self-healing",
     panels: [
-      timeSeries("Attempts to heal", {
-        description: "How often a node began to heal a part of itself within an hour, and how often it was well again.",
+      timeSeries("Healing attempts (1h)", {
+        description: "Self-healing attempts and successes on each node in the last hour.",
         unit: units.count,
         decimals: 0,
         queries: [
@@ -250,8 +251,8 @@ function healingRow({ metrics: { node }, select: { chosen }, alerts }: Dashboard
         ],
         alerts: ["FaultToleranceFailure"],
       }),
-      stat("Attempts that succeeded", {
-        description: "Within an hour, of all nodes that are shown; all of none.",
+      stat("Healing success rate", {
+        description: "Success rate of the selected nodes in the last hour. It is 100% if there were no attempts.",
         unit: units.share,
         height: 8,
         width: 8,
@@ -265,9 +266,9 @@ function healingRow({ metrics: { node }, select: { chosen }, alerts }: Dashboard
         alerts: ["FaultToleranceFailure"],
       }),
       timeSeries("Time to recover (p95)", {
-        description: "From the failure of a part until it was well again.",
+        description: "Time from the failure of a component until it was healthy again.",
         unit: units.seconds,
-        mayBeEmpty: "nothing has failed in this time",
+        mayBeEmpty: "nothing failed in this time range",
         queries: [{ expression: quantile(0.95, node.recoveryTime, chosen, "target"), legend: "{{target}}" }],
         thresholds: badAbove(60),
       }),

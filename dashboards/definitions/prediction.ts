@@ -4,17 +4,17 @@ import { timeSeries } from "../kit/panel-kinds.ts";
 import { increase, maximum, orZero, sum } from "../kit/query.ts";
 import { badAbove, badFrom } from "../kit/thresholds.ts";
 
-const detectionOff = "predictive detection is switched off";
+const detectionOff = "predictive detection is disabled";
 
 /** The default confidence threshold of a spec, and the suspicion level at which the alert fires. */
 const [defaultConfidence, phiThreshold] = [0.8, 8];
 
 export function predictionRow({ metrics: { node }, select: { nodes, chosen } }: DashboardContext): Row {
   return {
-    title: "Foresight",
+    title: "Fault prediction",
     panels: [
       timeSeries("Confidence by signal", {
-        description: "How sure the surest node is that a signal is in trouble or will be.",
+        description: "The highest confidence of any node that a signal is abnormal or soon will be.",
         unit: units.share,
         width: 12,
         queries: [{ expression: maximum(chosen(node.predictionConfidence), "signal"), legend: "{{signal}}" }],
@@ -26,16 +26,16 @@ export function predictionRow({ metrics: { node }, select: { nodes, chosen } }: 
       }),
       timeSeries("Suspicion by node", {
         description:
-          "Highest suspicion (phi) of another node that this one is gone: 8 is wrong once in a hundred million.",
+          "The highest suspicion level (phi) that a peer has for each node. At 8, the chance of a false positive is 1 in 100 million.",
         width: 12,
         queries: [{ expression: maximum(nodes(node.suspicion), "peer"), legend: "{{peer}}" }],
         minimum: 0,
         thresholds: badFrom(phiThreshold),
-        mayBeEmpty: "there is one node alone",
+        mayBeEmpty: "the cluster has a single node",
         alerts: ["NodeSuspected"],
       }),
-      timeSeries("Predictions within an hour", {
-        description: "By signal and detector: an unusual value, a trend, or a pattern.",
+      timeSeries("Predictions (1h)", {
+        description: "Predictions in the last hour, by signal and detector (anomaly, trend or pattern).",
         unit: units.count,
         queries: [
           {
@@ -46,8 +46,8 @@ export function predictionRow({ metrics: { node }, select: { nodes, chosen } }: 
         minimum: 0,
         mayBeEmpty: "nothing was predicted",
       }),
-      timeSeries("What became of predictions", {
-        description: "Within a day: confirmed, false alarms, and trouble that nobody had predicted.",
+      timeSeries("Prediction outcomes (1d)", {
+        description: "Confirmed predictions, false alarms and missed faults in the last day.",
         unit: units.count,
         queries: ["confirmed", "false-alarm", "missed"].map((outcome) => ({
           expression: orZero(
@@ -60,12 +60,12 @@ export function predictionRow({ metrics: { node }, select: { nodes, chosen } }: 
         alerts: ["PredictionsUnreliable"],
       }),
       timeSeries("Accuracy by node", {
-        description: "Share of the predictions judged in the performance tracking window that came true.",
+        description: "Percentage of predictions that were confirmed in the performance tracking window.",
         unit: units.share,
         queries: [{ expression: maximum(chosen(node.predictionAccuracy), "instance"), legend: "{{instance}}" }],
         minimum: 0,
         maximum: 1,
-        mayBeEmpty: "no prediction was judged",
+        mayBeEmpty: "no prediction has been evaluated",
       }),
     ],
   };

@@ -10,43 +10,44 @@ import { stat, timeSeries } from "../kit/panel-kinds.ts";
 import { maximum, minimum } from "../kit/query.ts";
 import { badFrom, neutral, yesOrNo } from "../kit/thresholds.ts";
 
-const noDrill = "No failover has been drilled yet.";
+const noDrill = "no failover drill has run yet";
 
 export function regionsDashboard(context: DashboardContext): DashboardDefinition {
   return {
     name: "regions",
     title: "Regions",
-    description: "Does some region take writes, could this one take over, and what would be lost then?",
+    description: "The primary lease, witnesses, replication lag and failover drills, as seen from this region.",
     rows: [roleRow(context), replicationRow(context), drillRow(context)],
   };
 }
 
 function roleRow({ metrics: { node }, select: { nodes } }: DashboardContext): Row {
   return {
-    title: "Who takes writes",
+    title: "Primary and witnesses",
     panels: [
       stat("This region", {
-        description: "The primary takes writes; a standby answers reads from its copy.",
+        description: "The primary accepts writes. A standby serves reads from its replica.",
         width: 6,
         queries: [{ expression: maximum(nodes(node.regionPrimary)), legend: "role" }],
         meanings: yesOrNo({ text: "standby", color: "blue" }, { text: "primary", color: "green" }),
       }),
-      stat("Lease of the primary", {
-        description: "Whether some region renews it. Where none does, none takes writes.",
+      stat("Primary lease", {
+        description: "Whether a region is renewing the primary lease. If none is, all regions reject writes.",
         width: 6,
         queries: [{ expression: maximum(nodes(node.regionPrimaryAlive)), legend: "lease" }],
         meanings: yesOrNo({ text: "not renewed", color: "red" }, { text: "renewed", color: "green" }),
         alerts: ["RegionNoPrimary"],
       }),
       stat("Witnesses", {
-        description: "Whether the majority that keeps who the primary is answers this region.",
+        description:
+          "Whether this region can reach a majority of the witnesses, which record which region is the primary.",
         width: 6,
         queries: [{ expression: maximum(nodes(node.regionWitnessed)), legend: "witnesses" }],
-        meanings: yesOrNo({ text: "silent", color: "red" }, { text: "answer", color: "green" }),
+        meanings: yesOrNo({ text: "unreachable", color: "red" }, { text: "reachable", color: "green" }),
         alerts: ["RegionWitnessesUnreachable"],
       }),
       stat("Epoch", {
-        description: "Each switch and each failover adds one.",
+        description: "Increases by one with each switchover and failover.",
         width: 6,
         queries: [{ expression: maximum(nodes(node.regionEpoch)), legend: "epoch" }],
         thresholds: neutral(),
@@ -73,10 +74,11 @@ function roleRow({ metrics: { node }, select: { nodes } }: DashboardContext): Ro
 
 function replicationRow({ metrics: { node }, select: { nodes } }: DashboardContext): Row {
   return {
-    title: "The copy",
+    title: "Replication",
     panels: [
-      timeSeries("Lag", {
-        description: "What a failover to this region would lose; 0 in the primary. A gap: there was no whole copy.",
+      timeSeries("Replication lag", {
+        description:
+          "The writes that a failover to this region would lose, in seconds. It is 0 in the primary. A gap means that the copy was incomplete.",
         unit: units.seconds,
         width: 18,
         minimum: 0,
@@ -86,7 +88,7 @@ function replicationRow({ metrics: { node }, select: { nodes } }: DashboardConte
         ],
         alerts: ["RegionLagging", "RegionLagUnknown"],
       }),
-      stat("Writes set aside", {
+      stat("Unreplicated writes", {
         description: "Unreplicated writes that this region has listed after a failover, including uncertain ones.",
         unit: units.count,
         width: 6,
@@ -113,31 +115,31 @@ function drillRow({ metrics: { node }, select: { nodes } }: DashboardContext): R
       alerts: ["RegionDrillOverTarget"],
     });
   return {
-    title: "Drills",
+    title: "Failover drills",
     panels: [
       stat("Latest drill", {
         ...common,
-        description: "Whether another region took over and gave the primary back.",
+        description: "Whether the latest drill failed over to another region and switched back.",
         queries: [{ expression: maximum(nodes(node.regionDrillSucceeded)), legend: "drill" }],
         meanings: yesOrNo({ text: "failed", color: "red" }, { text: "succeeded", color: "green" }),
         alerts: ["RegionDrillFailed"],
       }),
-      stat("Since the latest drill", {
+      stat("Time since latest drill", {
         ...common,
-        description: "Whatever came of it.",
+        description: "Time since the latest drill, whether it succeeded or failed.",
         unit: units.seconds,
         queries: [{ expression: `time() - ${maximum(nodes(node.regionDrillLastRun))}`, legend: "age" }],
         thresholds: neutral(),
       }),
       targetPanel(
         "Recovery point (RPO)",
-        "What the drill would have lost.",
+        "The window of writes that a real failover would have lost.",
         node.regionDrillRecoveryPoint,
         node.regionRpoTarget,
       ),
       targetPanel(
         "Recovery time (RTO)",
-        "How long no region took writes.",
+        "How long no region accepted writes.",
         node.regionDrillRecoveryTime,
         node.regionRtoTarget,
       ),

@@ -25,8 +25,8 @@ export function sloDashboard(context: DashboardContext): DashboardDefinition {
   const objectives = [availability(context), latency(context)];
   return {
     name: "slo",
-    title: "Objectives",
-    description: "What the cluster promises over 30 days, what it kept, and how fast it uses its error budget up.",
+    title: "SLOs",
+    description: "Availability and latency SLOs over 30 days, with error budgets and burn rates.",
     rows: [...objectives.map(sloRow), detailRow(context)],
   };
 }
@@ -37,7 +37,7 @@ function availability({ metrics: { node }, select: { nodes }, alerts: { objectiv
   return {
     title: "Availability",
     target: objectives.availability,
-    good: "answered without a fault of the cluster (5xx)",
+    good: "served without a server error (5xx)",
     errorRatio: (window) => `${orZero(count(window, serverErrorStatus), count(window))} / ${count(window)}`,
     alerts: ["AvailabilityBudgetBurn"],
   };
@@ -51,7 +51,7 @@ function latency({ system, metrics: { node }, select: { nodes }, alerts: { objec
   return {
     title: "Latency",
     target: objectives.fast,
-    good: `answered within ${objectives.latency}`,
+    good: `served within ${objectives.latency}`,
     errorRatio: (window) => `1 - ${fast(window)} / ${all(window)}`,
     alerts: ["LatencyBudgetBurn"],
   };
@@ -63,16 +63,16 @@ function sloRow({ title, target, good, errorRatio, alerts }: Slo): Row {
   return {
     title: `${title}: ${percent(target)} of requests ${good}`,
     panels: [
-      stat(`${title}: kept`, {
-        description: `Share of requests of 30 days that were ${good}; or of as long as there is data.`,
+      stat(`${title}: SLI (30d)`, {
+        description: `Percentage of requests that were ${good} in the last 30 days, or in as much of that time as has data.`,
         unit: units.share,
         decimals: 3,
         height: 8,
-        queries: [{ expression: `1 - (${errorRatio(period)})`, legend: "kept" }],
+        queries: [{ expression: `1 - (${errorRatio(period)})`, legend: "SLI" }],
         thresholds: badBelow(target),
       }),
-      gauge(`${title}: budget left`, {
-        description: `Share of the error budget of 30 days that is left. At 0 the objective of ${percent(target)} is broken.`,
+      gauge(`${title}: error budget left`, {
+        description: `Remaining error budget for 30 days. At 0, the SLO of ${percent(target)} is violated.`,
         height: 8,
         queries: [{ expression: `clamp_min(${remaining}, 0)`, legend: "left" }],
         thresholds: badBelow(0.5, 0.2),
@@ -80,7 +80,7 @@ function sloRow({ title, target, good, errorRatio, alerts }: Slo): Row {
       }),
       bars(`${title}: burn rates`, {
         description:
-          "1: the budget lasts exactly 30 days. Alerts fire from 14.4 (1h, 5m), 6 (6h, 30m), 3 (1d), 1 (3d) on.",
+          "At a burn rate of 1, the budget lasts exactly 30 days. Alerts fire above 14.4 (1h, 5m), 6 (6h, 30m), 3 (1d) and 1 (3d).",
         decimals: 2,
         maximum: 15,
         width: 7,
@@ -89,7 +89,7 @@ function sloRow({ title, target, good, errorRatio, alerts }: Slo): Row {
         alerts,
       }),
       timeSeries(`${title}: burn rates over time`, {
-        description: "How many times faster than planned the budget is used up.",
+        description: "How fast the error budget is consumed, as a multiple of the rate that the SLO allows.",
         decimals: 2,
         width: 9,
         queries: ["5m", "1h", "6h"].map((window) => ({ expression: burn(window), legend: window })),
@@ -118,22 +118,22 @@ function detailRow({ metrics: { node }, select: { nodes }, alerts: { objectives 
   const errors = sum(rate(nodes(node.requests, { ...clientRequests, status: serverErrorStatus })));
   const requests = sum(rate(nodes(node.requests, clientRequests)));
   return {
-    title: "Where the budget goes",
+    title: "Error budget consumption",
     panels: [
-      timeSeries("Requests of clients", {
-        description: "Requests per second that count for the objectives: probes are left out.",
+      timeSeries("Client requests", {
+        description: "Requests per second that count toward the SLOs. Probes are excluded.",
         unit: units.requestsPerSecond,
         queries: [{ expression: requests, legend: "requests" }],
       }),
-      timeSeries("Share of failed requests", {
-        description: "The line is what the objective allows.",
+      timeSeries("Error rate", {
+        description: "Percentage of requests that failed. The line marks the rate that the SLO allows.",
         unit: units.share,
         decimals: 3,
         queries: [{ expression: `${orZero(errors, requests)} / ${requests}`, legend: "failed" }],
         thresholds: badFrom(round(1 - objectives.availability)),
       }),
-      table("Failures by route", {
-        description: "Share of the requests of the last hour that failed.",
+      table("Errors by route", {
+        description: "Percentage of requests that failed in the last hour.",
         width: 8,
         labels: [
           { name: "method", title: "Method" },
@@ -160,5 +160,5 @@ function round(value: number): number {
 }
 
 function percent(share: number): string {
-  return `${round(share * 100)} %`;
+  return `${round(share * 100)}%`;
 }

@@ -31,7 +31,7 @@ export function annotations({ metrics, select: { nodes } }: DashboardContext): B
   const versions = maximum(nodes(node.buildInfo), "cluster", "instance", "version");
   return [
     annotation({
-      name: "Starts of nodes",
+      name: "Node starts",
       color: "blue",
       expression: `1000 * ${starts} * on (cluster, instance) group_left (version) ${versions}`,
       title: "{{instance}} started",
@@ -40,10 +40,10 @@ export function annotations({ metrics, select: { nodes } }: DashboardContext): B
       valueIsTime: true,
     }),
     annotation({
-      name: "Changes of config",
+      name: "Config reloads",
       color: "purple",
       expression: `${sum(`changes(${nodes(node.configGeneration)}[${rateWindow}])`, "cluster", "instance")} > bool 0`,
-      title: "{{instance}} took a changed config over",
+      title: "{{instance}} reloaded its config",
       text: "without a restart",
       tags: "instance",
     }),

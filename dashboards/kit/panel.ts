@@ -26,7 +26,7 @@ export function buildPanel(definition: PanelDefinition, { id, grid, runbooks }: 
   const builder = visualization(definition)
     .id(id)
     .title(title)
-    .description(mayBeEmpty === undefined ? description : `${description} Empty: ${mayBeEmpty}.`)
+    .description(mayBeEmpty === undefined ? description : `${description} Empty if ${mayBeEmpty}.`)
     .datasource(source)
     .gridPos(grid)
     .thresholds(buildThresholds(definition.thresholds ?? [{ from: null, color: "green" }]));

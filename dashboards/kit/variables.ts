@@ -17,14 +17,14 @@ export function variables({ system, metrics, select: selectors }: DashboardConte
   return [
     new DatasourceVariableBuilder("datasource")
       .label("Data source")
-      .description("The Prometheus that collects the metrics.")
+      .description("The Prometheus server that scrapes the cluster.")
       .type("prometheus")
       .current({ selected: true, text: "Prometheus", value: datasourceUid }),
-    labelVariable("cluster", "Cluster", "The cluster that is shown.", clusters, "cluster"),
+    labelVariable("cluster", "Cluster", "The cluster to show.", clusters, "cluster"),
     labelVariable(
       "node",
       "Node",
-      "The nodes that panels by node show.",
+      "The nodes to show in per-node panels.",
       selectors.nodes(metrics.exporter.up),
       "instance",
     )

@@ -20,7 +20,7 @@ export function artifactsDashboard(context: DashboardContext): DashboardDefiniti
   };
 }
 
-const bucketIsUsed = "The blocks are in a bucket.";
+const bucketIsUsed = "the blocks are in a bucket";
 
 function perNode(expression: string): Query[] {
   return [{ expression: maximum(expression, "instance"), legend: "{{instance}}" }];
@@ -142,7 +142,7 @@ function capacityRow({ metrics: { artifacts }, select: { nodes, chosen }, alerts
         minimum: 0,
         maximum: 1,
         queries: perNode(`${chosen(artifacts.cacheBytes)} / (${chosen(artifacts.cacheLimit)} > 0)`),
-        mayBeEmpty: "No node has a cache.",
+        mayBeEmpty: "no node has a cache",
       }),
     ],
   };
@@ -158,7 +158,7 @@ function integrityRow({ metrics: { artifacts }, select: { nodes, chosen } }: Das
           "The replication factor, and the copies that the node with the fewest reachable members can write.",
         minimum: 0,
         queries: [
-          { expression: maximum(nodes(artifacts.replicasWanted)), legend: "wanted" },
+          { expression: maximum(nodes(artifacts.replicasWanted)), legend: "desired" },
           { expression: minimum(nodes(artifacts.replicasAvailable)), legend: "available" },
         ],
         alerts: ["ArtifactReplicasDegraded"],

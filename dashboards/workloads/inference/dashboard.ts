@@ -16,7 +16,7 @@ export function inferenceDashboard(context: DashboardContext): DashboardDefiniti
   return {
     name: "inference",
     title: "Inference",
-    description: "What is asked of models, how soon they answer, and which model servers do it.",
+    description: "Inference traffic, latency, token throughput and model server health.",
     rows: [
       stateRow(context),
       requestRow(context),
@@ -34,26 +34,26 @@ function stateRow({ metrics: { inference }, select: { nodes }, alerts: { thresho
   const failures = sum(rate(nodes(inference.requests, { code: "=~5.." })));
   const queue = `${maximum(nodes(inference.queued), "instance")} / ${maximum(nodes(inference.queueLimit), "instance")}`;
   return {
-    title: "State",
+    title: "Status",
     panels: [
-      stat("Model servers healthy", {
-        description: "Model servers that answer, of those that the nodes know.",
+      stat("Healthy model servers", {
+        description: "Healthy model servers, and all model servers known to the nodes.",
         queries: [
           { expression: sum(maximum(nodes(inference.backendHealthy), "backend")), legend: "healthy" },
-          { expression: `count(${maximum(nodes(inference.backendHealthy), "backend")})`, legend: "known" },
+          { expression: `count(${maximum(nodes(inference.backendHealthy), "backend")})`, legend: "total" },
         ],
         thresholds: badBelow(1),
         alerts: ["InferenceAllBackendsDown", "InferenceBackendDown"],
       }),
       stat("Requests", {
-        description: "Requests to models answered per second.",
+        description: "Completed inference requests per second.",
         unit: units.requestsPerSecond,
         trend: true,
         queries: [{ expression: all, legend: "requests" }],
         thresholds: neutral(),
       }),
-      stat("Failed", {
-        description: "Share of the requests to models that were answered with 5xx.",
+      stat("Error rate", {
+        description: "Percentage of inference requests that failed with a 5xx status.",
         unit: units.share,
         decimals: 2,
         trend: true,
@@ -62,22 +62,23 @@ function stateRow({ metrics: { inference }, select: { nodes }, alerts: { thresho
         alerts: ["InferenceErrors", "AvailabilityBudgetBurn"],
       }),
       stat("First token (p95)", {
-        description: "From a request to the first part of its answer, the queue included.",
+        description: "Time to first token, including queue time.",
         unit: units.seconds,
         trend: true,
         queries: [{ expression: quantile(0.95, inference.firstTokenSeconds, nodes), legend: "p95" }],
         thresholds: badFrom(toSeconds(thresholds.requestLatency)),
         alerts: ["InferenceFirstTokenSlow"],
       }),
-      stat("Tokens written", {
-        description: "Tokens per second that models wrote.",
+      stat("Output tokens", {
+        description: "Tokens generated per second.",
         unit: units.perSecond,
         trend: true,
         queries: [{ expression: sum(rate(nodes(inference.outputTokens))), legend: "tokens" }],
         thresholds: neutral("green"),
       }),
-      gauge("Queue", {
-        description: "Used share of the fullest node's queue (inference.queue.max_length); at 100 % requests get 503.",
+      gauge("Queue usage", {
+        description:
+          "The fullest node's queue as a percentage of inference.queue.max_length. At 100%, requests get a 503.",
         queries: [{ expression: maximum(queue), legend: "queue" }],
         thresholds: badAbove(maxQueueUsage, maxQueueUsage / 2),
         alerts: ["InferenceQueueFilling"],
@@ -92,26 +93,26 @@ function requestRow({ metrics: { inference }, select: { nodes } }: DashboardCont
     title: "Requests",
     panels: [
       timeSeries("Requests by model", {
-        description: "Requests per second. A model that the cluster hasn't got is (unknown).",
+        description: "Requests per second. Models that the cluster does not have are shown as (unknown).",
         unit: units.requestsPerSecond,
         stacked: true,
         queries: [{ expression: by("model"), legend: "{{model}}" }],
       }),
-      timeSeries("Requests by code", {
+      timeSeries("Requests by status", {
         description:
-          "200: answered. 404: no such model. 499: the client left. 503: no room. 502, 504: a model server failed.",
+          "200: success. 404: unknown model. 499: client disconnected. 503: no capacity. 502, 504: model server failure.",
         unit: units.requestsPerSecond,
         stacked: true,
         queries: [{ expression: by("code"), legend: "{{code}}" }],
         alerts: ["InferenceErrors"],
       }),
-      timeSeries("Requests by working node", {
-        description: "Requests per second that the model servers of a node worked on, whichever node took them.",
+      timeSeries("Requests by serving node", {
+        description: "Requests per second served by each node's model servers, regardless of which node received them.",
         unit: units.requestsPerSecond,
         queries: [{ expression: sum(rate(nodes(inference.requests, { node: "!=" })), "node"), legend: "{{node}}" }],
       }),
       table("Models", {
-        description: "What is asked for most: requests per second, how soon answers begin, share of 5xx.",
+        description: "The busiest models, with request rate, time to first token and 5xx error rate.",
         width: 16,
         labels: [{ name: "model", title: "Model" }],
         columns: [
@@ -137,7 +138,7 @@ function requestRow({ metrics: { inference }, select: { nodes } }: DashboardCont
         sortBy: "Requests",
       }),
       timeSeries("Requests by operation", {
-        description: "Requests per second: generate, chat, embed, by either API.",
+        description: "Generate, chat and embed requests per second, through both the Ollama and the OpenAI API.",
         unit: units.requestsPerSecond,
         queries: [{ expression: by("operation"), legend: "{{operation}}" }],
       }),
@@ -151,39 +152,40 @@ function latencyRow({
   alerts: { thresholds },
 }: DashboardContext): Row {
   return {
-    title: "Time",
+    title: "Latency",
     panels: [
       timeSeries("Time to first token (p95)", {
-        description: "From a request to the first part of its answer, by model. The line is where the alert fires.",
+        description: "Time from the request to the first token, by model. The line marks the alert threshold.",
         unit: units.seconds,
         queries: [{ expression: quantile(0.95, inference.firstTokenSeconds, nodes, "model"), legend: "{{model}}" }],
         thresholds: badFrom(toSeconds(thresholds.requestLatency)),
         alerts: ["InferenceFirstTokenSlow"],
       }),
-      timeSeries("Time for each token (p95)", {
-        description: "Between two tokens of an answer after the first, by model.",
+      timeSeries("Inter-token latency (p95)", {
+        description: "Time between consecutive tokens of a response, by model.",
         unit: units.seconds,
         queries: [{ expression: quantile(0.95, inference.tokenSeconds, nodes, "model"), legend: "{{model}}" }],
       }),
-      timeSeries("Time of a whole answer", {
-        description: "From a request to the end of its answer; long answers take long.",
+      timeSeries("Request duration", {
+        description: "Time from the request to the end of the response. It depends on the response length.",
         unit: units.seconds,
         queries: percentiles(inference.requestSeconds, nodes),
       }),
-      timeSeries("Waiting in the queue (p95)", {
+      timeSeries("Queue time (p95)", {
         description: "Time that requests waited for a model server, by priority.",
         unit: units.seconds,
         queries: [{ expression: quantile(0.95, inference.queueSeconds, nodes, "priority"), legend: "{{priority}}" }],
         alerts: ["InferenceQueueFilling"],
       }),
-      timeSeries("Waiting requests", {
-        description: "Requests that wait for a model server, by the node that took them.",
+      timeSeries("Queued requests", {
+        description: "Requests that are waiting for a model server, by the node that received them.",
         unit: units.count,
         queries: [{ expression: maximum(chosen(inference.queued), "instance"), legend: "{{instance}}" }],
         alerts: ["InferenceQueueFilling", "InferenceRequestsRefused"],
       }),
-      timeSeries("Overhead of the gateway (p99)", {
-        description: "Time that a node itself adds before a request goes out, the queue apart. Below 5 ms is usual.",
+      timeSeries("Gateway overhead (p99)", {
+        description:
+          "Latency that a node adds before it forwards a request, excluding queue time. It is usually below 5 ms.",
         unit: units.seconds,
         queries: [
           { expression: quantile(0.99, inference.overheadSeconds, chosen, "instance"), legend: "{{instance}}" },
@@ -199,20 +201,20 @@ function tokenRow({ metrics: { inference }, select: { nodes } }: DashboardContex
   return {
     title: "Tokens",
     panels: [
-      timeSeries("Tokens written", {
-        description: "Tokens per second that models wrote, as model servers counted them.",
+      timeSeries("Output tokens", {
+        description: "Tokens generated per second, as reported by the model servers.",
         unit: units.perSecond,
         stacked: true,
         queries: [{ expression: sum(rate(nodes(inference.outputTokens)), "model"), legend: "{{model}}" }],
       }),
-      timeSeries("Tokens read", {
-        description: "Tokens per second of prompts, as model servers counted them.",
+      timeSeries("Input tokens", {
+        description: "Prompt tokens per second, as reported by the model servers.",
         unit: units.perSecond,
         stacked: true,
         queries: [{ expression: sum(rate(nodes(inference.inputTokens)), "model"), legend: "{{model}}" }],
       }),
-      timeSeries("Mean time for each token", {
-        description: "Between two tokens of an answer after the first, all models together.",
+      timeSeries("Mean inter-token latency", {
+        description: "Time between consecutive tokens of a response, across all models.",
         unit: units.seconds,
         queries: [{ expression: mean(inference.tokenSeconds, nodes), legend: "mean" }],
       }),

@@ -10,8 +10,9 @@ export function serversRow({ metrics: { inference }, select: { nodes, chosen } }
   return {
     title: "Model servers",
     panels: [
-      states("Health of model servers", {
-        description: "As the nodes see them. Drained: it is well, and gets no requests because somebody wants it so.",
+      states("Model server health", {
+        description:
+          "Health as seen by the nodes. A drained server is healthy, but an operator has taken it out of rotation.",
         queries: [
           {
             expression: `${healthy} + ${drained}`,
@@ -25,17 +26,17 @@ export function serversRow({ metrics: { inference }, select: { nodes, chosen } }
         },
         alerts: ["InferenceBackendDown", "InferenceDrainForgotten"],
       }),
-      states("Breakers", {
-        description: "The worst that any of the chosen nodes makes of a model server.",
+      states("Circuit breakers", {
+        description: "The worst circuit breaker state for each model server among the selected nodes.",
         queries: [{ expression: maximum(chosen(inference.breakerOpen), "backend"), legend: "{{backend}}" }],
         meanings: {
           ...yesOrNo({ text: "closed", color: "green" }, { text: "open", color: "red" }),
-          "0.5": { text: "probing", color: "orange" },
+          "0.5": { text: "half-open", color: "orange" },
         },
         alerts: ["InferenceBreakerOpen", "InferenceBreakerFlapping"],
       }),
       timeSeries("Requests in flight", {
-        description: "Requests that a model server works on, of all nodes together.",
+        description: "Requests that each model server is processing, summed over all nodes.",
         unit: units.count,
         stacked: true,
         queries: [{ expression: sum(nodes(inference.inFlight), "backend"), legend: "{{backend}}" }],
@@ -51,8 +52,8 @@ export function serversRow({ metrics: { inference }, select: { nodes, chosen } }
           },
         ],
       }),
-      timeSeries("Restarts of model servers", {
-        description: "Restarts per second of the model server that a node runs itself.",
+      timeSeries("Model server restarts", {
+        description: "Restarts per second of the model server that each node manages.",
         unit: units.perSecond,
         queries: [{ expression: sum(rate(chosen(inference.modelServerRestarts)), "instance"), legend: "{{instance}}" }],
         alerts: ["ModelServerRestarting"],
@@ -69,13 +70,14 @@ export function replicasRow({ metrics: { inference }, select: { nodes, chosen } 
   return {
     title: "Models",
     panels: [
-      table("Copies", {
-        description: "Model servers that have a model, those that should, and those that have it loaded.",
+      table("Replicas", {
+        description:
+          "For each model, the number of model servers that have it, should have it, lack it, and have it loaded.",
         width: 8,
         labels: [{ name: "model", title: "Model" }],
         columns: [
-          { title: "Copies", expression: copies },
-          { title: "Wanted", expression: wanted },
+          { title: "Replicas", expression: copies },
+          { title: "Desired", expression: wanted },
           {
             title: "Missing",
             expression: `clamp_min(${wanted} - ${copies}, 0)`,
@@ -89,15 +91,16 @@ export function replicasRow({ metrics: { inference }, select: { nodes, chosen } 
         sortBy: "Missing",
         alerts: ["InferenceModelWithoutCopy", "InferenceModelCopiesMissing"],
       }),
-      timeSeries("Loads of models", {
-        description: "Loads per second, by model. A model that is loaded all the time is pushed out all the time.",
+      timeSeries("Model loads", {
+        description:
+          "Loads per second, by model. Constant loading means that the model keeps being evicted from memory.",
         unit: units.perSecond,
         mayBeEmpty: "no model was loaded",
         queries: [{ expression: sum(rate(nodes(inference.modelLoads)), "model"), legend: "{{model}}" }],
         alerts: ["InferenceModelThrashing"],
       }),
-      timeSeries("Copies fetched", {
-        description: "Copies of models per second that nodes fetched from each other or from a registry.",
+      timeSeries("Model transfers", {
+        description: "Models per second that nodes fetched from each other or from a registry.",
         unit: units.perSecond,
         queries: [
           { expression: transfers("done"), legend: "done" },
@@ -105,8 +108,8 @@ export function replicasRow({ metrics: { inference }, select: { nodes, chosen } 
         ],
         alerts: ["ModelTransferFailing"],
       }),
-      timeSeries("Bytes fetched", {
-        description: "Bytes of models per second that a node fetched from other nodes.",
+      timeSeries("Transfer throughput", {
+        description: "Bytes per second of models that each node fetched from other nodes.",
         unit: units.bytesPerSecond,
         queries: [{ expression: sum(rate(chosen(inference.transferBytes)), "instance"), legend: "{{instance}}" }],
       }),

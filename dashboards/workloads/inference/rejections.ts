@@ -16,34 +16,36 @@ export function rejectionRow({ metrics: { inference }, select: { nodes } }: Dash
     }));
   const ratio = (part: string): string => `${orZero(sum(rate(part)), all)} / ${all}`;
   return {
-    title: "Trouble",
+    title: "Rejections and retries",
     panels: [
-      timeSeries("Refused for lack of room", {
-        description: "Per second: the queue was full, the wait too long, or no model server was there.",
+      timeSeries("Rejected: capacity", {
+        description:
+          "Requests per second rejected because the queue was full, the wait timed out, or no model server was available.",
         unit: units.perSecond,
         queries: byReason(inference.refused, ["queue-full", "queue-timeout", "no-backend"]),
         alerts: ["InferenceRequestsRefused"],
       }),
-      timeSeries("Refused for what was asked", {
-        description: "Per second: faults of requests, and limits of who sent them.",
+      timeSeries("Rejected: client errors", {
+        description: "Requests per second rejected because they were invalid or exceeded the client's limits.",
         unit: units.perSecond,
         queries: byReason(inference.refused, ["unknown-model", "quota", "not-allowed", "too-large", "invalid"]),
       }),
-      timeSeries("Refused share", {
-        description: "Share of requests that no model server had room for.",
+      timeSeries("Rejection rate", {
+        description: "Percentage of requests rejected because no model server had capacity.",
         unit: units.share,
         decimals: 2,
         queries: [
           {
             expression: ratio(nodes(inference.refused, { reason: "=~queue-full|queue-timeout|no-backend" })),
-            legend: "refused",
+            legend: "rejected",
           },
         ],
         thresholds: badAbove(maxRejectedRatio * 10, maxRejectedRatio),
         alerts: ["InferenceRequestsRefused"],
       }),
-      timeSeries("Further tries", {
-        description: "Requests per second sent to another model server; denied where the budget was used up.",
+      timeSeries("Retries", {
+        description:
+          "Requests per second retried on another model server. Retries are denied if the retry budget is exhausted.",
         unit: units.perSecond,
         queries: [
           ...byReason(inference.retries, ["unreachable", "error-answer", "busy"]),
@@ -51,11 +53,11 @@ export function rejectionRow({ metrics: { inference }, select: { nodes } }: Dash
         ],
         alerts: ["InferenceRetryBudgetSpent"],
       }),
-      timeSeries("Answers cut", {
-        description: "Share of answers that a model server broke off after they had begun, by the node it belongs to.",
+      timeSeries("Aborted streams", {
+        description: "Percentage of responses that a model server aborted mid-stream, by its node.",
         unit: units.share,
         decimals: 2,
-        mayBeEmpty: "no answer was cut",
+        mayBeEmpty: "no stream was aborted",
         queries: [
           {
             expression: `${sum(rate(nodes(inference.cutStreams)), "node")} / ${sum(rate(nodes(inference.requests)), "node")}`,
@@ -66,7 +68,7 @@ export function rejectionRow({ metrics: { inference }, select: { nodes } }: Dash
         alerts: ["InferenceStreamsCut"],
       }),
       timeSeries("Hedged embeddings", {
-        description: "Second requests for embeddings per second, by which of the two answered first.",
+        description: "Hedged embedding requests per second, by which of the two requests finished first.",
         unit: units.perSecond,
         queries: byReason(inference.hedges, ["first", "second"], "won"),
       }),

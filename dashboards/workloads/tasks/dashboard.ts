@@ -8,7 +8,7 @@ export function tasksDashboard(context: DashboardContext): DashboardDefinition {
   return {
     name: "tasks",
     title: "Tasks",
-    description: "How many tasks wait and run, what becomes of them, and how long they take.",
+    description: "Task queue depth, throughput, latency and failures.",
     rows: [queueRow(context), flowRow(context), latencyRow(context), failureRow(context)],
   };
 }
@@ -21,8 +21,8 @@ function queueRow({ metrics: { tasks }, select: { nodes } }: DashboardContext): 
   return {
     title: "Queue",
     panels: [
-      stat("Waiting", {
-        description: "Tasks that wait to be claimed.",
+      stat("Pending", {
+        description: "Tasks that are waiting to be claimed.",
         unit: units.count,
         trend: true,
         queries: [{ expression: inStatus("pending"), legend: "pending" }],
@@ -36,8 +36,9 @@ function queueRow({ metrics: { tasks }, select: { nodes } }: DashboardContext): 
         queries: [{ expression: inStatus("running"), legend: "running" }],
         thresholds: neutral(),
       }),
-      gauge("Queue", {
-        description: "Pending and scheduled tasks as a share of tasks.max_queued. At 100 %, submissions are rejected.",
+      gauge("Queue usage", {
+        description:
+          "Pending and scheduled tasks as a percentage of tasks.max_queued. At 100%, submissions are rejected.",
         queries: [{ expression: queueUsage, legend: "queue" }],
         thresholds: badAbove(0.9, 0.7),
         alerts: ["QueueFull"],
@@ -49,15 +50,15 @@ function queueRow({ metrics: { tasks }, select: { nodes } }: DashboardContext): 
         queries: [{ expression: sum(rate(nodes(tasks.completed))), legend: "completed" }],
         thresholds: neutral("green"),
       }),
-      stat("Workers waiting", {
-        description: "Claims that wait for a task: workers with nothing to do.",
+      stat("Idle workers", {
+        description: "Claim requests that are waiting for a task.",
         unit: units.count,
         trend: true,
         queries: [{ expression: sum(nodes(tasks.claimsWaiting)), legend: "claims" }],
         thresholds: neutral(),
       }),
       stat("Maintenance", {
-        description: "In maintenance mode new tasks and claims are refused, and running tasks come to an end.",
+        description: "In maintenance mode, new tasks and claims are rejected, and running tasks can finish.",
         queries: [{ expression: maximum(nodes(tasks.maintenance)), legend: "maintenance" }],
         meanings: yesOrNo({ text: "off", color: "green" }, { text: "on", color: "orange" }),
         alerts: ["MaintenanceForgotten"],
@@ -68,16 +69,16 @@ function queueRow({ metrics: { tasks }, select: { nodes } }: DashboardContext): 
 
 function flowRow({ metrics: { tasks }, select: { nodes, chosen } }: DashboardContext): Row {
   return {
-    title: "Flow",
+    title: "Throughput",
     panels: [
       timeSeries("Tasks by status", {
-        description: "All tasks that the cluster knows; finished ones are kept for a while.",
+        description: "All tasks in the cluster, including finished tasks that are still retained.",
         unit: units.count,
         stacked: true,
         queries: [{ expression: maximum(nodes(tasks.tasks), "status"), legend: "{{status}}" }],
       }),
-      timeSeries("Flow", {
-        description: "Tasks per second. The lines lie upon each other where workers keep up.",
+      timeSeries("Throughput", {
+        description: "Tasks per second. The lines overlap if the workers keep up.",
         unit: units.perSecond,
         queries: [
           { expression: sum(rate(nodes(tasks.submitted))), legend: "submitted" },
@@ -86,7 +87,7 @@ function flowRow({ metrics: { tasks }, select: { nodes, chosen } }: DashboardCon
         ],
       }),
       timeSeries("Claims by node", {
-        description: "Claims per second that a node gave out.",
+        description: "Claims per second that each node granted.",
         unit: units.perSecond,
         queries: [{ expression: sum(rate(chosen(tasks.claimed)), "instance"), legend: "{{instance}}" }],
       }),
@@ -96,22 +97,22 @@ function flowRow({ metrics: { tasks }, select: { nodes, chosen } }: DashboardCon
 
 function latencyRow({ metrics: { tasks }, select: { nodes }, alerts: { thresholds } }: DashboardContext): Row {
   return {
-    title: "Time",
+    title: "Latency",
     panels: [
-      timeSeries("Waiting in the queue", {
-        description: "From being queued to being claimed.",
+      timeSeries("Queue time", {
+        description: "Time from when a task is queued until it is claimed.",
         unit: units.seconds,
         queries: percentiles(tasks.queueSeconds, nodes),
         thresholds: badFrom(toSeconds(thresholds.queueWait)),
         alerts: ["QueueTimeHigh"],
       }),
-      timeSeries("Running (p95)", {
-        description: "From a claim to its end, by what became of it.",
+      timeSeries("Run time (p95)", {
+        description: "Time from the start of a claim to its end, by outcome.",
         unit: units.seconds,
         queries: [{ expression: quantile(0.95, tasks.runSeconds, nodes, "outcome"), legend: "{{outcome}}" }],
       }),
-      timeSeries("Outcome of claims", {
-        description: "Claims per second that ended so.",
+      timeSeries("Claim outcomes", {
+        description: "Finished claims per second, by outcome.",
         unit: units.perSecond,
         queries: [{ expression: sum(rate(nodes(`${tasks.runSeconds}_count`)), "outcome"), legend: "{{outcome}}" }],
       }),
@@ -127,22 +128,23 @@ function failureRow({ metrics: { tasks }, select: { nodes, chosen } }: Dashboard
       legend: reason,
     }));
   return {
-    title: "Trouble",
+    title: "Failures",
     panels: [
-      timeSeries("Tasks failed for good", {
+      timeSeries("Permanently failed tasks", {
         description: "Per second, by reason.",
         unit: units.perSecond,
         queries: reasons(tasks.failed, ["error", "claim-expired", "deadline-exceeded"]),
         alerts: ["TasksFailing"],
       }),
-      timeSeries("Submissions refused", {
+      timeSeries("Rejected submissions", {
         description: "Per second, by reason.",
         unit: units.perSecond,
         queries: reasons(tasks.rejected, ["queue-full", "maintenance"]),
         alerts: ["QueueFull"],
       }),
-      timeSeries("Attempts and claims lost", {
-        description: "Attempts that failed, claims without a heartbeat, and claims that another node won, per second.",
+      timeSeries("Failed attempts and lost claims", {
+        description:
+          "Failed attempts, claims that expired without a heartbeat, and claim conflicts between nodes, per second.",
         unit: units.perSecond,
         queries: [
           { expression: sum(rate(nodes(tasks.attemptsFailed))), legend: "attempts failed" },
@@ -150,21 +152,21 @@ function failureRow({ metrics: { tasks }, select: { nodes, chosen } }: Dashboard
           { expression: sum(rate(nodes(tasks.claimConflicts))), legend: "conflicts" },
         ],
       }),
-      timeSeries("By hand", {
-        description: "Tasks that people cancelled or queued again, per second.",
+      timeSeries("Manual actions", {
+        description: "Tasks per second that were cancelled or retried through the API.",
         unit: units.perSecond,
         queries: [
           { expression: sum(rate(nodes(tasks.cancelled))), legend: "cancelled" },
-          { expression: sum(rate(nodes(tasks.retried))), legend: "queued again" },
+          { expression: sum(rate(nodes(tasks.retried))), legend: "retried" },
         ],
       }),
       timeSeries("Operations log", {
-        description: "Records that the log of all changes of tasks keeps.",
+        description: "Records in the log of task changes.",
         unit: units.count,
         queries: [{ expression: maximum(nodes(tasks.logEntries)), legend: "records" }],
       }),
-      timeSeries("Workers waiting by node", {
-        description: "Claims that wait for a task.",
+      timeSeries("Idle workers by node", {
+        description: "Claim requests that are waiting for a task.",
         unit: units.count,
         queries: [{ expression: maximum(chosen(tasks.claimsWaiting), "instance"), legend: "{{instance}}" }],
       }),
