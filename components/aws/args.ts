@@ -10,7 +10,7 @@ import { requireOverrides } from "../resources/planning.ts";
 /** Only the `aws` partition is supported: the others have different ARNs and service names. */
 export const awsRegion = z
   .string()
-  .regex(/^(?!cn-)[a-z]{2}-[a-z]+-\d+$/, "a commercial region of AWS, for example us-west-2");
+  .regex(/^(?!cn-)[a-z]{2}-[a-z]+-\d+$/, "a commercial AWS region, for example us-west-2");
 
 /** Creates a cross-field validation error. `path` uses config-file names; `want` is the fix. */
 export function createProblem(path: string, message: string, want: string): Problem {

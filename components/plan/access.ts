@@ -14,12 +14,12 @@ export interface Listener {
   needs: string;
 }
 
-const noCredential = "no credential";
+const noCredential = "no authentication";
 
 /** Describes the authentication that the API requires. `secure` is true if clients use TLS. */
 export function describeApiAuth({ security }: Pick<ClusterSpec, "security">, secure: boolean): string {
-  const open = security.localAdmin === true ? noCredential : `${noCredential} but for admin paths`;
-  return `${security.auth.enabled ? "a credential" : open}${secure ? ", TLS" : ""}`;
+  const open = security.localAdmin === true ? noCredential : `${noCredential} except on admin paths`;
+  return `${security.auth.enabled ? "authentication required" : open}${secure ? ", TLS" : ""}`;
 }
 
 const redirect = { what: "redirect to HTTPS", needs: noCredential };
@@ -32,9 +32,9 @@ const nodeListeners: Partial<Record<Endpoint["purpose"], (config: NodeConfig) =>
       : { what: "API", needs: describeApiAuth(config, false) },
   "api-tls": (config) => ({ what: "API", needs: describeApiAuth(config, true) }),
   metrics: ({ monitoring }) => ({ what: "metrics", needs: monitoring.tls ? `${noCredential}, TLS` : noCredential }),
-  "consensus-client": () => ({ what: "etcd", needs: "a certificate of the cluster" }),
-  "consensus-peer": () => ({ what: "etcd for members", needs: "a certificate of the cluster" }),
-  p2p: () => ({ what: "libp2p", needs: "the key of a member" }),
+  "consensus-client": () => ({ what: "etcd", needs: "cluster certificate required" }),
+  "consensus-peer": () => ({ what: "etcd peer", needs: "cluster certificate required" }),
+  p2p: () => ({ what: "libp2p", needs: "member key required" }),
 };
 
 /** Returns the listeners of nodes. `getAddress` returns the address at which a port is reachable. */
@@ -79,9 +79,9 @@ export function describeServicePort(
       : port === "api" && api.tls.enabled && api.plainHttp === "redirect";
   if (redirects) return redirect;
   if (kind === "node") return { what: "nodes", needs: describeApiAuth(spec, secure) };
-  if (kind !== "load-balancer") return { what: name, needs: kind === "grafana" ? "its password" : noCredential };
+  if (kind !== "load-balancer") return { what: name, needs: kind === "grafana" ? "password required" : noCredential };
   // The load balancer proxies these ports to other services.
-  if (port !== "http" && !secure) return { what: port, needs: "a password, TLS" };
+  if (port !== "http" && !secure) return { what: port, needs: "password required, TLS" };
   return { what: name, needs: describeApiAuth(spec, secure) };
 }
 
@@ -93,7 +93,7 @@ export function describeListeners(listeners: readonly Listener[]): string[] {
     if (first === undefined) return [];
     const { what, host, needs } = first;
     const ports = group.map(({ port }) => port).join(", ");
-    return [`${what} on ${bracketIpv6(host)}:${ports} for ${isLoopback(host) ? "this machine" : "others"}: ${needs}`];
+    return [`${what} on ${bracketIpv6(host)}:${ports} for ${isLoopback(host) ? "this host" : "other hosts"}: ${needs}`];
   });
 }
 
@@ -102,8 +102,8 @@ export function describeExposure(spec: ClusterSpec, listeners: readonly Listener
   if (reachOf(spec) === "machine") return undefined;
   const options = `security.auth.enabled and ${snakeCase(clientTlsOf(spec))}.tls.enabled`;
   return [
-    "others than this machine reach it:",
+    "the cluster is reachable from other hosts:",
     ...describeListeners(listeners.filter(({ host }) => !isLoopback(host))).map((line) => `  ${line}`),
-    `${options} say what is asked for; left out they are on, and false keeps it open.`,
+    `${options} control authentication and TLS. Both are on unless you set them to false.`,
   ];
 }

@@ -66,15 +66,21 @@ export function getClusterCredentialFiles(
 export function clusterProblems({ gateways, consensus, target: { kind } }: ClusterSpec): Problem[] {
   const problems: Problem[] = [];
   const reject = (rule: string, path: string, got: string | number, want: string, because: string) => {
-    const message = `${path} must be ${want} where target.kind is ${kind}, got ${got}: ${because}`;
+    const message = `${path} must be ${want} if target.kind is ${kind}, got ${got}: ${because}`;
     problems.push({ severity: "error", path, message, got, want, rule: `${kind}-${rule}` });
   };
   if (gateways > 0) {
-    const because = "this release has no node without a vote beside an etcd that it manages";
+    const because = "this target does not support gateways";
     reject("has-members", "gateways", gateways, "0", because);
   }
   if (consensus.mode !== "managed") {
-    reject("manages-etcd", "consensus.mode", consensus.mode, "managed", "its nodes start their own etcd");
+    reject(
+      "manages-etcd",
+      "consensus.mode",
+      consensus.mode,
+      "managed",
+      "on this target, each node runs its own etcd member",
+    );
   }
   return problems;
 }

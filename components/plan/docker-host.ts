@@ -12,7 +12,7 @@ export function dockerName(stack: string, service: string): string {
 /** Rejects remote Docker hosts, because container files are bind-mounted from this host. */
 export function dockerHostProblems(option: string, dockerHost: string, alternative = ""): Problem[] {
   if (dockerHost.startsWith("unix://")) return [];
-  const want = `a unix:// endpoint of this machine${alternative}`;
+  const want = `a unix:// endpoint on this host${alternative}`;
   const message = `docker_host must be ${want}, got ${show(dockerHost)}`;
   return [{ severity: "error", path: option, message, got: dockerHost, want, rule: "docker-host-is-this-machine" }];
 }

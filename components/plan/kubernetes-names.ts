@@ -60,4 +60,4 @@ export function commonLabels(spec: Named, component?: PodComponent): Record<stri
 }
 
 /** Prefix of the message that a preview logs if it continues without access to the Kubernetes cluster. */
-export const offlinePreviewPrefix = "The Kubernetes cluster was not looked at:";
+export const offlinePreviewPrefix = "The Kubernetes cluster was not inspected:";

@@ -21,7 +21,7 @@ export interface DirectoryConstraint {
 export const onDataVolume: DirectoryConstraint = {
   allows: (path) => path.startsWith(`${containerDataDirectory}/`),
   reason: "a container can write only to its volume",
-  want: `a path below ${containerDataDirectory}, or no value`,
+  want: `a path under ${containerDataDirectory}, or no value`,
 };
 
 /** Adds a warning for each option that it unsets. */

@@ -23,11 +23,11 @@ function placementProblems(spec: ClusterSpec, engine: Engine): Problem[] {
   const problems: Problem[] = [];
   if (runOn !== undefined && runOn !== "process" && findSidecar(spec) !== undefined) {
     const want = `external, with the ${title} in ${options.url}, or target.single_node.run_on: process`;
-    const reason = `beside a ${runOn} no ${title} is made`;
+    const reason = `${title} is not deployed if run_on is ${runOn}`;
     problems.push(engineProblem(engine, `${options.deployment}.placement`, "beside", want, reason));
   }
   if ((kind === "compose" || kind === "kubernetes" || runOn === "container") && engine.settings(spec).managed) {
-    const [want, reason] = ["false where nodes are containers", `the node's image has no ${title}`];
+    const [want, reason] = ["false if nodes run in containers", `the node image does not include ${title}`];
     problems.push(engineProblem(engine, `${options.settings}.managed`, true, want, reason));
   }
   return problems;
@@ -41,22 +41,27 @@ function containerProblems({ name, members, target }: ClusterSpec, sidecar: Side
     problems.push(engineProblem(engine, `${engine.options.deployment}.${option}`, got, want, reason));
   };
   if (coresOf(requests.cpu) > coresOf(limits.cpu)) {
-    reject("requests.cpu", requests.cpu, `at most the ${limits.cpu} of its limit`);
+    reject("requests.cpu", requests.cpu, `at most the CPU limit (${limits.cpu})`);
   }
   if (parseSize(requests.memory) > parseSize(limits.memory)) {
-    reject("requests.memory", requests.memory, `at most the ${limits.memory} of its limit`);
+    reject("requests.memory", requests.memory, `at most the memory limit (${limits.memory})`);
   }
   if (gpus !== undefined && gpus.deviceIds.length > 0) {
     if (gpus.count > 0) {
-      reject("gpus.count", gpus.count, "left out beside device_ids", "it names the devices, so count is theirs");
+      reject(
+        "gpus.count",
+        gpus.count,
+        "unset if device_ids is set",
+        "device_ids already determines the number of GPUs",
+      );
     }
     if (target.kind === "kubernetes") {
-      reject("gpus.device_ids", gpus.deviceIds, "left out; use count", "Kubernetes chooses the devices");
+      reject("gpus.device_ids", gpus.deviceIds, "unset (use count instead)", "Kubernetes assigns the devices");
     }
   }
   const excess = sidecarName(engine, formatNodeId(name, "member", members)).length - 63;
   if (target.kind === "compose" && excess > 0) {
-    const reason = `${engineTitle(engine)}s are named after their nodes, in at most 63 characters`;
+    const reason = `${engineTitle(engine)} names are derived from node names and are limited to 63 characters`;
     problems.push(engineProblem(engine, "name", name, `at most ${name.length - excess} characters`, reason));
   }
   return problems;
@@ -70,14 +75,14 @@ function retentionProblems(spec: ClusterSpec, owner: { kind: string }): Problem[
     target.kind
   ];
   const { keepData } = target[section];
-  const want = `${keepData}, as target.${snakeCase(section)}.keep_data is`;
+  const want = `${keepData}, the same as target.${snakeCase(section)}.keep_data`;
   return planVolumes(spec)
     .filter(({ keep }) => keep !== keepData)
     .map(({ name, options, keep }) => {
       const reasons = {
         kubernetes: "Kubernetes keeps or deletes all volumes of a StatefulSet together",
-        localCluster: `the ${name} lie in the data directories`,
-        singleNode: `the ${name} lie in the data directory`,
+        localCluster: `the ${name} are stored in the data directories`,
+        singleNode: `the ${name} are stored in the data directory`,
       };
       return engineProblem(owner, options.keep, keep, want, reasons[section]);
     });

@@ -95,7 +95,7 @@ export function renderUnit(options: UnitOptions): string {
 /** systemd expands `%` everywhere. */
 function escapeValue(text: string): string {
   if (/\p{Cc}/u.test(text)) {
-    throw new Error(`systemd can't use the path ${JSON.stringify(text)}; rename it without line breaks and tabs`);
+    throw new Error(`systemd cannot use the path ${JSON.stringify(text)}; choose a path without line breaks or tabs`);
   }
   return text.replaceAll("%", "%%").replaceAll(/["\\]/g, "\\$&");
 }

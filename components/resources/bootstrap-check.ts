@@ -26,7 +26,7 @@ export function checkBootstrap(parent: BackupsParent, { members, paths, password
   if (!usesBackups) return [];
   const first = plan.apply(({ spec, plan: { nodes } }) => {
     const config = nodes[0]?.config;
-    if (config === undefined) throw new Error("a plan without nodes");
+    if (config === undefined) throw new Error("the plan has no nodes");
     return { ...getBackupConfig(spec, config), unreachable: whyUnreachable(spec, config, paths) };
   });
   const args = {

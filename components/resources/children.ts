@@ -39,11 +39,11 @@ export function override<Args extends object, ChildName extends string>(
   const path = `overrides.${child}`;
   const result = applyOverride(args, overrides[child], owned);
   for (const key of result.ownedKeys) {
-    const warning = "the kit decides this by itself; what you put there is taken, but may break the node";
+    const warning = "quorumkit manages this property; your override is applied, but it may break the node";
     void pulumi.log.warn(`${path}.${key}: ${warning}`, component);
   }
   if (result.problems.length === 0) return result.args;
-  const want = "an override that fits the arguments";
+  const want = "an override that matches the resource's arguments";
   const problems = result.problems.map((message) => ({ ...overrideProblem(path, message), want }));
   throw problemsError(name, problems, () => path);
 }

@@ -100,7 +100,7 @@ function escapeProvisioning(text: string): string {
 /** Grafana expands `${NAME}` and `$__env{NAME}` in its settings, and there is no way to escape them. */
 function assertNoVariables(option: string, text: string | undefined): void {
   if (text === undefined || !/\$(?:__\w+)?\{[^}]+\}/.test(text)) return;
-  throw new RangeError(`${option}: Grafana would take its \${…} for a variable; choose one without that`);
+  throw new RangeError(`${option}: Grafana would expand \${…} as a variable; choose a value without it`);
 }
 
 function yamlFile(name: string, content: unknown): ServiceFile {
@@ -271,7 +271,9 @@ function dashboardFiles(dashboards: readonly Dashboard[]): ServiceFile[] {
   return dashboards.map((dashboard) => {
     const { uid = "", title = "" } = dashboard;
     if (!/^[\w-]{1,40}$/.test(uid) || seen.has(uid)) {
-      const problem = seen.has(uid) ? "another dashboard has it" : "it must be 1 to 40 letters, digits, - or _";
+      const problem = seen.has(uid)
+        ? "another dashboard has the same uid"
+        : "it must be 1 to 40 letters, digits, - or _";
       throw new RangeError(`dashboard ${JSON.stringify(title)}: uid ${JSON.stringify(uid)}: ${problem}`);
     }
     seen.add(uid);

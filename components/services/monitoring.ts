@@ -75,8 +75,10 @@ export function getEnabledServices({ monitoring, observability, loadBalancer }: 
     ? "monitoring.enabled is false: the nodes have no metrics to collect"
     : prometheus.enabled || "observability.prometheus.enabled is false";
   const needsPrometheus = (option: string, { enabled }: { enabled: boolean }) =>
-    !enabled ? `observability.${option}.enabled is false` : scraping === true || `it needs Prometheus, and ${scraping}`;
-  const balanced = loadBalancer.enabled || "load_balancer.enabled is false: there is no nginx";
+    !enabled
+      ? `observability.${option}.enabled is false`
+      : scraping === true || `it requires Prometheus, but ${scraping}`;
+  const balanced = loadBalancer.enabled || "load_balancer.enabled is false: nginx is not deployed";
   const alerting = monitoring.alertingEnabled || "monitoring.alerting_enabled is false";
   return {
     prometheus: scraping,

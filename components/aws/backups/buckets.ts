@@ -19,7 +19,7 @@ import { getBucketArn, replicationStatements, type BucketLocation, tlsOnlyStatem
 import type { ChildName } from "./spec.ts";
 
 const bucketMigrationHint =
-  "A bucket keeps its name and region: make a second one, let the cluster back up there, and give up the first when its backups are old enough.";
+  "A bucket cannot change its name or region. Create a second bucket, back up to it, and delete the first when you no longer need its backups.";
 
 /** Creates a bucket. Returns the resources that must exist before the first object is written. */
 export function createBucket(

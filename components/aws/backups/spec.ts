@@ -72,13 +72,25 @@ export const model: ArgsModel<z.output<typeof schema>> = {
     ...validateKmsKey("kms_key_arn", source.kmsKeyArn, source.region),
     ...(copy === undefined ? [] : validateKmsKey("copy.kms_key_arn", copy.kmsKeyArn, copy.region)),
     ...(copy?.bucket === source.bucket
-      ? [createProblem("copy.bucket", "the copy has the name of the bucket", "another name")]
+      ? [createProblem("copy.bucket", "the replica bucket has the same name as the source bucket", "a different name")]
       : []),
     ...(copy?.region === source.region
-      ? [createProblem("copy.region", `a copy in ${source.region} is lost with the bucket`, "another region")]
+      ? [
+          createProblem(
+            "copy.region",
+            `a replica in ${source.region} would be lost together with the source bucket`,
+            "a different region",
+          ),
+        ]
       : []),
     ...(copy !== undefined && (copy.kmsKeyArn === undefined) !== (source.kmsKeyArn === undefined)
-      ? [createProblem("copy.kms_key_arn", "only one of the two buckets has a key", "a key for each, or for neither")]
+      ? [
+          createProblem(
+            "copy.kms_key_arn",
+            "only one of the two buckets has a KMS key",
+            "a KMS key for both buckets or for neither",
+          ),
+        ]
       : []),
   ],
 };
@@ -91,7 +103,9 @@ function validateKmsKey(path: string, key: string | undefined, region: string): 
     new RegExp(`^arn:aws:kms:${region}:\\d{12}:key/.`).test(key)
   )
     return [];
-  return [createProblem(path, `${key} is no key of the bucket's region`, `arn:aws:kms:${region}:<account>:key/<id>`)];
+  return [
+    createProblem(path, `${key} is not a KMS key in the bucket's region`, `arn:aws:kms:${region}:<account>:key/<id>`),
+  ];
 }
 
 /** Returns the bucket with a key that is validated as soon as it resolves. */

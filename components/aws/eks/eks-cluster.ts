@@ -64,7 +64,7 @@ export class EksCluster extends pulumi.ComponentResource {
       `${name}-fixed`,
       {
         values: { name: given.name, region, zones: given.zones.join(", "), network: given.network },
-        way: "For another cluster make a new stack, switch over to it, and destroy the old one.",
+        way: "To replace the cluster, create a new stack, switch over to it, and destroy the old one.",
       },
       { parent: this },
     );

@@ -37,7 +37,9 @@ export interface EksClusterArgs {
   overrides?: Partial<Record<ChildName, Override>>;
 }
 
-const roleArn = z.string().regex(/^arn:aws:iam::\d{12}:role\/.+$/, "the ARN of a role of IAM, not of a session");
+const roleArn = z
+  .string()
+  .regex(/^arn:aws:iam::\d{12}:role\/.+$/, "the ARN of an IAM role, not of an assumed-role session");
 
 const schema = z.strictObject({
   name: z.string().regex(/^[A-Za-z0-9][\w-]{0,99}$/, "up to 100 letters, digits, hyphens and underscores"),
@@ -70,22 +72,28 @@ export const model: ArgsModel<z.output<typeof schema>> = {
     return [
       ...(ownZones.size === zones.length
         ? []
-        : [createProblem("zones", `got ${zones.join(", ")}`, `three different zones of the region, like ${region}a`)]),
+        : [
+            createProblem(
+              "zones",
+              `got ${zones.join(", ")}`,
+              `three different availability zones in the region, such as ${region}a`,
+            ),
+          ]),
       ...(length >= 16 && length <= 20 && first % 2 ** (32 - length) === 0
         ? []
         : [
             createProblem(
               "network",
               `got ${network}`,
-              "a network of /16 to /20 by its first address, like 10.1.0.0/16",
+              "a /16 to /20 CIDR block that starts at its network address, such as 10.1.0.0/16",
             ),
           ]),
       ...(access.deployRoleArn === access.emergencyRoleArn
         ? [
             createProblem(
               "access.emergency_role_arn",
-              "it is the role that runs Pulumi, and is lost with it",
-              "another role",
+              "the emergency role is the role that runs Pulumi, so it cannot help if that role is unavailable",
+              "a different role",
             ),
           ]
         : []),

@@ -34,13 +34,13 @@ function hasCredentials({ config, env, home }: ProgramContext): boolean {
 export function checkAwsAccount(context: ProgramContext): Problem[] {
   const region = createProblem(
     "aws:region",
-    "the provider of AWS needs a region that is the same on every machine, though no bucket or record goes by it",
-    "it in the stack's file: pulumi config set aws:region us-west-2",
+    "the AWS provider needs a region that is the same wherever Pulumi runs, although no bucket or DNS record depends on it",
+    "a region in the stack file: pulumi config set aws:region us-west-2",
   );
   const credentials = createProblem(
     "aws:profile",
-    "there are no credentials for AWS, neither in variables nor in ~/.aws",
-    "a profile (aws configure sso, then pulumi config set aws:profile NAME), or AWS_ACCESS_KEY_ID and AWS_SECRET_ACCESS_KEY, or for the role of an EC2 machine aws:skipMetadataApiCheck set to false",
+    "no AWS credentials were found in the environment or in ~/.aws",
+    "a profile (aws configure sso, then pulumi config set aws:profile NAME), or AWS_ACCESS_KEY_ID and AWS_SECRET_ACCESS_KEY, or aws:skipMetadataApiCheck set to false to use an EC2 instance role",
   );
   return [...("aws:region" in context.config ? [] : [region]), ...(hasCredentials(context) ? [] : [credentials])];
 }

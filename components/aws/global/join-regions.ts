@@ -43,7 +43,7 @@ export async function joinRegions(
 
   const fixed = new FixedOptions(`${name}-fixed`, {
     values: { "aws:region": surroundings.config["aws:region"] ?? "", ...places },
-    way: "To move, add a region under a new name with a stack of its own, switch over to it, and destroy the old one.",
+    way: "To move, add a region with a new name and its own stack, switch over to it, and destroy the old one.",
   });
   const options = { dependsOn: [fixed] };
   const pickOverrides = (children: readonly string[]) =>

@@ -51,7 +51,7 @@ function createWarning(path: string, message: string, want: string): Problem {
 
 function validateAwsRegion({ problems }: PlanContext, path: string, awsRegionName: string): string {
   if (!awsRegion.safeParse(awsRegionName).success) {
-    problems.push(createProblem(path, `${awsRegionName} is no commercial region of AWS`, "one like us-west-2"));
+    problems.push(createProblem(path, `${awsRegionName} is not a commercial AWS region`, "a region such as us-west-2"));
   }
   return awsRegionName;
 }
@@ -71,18 +71,27 @@ function planBucket(context: PlanContext, region: Region): GlobalPlan["buckets"]
   const target = spec.regions.list.find(({ name }) => name === copyTo);
   const copies = region.provider === "aws" && target?.provider === "aws";
   if (copyTo !== undefined && !copies) {
-    const message = `S3 copies between regions with provider aws only, so nothing here copies ${region.name} to ${copyTo}`;
-    problems.push(createWarning(path("copy_to"), message, "two regions on aws, or a copy of your own"));
+    const message = `S3 replication requires provider aws in both regions, so the backups of ${region.name} are not replicated to ${copyTo}`;
+    problems.push(
+      createWarning(path("copy_to"), message, "provider aws in both regions, or replication that you set up yourself"),
+    );
   }
   if (region.provider !== "aws") return [];
   if (bucket === undefined) {
-    if (copies) problems.push(createProblem(path("bucket"), "copy_to copies the region's own bucket", "a name for it"));
+    if (copies)
+      problems.push(
+        createProblem(path("bucket"), "copy_to requires the region to have its own bucket", "a bucket name"),
+      );
     return [];
   }
   const prefix = spec.backup.storage.prefix ?? spec.name;
   if (!prefixSchema.safeParse(prefix).success) {
     problems.push(
-      createProblem("backup.storage.prefix", "IAM would read it as a pattern", "a prefix without *, ? and $"),
+      createProblem(
+        "backup.storage.prefix",
+        "IAM would interpret the prefix as a pattern",
+        "a prefix without *, ? and $",
+      ),
     );
   }
   const awsRegionName = getAwsRegion(context, region);
@@ -90,18 +99,24 @@ function planBucket(context: PlanContext, region: Region): GlobalPlan["buckets"]
   const copy = copies ? { bucket: bucket + copySuffix, region: getAwsRegion(context, target) } : undefined;
   if (copy !== undefined && copy.bucket.length > maxBucketNameLength) {
     const want = `at most ${maxBucketNameLength - copySuffix.length} characters`;
-    problems.push(createProblem(path("bucket"), `the copy would be ${copy.bucket}, which is too long for S3`, want));
+    problems.push(
+      createProblem(path("bucket"), `the replica bucket would be named ${copy.bucket}, which is too long for S3`, want),
+    );
   }
   if (copy?.region === awsRegionName) {
     problems.push(
-      createProblem(path("copy_to"), `a copy in ${awsRegionName} is lost with the bucket`, "a region elsewhere"),
+      createProblem(
+        path("copy_to"),
+        `a replica in ${awsRegionName} would be lost together with the source bucket`,
+        "a region in a different AWS region",
+      ),
     );
   }
   const others = spec.regions.list.filter((other) => other !== region && other.provider === "aws");
   const sharing = others.find(({ backups }) => [bucket, copy?.bucket ?? bucket].includes(backups.bucket ?? ""));
   if (sharing !== undefined) {
-    const message = `it or its copy has the name of the bucket of ${sharing.name}`;
-    problems.push(createProblem(path("bucket"), message, "a name of its own"));
+    const message = `the bucket or its replica has the same name as the bucket of ${sharing.name}`;
+    problems.push(createProblem(path("bucket"), message, "a unique name"));
   }
   const writer = { namespace: getNamespace(spec), serviceAccount: accountName({ spec }) };
   const args = { bucket, region: awsRegionName, prefix, writer, ...(copy === undefined ? {} : { copy }) };
@@ -116,7 +131,11 @@ function planRecords(context: PlanContext): RegionRecordsArgs | undefined {
   const served = regionsWithData(spec.regions);
   for (const name of Object.keys(nearest).filter((key) => !served.some((region) => region.name === key))) {
     problems.push(
-      createProblem(`regions.dns.nearest.${name}`, `no region with data is called ${name}`, "a name of the list"),
+      createProblem(
+        `regions.dns.nearest.${name}`,
+        `no region that stores data is named ${name}`,
+        "a name from regions.list",
+      ),
     );
   }
   const recorded = served.flatMap((one) => {
@@ -128,18 +147,29 @@ function planRecords(context: PlanContext): RegionRecordsArgs | undefined {
       region: `regions.dns.nearest.${name}`,
     };
     if (endpoint === undefined) {
-      problems.push(createProblem(paths.endpoint, "regions.dns has nothing to lead to", "the region's public address"));
+      problems.push(
+        createProblem(
+          paths.endpoint,
+          "regions.dns requires an endpoint for this region",
+          "the region's public address",
+        ),
+      );
       return [];
     }
     if (near === undefined && provider !== "aws") {
-      const message = `Route 53 measures latency to regions of AWS, and ${name} is in none`;
-      problems.push(createProblem(paths.region, message, "the nearest one, like us-east-1"));
+      const message = `Route 53 latency routing requires an AWS region, but ${name} is not on AWS`;
+      problems.push(createProblem(paths.region, message, "the nearest AWS region, such as us-east-1"));
       return [];
     }
     if (exposure === "private") {
-      const message = "checks of Route 53 come from the internet; where none passes, clients are sent to any region";
+      const message =
+        "Route 53 health checks come from the internet; if all of them fail, clients may be routed to any region";
       problems.push(
-        createWarning(getOptionPath(context, one, "exposure"), message, "public, with an endpoint that they reach"),
+        createWarning(
+          getOptionPath(context, one, "exposure"),
+          message,
+          "public, with an endpoint that the health checks can reach",
+        ),
       );
     }
     const region = near === undefined ? getAwsRegion(context, one) : validateAwsRegion(context, paths.region, near);

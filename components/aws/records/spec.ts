@@ -74,7 +74,11 @@ export function validateRecords(
   const problems: Problem[] = [];
   if (host.split(".").length < 3) {
     problems.push(
-      createProblem(hostPath, `${host} is the top of its zone, where no CNAME may be`, `a name like api.${host}`),
+      createProblem(
+        hostPath,
+        `${host} is a zone apex, which cannot have a CNAME record`,
+        `a subdomain such as api.${host}`,
+      ),
     );
   }
   const urls = regions.map(({ endpoint }) => new URL(endpoint));
@@ -83,21 +87,24 @@ export function validateRecords(
       problems.push(createProblem(getPath(index, key), message, want));
     const { hostname, protocol, port } = new URL(endpoint);
     const before = regions.slice(0, index);
-    if (before.some((other) => other.name === name))
-      report("name", `two regions are called ${name}`, "a name of its own");
+    if (before.some((other) => other.name === name)) report("name", `two regions are named ${name}`, "a unique name");
     if (before.some((other) => other.region === region)) {
-      report("region", `Route 53 takes one latency record for ${region}, and ${name} is the second`, "another region");
+      report(
+        "region",
+        `Route 53 allows only one latency record for ${region}, and ${name} would be the second`,
+        "a different region",
+      );
     }
     if (hostname === host || urls.slice(0, index).some((other) => other.hostname === hostname)) {
       report(
         "endpoint",
-        `a check of ${hostname} may be answered by another region`,
-        `a name that leads to ${name} alone`,
+        `a health check of ${hostname} could reach a different region`,
+        `a host name that resolves only to ${name}`,
       );
     } else if (isIP(hostname) !== 0 || !hostname.includes(".") || /\.(?:internal|local|localhost)$/.test(hostname)) {
-      report("endpoint", `records and checks of Route 53 can't lead to ${hostname}`, "a public host name");
+      report("endpoint", `Route 53 records and health checks cannot point to ${hostname}`, "a public host name");
     } else if (protocol !== urls[0]?.protocol || port !== urls[0].port) {
-      report("endpoint", "clients use one address for all regions", "the scheme and port of the first region");
+      report("endpoint", "clients use one URL for all regions", "the scheme and port of the first region");
     }
   }
   return problems;

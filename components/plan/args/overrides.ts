@@ -31,15 +31,16 @@ export interface OverrideResult<Args> {
 
 /** Validates the structure of overrides, which may come from a stack file. */
 export function checkOverrides(overrides: unknown, children: readonly string[]): { path: string; message: string }[] {
-  if (!isPlainMap(overrides)) return [{ path: "overrides", message: "overrides must be a map of children" }];
+  if (!isPlainMap(overrides))
+    return [{ path: "overrides", message: "overrides must be a map of child resource names to overrides" }];
   return Object.entries(overrides).flatMap(([name, override]) => {
     const path = `overrides.${name}`;
     if (!children.includes(name)) {
       const near = nearest(name, children);
-      const hint = near === undefined ? `; there are ${children.join(", ")}` : `; did you mean ${near}?`;
-      return [{ path, message: `there is no child ${name}${hint}` }];
+      const hint = near === undefined ? `; valid names: ${children.join(", ")}` : `; did you mean ${near}?`;
+      return [{ path, message: `unknown child resource ${name}${hint}` }];
     }
-    if (!isPlainMap(override)) return [{ path, message: "an override is a map with merge, patch or both" }];
+    if (!isPlainMap(override)) return [{ path, message: "an override must be a map with merge, patch or both" }];
     return Object.entries(override).flatMap(([key, value]) => {
       const message = value === undefined ? undefined : checkOverrideKey(key, value);
       return message === undefined ? [] : [{ path: `${path}.${key}`, message }];
@@ -49,12 +50,12 @@ export function checkOverrides(overrides: unknown, children: readonly string[]):
 
 function checkOverrideKey(key: string, value: unknown): string | undefined {
   if (key === "merge") return isPlainMap(value) ? undefined : "merge must be a map";
-  if (key !== "patch") return `${key} is neither merge nor patch`;
+  if (key !== "patch") return `unknown key ${key}: an override accepts only merge and patch`;
   return Array.isArray(value) && value.every(isPlainMap) ? undefined : "patch must be a list of operations";
 }
 
 export function overrideProblem(path: string, message: string): Problem {
-  return { severity: "error", path, message, want: "an override of a child", rule: "override" };
+  return { severity: "error", path, message, want: "a valid override of a child resource", rule: "override" };
 }
 
 /** Applies an override without mutating the args. Outputs can be replaced but are never inspected. */
@@ -111,7 +112,7 @@ function patch(document: unknown, operation: PatchOperation): unknown {
       const from = parsePointer(operation.from ?? "");
       const value = from.reduce<unknown>((current, key) => child(current, key), document);
       if (value === undefined)
-        throw new Error(`patch ${operation.op}: there is nothing at from ${JSON.stringify(operation.from)}`);
+        throw new Error(`patch ${operation.op}: the from path ${JSON.stringify(operation.from)} does not exist`);
       const source = operation.op === "move" ? edit(document, from, operation, () => undefined) : document;
       return edit(source, path, operation, () => ({ value, insert: true }));
     }
@@ -135,7 +136,7 @@ type Edit = (before: unknown) => { value: unknown; insert: boolean } | undefined
 function edit(node: unknown, path: readonly string[], operation: PatchOperation, change: Edit): unknown {
   const [key, ...rest] = path;
   if (key === undefined)
-    throw new Error(`patch ${operation.op}: path must lead to a key, got ${JSON.stringify(operation.path)}`);
+    throw new Error(`patch ${operation.op}: path must point to a key, got ${JSON.stringify(operation.path)}`);
   const inner = (before: unknown) =>
     rest.length === 0 ? change(before) : { value: edit(before, rest, operation, change), insert: false };
   if (Array.isArray(node)) {
@@ -159,11 +160,11 @@ function child(node: unknown, key: string): unknown {
 }
 
 function missingPathError({ op, path }: PatchOperation): Error {
-  return new Error(`patch ${op}: there is nothing at ${JSON.stringify(path)}`);
+  return new Error(`patch ${op}: the path ${JSON.stringify(path)} does not exist`);
 }
 
 function parsePointer(pointer: string): string[] {
-  if (!pointer.startsWith("/")) throw new Error(`patch: a path starts with /, got ${JSON.stringify(pointer)}`);
+  if (!pointer.startsWith("/")) throw new Error(`patch: a path must start with /, got ${JSON.stringify(pointer)}`);
   return pointer
     .slice(1)
     .split("/")

@@ -41,7 +41,7 @@ export function mustBePlain(path: string): Problem {
   return {
     severity: "error",
     path: option,
-    message: `${option} decides what exists, so it must be known beforehand, got an Output`,
+    message: `${option} must be a plain value because it determines which resources are created, got an Output`,
     want: "a plain value",
     rule: "deciding-args-are-plain",
   };

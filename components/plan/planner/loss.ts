@@ -23,7 +23,7 @@ export interface Loss extends LossImpact {
 }
 
 /** A failure that does not affect clients. */
-export const noImpact = { borne: true, writes: "go on", reads: "go on", data: "kept", spare: "-" } as const;
+export const noImpact = { borne: true, writes: "continue", reads: "continue", data: "kept", spare: "-" } as const;
 
 export interface Quorum {
   members: number;
@@ -50,9 +50,13 @@ export function getOutageImpact({ backup }: ClusterSpec, left: number): LossImpa
   const stop = { borne: false, writes: "stop", spare: "none" };
   // The remaining members may lack writes that a majority acknowledged.
   if (left > 0) return { ...stop, reads: "stale only", data: "latest writes at risk" };
-  if (!backup.enabled) return { ...stop, reads: "stop", data: "lost with the disk: no backups" };
-  const last = backup.delta.enabled ? `last ${backup.delta.interval} lost` : "back to the last backup";
-  return { ...stop, reads: "stop", data: backup.storage.type === "s3" ? last : `${last}, if backups lie elsewhere` };
+  if (!backup.enabled) return { ...stop, reads: "stop", data: "lost with the disk (no backups)" };
+  const last = backup.delta.enabled ? `last ${backup.delta.interval} lost` : "lost since the last backup";
+  return {
+    ...stop,
+    reads: "stop",
+    data: backup.storage.type === "s3" ? last : `${last}, if backups are stored elsewhere`,
+  };
 }
 
 /** Counts members per zone, assigned round-robin. If no zones are named, assumes that all members share one. */

@@ -24,7 +24,7 @@ export function planLosses(spec: ClusterSpec, kind = spec.target.kind): LossPlan
   const option = mode === undefined ? "placement.zones" : "regions.list[].zones";
   return {
     losses: [...gateways, ...losses],
-    notes: [...notes, ...(unnamed ? [`Where ${option} names no zones, members count as standing in one.`] : [])],
+    notes: [...notes, ...(unnamed ? [`If ${option} lists no zones, all members are assumed to be in one zone.`] : [])],
   };
 }
 
@@ -40,7 +40,7 @@ function planSingleRegionLosses(spec: ClusterSpec, kind: ClusterSpec["target"]["
     if (!external) return getMemberLossImpact(lost, quorum);
     return { ...(lost < members ? noImpact : getOutageImpact(spec, 0)), data: "in the external etcd" };
   };
-  const notes = external ? ["What the external etcd bears is not known here."] : [];
+  const notes = external ? ["The fault tolerance of the external etcd is unknown and not included."] : [];
   const member: Loss = { kind: "member", ...outcome(1) };
   // On these targets all nodes share one host, so zones are only labels.
   if (kind !== "kubernetes") return { losses: [member, { kind: "machine", ...outcome(members) }], notes };

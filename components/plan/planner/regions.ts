@@ -60,10 +60,10 @@ export function stretchedNotes(spec: ClusterSpec): string[] {
   const times = regions.list.map((region) => writeLatencyMs(spec, region));
   const from = regions.list.map(({ name }, index) => `${name} ${times[index] ?? 0} ms`).join(", ");
   return [
-    `Stretched: one quorum (${voters}). A write is answered when two regions have it, so no region takes one along.`,
+    `Stretched: one quorum (${voters}). A write is acknowledged once two regions have it, so losing one region loses no writes.`,
     times.includes(undefined)
-      ? "The time of a write is not known: measure regions.list[].round_trips."
-      : `A write spends on the way between regions, from: ${from}.`,
+      ? "Write latency is unknown: measure the round-trip times and set regions.list[].round_trips."
+      : `Cross-region latency added to each write, by origin: ${from}.`,
     describeFailoverTime(spec, "the leader's region", "election"),
   ];
 }
@@ -86,9 +86,9 @@ export function standbyLosses(spec: ClusterSpec): Loss[] {
   const { automatedFailover, rpoTarget } = regions.disasterRecovery;
   const failover: LossImpact = {
     borne: false,
-    writes: automatedFailover ? `pause, up to ${inSeconds(failoverTimesOf(spec).total)}` : "stop until fail-over",
-    reads: "stale meanwhile",
-    data: automatedFailover ? `the lag, up to ${rpoTarget}` : "the lag",
+    writes: automatedFailover ? `pause, up to ${inSeconds(failoverTimesOf(spec).total)}` : "stop until failover",
+    reads: "stale during failover",
+    data: automatedFailover ? `unreplicated writes lost, up to ${rpoTarget}` : "unreplicated writes lost",
     spare: "-",
   };
   const election = parseDuration(consensus.electionTimeout);
@@ -121,11 +121,11 @@ export function standbyLosses(spec: ClusterSpec): Loss[] {
 export function standbyNotes(spec: ClusterSpec): string[] {
   const { automatedFailover, lease } = spec.regions.disasterRecovery;
   return [
-    "Standby: the primary answers a write before others have it. With its region go the writes of the lag; they are listed when it is back.",
-    `A primary that is cut off stops writes within ${lease}. Members and zones are told as those of the primary, which any region may become.`,
+    "Standby: the primary acknowledges a write before replicating it. If its region is lost, so are the unreplicated writes; they are listed when the region returns.",
+    `A partitioned primary stops accepting writes within ${lease}. The rows for members and zones assume that their region is the primary.`,
     automatedFailover
-      ? describeFailoverTime(spec, "the primary's region", "take-over")
-      : "regions.disaster_recovery.automated_failover is off: writes wait for `quorumkit regions fail-over`.",
+      ? describeFailoverTime(spec, "the primary's region", "failover")
+      : "regions.disaster_recovery.automated_failover is off: writes stop until you run `quorumkit regions fail-over`.",
   ];
 }
 
@@ -134,7 +134,7 @@ function describeFailoverTime(spec: ClusterSpec, lost: string, step: string): st
   const { dns, disasterRecovery } = spec.regions;
   const rest =
     dns === undefined
-      ? ", and what clients need to find another (there is no regions.dns)"
-      : ` + checks of DNS ${inSeconds(detection)} + TTL ${inSeconds(ttl)} = ${inSeconds(total)}`;
-  return `Without ${lost}: ${step} ${inSeconds(takeOver)}${rest}; rto_target is ${disasterRecovery.rtoTarget}.`;
+      ? ", plus the time that clients need to find another region (regions.dns is not set)"
+      : ` + DNS health checks ${inSeconds(detection)} + TTL ${inSeconds(ttl)} = ${inSeconds(total)}`;
+  return `Recovery time if ${lost} is lost: ${step} ${inSeconds(takeOver)}${rest}; rto_target is ${disasterRecovery.rtoTarget}.`;
 }

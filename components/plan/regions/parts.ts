@@ -157,7 +157,7 @@ function witnessPart(spec: ClusterSpec, region: Region): RegionPart {
     observability: { prometheus: { enabled: false } },
     target: { kind: "kubernetes" },
   });
-  if (plain === undefined) throw new Error(`the spec of a witness is refused: ${JSON.stringify(errors)}`);
+  if (plain === undefined) throw new Error(`the witness spec is invalid: ${JSON.stringify(errors)}`);
   const shared = getKubernetesTarget(spec, region);
   const own = plain.target.kubernetes;
   const kubernetes = {
@@ -207,7 +207,7 @@ function getRaftTiming(spec: ClusterSpec) {
 }
 
 function getKeySource({ name, regions: { secret } }: ClusterSpec): KeySource {
-  if (secret === undefined) throw new Error("a region without regions.secret");
+  if (secret === undefined) throw new Error("regions.secret is missing for a region");
   return { name, secret };
 }
 

@@ -11,10 +11,18 @@ export function regionProblems(spec: ClusterSpec): Problem[] {
   if (mode === undefined) return [];
   if (getCurrentRegion(spec.regions) === undefined) {
     const names = `one of ${list.map(({ name }) => name).join(", ")}`;
-    return [mustBe("kubernetes-makes-one-region", "regions.here", here, names, "a KubernetesCluster is one region")];
+    return [
+      mustBe(
+        "kubernetes-makes-one-region",
+        "regions.here",
+        here,
+        names,
+        "a KubernetesCluster deploys exactly one region",
+      ),
+    ];
   }
-  const want = "the same in the stack of each region";
-  const because = "tokens and the authority are derived from it; draw it with openssl rand -hex 32";
+  const want = "set to the same value in every region's stack";
+  const because = "the tokens and the CA are derived from it; generate it with openssl rand -hex 32";
   return [
     ...(secret === undefined ? [mustBe("regions-share-a-secret", "regions.secret", secret, want, because)] : []),
     ...caProblems(spec),
@@ -26,26 +34,35 @@ export function regionProblems(spec: ClusterSpec): Problem[] {
 function caProblems({ consensus, p2p, target }: ClusterSpec): Problem[] {
   const { from } = target.kubernetes.certificates;
   const rule = "regions-share-an-authority";
-  const because = "regions trust each other by the authority that is derived from regions.secret";
+  const because = "regions authenticate each other with the CA that is derived from regions.secret";
   return [
     ...(from === "cert-manager" ? [mustBe(rule, "target.kubernetes.certificates.from", from, "kit", because)] : []),
-    ...(p2p.tls.enabled ? [mustBe(rule, "p2p.tls.enabled", true, "left out", because)] : []),
+    ...(p2p.tls.enabled ? [mustBe(rule, "p2p.tls.enabled", true, "unset", because)] : []),
     ...(consensus.engine === "embedded" ? [mustBe(rule, "consensus.engine", "embedded", "etcd", because)] : []),
   ];
 }
 
 function networkProblems({ regions, target }: ClusterSpec): Problem[] {
   if (!target.kubernetes.networkPolicies.enabled) return [];
-  const because = "network policies let regions in by them; or set target.kubernetes.network_policies.enabled to false";
+  const because =
+    "network policies allow traffic from a region by these CIDRs; alternatively, set target.kubernetes.network_policies.enabled to false";
   return regions.list.flatMap(({ name, networks }, index) =>
     networks.length > 0
       ? []
-      : [mustBe("policies-know-regions", `regions.list.${index}.networks`, networks, `those of ${name}`, because)],
+      : [
+          mustBe(
+            "policies-know-regions",
+            `regions.list.${index}.networks`,
+            networks,
+            `the networks of ${name}`,
+            because,
+          ),
+        ],
   );
 }
 
 function standbyProblems({ loadBalancer }: ClusterSpec): Problem[] {
-  const because = "other regions and health checks reach a region through it";
+  const because = "other regions and health checks reach a region through its load balancer";
   return loadBalancer.enabled
     ? []
     : [mustBe("standby-has-a-load-balancer", "load_balancer.enabled", false, "true in mode standby", because)];
@@ -54,8 +71,8 @@ function standbyProblems({ loadBalancer }: ClusterSpec): Problem[] {
 function stretchedProblems(spec: ClusterSpec): Problem[] {
   const { autoscaling, backup, gateways } = spec;
   const [path, got, want] = autoscaling.enabled ? ["autoscaling.enabled", true, "false"] : ["gateways", gateways, "0"];
-  const unknown = "members of other regions don't know the gateways of this one";
-  const anywhere = "a member of any region may lead and make backups";
+  const unknown = "members in other regions cannot discover this region's gateways";
+  const anywhere = "a member in any region can become the leader and take backups";
   return [
     ...(getMaxGateways(spec) > 0
       ? [mustBe("stretched-has-members", path, got, `${want} in mode stretched`, unknown)]

@@ -89,26 +89,34 @@ function unquotedDateProblems(value: unknown, start: Path): Problem[] {
     const got = [leaf, ...path].find((text) => typeof text === "string" && fromPulumiTime(text) !== undefined);
     if (typeof got !== "string") return [];
     const meant = (fromPulumiTime(got) ?? "").replace("T00:00:00Z", "");
-    const message = `Pulumi takes a date without quotes for a time, and makes "${got}" of it`;
+    const message = `Pulumi parses an unquoted date as a timestamp and converts it to "${got}"`;
     return [
-      { severity: "error", path: formatPath(path), message, want: `it in quotes: "${meant}"`, rule: "quoted-dates" },
+      { severity: "error", path: formatPath(path), message, want: `a quoted date: "${meant}"`, rule: "quoted-dates" },
     ];
   });
 }
 
 function octalProblem({ path, value }: ParsedStack["octals"][number]): Problem {
-  const message = `Pulumi reads a number that begins with 0 as octal: this is ${value}`;
-  return { severity: "warning", path, message, want: "no 0 before it, or quotes around a text", rule: "octal" };
+  const message = `Pulumi parses a number with a leading 0 as octal, so this value is ${value}`;
+  return {
+    severity: "warning",
+    path,
+    message,
+    want: "no leading 0, or quotes if the value is a string",
+    rule: "octal",
+  };
 }
 
 export function missingCluster(config: Readonly<Record<string, unknown>>): Problem {
   const other = Object.keys(config).find((key) => key.endsWith(":cluster"));
   const hint =
-    other === undefined ? "" : ` (${other} is another key: one without a namespace gets that of the project)`;
+    other === undefined
+      ? ""
+      : ` (${other} is a different key: Pulumi puts a key without a namespace in the project's namespace)`;
   return {
     severity: "error",
     path: "",
-    message: `${clusterKey} is required${hint}: name and system at least, for example {name: orders, system: coordinator}`,
+    message: `${clusterKey} is required${hint}: set at least name and system, for example {name: orders, system: coordinator}`,
     want: "a map",
     rule: "required",
   };

@@ -53,7 +53,7 @@ export function requireTarget(path: string, { cluster, locate }: PlainStack, wan
 function requireSyntax(path: string, { syntaxErrors }: ParsedStack): void {
   if (syntaxErrors.length === 0) return;
   const lines = syntaxErrors.map((error) => `  ${formatLocation(path, error)} ${error.message}`);
-  throw new Error([`${path} is no YAML:`, ...lines].join("\n"));
+  throw new Error([`${path} is not valid YAML:`, ...lines].join("\n"));
 }
 
 /** Only Pulumi can decrypt values, using the stack's passphrase. */
@@ -64,12 +64,12 @@ function requirePlainValues(path: string, { config, locate }: ParsedStack): void
       .map((found) => {
         const option = formatPath(found.path);
         const name = key === clusterKey && option !== "" ? option : `${key} ${option}`.trimEnd();
-        return `  ${formatLocation(path, locate(key, option))} ${name} is encrypted (secure: …), and only Pulumi has its key`;
+        return `  ${formatLocation(path, locate(key, option))} ${name} is encrypted (secure: …), and only Pulumi can decrypt it`;
       }),
   );
   if (lines.length === 0) return;
   const fix =
-    `name a file that holds the value where there is an option for it (security.admin_token_file), or write the value ` +
-    `itself into a stack file of its own that only you can read`;
-  throw new Error([`${path} can't be read without Pulumi:`, ...lines, `What to do: ${fix}.`].join("\n"));
+    `put the value in a file if it has a file option (such as security.admin_token_file), or write the plaintext value ` +
+    `into a separate stack file that only you can read`;
+  throw new Error([`${path} cannot be read without Pulumi:`, ...lines, `Fix: ${fix}.`].join("\n"));
 }

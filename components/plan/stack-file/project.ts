@@ -4,11 +4,11 @@ import { dirname, extname, join, resolve } from "node:path";
 import { decodeText, mapAt, readLocated } from "@quorumkit/schema";
 
 const reasons: Readonly<Record<string, string>> = {
-  ENOENT: "there is no such file",
+  ENOENT: "no such file",
   EISDIR: "it is a directory",
-  ENOTDIR: "a part of its path is no directory",
+  ENOTDIR: "a component of the path is not a directory",
   EILSEQ: "it is not UTF-8 text",
-  EACCES: "this account may not read it",
+  EACCES: "permission denied",
 };
 
 /** Reads a text file in any encoding that `decodeText` supports. */

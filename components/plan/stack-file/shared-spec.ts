@@ -67,10 +67,10 @@ export function mergeWithShared(
   if (name === undefined) return withoutShared([]);
   if (shared === undefined || "unreadable" in shared) {
     const message =
-      shared === undefined ? `${specKey} must name a file` : `${shared.path} can't be read: ${shared.unreadable}`;
+      shared === undefined ? `${specKey} must name a file` : `cannot read ${shared.path}: ${shared.unreadable}`;
     const location = inStack(specKey);
     return withoutShared([
-      { ...createProblem(specKey, message, "a path from the stack file, for example prod.yaml"), ...location },
+      { ...createProblem(specKey, message, "a path relative to the stack file, for example prod.yaml"), ...location },
     ]);
   }
   const file = shared.path;
@@ -108,12 +108,18 @@ function isInStackFile(own: unknown, shared: unknown, [key, ...rest]: readonly s
 
 function sharedSpecProblems(value: unknown): Problem[] {
   if (!isMap(value) || "config" in value) {
-    return [createProblem("", "a shared spec holds the options of a cluster at its top", "name: orders, and so on")];
+    return [
+      createProblem(
+        "",
+        "a shared spec must have the cluster options at its top level",
+        "top-level options such as name: orders",
+      ),
+    ];
   }
   return listSecrets(value).map((path) =>
     createProblem(
       path,
-      "secrets belong in stack files, for Pulumi encrypts and decrypts only those",
+      "secrets must be in a stack file, because Pulumi encrypts and decrypts only stack files",
       `pulumi config set --secret --path '${clusterKey}.${path}' in each stack`,
     ),
   );

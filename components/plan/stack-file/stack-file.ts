@@ -50,7 +50,7 @@ export function readStackFile(stack: StackFile): { args: StackArgs } {
 function readParsedStack({ path, config, secretKeys = [], shared }: StackFile, file: ParsedStack): StackArgs {
   const runtime = { config, secretKeys };
   const isSource = isSourceOf(file, runtime);
-  const shown = isSource ? path : "the config of the stack";
+  const shown = isSource ? path : "the stack config";
   const cluster = readCluster(config, isSource ? file : undefined, shared);
   for (const warning of requireCluster(shown, cluster, config)) {
     void pulumi.log.warn(`${formatProblemLocation(shown, warning)}: ${warning.message}`);

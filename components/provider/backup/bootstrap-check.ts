@@ -42,7 +42,7 @@ export function bootstrapCheck(deps: BootstrapCheckDeps): Handler {
       const unknowns = [...(context.unknowns ?? [])];
       if (failures.length > 0) return failures;
       if (unknowns.every((name) => name === "password")) return check(deps, context, olds, parseInputs(news));
-      await context.log("info", "the backups are checked during the update, when the cluster's options are known");
+      await context.log("info", "the backups will be checked during the update, once the cluster's options are known");
       return [];
     },
     diff: unchanged,
@@ -65,7 +65,7 @@ async function check(
   const members = await deps.inspectMembers(inputs.members, signal).catch(() => undefined);
   if (members?.reasons.includes(backupConflict) === true) {
     if (restores && before === undefined) return [{ property: "config", reason: alreadyRunning }];
-    await log("warning", `${backupConflict}. quorumkit-node backups has the details`);
+    await log("warning", `${backupConflict}. Run quorumkit-node backups for details`);
     return [];
   }
   const isNew = members?.hasData === false;
@@ -73,7 +73,7 @@ async function check(
 
   const finding = await findBackups(deps, context, inputs);
   if (!isNew) {
-    const outcome = finding.kind === "ok" ? `it ${finding.summary}` : `it is not known to work: ${finding.message}`;
+    const outcome = finding.kind === "ok" ? `it ${finding.summary}` : `it could not be verified: ${finding.message}`;
     await log(
       "warning",
       `restore has no effect if the members' existing volumes hold data. If they hold none, ${outcome}`,
@@ -82,9 +82,12 @@ async function check(
     if (restores) for (const line of [finding.summary, ...finding.warnings]) await log("info", line);
   } else if (finding.kind === "unknown") {
     const next = restores
-      ? "The cluster checks them when it starts, and serves nothing unless they are restored"
+      ? "The cluster checks them at startup and serves no requests unless the restore succeeds"
       : nodeChecks;
-    await log(restores ? "warning" : "info", `the backups could not be checked from here: ${finding.message}. ${next}`);
+    await log(
+      restores ? "warning" : "info",
+      `the backups could not be checked from this host: ${finding.message}. ${next}`,
+    );
   } else if (restores) {
     return [{ property: "config", reason: `restore would fail: ${finding.message}` }];
   } else {
@@ -94,11 +97,11 @@ async function check(
 }
 
 const nodeChecks =
-  "If the location holds another timeline, the cluster reports it in its health and in the next preview";
+  "If the backup location holds a different timeline, the cluster reports it in its health status and in the next preview";
 
 const alreadyRunning =
-  "restore cannot replace a cluster that is running. If the cluster was started empty by mistake, run pulumi destroy and " +
-  "then pulumi up with restore set; first save the output backupPassword, if the backups were written with it";
+  "restore cannot replace a running cluster. If the cluster was started empty by mistake, run pulumi destroy and " +
+  "then pulumi up with restore set. Save the backupPassword output first if the backups were written with it";
 
 async function findBackups(
   deps: BootstrapCheckDeps,
@@ -112,7 +115,7 @@ async function findBackups(
   const hasSecret = ["password", "recovery_key"].some((name) => valueAt(config, ["restore", name]) !== undefined);
   const passwordMayMatch = unknowns?.has("password") === true && !randomPassword && !hasSecret;
   return passwordMayMatch && finding.kind === "refused" && finding.code === "backup-wrong-key"
-    ? { kind: "unknown", message: "the backup password is only known during the update" }
+    ? { kind: "unknown", message: "the backup password is not known until the update" }
     : finding;
 }
 

@@ -18,7 +18,7 @@ function rejectChangedValues(olds: Properties | undefined, news: Properties): Ch
   if (before === undefined || now === undefined) return checkInputs(inputSchema, news);
   return Object.entries(now.values).flatMap(([option, value]) => {
     const was = before.values[option] ?? value;
-    const reason = `${option} was ${was} and is now ${value}, but what exists can't follow. Set it back. ${now.way}`;
+    const reason = `${option} cannot change from ${was} to ${value} because existing resources depend on it. Revert the change. ${now.way}`;
     return was === value ? [] : [{ property: "values", reason }];
   });
 }

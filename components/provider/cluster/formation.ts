@@ -38,7 +38,7 @@ export function listUnmetConditions(statuses: readonly MemberStatus[]): string[]
 /** Lists the nodes that still accept the previous keys; the nodes complete the rotation themselves. Pure. */
 export function listPendingRotations(statuses: readonly MemberStatus[]): string[] {
   return statuses.flatMap(({ node, answer: response }) =>
-    (response?.handingOver ?? []).map((line) => `${node.id} still accepts keys that were replaced; ${line}`),
+    (response?.handingOver ?? []).map((line) => `${node.id} still accepts the old keys; ${line}`),
   );
 }
 
@@ -57,33 +57,35 @@ function listClusterProblems(statuses: readonly MemberStatus[]): string[] {
   const views = statuses.flatMap(({ node, view }) => (isView(view) ? [{ id: node.id, view }] : []));
   const lines: string[] = [];
   if (new Set(views.map(({ view }) => view.clusterId)).size > 1) {
-    lines.push(`they are not one cluster: ${views.map(({ id, view }) => `${id} is in ${view.clusterId}`).join(", ")}`);
+    lines.push(
+      `the nodes report different cluster IDs: ${views.map(({ id, view }) => `${id} is in ${view.clusterId}`).join(", ")}`,
+    );
   }
   if (new Set(views.map(({ view }) => view.leader)).size > 1) {
     lines.push(
-      `they see more than one leader: ${views.map(({ id, view }) => `${id} sees ${view.leader ?? "none"}`).join(", ")}`,
+      `the nodes disagree on the leader: ${views.map(({ id, view }) => `${id} sees ${view.leader ?? "none"}`).join(", ")}`,
     );
   }
   for (const { id, view } of views) {
     if (view.leader === undefined) lines.push(`${id} sees no leader`);
     const voters = new Set(view.members.filter(({ voter }) => voter).map((member) => member.id));
     const absent = statuses.map(({ node }) => node.id).filter((other) => !voters.has(other));
-    if (absent.length > 0) lines.push(`${id} does not see ${absent.join(" and ")} vote`);
+    if (absent.length > 0) lines.push(`${id} does not list ${absent.join(" and ")} among the voting members`);
   }
   return lines;
 }
 
 function listMemberProblems({ node, answer: response, view }: MemberStatus, isMultiMember: boolean): string[] {
-  if (response === undefined) return [`${node.id} does not answer at ${node.address}`];
+  if (response === undefined) return [`${node.id} does not respond at ${node.address}`];
   if (response.nodeId !== node.id) return [`${node.address} is ${response.nodeId}, not ${node.id}`];
   if (!response.ready) return [`${node.id} is not ready: ${response.reasons.join("; ")}`];
   if (response.checksum !== node.checksum) {
     const rejection =
-      response.lastReload?.ok === false ? `, and refused the last one that it found: ${getReloadError(response)}` : "";
-    return [`${node.id} runs another config than the planned one${rejection}`];
+      response.lastReload?.ok === false ? `, and rejected the last reload: ${getReloadError(response)}` : "";
+    return [`${node.id} is not running the desired config${rejection}`];
   }
   return isMultiMember && !isView(view)
-    ? [`${node.id} does not say which cluster it is in: ${view ?? "it was not asked"}`]
+    ? [`${node.id} did not report its cluster membership: ${view ?? "it was not queried"}`]
     : [];
 }
 
@@ -129,7 +131,7 @@ export async function waitForCluster(
     // A member that has just been given a corrected config may still report the previous failure.
     failedSince = failures.length === 0 ? undefined : (failedSince ?? Date.now());
     if (failedSince !== undefined && Date.now() - failedSince >= restoreGraceMilliseconds) {
-      throw new Error(`the cluster was not restored and serves nothing:\n${failures.join("\n")}`);
+      throw new Error(`the restore failed, so the cluster is not serving requests:\n${failures.join("\n")}`);
     }
     const state = listPendingRotations(statuses).join();
     // Members rotate keys one at a time, so the timeout applies to each step of the rotation.
@@ -137,7 +139,7 @@ export async function waitForCluster(
     rotationState = state;
     if (Date.now() + pause >= deadline) {
       throw new Error(
-        `the nodes were not one cluster within ${milliseconds / 1_000} s (start_timeout of the target):\n${lines.join("\n")}`,
+        `the nodes did not form a cluster within ${milliseconds / 1_000} s (the target's start_timeout):\n${lines.join("\n")}`,
       );
     }
     await delay(pause, undefined, { signal });

@@ -42,7 +42,7 @@ export const leaderApi: ConnectNodes<LeaderApi> = (cluster, joinToken, previousT
       const { status, body } = await sendSigned({ ...via, limit: transferTimeoutMs }, request, signal);
       if (status >= 300) {
         throw new Error(
-          `${via.id} refused to hand the leadership to ${to}: ${getErrorDetail(body) ?? `status ${status}`}`,
+          `${via.id} rejected the leadership transfer to ${to}: ${getErrorDetail(body) ?? `status ${status}`}`,
         );
       }
     },

@@ -156,7 +156,7 @@ export const nodeApi: ConnectNodes<NodeApi> = (cluster, joinToken, previousToken
         // A member that is already removed counts as success.
         if (status < 300 || code === "not-a-member") return;
         if (code !== "member-draining") {
-          throw new Error(`${via.id} refused to remove ${id}: ${getErrorDetail(body) ?? `status ${status}`}`);
+          throw new Error(`${via.id} rejected the removal of ${id}: ${getErrorDetail(body) ?? `status ${status}`}`);
         }
         // There is no deadline, because the time that a member's data takes to move depends on its size.
         await delay(drainPollMs, undefined, { signal });

@@ -22,15 +22,15 @@ export function planRemovals(voters: readonly Voter[], dropped: readonly string[
   const leaving = dropped.flatMap((id) => voters.filter((voter) => voter.id === id));
   const order = [...leaving.filter(({ ready }) => !ready), ...leaving.filter(({ ready }) => ready)];
   if (order.length === 0) return { order: [] };
-  if (order.length === voters.length) return { refusal: "no member would be left" };
+  if (order.length === voters.length) return { refusal: "no members would remain" };
   let remaining = [...voters];
   const ready = () => remaining.filter((voter) => voter.ready).length;
   if (ready() < quorumSize(remaining.length))
-    return { refusal: describeQuorumLoss("there is no quorum now", remaining) };
+    return { refusal: describeQuorumLoss("the cluster has no quorum", remaining) };
   for (const member of order) {
     remaining = remaining.filter((voter) => voter !== member);
     if (ready() < quorumSize(remaining.length))
-      return { refusal: describeQuorumLoss(`without ${member.id} there is no quorum`, remaining) };
+      return { refusal: describeQuorumLoss(`removing ${member.id} would lose the quorum`, remaining) };
   }
   return { order: order.map(({ id }) => id) };
 }
@@ -38,7 +38,7 @@ export function planRemovals(voters: readonly Voter[], dropped: readonly string[
 function describeQuorumLoss(prefix: string, remaining: readonly Voter[]): string {
   const missing = remaining.filter(({ ready }) => !ready).map(({ id }) => id);
   const ready = remaining.length - missing.length;
-  return `${prefix}: ${ready} of ${remaining.length} members are ready, and ${quorumSize(remaining.length)} have to be; not ready: ${missing.join(", ")}`;
+  return `${prefix}: ${ready} of ${remaining.length} members are ready, but a quorum needs ${quorumSize(remaining.length)}; not ready: ${missing.join(", ")}`;
 }
 
 /** The members to remove, in order. */
@@ -70,8 +70,8 @@ export async function prepareRemovals(
   const { statuses, removals } = seen;
   if ("ids" in removals) return { statuses, removals };
   throw new Error(
-    `${dropped.map(({ id }) => id).join(" and ")} can't be removed: ${removals.refusal}. ` +
-      "Nothing was removed. Fix: set members back and run pulumi up, which starts what is down; then set it again.",
+    `cannot remove ${dropped.map(({ id }) => id).join(" and ")}: ${removals.refusal}. ` +
+      "Nothing was removed. Fix: revert members and run pulumi up to start the members that are down, then change members again.",
   );
 }
 
@@ -98,9 +98,9 @@ export function planMemberRemovals(
 function explainNoUsableMember(staying: readonly MemberStatus[]): string {
   const names = staying.map(({ node }) => node.id).join(", ");
   const ready = staying.find(isReady);
-  if (ready === undefined) return `none of the members that stay (${names}) is ready`;
-  const reason = typeof ready.view === "string" ? ready.view : "it was not asked";
-  return `none of the members that stay (${names}) says who is in the cluster; ${ready.node.id}: ${reason}`;
+  if (ready === undefined) return `none of the remaining members (${names}) is ready`;
+  const reason = typeof ready.view === "string" ? ready.view : "it was not queried";
+  return `none of the remaining members (${names}) returned the member list; ${ready.node.id}: ${reason}`;
 }
 
 export async function removeMembers(

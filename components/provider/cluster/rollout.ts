@@ -63,7 +63,7 @@ function countMinReady(members: readonly RolloutMember[]): number {
 function describeQuorumLoss(members: readonly RolloutMember[], left: number, needed: number): string {
   const missing = members.filter(({ ready }) => !ready).map(({ id }) => id);
   return (
-    `the cluster can't do without any of its members now: ${left} of ${members.length} would be ready, and a quorum is ${needed}` +
+    `restarting a member would lose the quorum: ${left} of ${members.length} members would be ready, but a quorum needs ${needed}` +
     (missing.length === 0 ? "" : `; not ready: ${missing.join(", ")}`)
   );
 }
@@ -71,11 +71,11 @@ function describeQuorumLoss(members: readonly RolloutMember[], left: number, nee
 /** Returns a preview line that lists the members to restart, in order. */
 export function describeRollout(ids: readonly string[], memberCount: number): string {
   const last = ids.at(-1) ?? "";
-  if (memberCount === 1) return `rolls ${last}, the only member: it does not answer meanwhile`;
-  if (ids.length === 1) return `rolls ${last}; another member leads meanwhile`;
+  if (memberCount === 1) return `restarts ${last}, the only member: the cluster is unavailable during the restart`;
+  if (ids.length === 1) return `restarts ${last} while another member is the leader`;
   return ids.length === memberCount
-    ? `rolls ${ids.join(", ")} one at a time; ${last} (then the leader) last`
-    : `rolls ${ids.join(", ")} one at a time; a member that does not roll leads meanwhile`;
+    ? `rolling update: restarts ${ids.join(", ")} one at a time; leadership moves to ${last}, which restarts last`
+    : `rolling update: restarts ${ids.join(", ")} one at a time while an unchanged member is the leader`;
 }
 
 export interface RolloutRequest {
@@ -148,8 +148,8 @@ export async function requireSafeRollout(
   );
   if (rolloutPlan.plan.kind !== "refuse") return rolloutPlan;
   throw new Error(
-    `${request.rolling.join(", ")} can't be restarted: ${rolloutPlan.plan.reason}. Nothing was changed. ` +
-      "Fix: set the changed options back and run pulumi up, which starts members that are down; then change them again.",
+    `cannot restart ${request.rolling.join(", ")}: ${rolloutPlan.plan.reason}. Nothing was changed. ` +
+      "Fix: revert the changed options and run pulumi up to start the members that are down, then apply the change again.",
   );
 }
 
@@ -164,13 +164,16 @@ async function applyRolloutPlan(
   if (plan.kind !== "transfer") return;
   await transferLeadership(api, { to: plan.to, statuses }, options);
   const others = request.rolling.filter((id) => id !== plan.to).join(", ");
-  await options.log("info", `${plan.to} leads while ${others} restart`);
+  await options.log("info", `${plan.to} is the leader during the restart of ${others}`);
 }
 
 /** Logs why the update proceeds although no member is ready. */
 export async function warnIfRepair({ kind }: RolloutAction, { log }: Pick<WaitOptions, "log">): Promise<void> {
   if (kind !== "repair") return;
-  await log("warning", "no member is ready, so there is no leader to wait for: the update goes on, to bring them back");
+  await log(
+    "warning",
+    "no member is ready, so the update continues without waiting for a leader in order to recover them",
+  );
 }
 
 export async function prepareRollout(api: LeaderApi, request: RolloutRequest, options: WaitOptions): Promise<void> {
@@ -180,7 +183,7 @@ export async function prepareRollout(api: LeaderApi, request: RolloutRequest, op
 /** Returns preview lines for an action that has not been applied yet. */
 export function describeRolloutAction(plan: RolloutAction): string[] {
   if (plan.kind === "refuse") return [`${rejectionNotePrefix}${plan.reason}`];
-  return plan.kind === "repair" ? ["no member is ready: they are restarted all the same"] : [];
+  return plan.kind === "repair" ? ["no member is ready: the members will be restarted anyway"] : [];
 }
 
 async function transferLeadership(
@@ -190,7 +193,7 @@ async function transferLeadership(
 ): Promise<void> {
   const leader = findAgreedLeader(statuses);
   const via = (statuses.find(({ node }) => node.id === leader) ?? statuses.find(isReady))?.node;
-  if (via === undefined) throw new Error("no member is ready any more");
+  if (via === undefined) throw new Error("no member is ready to transfer the leadership");
   await api.transfer(via, to, signal);
   const nodes = statuses.map(({ node }) => node);
   const { seen: after } = await poll(
@@ -200,5 +203,7 @@ async function transferLeadership(
     signal,
   );
   if (findAgreedLeader(after) === to) return;
-  throw new Error(`${to} does not lead, though ${via.id} handed the leadership to it. Nothing was changed`);
+  throw new Error(
+    `${to} did not become the leader after ${via.id} transferred the leadership to it. Nothing was changed`,
+  );
 }

@@ -95,9 +95,9 @@ function getProcessConfigPath(path: string): string {
 /** The port would be in use, and the data would stay with the process. */
 function rejectProcessNode(path: string): CheckFailure {
   const reason =
-    `the node is a process of this machine, with ${getProcessConfigPath(path)}: target.kind and target.single_node.run_on can't change in place (migrate), ` +
-    `since a container starts without its data. ${migrationHint}. ` +
-    "If there is no such process any more, remove the file";
+    `the node runs as a process on this host (${getProcessConfigPath(path)}): target.kind and target.single_node.run_on cannot change in place (migrate), ` +
+    `because the container would start without the node's data. ${migrationHint}. ` +
+    "If the process no longer exists, delete that file";
   return { property: "path", reason };
 }
 
@@ -141,17 +141,17 @@ export const nodeConfigFile: Handler = {
     const differing = Object.keys(
       await compareFiles(inputs.path, inputs.files ?? {}, getRecordedFileNames(old)),
     ).sort();
-    const effect = hot ? "reloaded without a restart" : "taken over by the new container";
+    const effect = hot ? "reloaded without a restart" : "applied by the new container";
     if (differing.length > 0) {
-      notes.push(`${differing.join(", ")}: written beside the config, ${effect}`);
+      notes.push(`${differing.join(", ")}: written next to the config file, ${effect}`);
     }
     if (changes.length === 0 && (onDisk === undefined || configChecksum(onDisk) !== configChecksum(desired))) {
       changes.push({ path: "configChecksum", kind: "update", input: false });
-      notes.push("the config file was changed or removed: it will be written again");
+      notes.push("the config file was changed or deleted: it will be rewritten");
     }
     if (changes.length === 0 && differing.length > 0) changes.push({ path: "files", kind: "update", input: false });
     const renewed = Object.keys(await findChangedFiles(getMountedDirectory(inputs)));
-    notes.push(...renewed.map((name) => `${inputs.copies?.[name] ?? name}: is new, ${effect}`));
+    notes.push(...renewed.map((name) => `${inputs.copies?.[name] ?? name}: has changed, ${effect}`));
     if (changes.length === 0 && renewed.length > 0) changes.push({ path: "copies", kind: "update", input: false });
     if (changes.length === 0 && !(await isClaimed(getOwnerPath(inputs.path), urn, old["ownerToken"]))) {
       changes.push({ path: "ownerToken", kind: "update", input: false });
@@ -222,7 +222,7 @@ async function update(inputs: Inputs, old: Properties, signal: Context["signal"]
   await writeSiblingFiles(inputs, Object.keys(found), found);
   await writeCopies(getMountedDirectory(inputs), renewed, "copy");
   if (before !== undefined) await writeConfig(inputs, before);
-  throw new Error(`${rejection}\nThe old files were put back.`);
+  throw new Error(`${rejection}\nThe previous files were restored.`);
 }
 
 /** Returns whether a running node can reload these changes. True for an empty list. */
@@ -232,7 +232,7 @@ function isHot(changes: readonly Change[]): boolean {
 
 function describeEffect({ apply }: Change, hot: boolean): string {
   if (hot) return "reloaded without a restart";
-  return apply === "hot" ? "taken over by the new container" : "replaces the container";
+  return apply === "hot" ? "applied by the new container" : "replaces the container";
 }
 
 function getOwnerPath(path: string): string {

@@ -55,7 +55,7 @@ export function parseHealth(text: string): ContainerHealth {
 
 export function createContainerRemovedError({ dockerHost, container }: ContainerRef): Error {
   return new Error(
-    `container ${container} does not exist on ${dockerHost}: somebody removed it\nFix: pulumi up --refresh`,
+    `container ${container} does not exist on ${dockerHost}: it was removed outside Pulumi\nFix: pulumi up --refresh`,
   );
 }
 
@@ -124,9 +124,7 @@ export function runDocker(
           );
         } else if (error.killed === true) {
           reject(
-            new Error(
-              `docker ${args.join(" ")} on ${dockerHost ?? "this machine"} took longer than ${timeout / 1000} s`,
-            ),
+            new Error(`docker ${args.join(" ")} on ${dockerHost ?? "this host"} timed out after ${timeout / 1000} s`),
           );
         } else reject(new Error(`docker ${args.join(" ")}: ${error.message}`));
       },

@@ -81,7 +81,7 @@ export const nodeReady: Handler = {
     const reason = describeResponse(inputs, response);
     return {
       changes: [{ path: "status", kind: "update", input: false }],
-      notes: [`the node is not ready (${reason}): it will be started if it is stopped, and waited for`],
+      notes: [`the node is not ready (${reason}): the update will start it if it is stopped, and wait for it`],
     };
   },
 
@@ -130,7 +130,7 @@ async function waitUntilReady(inputs: Inputs, signal: AbortSignal): Promise<Prop
   if (done) return { ...inputs, status: response?.ready === true ? "ready" : "waiting" };
   throw new Error(
     `node ${inputs.nodeId} in container ${inputs.container} was not ready within ${timeoutMs / 1000} s ` +
-      `(start_timeout of the target): ${describeResponse(inputs, response)}\nThe last it said:\n${await containerLogs(inputs, 20)}`,
+      `(the target's start_timeout): ${describeResponse(inputs, response)}\nLast log lines:\n${await containerLogs(inputs, 20)}`,
   );
 }
 
@@ -144,7 +144,7 @@ function isReadyAsPlanned(inputs: Inputs, response: ReadyResponse | undefined): 
 }
 
 function describeResponse(inputs: Inputs, response: ReadyResponse | undefined): string {
-  if (response === undefined) return `${inputs.address} does not answer`;
+  if (response === undefined) return `${inputs.address} does not respond`;
   if (response.nodeId !== inputs.nodeId) return `${inputs.address} is node ${response.nodeId}`;
-  return response.ready ? "it runs another config" : response.reasons.join("; ");
+  return response.ready ? "it is running a different config" : response.reasons.join("; ");
 }

@@ -1,7 +1,7 @@
 /** The interface that each resource type of the provider implements. The gRPC side is in server.ts. */
 
 /** The prefix of a preview line that announces that the update would be rejected. */
-export const rejectionNotePrefix = "as it is now this will be refused: ";
+export const rejectionNotePrefix = "the update would currently be rejected: ";
 
 /** Property values from the engine, with secrets unwrapped. */
 export type Properties = Record<string, unknown>;

@@ -101,7 +101,7 @@ export class Claims {
   claimOrExplain(key: string, urn: string, name = key): string | undefined {
     const holder = this.claim(key, urn);
     if (holder === undefined) return undefined;
-    return `${name} is that of ${holder} too. If they are one cluster, remove one of the two components; else give one another name`;
+    return `${name} is also managed by ${holder}. If both components describe the same cluster, remove one of them; otherwise, rename one of the clusters`;
   }
 
   getHolder(key: string): string | undefined {

@@ -34,11 +34,11 @@ export async function findPortProblems(endpoints: readonly Endpoint[]): Promise<
 
 function describeBindError({ option, host, port }: Endpoint, code: string): string {
   if (code === "EADDRINUSE") {
-    return `${option}: port ${port} is already in use on ${host}. Stop what listens there, or set ${option} to another port.`;
+    return `${option}: port ${port} is already in use on ${host}. Stop the process that uses it, or set ${option} to a different port.`;
   }
-  if (code === "EACCES") return `${option}: port ${port} needs root. Set ${option} to a port of 1024 or more.`;
+  if (code === "EACCES") return `${option}: port ${port} requires root. Set ${option} to 1024 or higher.`;
   if (code === "EADDRNOTAVAIL" || code === "ENOTFOUND") {
-    return `${option}: this machine has no address ${host}. Bind one that it has, for example 127.0.0.1.`;
+    return `${option}: ${host} is not an address of this host. Use a local address, for example 127.0.0.1.`;
   }
-  return `${option}: can't listen on ${host}:${port} (${code}).`;
+  return `${option}: cannot listen on ${host}:${port} (${code}).`;
 }

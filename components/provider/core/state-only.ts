@@ -12,7 +12,9 @@ export function toStateOnlyHandlers(handlers: ReadonlyMap<string, Handler>): Rea
 }
 
 const rejectOperation = () =>
-  Promise.reject(new Error(`${stateOnlyVariable} is set, which is for previews: nothing was changed. Unset it`));
+  Promise.reject(
+    new Error(`${stateOnlyVariable} is set, but it is only for previews. Nothing was changed. Fix: unset it`),
+  );
 
 const rejectingOperations = {
   findBlockers: () => Promise.resolve([]),

@@ -15,7 +15,7 @@ import { portsConflict, findPortProblem, type RequestedPort } from "./port-check
 import { findOutdatedPlugin, findEndpointMismatch, isSameEndpoint, defaultEndpoint } from "./provider-endpoint.ts";
 
 /** The suffix of a preview line about an image that will only be pulled during the update. */
-export const pullNoteSuffix = "is not on the Docker host, it will be pulled";
+export const pullNoteSuffix = "is not on the Docker host and will be pulled";
 
 const inputSchema = z.object({
   /** In DOCKER_HOST format. It identifies the resource. */
@@ -70,8 +70,11 @@ export function dockerHost(engine: Engine, env: NodeJS.ProcessEnv): Handler {
     const tooOld = await findOutdatedPlugin(engine, inputs.dockerHost, env);
     if (tooOld !== undefined) await context.log("warning", tooOld);
     if (context.recorded !== true && otherEndpoint !== undefined) {
-      const fix = `set ${inputs.option} to ${otherEndpoint} to have the containers there`;
-      await context.log("warning", `your docker command leads to ${otherEndpoint}, this to ${defaultEndpoint}: ${fix}`);
+      const fix = `set ${inputs.option} to ${otherEndpoint} to run the containers there`;
+      await context.log(
+        "warning",
+        `your Docker CLI uses ${otherEndpoint}, but this stack uses ${defaultEndpoint}: ${fix}`,
+      );
     }
     const existing = await engine.containers(inputs.dockerHost);
     const recorded = inputSchema.partial().safeParse(olds);
@@ -84,8 +87,8 @@ export function dockerHost(engine: Engine, env: NodeJS.ProcessEnv): Handler {
       const other = existing.find((container) => container.name === name);
       if (other === undefined || other.labels[stackLabel] === inputs.stack) return [];
       const reason =
-        `a container ${name} exists already on ${inputs.dockerHost}, and ${describeOwner(other.labels[stackLabel])}. ` +
-        `Remove it (docker rm --force ${name}) or rename it (docker rename), or use another stack name`;
+        `a container named ${name} already exists on ${inputs.dockerHost}, and ${describeOwner(other.labels[stackLabel])}. ` +
+        `Remove it (docker rm --force ${name}), rename it (docker rename), or use a different stack name`;
       return [{ property: `containers[${index}]`, reason }];
     });
     const paths = inputs.hostPaths.flatMap((wanted, index): CheckFailure[] => {
@@ -151,7 +154,7 @@ export function dockerHost(engine: Engine, env: NodeJS.ProcessEnv): Handler {
       const { imageIds: before = {} } = inputSchema.partial().parse(old);
       const notes = Object.entries(inputs.imageIds ?? {})
         .filter(([name, id]) => before[name] !== undefined && before[name] !== id)
-        .map(([name]) => `${name} was built or pulled anew: containers of the old one are replaced`);
+        .map(([name]) => `${name} was rebuilt or pulled again: containers that use the old image will be replaced`);
       return Promise.resolve({ changes, notes });
     },
 
@@ -204,9 +207,9 @@ function describeConnectionError(
   otherEndpoint: string | undefined,
 ): string {
   const remedy = /permission denied/i.test(connectionError)
-    ? "This account may not use it: run as root, or add the account to the group docker and log in again"
-    : `Start Docker (systemctl start docker), or set ${option} to ${otherEndpoint ?? "the endpoint of the engine that runs (docker context ls)"}`;
-  return `${option}: no Docker engine answers at ${host}: ${connectionError.replace(/[^.?!]$/, "$&.")} ${remedy}`;
+    ? "This user cannot access Docker: run as root, or add the user to the docker group and log in again"
+    : `Start Docker (systemctl start docker), or set ${option} to ${otherEndpoint ?? "the endpoint of a running Docker daemon (docker context ls)"}`;
+  return `${option}: cannot connect to Docker at ${host}: ${connectionError.replace(/[^.?!]$/, "$&.")} ${remedy}`;
 }
 
 export function findPathProblem({ path, container, copied }: Inputs["hostPaths"][number]): string | undefined {
@@ -215,24 +218,24 @@ export function findPathProblem({ path, container, copied }: Inputs["hostPaths"]
     return undefined;
   } catch (error) {
     const { code } = error as NodeJS.ErrnoException;
-    const needs = `and container ${container} needs ${copied === true ? "a copy of it" : "it"}`;
+    const needs = `but container ${container} needs ${copied === true ? "a copy of it" : "it"}`;
     return code === "EACCES" && copied === true
-      ? `${path} can't be read by the account that runs Pulumi (uid ${process.getuid?.() ?? "unknown"}), ${needs}. Let this account read it, or run pulumi up as root`
-      : `${path} does not exist on this machine, ${needs}. Put it there, or change the option that names it`;
+      ? `${path} is not readable by the user that runs Pulumi (uid ${process.getuid?.() ?? "unknown"}), ${needs}. Give this user read access, or run pulumi up as root`
+      : `${path} does not exist on this host, ${needs}. Create it, or change the option that refers to it`;
   }
 }
 
 function describeOwner(stack: string | undefined): string {
-  return stack === undefined ? "it was not made by quorumkit" : `it is of the stack ${stack}`;
+  return stack === undefined ? "it was not created by quorumkit" : `it belongs to the stack ${stack}`;
 }
 
 function describeMissingImage(host: string, name: string, option: string, reason: string): string {
   const engine = host === defaultEndpoint ? "" : `DOCKER_HOST=${shellQuote(host)} `;
   const remedy = /^quorumkit\/(node|load-balancer):/.test(name)
-    ? `Build it there: ${engine}npx quorumkit images`
-    : "Build or load it there (docker build, docker load)";
+    ? `Build it on that host: ${engine}npx quorumkit images`
+    : "Build or load it on that host (docker build, docker load)";
   return (
-    `${option}: the image ${name} is not on ${host} and can't be pulled: ${reason}. Nothing was changed. ` +
+    `${option}: the image ${name} is not on ${host} and cannot be pulled: ${reason}. Nothing was changed. ` +
     `${remedy}, or set ${option} to an image that can be pulled`
   );
 }
@@ -241,7 +244,7 @@ function findDuplicatePorts(ports: readonly RequestedPort[]): CheckFailure[] {
   return ports.flatMap((later, index): CheckFailure[] => {
     const earlier = ports.slice(0, index).find((other) => portsConflict(other, later));
     if (earlier === undefined) return [];
-    const reason = `${later.option}: port ${later.port} of ${later.address} is that of ${earlier.container} too (${earlier.option}). Set one of the two to another port`;
+    const reason = `${later.option}: port ${later.port} on ${later.address} is also used by ${earlier.container} (${earlier.option}). Set one of the two options to a different port`;
     return [{ property: `ports[${index}]`, reason }];
   });
 }

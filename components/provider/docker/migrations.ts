@@ -30,14 +30,14 @@ export async function rejectMigrations(
   const names = [olds.loneNode, ...(olds.containers ?? []).map(({ name }) => name)];
   const own = existing.filter(({ name }) => names.includes(name));
   if (olds.dockerHost !== undefined && !isSameEndpoint(olds.dockerHost, news.dockerHost) && own.length === 0) {
-    const why = "containers and volumes stay on the engine that they are on";
+    const why = "containers and volumes cannot move to a different Docker host";
     return [createFailure("dockerHost", news.option, [olds.dockerHost, news.dockerHost], `${why}. ${migrationHint}`)];
   }
   if (news.cluster === undefined) return [];
   const cluster = olds.cluster ?? own.map(({ labels }) => labels["quorumkit.cluster"]).find((name) => name);
   if (cluster === undefined) return [];
   if (cluster !== news.cluster) {
-    const why = "ids, certificates and volumes of the nodes have it";
+    const why = "the nodes' IDs, certificates and volumes depend on it";
     return [createFailure("cluster", "name", [cluster, news.cluster], `${why}. ${migrationHint}`)];
   }
   if (olds.subnet === news.subnet) return [];
@@ -49,15 +49,20 @@ export async function rejectMigrations(
   )
     return [];
   const why =
-    "the network is in use by all containers. Set it back, or: 1. pulumi destroy (keeps the data unless keep_data is false); " +
-    "2. set the new one; 3. pulumi up";
+    "all containers use the network. Revert the change, or: 1. pulumi destroy (keeps the data unless keep_data is false); " +
+    "2. set the new subnet; 3. pulumi up";
   return [
-    createFailure("subnet", "target.compose.subnet", [currentSubnets.join(), subnet ?? "one that Docker chooses"], why),
+    createFailure(
+      "subnet",
+      "target.compose.subnet",
+      [currentSubnets.join(), subnet ?? "a subnet chosen by Docker"],
+      why,
+    ),
   ];
 }
 
 function createFailure(property: string, option: string, [before, after]: [string, string], why: string): CheckFailure {
-  return { property, reason: `${option} can't change from ${before} to ${after} in place (migrate): ${why}` };
+  return { property, reason: `${option} cannot change from ${before} to ${after} in place (migrate): ${why}` };
 }
 
 /** Returns whether two CIDR strings denote the same network. IPv6 addresses have several notations. */

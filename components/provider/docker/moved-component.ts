@@ -36,22 +36,22 @@ export function describeMovedComponent(
 ): string {
   const list = names.toSorted();
   const lost =
-    `If the state of this stack was lost, remove the containers (docker rm --force ${list.join(" ")}) and run pulumi up ` +
+    `If the stack's state was lost, remove the containers (docker rm --force ${list.join(" ")}) and run pulumi up ` +
     "again: the volumes keep the data.";
-  const prefix = `${list.join(", ")} already exist${list.length === 1 ? "s" : ""}, made for`;
-  if (creator === component) return `${prefix} this component, which the state of this stack does not have. ${lost}`;
+  const prefix = `${list.join(", ")} already exist${list.length === 1 ? "s" : ""}, created by`;
+  if (creator === component) return `${prefix} this component, which is missing from the stack's state. ${lost}`;
   const [stack = "", project = "", types = ""] = component.split("::");
   const type = types.split("$").at(-1) ?? "";
   const [owner, old, hint] =
     creator === undefined
       ? [
-          `a ${type} that the state does not have under this URN`,
+          `a ${type} that is not in the state under this URN`,
           `${stack}::${project}::${type}::<old name>`,
           " (pulumi stack --show-urns)",
         ]
       : [creator, creator, ""];
   return (
-    `${prefix} ${owner}. If this is the same component, renamed, moved to another parent or wrapped, add its old ` +
+    `${prefix} ${owner}. If you renamed, reparented or wrapped that component, add its old ` +
     `URN${hint} to its options: aliases: ["${old}"]. ${lost}`
   );
 }

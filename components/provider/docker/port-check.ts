@@ -60,23 +60,23 @@ export async function findPortProblem(
     (container) => container.running && container.ports.some((given) => portsConflict(given, requested)),
   );
   if (holder?.name === requested.container && holder.labels[stackLabel] === stack) return undefined;
-  const fix = `set ${option} to another port`;
+  const fix = `set ${option} to a different port`;
   if (holder?.labels[stackLabel] === stack) {
     // Containers are recreated one at a time, so a port cannot move from one to another.
-    return `${option}: port ${port} of ${address} is held by ${holder.name} of this stack until that is changed too. Choose ports that don't overlap with those of now, or ${fix} first`;
+    return `${option}: port ${port} on ${address} is used by ${holder.name} of this stack until that container is replaced. Choose ports that do not overlap with the current ones, or ${fix} first`;
   }
   if (holder !== undefined) {
-    return `${option}: port ${port} of ${address} is already in use by the container ${holder.name}. Stop it (docker stop ${holder.name}), or ${fix}`;
+    return `${option}: port ${port} on ${address} is already in use by the container ${holder.name}. Stop it (docker stop ${holder.name}), or ${fix}`;
   }
   // The ports of a remote host are only visible to its engine.
   if (!dockerHost.startsWith("unix://")) return undefined;
   const code = await tryToBind(address, port);
   if (code === "EADDRINUSE") {
     const process = await findListener(port);
-    return `${option}: port ${port} of ${address} is already in use${process === undefined ? "" : ` by ${process}`}. Stop what listens there, or ${fix}`;
+    return `${option}: port ${port} on ${address} is already in use${process === undefined ? "" : ` by ${process}`}. Stop the process that uses it, or ${fix}`;
   }
   if (code === "EADDRNOTAVAIL" || code === "ENOTFOUND") {
-    return `${option}: this machine has no address ${address} to publish port ${port} on. Publish it on one that it has, for example 127.0.0.1`;
+    return `${option}: cannot publish port ${port} on ${address}, which is not an address of this host. Use a local address, for example 127.0.0.1`;
   }
   // The engine binds privileged ports, which it may be allowed to do even if this process is not.
   return undefined;

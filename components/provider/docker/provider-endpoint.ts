@@ -24,22 +24,22 @@ export async function findEndpointMismatch(
   { dockerHost, option, provider, providerContext }: EndpointInputs,
   env: NodeJS.ProcessEnv,
 ): Promise<string | undefined> {
-  const subject = "the Docker provider that the component is given";
+  const subject = "the component's Docker provider";
   const { DOCKER_CONTEXT: inherited = "", DOCKER_HOST: host = "" } = env;
   const context = providerContext ?? inherited;
   if (context !== "") {
     const actual = await endpoint(context);
     if (actual !== undefined && isSameEndpoint(actual, dockerHost)) return undefined;
-    const where = actual === undefined ? "does not exist" : `leads to ${actual}`;
+    const where = actual === undefined ? "does not exist" : `points to ${actual}`;
     const fix = actual === undefined ? "" : `, or set ${option} to ${actual}`;
     return providerContext === undefined
-      ? `the context ${context} of DOCKER_CONTEXT ${where}, and Pulumi's Docker provider follows it, while ${option} is ${dockerHost}. Run pulumi without DOCKER_CONTEXT${fix}`
-      : `the context ${context} of ${subject} ${where}, while ${option} is ${dockerHost}. Give it a host instead${fix}`;
+      ? `Pulumi's Docker provider uses the context ${context} from DOCKER_CONTEXT, which ${where}, but ${option} is ${dockerHost}. Unset DOCKER_CONTEXT${fix}`
+      : `${subject} uses the context ${context}, which ${where}, but ${option} is ${dockerHost}. Set the provider's host instead${fix}`;
   }
   if (provider === undefined) return undefined;
   const actual = provider.host ?? (host === "" ? defaultEndpoint : host);
   if (isSameEndpoint(actual, dockerHost)) return undefined;
-  return `${subject} leads to ${actual}, while ${option} is ${dockerHost}. Set both to the same engine`;
+  return `${subject} points to ${actual}, but ${option} is ${dockerHost}. Set both to the same Docker host`;
 }
 
 /**
@@ -64,8 +64,8 @@ export async function findOutdatedPlugin(
   const oldest = await getMinApiVersion(dockerHost);
   if (Number(oldest.split(".")[1]) <= builtPluginApiMinor) return undefined;
   return (
-    `the Docker engine takes no API before ${oldest}, and ${built}, if quorumkit built it, speaks 1.${builtPluginApiMinor}. Where the update fails: ` +
-    "use an engine up to version 28, or take it from PATH and run pulumi plugin install resource docker"
+    `Docker Engine requires API version ${oldest} or later, but ${built} uses 1.${builtPluginApiMinor} if quorumkit built it. If the update fails, ` +
+    "use Docker Engine 28 or earlier, or remove that plugin from PATH and run pulumi plugin install resource docker"
   );
 }
 

@@ -20,7 +20,7 @@ const fileName = z
   .string()
   .regex(
     /^[A-Za-z0-9_][A-Za-z0-9._-]{0,99}(?:\/[A-Za-z0-9_][A-Za-z0-9._-]{0,99}){0,4}$/,
-    "must be a file name, with folders before it or not: letters, digits, dots, hyphens",
+    "must be a relative file path of letters, digits, dots and hyphens",
   );
 const fileContents = z.record(fileName, z.string());
 
@@ -73,7 +73,7 @@ export function serviceFiles(reloader: ContainerReloader): Handler {
       const { files, secretFiles } = inputSchema.partial().parse(news);
       const duplicates = Object.keys(files ?? {}).filter((name) => secretFiles !== undefined && name in secretFiles);
       return Promise.resolve(
-        duplicates.map((name) => ({ property: "secretFiles", reason: `${name} is both a file and a secret one` })),
+        duplicates.map((name) => ({ property: "secretFiles", reason: `${name} is in both files and secretFiles` })),
       );
     },
 
@@ -89,11 +89,11 @@ export function serviceFiles(reloader: ContainerReloader): Handler {
       const drifted = listDifferingFiles(found, desired).filter((name) => !changed.includes(name));
       for (const name of drifted) {
         const what = found[name] === undefined ? "removed" : "changed";
-        notes.push(`${name}: was ${what} by somebody, it will be written again`);
+        notes.push(`${name}: was ${what} outside Pulumi and will be rewritten`);
       }
       if (changes.length === 0 && drifted.length > 0) changes.push({ path: "files", kind: "update", input: false });
       const renewed = Object.keys(await findChangedFiles(inputs));
-      notes.push(...renewed.map((name) => `${inputs.copies?.[name] ?? name}: is new, ${effect}`));
+      notes.push(...renewed.map((name) => `${inputs.copies?.[name] ?? name}: has changed, ${effect}`));
       if (changes.length === 0 && renewed.length > 0) changes.push({ path: "copies", kind: "update", input: false });
       if (changes.length === 0 && !(await isClaimed(getOwnerDirectory(inputs.directory), urn, old["ownerToken"]))) {
         changes.push({ path: "ownerToken", kind: "update", input: false });
@@ -194,7 +194,7 @@ function describeEffect({ reload }: Inputs): string {
   if (reload === undefined) return "replaces the container";
   return reload.kind === "signal"
     ? `reloaded without a restart (${reload.signal})`
-    : "taken over by the running container";
+    : "picked up by the running container";
 }
 
 function toState(inputs: Inputs, old: Properties): Properties {

@@ -55,9 +55,9 @@ export function serviceReady({ health, start, logs }: ContainerOperations): Hand
     const { done, seen } = await poll(checkHealth, isHealthy, timeoutMs, signal);
     if (done) return { ...inputs, status: "healthy" };
     const lines = [
-      `container ${inputs.container} was not healthy within ${timeoutMs / 1000} s (start_timeout of the target): ${describeHealth(seen)}`,
-      ...(seen.said === "" ? [] : [`Its health check said: ${seen.said}`]),
-      `The last that it wrote:\n${await logs(inputs, 20)}`,
+      `container ${inputs.container} was not healthy within ${timeoutMs / 1000} s (the target's start_timeout): ${describeHealth(seen)}`,
+      ...(seen.said === "" ? [] : [`Health check output: ${seen.said}`]),
+      `Last log lines:\n${await logs(inputs, 20)}`,
     ];
     throw new Error(lines.join("\n"));
   };
@@ -76,7 +76,7 @@ export function serviceReady({ health, start, logs }: ContainerOperations): Hand
       const reason = found === undefined ? "it does not exist" : describeHealth(found);
       return {
         changes: [{ path: "status", kind: "update", input: false }],
-        notes: [`the container is not healthy (${reason}): it will be started if it is stopped, and waited for`],
+        notes: [`the container is not healthy (${reason}): the update will start it if it is stopped, and wait for it`],
       };
     },
 
@@ -109,6 +109,6 @@ function isStopped({ status }: ContainerHealth): boolean {
 }
 
 function describeHealth({ status, exitCode, health }: ContainerHealth): string {
-  if (status !== "running") return `it is ${status} (exit code ${exitCode})`;
-  return health === "starting" ? "its health check has not passed yet" : `its health check calls it ${health}`;
+  if (status !== "running") return `its status is ${status} (exit code ${exitCode})`;
+  return health === "starting" ? "its health check has not passed yet" : `its health status is ${health}`;
 }

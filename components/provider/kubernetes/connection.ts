@@ -41,7 +41,9 @@ function createDialer(config: KubeConfig): (target: PodPort, stream: Duplex) => 
     try {
       opened = await forward.portForward(namespace, pod, [port], output, errorOutput, input);
     } catch (error) {
-      throw new Error(`no way to port ${port} of ${namespace}/${pod}: ${getErrorMessage(error)}`, { cause: error });
+      throw new Error(`cannot port-forward to port ${port} of pod ${namespace}/${pod}: ${getErrorMessage(error)}`, {
+        cause: error,
+      });
     }
     const socket = opened as PodSocket;
     socket.once("close", () => stream.end());
@@ -54,7 +56,7 @@ function createDialer(config: KubeConfig): (target: PodPort, stream: Duplex) => 
 
 function getErrorMessage(error: unknown): string {
   const { message } = error as { message?: unknown };
-  return typeof message === "string" && message !== "" ? message : "the API refused it";
+  return typeof message === "string" && message !== "" ? message : "the API server rejected the request";
 }
 
 /** Mirrors `target.kubernetes`. */
@@ -92,8 +94,8 @@ export const connectKubernetes: ConnectKubernetes = async ({ kubeconfig, context
   const cluster = config.getCurrentCluster();
   if (cluster === null) {
     throw new Error(
-      `target.kubernetes.context: the context ${chosen} names a cluster that is not in the kubeconfig ` +
-        `(${config.getContextObject(chosen)?.cluster ?? ""}). ${describeContexts(config)} Fix: name a context that is whole, or mend the kubeconfig`,
+      `target.kubernetes.context: the context ${chosen} refers to a cluster that is not in the kubeconfig ` +
+        `(${config.getContextObject(chosen)?.cluster ?? ""}). ${describeContexts(config)} Fix: use a different context, or add the cluster to the kubeconfig`,
     );
   }
   return {
@@ -119,7 +121,9 @@ async function loadConfig(kubeconfig: string | undefined): Promise<KubeConfig> {
       config.loadFromString(kubeconfig);
     } catch {
       // The parser's message would quote secrets.
-      throw new Error("target.kubernetes.kubeconfig: the text can't be read as a kubeconfig. Fix: name a file instead");
+      throw new Error(
+        "target.kubernetes.kubeconfig: the inline value is not a valid kubeconfig. Fix: set the option to a file path instead",
+      );
     }
     return config;
   }
@@ -131,8 +135,8 @@ async function loadConfig(kubeconfig: string | undefined): Promise<KubeConfig> {
     } catch (error) {
       const code = (error as NodeJS.ErrnoException).code;
       throw new Error(
-        `target.kubernetes.kubeconfig: ${file} (${origin}) can't be read${code === undefined ? " as a kubeconfig" : `: ${code}`}. ` +
-          "Fix: name another file, or mend it; kubectl config view --kubeconfig <file> says whether it is well",
+        `target.kubernetes.kubeconfig: cannot read ${file} (${origin})${code === undefined ? " as a kubeconfig" : `: ${code}`}. ` +
+          "Fix: repair the file or use a different one; check it with kubectl config view --kubeconfig <file>",
         { cause: error },
       );
     }
@@ -155,15 +159,15 @@ function findKubeconfigFiles(kubeconfig: string | undefined): { files: string[];
   const variable = process.env["KUBECONFIG"] ?? "";
   const [requested, origin] =
     kubeconfig !== undefined
-      ? [[kubeconfig], "the option"]
+      ? [[kubeconfig], "from the option"]
       : variable !== ""
         ? [variable.split(delimiter).filter((file) => file !== ""), "KUBECONFIG"]
-        : [[join(homedir(), ".kube", "config")], "the default"];
+        : [[join(homedir(), ".kube", "config")], "the default path"];
   const files = requested.filter((file) => existsSync(file));
   if (files.length > 0) return { files, origin };
   throw new Error(
-    `target.kubernetes.kubeconfig: there is no kubeconfig: ${requested.join(", ")} (${origin}) does not exist. ` +
-      "Fix: set target.kubernetes.kubeconfig to the file, or KUBECONFIG",
+    `target.kubernetes.kubeconfig: no kubeconfig found: ${requested.join(", ")} (${origin}) does not exist. ` +
+      "Fix: set target.kubernetes.kubeconfig or KUBECONFIG to the path of your kubeconfig",
   );
 }
 
@@ -181,8 +185,8 @@ function chooseContext(config: KubeConfig, requested: string | undefined): strin
   }
   if (config.getContextObject(context) === null) {
     throw new Error(
-      `target.kubernetes.context: the kubeconfig has no context ${context}${requested === undefined ? ", which is its current one" : ""}. ` +
-        `${describeContexts(config)} Fix: set target.kubernetes.context to one of them, or target.kubernetes.kubeconfig to another file`,
+      `target.kubernetes.context: the kubeconfig has no context ${context}${requested === undefined ? ", although that is its current-context" : ""}. ` +
+        `${describeContexts(config)} Fix: set target.kubernetes.context to one of them, or target.kubernetes.kubeconfig to a different file`,
     );
   }
   config.setCurrentContext(context);
@@ -196,7 +200,7 @@ function getCurrentContext({ currentContext }: { currentContext?: string }): str
 
 function describeContexts(config: KubeConfig): string {
   const names = config.getContexts().map(({ name }) => name);
-  return names.length === 0 ? "There are none." : `There are: ${names.join(", ")}.`;
+  return names.length === 0 ? "It defines no contexts." : `Available contexts: ${names.join(", ")}.`;
 }
 
 /** A local port that is forwarded to a pod until it is closed. */

@@ -24,7 +24,7 @@ export function describeWaiting({ node, answer }: MemberStatus, remoteMembers: R
     ({ host, ports }) => `${host} (TCP ${ports.join(", ")})`,
   );
   const details = reasons.map((reason) => reason.replace(/^waits for /, "")).join("; ");
-  return `${node.id} waits for ${endpoints.join(" and ")}, and goes on by itself when they answer: ${details}`;
+  return `${node.id} is waiting for ${endpoints.join(" and ")}, and continues automatically once they respond: ${details}`;
 }
 
 /**
@@ -34,13 +34,13 @@ export function describeWaiting({ node, answer }: MemberStatus, remoteMembers: R
 export function findQuorumBlocker(status: MemberStatus, repaired: readonly string[] = []): string | undefined {
   const { node, view } = status;
   if (!isReady(status) || isWaitingForMembers(status)) return undefined;
-  if (!isView(view)) return `${node.id} does not say who votes: ${view ?? "it was not asked"}`;
+  if (!isView(view)) return `${node.id} did not report the voting members: ${view ?? "it was not queried"}`;
   const voters = view.members.filter(({ voter }) => voter);
   const unreachableIds = voters
     .filter(({ id, unreachable }) => unreachable === true && id !== node.id && !repaired.includes(id))
     .map(({ id }) => id);
   const [remaining, needed] = [voters.length - unreachableIds.length - 1, quorumSize(voters.length)];
   if (remaining >= needed) return undefined;
-  const missing = unreachableIds.length === 0 ? "" : `; not reached: ${unreachableIds.join(", ")}`;
-  return `the regions can't do without ${node.id} now: ${remaining} of ${voters.length} would vote, and a quorum is ${needed}${missing}`;
+  const missing = unreachableIds.length === 0 ? "" : `; unreachable: ${unreachableIds.join(", ")}`;
+  return `restarting ${node.id} would lose the cross-region quorum: ${remaining} of ${voters.length} voting members would remain, but a quorum needs ${needed}${missing}`;
 }

@@ -58,7 +58,7 @@ async function readVersion({ get }: KubernetesRequests, signal: AbortSignal | un
   const found = versionSchema.safeParse(await get("/version", signal));
   if (!found.success) {
     throw new Error(
-      "target.kubernetes.context: what answers there is no Kubernetes. Fix: set target.kubernetes.context to a cluster, or mend its address in the kubeconfig",
+      "target.kubernetes.context: the context's server is not a Kubernetes API server. Fix: set target.kubernetes.context to a different context, or correct the server address in the kubeconfig",
     );
   }
   const { gitVersion } = found.data;

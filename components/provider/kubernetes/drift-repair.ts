@@ -113,7 +113,10 @@ async function describeLoss(
   const live = await readLive(kubernetes, output, signal);
   const title = describeObject(output);
   if (live === "forbidden") {
-    await log("warning", `${title} was not checked for drift: the user of context ${kubernetes.context} cannot get it`);
+    await log(
+      "warning",
+      `${title} was not checked for drift: the user of context ${kubernetes.context} is not allowed to get it`,
+    );
     return undefined;
   }
   if (live === undefined) return `${title} was deleted outside Pulumi`;

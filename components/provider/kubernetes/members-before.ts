@@ -107,7 +107,7 @@ const complete: NonNullable<PreviewHandler["completeInputs"]> = (context, olds, 
   Promise.resolve(
     completeOnChange(context, olds, news, ({ apply }, hot) => {
       if (hot) return "hot, reloaded without a restart";
-      return `${apply}, ${apply === "hot" ? "taken over by the new pods" : "replaces the pods one at a time, the leader last"}`;
+      return `${apply}, ${apply === "hot" ? "applied by the new pods" : "replaces the pods one at a time, the leader last"}`;
     }),
   );
 
@@ -189,7 +189,7 @@ export function membersBefore({ connect, withNodes, api: createApi, now }: Membe
         changes.push({ path: "rolls", kind: "update", input: false });
       if (changes.length === 0 && readmitted.length > 0)
         changes.push({ path: "admissions", kind: "update", input: false });
-      const notes = readmitted.map((id) => `lets ${id} in, which is no member now`);
+      const notes = readmitted.map((id) => `readmits ${id}, which is currently not a member`);
       return { changes, notes: [...describePendingWork(statuses, work), ...notes] };
     },
 
@@ -225,7 +225,7 @@ export function membersBefore({ connect, withNodes, api: createApi, now }: Membe
         await deleteOldFiles(kubernetes, { namespace, cluster: statefulSet, all: true }, signal);
       } catch (error) {
         signal.throwIfAborted();
-        await log("warning", `ConfigMaps and Secrets of the members were left: ${(error as Error).message}`);
+        await log("warning", `the members' ConfigMaps and Secrets could not be deleted: ${(error as Error).message}`);
       }
     },
   };
@@ -248,7 +248,10 @@ async function waitForStatefulSetDeletion(
     signal,
   );
   if (!done) {
-    await log("warning", `pods of StatefulSet ${statefulSet} still run after ${seconds} s, and weren't waited for`);
+    await log(
+      "warning",
+      `pods of StatefulSet ${statefulSet} are still running after ${seconds} s; continuing without waiting for them`,
+    );
   }
 }
 
@@ -292,7 +295,7 @@ async function prepareCrossRegionChanges(
   const rejection = findCrossRegionRejection(seen, work);
   if (rejection === undefined) return seen;
   throw new Error(
-    `${work.rolling.join(", ")} can't be restarted: ${rejection}. Fix: bring the other regions back first, or set the changed options back.`,
+    `cannot restart ${work.rolling.join(", ")}: ${rejection}. Fix: recover the other regions first, or revert the changed options.`,
   );
 }
 
@@ -316,7 +319,7 @@ function describePendingWork(statuses: readonly MemberStatus[], work: PendingWor
   const { dropped, rolling, begun, standing, across } = work;
   if (across && rolling.length > 0) {
     const rejection = findCrossRegionRejection(statuses, work);
-    const rolls = `rolls ${rolling.join(", ")}, each when the quorum of all regions can do without it`;
+    const rolls = `rolling update: restarts ${rolling.join(", ")}, each only if the cross-region quorum survives without it`;
     return [rolls, ...(rejection === undefined ? [] : [`${rejectionNotePrefix}${rejection}`])];
   }
   const nodes = statuses.map(({ node }) => node);
@@ -391,7 +394,7 @@ function rejectVoterChanges(olds: Properties, news: Properties): CheckFailure[] 
   );
   const across = olds["elsewhere"] !== undefined || news["elsewhere"] !== undefined;
   if (!across || after === "" || before === after) return [];
-  const reason = `the members that vote across regions can't change from ${before ?? ""} to ${after ?? ""} in place: set members and regions back. ${migrationHint}`;
+  const reason = `the voting members of a stretched cluster cannot change from ${before ?? ""} to ${after ?? ""} in place (options members and regions). ${migrationHint}`;
   return [{ property: "nodes", reason }];
 }
 
@@ -403,7 +406,7 @@ function rejectMoves(olds: Properties, news: Properties): CheckFailure[] {
   if (voterFailures.length > 0) return voterFailures;
   const [from, to] = [olds["namespace"], news["namespace"]].map(String);
   if (to !== "undefined" && from !== to) {
-    const reason = `target.kubernetes.namespace can't change from ${from ?? ""} to ${to ?? ""} in place (migrate): the volumes stay where they are. ${migrationHint}`;
+    const reason = `target.kubernetes.namespace cannot change from ${from ?? ""} to ${to ?? ""} in place (migrate): PVCs cannot move between namespaces. ${migrationHint}`;
     return [{ property: "namespace", reason }];
   }
   const [before, after] = [getRecordedConfig(olds), getRecordedConfig(news)];

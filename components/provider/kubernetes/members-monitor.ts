@@ -134,7 +134,9 @@ export class MembersMonitor {
     const line = ({ id, text }: (typeof parts)[number]) => `${id}: ${text ?? ""}`;
     const serious = unhealthy.filter(({ trouble }) => trouble?.hope !== "passing");
     const lines = [
-      ...(status.observedGeneration < metadata.generation ? ["Kubernetes has not taken the change up yet"] : []),
+      ...(status.observedGeneration < metadata.generation
+        ? ["the StatefulSet controller has not observed the change yet"]
+        : []),
       ...[...serious, ...unhealthy.filter((part) => !serious.includes(part))].map(line),
     ];
     const podsHealthy = lines.length === 0;
@@ -217,8 +219,8 @@ export class MembersMonitor {
     const since = await readNotReadySince(this.#options.kubernetes, nodeName, signal);
     if (since === undefined) return undefined;
     const text =
-      `its machine ${nodeName} has not answered since ${since}, and Kubernetes makes no other pod as long as this one may still run. ` +
-      `If the machine is off for good: kubectl taint nodes ${nodeName} node.kubernetes.io/out-of-service=nodeshutdown:NoExecute`;
+      `its Kubernetes node ${nodeName} has been NotReady since ${since}, and Kubernetes does not replace a pod that may still be running. ` +
+      `If that node is permanently down, run: kubectl taint nodes ${nodeName} node.kubernetes.io/out-of-service=nodeshutdown:NoExecute`;
     return { text, hope: "stuck" };
   }
 
@@ -227,10 +229,12 @@ export class MembersMonitor {
     const found = await readStatefulSet(kubernetes, namespace, statefulSet, signal);
     if (found !== undefined && (uid === undefined || uid === found.metadata.uid)) return found;
     const other =
-      found === undefined ? "" : `; another one of this name is there (${found.metadata.uid}, not ${uid ?? ""})`;
+      found === undefined
+        ? ""
+        : `; a different StatefulSet has that name (UID ${found.metadata.uid}, expected ${uid ?? ""})`;
     throw new ForeignClusterError(
-      `the StatefulSet ${namespace}/${statefulSet} isn't in the cluster of target.kubernetes.context (${kubernetes.context})${other}. ` +
-        "Fix: set target.kubernetes.kubeconfig and context to the Kubernetes cluster that the provider uses; where somebody deleted it, pulumi up --refresh",
+      `the StatefulSet ${namespace}/${statefulSet} was not found in the cluster of target.kubernetes.context (${kubernetes.context})${other}. ` +
+        "Fix: set target.kubernetes.kubeconfig and context to the Kubernetes cluster that the provider uses; if the StatefulSet was deleted, run pulumi up --refresh",
     );
   }
 
@@ -266,7 +270,7 @@ export class MembersMonitor {
     const { kubernetes, namespace, statefulSet } = this.#options;
     const { text, hope, log, runs = false } = trouble;
     if (runs && response !== undefined && response.reasons.length > 0) return `${text}: ${response.reasons.join("; ")}`;
-    if (text.startsWith("its pod is not there")) {
+    if (text.startsWith("its pod does not exist")) {
       const warning = await readLatestWarning(
         kubernetes,
         namespace,
@@ -330,7 +334,7 @@ function findQuorumColocations(pods: readonly (Pod | undefined)[]): string[] {
     .filter(([, colocated]) => colocated.length > 1 && pods.length - colocated.length < quorumSize(pods.length))
     .map(
       ([nodeName, colocated]) =>
-        `${colocated.map(({ metadata }) => metadata.name).join(" and ")} are on machine ${nodeName}`,
+        `${colocated.map(({ metadata }) => metadata.name).join(" and ")} run on the same Kubernetes node, ${nodeName}`,
     );
 }
 

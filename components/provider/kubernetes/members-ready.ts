@@ -112,13 +112,13 @@ export function membersReady({ connect, withNodes, api, pace }: MembersReadyDeps
           throw new Error(describeFailure(inputs, { ...report, lines }));
         for (const { metadata } of report.outdated) {
           await kubernetes.remove(corePath(inputs.namespace, "pods", metadata.name), metadata.uid, signal);
-          await log("info", `replaces ${metadata.name}`);
+          await log("info", `replacing pod ${metadata.name}`);
           reported = Date.now();
         }
         if (Date.now() - reported >= pace.report) {
           reported = Date.now();
           // A node's log output may be long; the error includes all of it.
-          await log("info", `waits: ${lines.map((line) => line.split("\n")[0]).join("; ")}`);
+          await log("info", `waiting: ${lines.map((line) => line.split("\n")[0]).join("; ")}`);
         }
         await delay(pace.look, undefined, { signal });
       }
@@ -160,7 +160,7 @@ export function membersReady({ connect, withNodes, api, pace }: MembersReadyDeps
       if (lines === undefined) return { changes, notes: [] };
       return {
         changes: [{ path: "clusterId", kind: "update", input: false }],
-        notes: lines.map((line) => `waits for the members, which are not well: ${line}`),
+        notes: lines.map((line) => `waits for the members to become healthy: ${line}`),
       };
     },
 
@@ -188,14 +188,14 @@ async function finish(
   if (crowded.length > 0) {
     await log(
       "warning",
-      `${crowded.join("; ")}: the quorum is lost with it. Fix: add machines, and delete one of these pods`,
+      `${crowded.join("; ")}: if that node fails, the cluster loses its quorum. Fix: add Kubernetes nodes, then delete one of these pods`,
     );
   }
   try {
     await deleteOldFiles(kubernetes, { namespace, cluster: statefulSet }, signal);
   } catch (error) {
     if (!(error instanceof KubernetesError)) throw error;
-    await log("info", `files that no pod starts with any more were left: ${error.message}`);
+    await log("info", `unused ConfigMaps and Secrets could not be deleted: ${error.message}`);
   }
 }
 
@@ -205,16 +205,18 @@ function describeFailure(
 ): string {
   const isUnrecoverable = hopeless.length > 0;
   const head = isUnrecoverable
-    ? `the members of ${cluster} can't become ready as they are:`
-    : `the members of ${cluster} were not one healthy cluster within ${readyTimeout} (target.kubernetes.start_timeout):`;
+    ? `the members of ${cluster} cannot become ready without intervention:`
+    : `the members of ${cluster} did not form a healthy cluster within ${readyTimeout} (target.kubernetes.start_timeout):`;
   const rest = lines.filter((line) => !hopeless.includes(line));
   const old =
     serving.length === 0
       ? []
-      : [`The old pods still serve: ${serving.join(", ")}. They are replaced when the new ones are ready`];
+      : [`The old pods are still serving: ${serving.join(", ")}. They will be replaced once the new ones are ready`];
   // Without a majority there is no cluster for other members to join.
   const lost = lines.some((line) => line.includes("no majority"))
-    ? ["Where most volumes are lost for good nothing comes back by itself: docs/runbooks/procedures/quorum-lost.md"]
+    ? [
+        "If a majority of the volumes is permanently lost, the cluster cannot recover automatically: see docs/runbooks/procedures/quorum-lost.md",
+      ]
     : [];
   return [
     head,
@@ -222,6 +224,6 @@ function describeFailure(
     ...rest,
     ...old,
     ...lost,
-    `Fix: set right what is named and run pulumi up again, or set it back; kubectl --namespace ${namespace} describe pods has more`,
+    `Fix: resolve the problems above or revert the change, then run pulumi up again. For details, run kubectl --namespace ${namespace} describe pods`,
   ].join("\n");
 }

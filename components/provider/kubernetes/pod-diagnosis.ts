@@ -52,10 +52,10 @@ export function isUpToDate(pod: Pod, { revision, rolls }: DesiredPod): boolean {
  * first observed: earlier exits may have been caused by a different config.
  */
 export function diagnosePod(pod: Pod | undefined, desired: DesiredPod, restarts: number): PodProblem | undefined {
-  if (pod === undefined) return { text: "its pod is not there yet", hope: "waits" };
-  if (pod.metadata.deletionTimestamp !== undefined) return { text: "its pod is stopping", hope: "passing" };
+  if (pod === undefined) return { text: "its pod does not exist yet", hope: "waits" };
+  if (pod.metadata.deletionTimestamp !== undefined) return { text: "its pod is terminating", hope: "passing" };
   // Kubernetes replaces an outdated pod regardless of its health.
-  if (!isUpToDate(pod, desired)) return { text: "its pod is still the old one", hope: "passing" };
+  if (!isUpToDate(pod, desired)) return { text: "its pod has not been replaced yet", hope: "passing" };
   if (isPodReady(pod)) return undefined;
   return diagnoseScheduling(pod) ?? diagnoseContainers(pod, restarts) ?? diagnosePhase(pod);
 }
@@ -109,7 +109,7 @@ function diagnoseContainer(
   const output = lastLines(termination.message, 10);
   const prefix = waiting === undefined || waiting.reason === "" ? "" : `${waiting.reason}: `;
   const reason = ["", "Error", "Completed"].includes(termination.reason) ? "" : ` (${termination.reason})`;
-  const text = `${prefix}${name} ended with exit code ${termination.exitCode}${reason}, ${restartCount} restarts${output === "" ? "" : `: ${output}`}`;
+  const text = `${prefix}${name} exited with code ${termination.exitCode}${reason}, ${restartCount} restarts${output === "" ? "" : `: ${output}`}`;
   const hasRestarted = restartCount > restarts;
   const isCrashLooping = waiting?.reason === "CrashLoopBackOff" && restartCount >= maxRestarts;
   return {

@@ -122,7 +122,7 @@ export function preflight(connect: ConnectKubernetes): Handler {
         if (clusterFailures.length > 0) return clusterFailures;
         const problems = await findProblems(checkContext);
         if (problems.length > 0 || olds !== undefined) return problems;
-        return (await logIfForbidden(log, "the cluster", () => rejectMovedComponent(checkContext))) ?? [];
+        return (await logIfForbidden(log, "an existing StatefulSet", () => rejectMovedComponent(checkContext))) ?? [];
       } catch (error) {
         if (error instanceof KubernetesError) throw error;
         return [{ property: "connection", reason: (error as Error).message }];
@@ -169,9 +169,9 @@ async function rejectDifferentCluster({ urn, kubernetes, olds }: CheckContext): 
   const uid = await unlessForbidden(() => findClusterUid(kubernetes));
   if (uid === undefined || uid === olds.clusterUid) return [];
   const reason =
-    `target.kubernetes.context: the context ${kubernetes.context} leads to another Kubernetes cluster than at the last update, and the data isn't there. ` +
-    "Fix: set target.kubernetes.context and kubeconfig to the former one. To move, make the cluster in a stack of its own there, and restore a backup. " +
-    `If the former one is gone for good, and this one has taken its place: pulumi up --refresh --replace ${shellQuote(urn)} makes everything anew, without the data`;
+    `target.kubernetes.context: the context ${kubernetes.context} points to a different Kubernetes cluster than at the last update, and that cluster does not have the data. ` +
+    "Fix: set target.kubernetes.context and kubeconfig to the previous Kubernetes cluster. To migrate, deploy a separate stack to the new one and restore a backup. " +
+    `If the previous one is permanently gone and this one replaces it, pulumi up --refresh --replace ${shellQuote(urn)} recreates everything, without the data`;
   return [{ property: "connection", reason }];
 }
 
@@ -180,8 +180,8 @@ async function findProblems(checkContext: CheckContext): Promise<CheckFailure[]>
   const { version } = await discover(kubernetes);
   if (!isSupported(version)) {
     const reason =
-      `target.kubernetes.context: the Kubernetes cluster of the context ${kubernetes.context} is version ${version}, and has to be at least ${minVersion.join(".")}. ` +
-      "Fix: upgrade it, or set target.kubernetes.context to another";
+      `target.kubernetes.context: the Kubernetes cluster of the context ${kubernetes.context} runs version ${version}, but ${minVersion.join(".")} or later is required. ` +
+      "Fix: upgrade it, or set target.kubernetes.context to a different cluster";
     return [{ property: "connection", reason }];
   }
   await warnAboutDataLoss(checkContext);
@@ -220,11 +220,11 @@ async function reportMissing({ urn, log, kubernetes, inputs, olds }: CheckContex
 async function warnAboutDataLoss({ log, inputs, olds }: CheckContext): Promise<void> {
   const { keepData, createNamespace, namespace, statefulSet } = inputs;
   if (keepData || olds?.keepData === false) return;
-  const volumes = `the volumes of cluster ${statefulSet ?? namespace} with all data`;
+  const volumes = `the volumes of cluster ${statefulSet ?? namespace} with all their data`;
   const all = createNamespace ? `${volumes}, and namespace ${namespace} with everything in it` : volumes;
   await log(
     "warning",
-    `from this update on pulumi destroy deletes ${all} (target.kubernetes.keep_data is false). Fix: set it to true to keep them`,
+    `after this update, pulumi destroy will delete ${all} (target.kubernetes.keep_data is false). Fix: set it to true to keep them`,
   );
 }
 
@@ -235,9 +235,9 @@ async function rejectMovedComponent({ kubernetes, inputs, signal }: CheckContext
   const found = await readStatefulSet(kubernetes, namespace, statefulSet, signal);
   if (found === undefined) return [];
   const reason =
-    `cluster ${statefulSet} is in namespace ${namespace} already, and this component has nothing of it in its state. ` +
+    `cluster ${statefulSet} already exists in namespace ${namespace}, but it is not in this component's state. ` +
     'If the component was renamed, moved or wrapped, add its old URN (pulumi stack --show-urns) to its options: aliases: ["urn:…"]. ' +
-    "If the state was lost, restore it (pulumi stack import). If it is another cluster, give one of the two another name";
+    "If the state was lost, restore it (pulumi stack import). If it is a different cluster, rename one of the two";
   return [{ property: "statefulSet", reason }];
 }
 
@@ -259,23 +259,23 @@ async function checkNamespace(checkContext: CheckContext): Promise<CheckFailure[
     // Adopt a namespace that the cluster left behind with its volumes. Any other would be deleted with the cluster.
     if (isKnown || labels === undefined || belongsToCluster(inputs, labels)) return [];
     const reason =
-      `namespace ${namespace} is there already, and wasn't made for cluster ${statefulSet} (target.kubernetes.create_namespace is true). ` +
-      "Fix: set create_namespace to false to use it as it is, or target.kubernetes.namespace to another";
+      `namespace ${namespace} already exists and was not created for cluster ${statefulSet} (target.kubernetes.create_namespace is true). ` +
+      "Fix: set create_namespace to false to use the existing namespace, or set target.kubernetes.namespace to a different name";
     return [{ property: "namespace", reason }];
   }
   if (labels === undefined) {
     const reason =
-      `namespace ${namespace} isn't there (target.kubernetes.create_namespace is false). ` +
-      "Fix: make it, set target.kubernetes.namespace to one that is there, or set create_namespace to true";
+      `namespace ${namespace} does not exist (target.kubernetes.create_namespace is false). ` +
+      "Fix: create it, set target.kubernetes.namespace to an existing namespace, or set create_namespace to true";
     return [{ property: "namespace", reason }];
   }
   const level = labels["pod-security.kubernetes.io/enforce"];
   if (!isKnown && level !== "restricted") {
     await log(
       "info",
-      `namespace ${namespace} ${level === undefined ? "enforces no pod security of its own" : `enforces pod security ${level} only`}: ` +
-        "the cluster's pods keep to restricted, others beside them needn't. " +
-        `kubectl label namespace ${namespace} pod-security.kubernetes.io/enforce=restricted holds all to it`,
+      `namespace ${namespace} ${level === undefined ? "does not enforce a Pod Security Standard" : `enforces only the Pod Security Standard ${level}`}: ` +
+        "the cluster's pods comply with restricted, but other pods in the namespace need not. " +
+        `To enforce it for all pods, run kubectl label namespace ${namespace} pod-security.kubernetes.io/enforce=restricted`,
     );
   }
   const groups = await Promise.all([
@@ -301,8 +301,8 @@ async function checkNameCollision(
   const found = await unlessForbidden(() => findExistingObject(kubernetes, object, namespace));
   if (found === undefined || belongsToCluster(inputs, found.labels)) return [];
   const reason =
-    `${kindToWords(object.kind)} ${object.name} is in namespace ${namespace} already, and wasn't made for cluster ${statefulSet}. ` +
-    "Fix: give the cluster another name, set target.kubernetes.namespace to another, or delete what is there";
+    `${kindToWords(object.kind)} ${object.name} already exists in namespace ${namespace} and was not created for cluster ${statefulSet}. ` +
+    "Fix: rename the cluster, set target.kubernetes.namespace to a different namespace, or delete the existing object";
   return [{ property: `made[${index}]`, reason }];
 }
 
@@ -314,10 +314,13 @@ async function checkCrd(
   if (await isServed(kubernetes, definition)) return [];
   const { name, version, option, value, remedy, loss } = definition;
   if (loss !== undefined) {
-    await log("warning", `${name} (${version}) isn't served, and ${loss} (${option}: ${value}). Fix: ${remedy}`);
+    await log(
+      "warning",
+      `the API ${name} (${version}) is not available, so ${loss} (${option}: ${value}). Fix: ${remedy}`,
+    );
     return [];
   }
-  const reason = `resource definition ${name} (${version}) isn't there (${option}: ${value}). Fix: ${remedy}`;
+  const reason = `the CRD ${name} (${version}) is not installed (${option}: ${value}). Fix: ${remedy}`;
   return [{ property: `definitions[${index}]`, reason }];
 }
 
@@ -340,7 +343,7 @@ async function checkDefaultStorageClass(checkContext: CheckContext): Promise<Che
 async function warnAboutZones(checkContext: CheckContext, { name, volumeBindingMode }: FoundObject): Promise<void> {
   const { kubernetes, inputs, signal, log } = checkContext;
   if (volumeBindingMode !== "Immediate") return;
-  const zones = await logIfForbidden(log, "a second zone", () => findZones(kubernetes));
+  const zones = await logIfForbidden(log, "multiple zones", () => findZones(kubernetes));
   if (zones === undefined || zones.length < 2) return;
   const { namespace, statefulSet } = inputs;
   // The storage class cannot change, so there is nothing to fix once all members run.
@@ -348,8 +351,8 @@ async function warnAboutZones(checkContext: CheckContext, { name, volumeBindingM
   if (members !== undefined && members.status.readyReplicas >= members.spec.replicas) return;
   await log(
     "warning",
-    `storage class ${name} makes a volume before its pod has a machine (volumeBindingMode: Immediate), and machines are in several zones (${zones.join(", ")}, …): ` +
-      "the pod may be unable to run where its volume is. Fix: set target.kubernetes.storage_class to one with volumeBindingMode: WaitForFirstConsumer",
+    `storage class ${name} provisions a volume before its pod is scheduled (volumeBindingMode: Immediate), and the Kubernetes nodes span several zones (${zones.join(", ")}, …): ` +
+      "a pod may be unschedulable in its volume's zone. Fix: set target.kubernetes.storage_class to a class with volumeBindingMode: WaitForFirstConsumer",
   );
 }
 
@@ -368,17 +371,17 @@ async function checkObject(
   const subject = `${kindToWords(object.kind)} ${name}`;
   if (found.value === undefined) {
     const names = await listNames(kubernetes, object, inputs.namespace).catch(() => undefined);
-    const remedy = object.remedy ?? `make it, or set ${option} to one that is there`;
+    const remedy = object.remedy ?? `create it, or set ${option} to an existing one`;
     const others = names === undefined ? "" : ` ${describeAvailable(names)}`;
-    return [{ property, reason: `${subject} isn't there (${option}).${others} Fix: ${remedy}` }];
+    return [{ property, reason: `${subject} does not exist (${option}).${others} Fix: ${remedy}` }];
   }
   if (object.kind === "StorageClass") await warnAboutZones(checkContext, found.value);
   const { keys: presentKeys } = found.value;
   const absent = keys.filter((key) => !presentKeys.includes(key));
   if (absent.length === 0) return [];
   const reason =
-    `${subject} has no key ${absent.join(", ")} (${option}). It has: ${presentKeys.length === 0 ? "none" : presentKeys.join(", ")}. ` +
-    `Fix: add ${absent.length === 1 ? "it" : "them"}, or set ${option} to another`;
+    `${subject} has no key ${absent.join(", ")} (${option}). Its keys: ${presentKeys.length === 0 ? "none" : presentKeys.join(", ")}. ` +
+    `Fix: add ${absent.length === 1 ? "the key" : "the keys"}, or set ${option} to a different object`;
   return [{ property, reason }];
 }
 
@@ -390,15 +393,12 @@ async function checkPodAdmission(
   const rejection = await dryRunPod(kubernetes, inputs.namespace, pod);
   if (rejection === undefined) return [];
   if (rejection.kind === "unasked") {
-    await log(
-      "info",
-      `it could not be asked whether namespace ${inputs.namespace} takes the pods: ${rejection.reason}`,
-    );
+    await log("info", `could not check whether namespace ${inputs.namespace} admits the pods: ${rejection.reason}`);
     return [];
   }
   const reason =
-    `namespace ${inputs.namespace} doesn't take the pods (target.kubernetes.namespace): ${rejection.reason}. ` +
-    "Fix: change what it enforces (labels pod-security.kubernetes.io/*, quotas, limits), the options or overrides that are named, or target.kubernetes.namespace";
+    `namespace ${inputs.namespace} rejects the pods (target.kubernetes.namespace): ${rejection.reason}. ` +
+    "Fix: change the namespace's policy (pod-security.kubernetes.io/* labels, ResourceQuota, LimitRange), the options or overrides that violate it, or target.kubernetes.namespace";
   return [{ property: `pods[${index}]`, reason }];
 }
 
@@ -422,17 +422,17 @@ async function logIfForbidden<Result>(
     return await read();
   } catch (error) {
     if (!isForbidden(error)) throw error;
-    await log("info", `it could not be looked whether ${subject} is there: ${error.message}`);
+    await log("info", `could not check for ${subject}: ${error.message}`);
     return undefined;
   }
 }
 
 /** Converts a kind such as `StorageClass` to `storage class`. */
 function kindToWords(kind: string): string {
-  if (kind === "ConfigMap") return "config map";
+  if (kind === "ConfigMap") return "ConfigMap";
   return kind.replaceAll(/([a-z])([A-Z])/g, "$1 $2").toLowerCase();
 }
 
 function describeAvailable(names: readonly string[]): string {
-  return names.length === 0 ? "There are none." : `There are: ${names.join(", ")}.`;
+  return names.length === 0 ? "None are available." : `Available: ${names.join(", ")}.`;
 }

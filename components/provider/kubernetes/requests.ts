@@ -90,14 +90,14 @@ export function createRequests(
     } catch (error) {
       signal?.throwIfAborted();
       throw new UnreachableError(
-        `target.kubernetes.context: the Kubernetes cluster of the context ${context} (${server}) does not answer: ${describeError(error)}. ` +
-          `Fix: start it, or set target.kubernetes.context to another; kubectl --context ${shellQuote(context)} version says whether it answers`,
+        `target.kubernetes.context: the Kubernetes cluster of the context ${context} (${server}) is unreachable: ${describeError(error)}. ` +
+          `Fix: start it, or set target.kubernetes.context to a different context; test the connection with kubectl --context ${shellQuote(context)} version`,
         { cause: error },
       );
     }
     if (response.status !== 401) return response;
     throw new UnreachableError(
-      `target.kubernetes.context: the Kubernetes cluster of the context ${context} (${server}) does not know its user ` +
+      `target.kubernetes.context: the Kubernetes cluster of the context ${context} (${server}) rejected the credentials ` +
         `(${getApiMessage(response)}). Fix: log in again, or renew the credentials in the kubeconfig`,
     );
   };
@@ -160,6 +160,6 @@ function getApiMessage({ status, text }: ApiResponse): string {
 
 function describeError(error: unknown): string {
   if (!(error instanceof Error)) return String(error);
-  if (error.name === "TimeoutError" || error.name === "AbortError") return `no answer within ${timeoutMs / 1_000} s`;
+  if (error.name === "TimeoutError" || error.name === "AbortError") return `no response within ${timeoutMs / 1_000} s`;
   return error.message === "" && error instanceof AggregateError ? error.errors.map(String).join("; ") : error.message;
 }

@@ -60,8 +60,8 @@ export function serviceAddress(connect: ConnectKubernetes): Handler {
     if (host === "") {
       await log(
         "warning",
-        `service ${inputs.service} has no address after ${inputs.patience}: nothing in this Kubernetes cluster gives one out, or is slow to. ` +
-          "Fix: install what does (of the cloud, or MetalLB), or set load_balancer.service_type to NodePort or ClusterIP; pulumi up looks again",
+        `Service ${inputs.service} has no external address after ${inputs.patience}: this Kubernetes cluster has no load balancer controller, or the controller is slow. ` +
+          "Fix: install one (your cloud provider's, or MetalLB), or set load_balancer.service_type to NodePort or ClusterIP. The next pulumi up checks again",
       );
     }
     return { ...inputs, host };

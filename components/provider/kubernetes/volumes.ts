@@ -86,7 +86,7 @@ export async function checkVolumes(
     .filter(hasDifferentClass)
     .map(
       ({ wanted, storageClass = "" }) =>
-        `target.kubernetes.storage_class: the volumes of the members are of class ${storageClass}, which can't become ${wanted.storageClass ?? ""}. ` +
+        `target.kubernetes.storage_class: the members' PVCs use storage class ${storageClass}, which cannot change to ${wanted.storageClass ?? ""}. ` +
         `Fix: set it back to ${storageClass}`,
     );
   const expanding = Map.groupBy(
@@ -99,8 +99,8 @@ export async function checkVolumes(
     reasons.push(
       ...classClaims.map(
         ({ wanted, size }) =>
-          `${wanted.option}: volumes of storage class ${storageClass} can't grow from ${size} to ${wanted.size} (allowVolumeExpansion is off). ` +
-          `Fix: set it back to ${size}, or turn allowVolumeExpansion on in the class where its driver can do it`,
+          `${wanted.option}: PVCs of storage class ${storageClass} cannot be expanded from ${size} to ${wanted.size} (allowVolumeExpansion is off). ` +
+          `Fix: set it back to ${size}, or enable allowVolumeExpansion in the storage class if its driver supports expansion`,
       ),
     );
   }
@@ -120,7 +120,7 @@ export async function describeVolumes(
   const claims = await findClaims(kubernetes, memberVolumes, signal);
   return claims
     .filter(needsExpansion)
-    .map(({ name, size, wanted }) => `grows volume ${name} from ${size} to ${wanted.size}`);
+    .map(({ name, size, wanted }) => `expands PVC ${name} from ${size} to ${wanted.size}`);
 }
 
 /** Expands the claims that are smaller than planned. Returns a line for each volume that has not reached its size yet. */
@@ -137,7 +137,7 @@ export async function expandVolumes(
     .filter(({ capacity, wanted }) => capacity !== undefined && parseQuantity(capacity) < parseQuantity(wanted.size))
     .map(
       ({ name, capacity = "", wanted, said }) =>
-        `volume ${name} grows from ${capacity} to ${wanted.size}${said === "" ? "" : `: ${said}`}`,
+        `PVC ${name} is being expanded from ${capacity} to ${wanted.size}${said === "" ? "" : `: ${said}`}`,
     );
 }
 

@@ -64,7 +64,7 @@ export function checkNode(
   if (olds?.[identity] !== news[identity] && olds?.["keepData"] === false) {
     if (recorded.storage.dataDir !== desired.storage.dataDir) return [];
     const reason =
-      `${identity} can't change while keep_data of the target is false: the old node would take the data along that the new one needs. ` +
+      `${identity} cannot change while the target's keep_data is false: deleting the old node would delete the data that the new one needs. ` +
       "Set keep_data to true for this update";
     return [{ property: identity, reason }];
   }
@@ -85,8 +85,8 @@ export function getRecordedConfig(old: Properties | undefined): NodeConfig | und
 export function rejectUnsafeAdoption(running: NodeConfig, desired: NodeConfig): CheckFailure[] {
   return rejectMigrations(running, desired).map(({ path }) => {
     const reason =
-      `node ${running.node.id} runs already, and would start empty with another ${path}. ` +
-      `Set ${path} back: then this resource takes the node over, with its data`;
+      `node ${running.node.id} is already running, and would start without its data if ${path} changed. ` +
+      `Revert ${path} so that this resource adopts the node with its data`;
     return { property: `config.${path}`, reason };
   });
 }

@@ -120,10 +120,10 @@ export async function reloadAndWait({
     signal,
   );
   if (response?.checksum === checksum && response.lastReload?.ok === true) return undefined;
-  return `node ${wanted.node.id} refused to reload its config: ${getReloadError(response)}`;
+  return `node ${wanted.node.id} rejected the config reload: ${getReloadError(response)}`;
 }
 
 export function getReloadError(response: ReadyResponse | undefined): string {
-  if (response === undefined) return "it does not answer";
-  return response.lastReload?.error ?? "its log says why";
+  if (response === undefined) return "it does not respond";
+  return response.lastReload?.error ?? "see its log for the reason";
 }

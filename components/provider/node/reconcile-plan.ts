@@ -29,8 +29,8 @@ export function describeChange({ before, after }: Pick<Change, "before" | "after
   const changed = [...now.keys()].filter(
     (id) => old.has(id) && JSON.stringify(old.get(id)) !== JSON.stringify(now.get(id)),
   );
-  const parts = [...ids("adds", added), ...ids("drops", dropped), ...ids("changes", changed)];
-  return parts.length === 0 ? "in another order" : parts.join("; ");
+  const parts = [...ids("adds", added), ...ids("removes", dropped), ...ids("changes", changed)];
+  return parts.length === 0 ? "reordered" : parts.join("; ");
 }
 
 function truncate(text: string): string {
@@ -86,7 +86,7 @@ export function planReconcile(
     return { steps: [...write, "start"], changes, drift: "the node is not running" };
   }
   if (observed.answer === undefined) {
-    return { steps: [...write, "restart"], changes, drift: "the node runs but does not answer" };
+    return { steps: [...write, "restart"], changes, drift: "the node is running but does not respond" };
   }
   if (running === desiredChecksum && observed.runtime === "current") {
     return {
@@ -96,9 +96,13 @@ export function planReconcile(
     };
   }
   if (known === undefined) {
-    return { steps: [...write, "restart"], changes, drift: "the node runs another config than the one recorded" };
+    return {
+      steps: [...write, "restart"],
+      changes,
+      drift: "the node is running a config that differs from the recorded one",
+    };
   }
-  const drift = known === recorded ? undefined : "the node runs a config that was changed by hand";
+  const drift = known === recorded ? undefined : "the node is running a config that was changed outside Pulumi";
   const hot = changes.every(({ apply }) => apply === "hot") && observed.runtime === "current";
   return { steps: [...write, hot ? "reload" : "restart"], changes, drift };
 }
@@ -112,9 +116,9 @@ export function describeReconcilePlan(plan: ReconcilePlan, observed: ObservedNod
   );
   if (drift !== undefined) lines.push(`${drift}: ${describeRemedy(last)}`);
   if (steps.includes("write-files")) {
-    const effects = { reload: ", reloaded without a restart", restart: ", taken over by the restart" };
+    const effects = { reload: ", reloaded without a restart", restart: ", applied by the restart" };
     const how = last === "reload" || last === "restart" ? effects[last] : "";
-    lines.push(`${(observed.changedFiles ?? []).join(", ")}: written beside the config${how}`);
+    lines.push(`${(observed.changedFiles ?? []).join(", ")}: written next to the config file${how}`);
   }
   if (observed.process === "running" && observed.runtime === "outdated" && last === "restart") {
     lines.push("the node runtime has changed: restarts the node");
@@ -124,9 +128,9 @@ export function describeReconcilePlan(plan: ReconcilePlan, observed: ObservedNod
 
 /** Describes how a changed option is applied. `last` is the plan's final step. */
 export function describeChangeEffect({ apply }: Pick<Change, "apply">, last: ReconcileStep | undefined): string {
-  if (last === "start") return `${apply}, taken over when the node starts`;
-  if (apply === "hot") return last === "restart" ? "hot, taken over by the restart" : "hot, reloaded without a restart";
-  if (apply === "restart") return "restart, stops every node and starts it again";
+  if (last === "start") return `${apply}, applied when the node starts`;
+  if (apply === "hot") return last === "restart" ? "hot, applied by the restart" : "hot, reloaded without a restart";
+  if (apply === "restart") return "restart, stops and restarts every node";
   return `${apply}, restarts the node`;
 }
 
@@ -139,7 +143,7 @@ function describeRemedy(last: ReconcileStep | undefined): string {
   if (last === "start") return "it will be started";
   if (last === "restart") return "it will be restarted";
   if (last === "reload") return "it will be reloaded";
-  return "it will be written again";
+  return "it will be rewritten";
 }
 
 /** Whether a single node becomes the first of several members. It then moves its data as soon as they have all started. */
@@ -163,8 +167,8 @@ export function rejectMigrations(recorded: NodeConfig, desired: NodeConfig): { p
     ...changes.map(({ path, before, after }) => ({
       path,
       reason:
-        `${path} can't change from ${before} to ${after} in place (migrate): the data belongs to the old value. ` +
-        `Set it back, or: 1. pulumi destroy (keeps the data unless keep_data is false); 2. ${describeMigrationStep(path, recorded, after)}; 3. pulumi up.`,
+        `${path} cannot change from ${before} to ${after} in place (migrate): the existing data depends on the old value. ` +
+        `Revert the change, or: 1. pulumi destroy (keeps the data unless keep_data is false); 2. ${describeMigrationStep(path, recorded, after)}; 3. pulumi up.`,
     })),
   ];
 }
@@ -173,17 +177,17 @@ function rejectEngineChange(before: string, after: string, migratesAtStart: bool
   return {
     path: "consensus.engine",
     reason:
-      `consensus.engine would change from ${before} to ${after} with the number of nodes (migrate), and no update moves the state from one to the other. ` +
+      `changing the number of nodes would change consensus.engine from ${before} to ${after} (migrate), and an update cannot migrate the data between the two. ` +
       (before === "etcd"
-        ? "Set consensus.engine to etcd: a lone member can keep it."
+        ? "Set consensus.engine to etcd: a single member can keep using it."
         : migratesAtStart
-          ? "The member moves it at its next start: 1. pulumi destroy (keeps the data unless keep_data is false); 2. pulumi up."
-          : "Set the number of nodes back. A lone member that is to become more starts with consensus.engine: etcd."),
+          ? "The member migrates the data at its next start: 1. pulumi destroy (keeps the data unless keep_data is false); 2. pulumi up."
+          : "Revert the number of nodes. To scale up later, a single-member cluster must be created with consensus.engine: etcd."),
   };
 }
 
 function describeMigrationStep(path: string, recorded: NodeConfig, after: string): string {
   if (path === "storage.data_dir")
     return `mv ${shellQuote(recorded.storage.dataDir)} ${shellQuote(JSON.parse(after) as string)}`;
-  return `give the new node a data directory of its own, or move ${recorded.storage.dataDir} away`;
+  return `give the new node its own data directory, or move ${recorded.storage.dataDir} out of the way`;
 }

@@ -40,7 +40,7 @@ export async function applySteps(job: ApplyContext, steps: readonly ReconcileSte
     if (error instanceof InterruptedError) throw error;
     throw new Error(`${(error as Error).message}\n${await restore(job, steps)}`, { cause: error });
   }
-  if (result === undefined) throw new Error(`no process of ${inputs.configFile} was found`);
+  if (result === undefined) throw new Error(`no process was found for ${inputs.configFile}`);
   return result;
 }
 
@@ -81,7 +81,7 @@ async function reload({ wanted, observed, signal }: ApplyContext, identity: Proc
   const rejection = await waiting.catch((error: unknown) => {
     if (!signal.aborted) throw error;
     throw new InterruptedError(
-      `cancelled while node ${wanted.node.id} reloaded its config; pulumi up looks whether it did`,
+      `cancelled while node ${wanted.node.id} was reloading its config; the next pulumi up checks the result`,
     );
   });
   if (rejection !== undefined) throw new Error(rejection);
@@ -93,14 +93,14 @@ async function restore(job: ApplyContext, steps: readonly ReconcileStep[]): Prom
   await putFiles(job, observed.filesFound);
   if (observed.fileText === undefined) {
     await rm(inputs.configFile, { force: true });
-    return "Nothing was left behind but the logs and the data directory.";
+    return "Only the logs and the data directory were left behind.";
   }
   await writeFileAtomically(inputs.configFile, observed.fileText);
-  if (!steps.includes("restart") || observed.filed === undefined) return "The old config file was put back.";
+  if (!steps.includes("restart") || observed.filed === undefined) return "The previous config file was restored.";
   try {
     await start(job, observed.filed);
-    return "The node was started again with the old config.";
+    return "The node was restarted with the previous config.";
   } catch (error) {
-    return `The old config file was put back, but the node did not start with it either: ${(error as Error).message}`;
+    return `The previous config file was restored, but the node did not start with it either: ${(error as Error).message}`;
   }
 }

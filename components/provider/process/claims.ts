@@ -47,7 +47,7 @@ export function claimNode(
     if (shared === undefined) return [];
     const reason =
       `node ${mine.id} would share ${shared} with node ${other.id} of ${holder}. ` +
-      "If they are one node, remove one of the two components; else give one of the clusters another name and other ports";
+      "If both components describe the same node, remove one of them; otherwise, give one of the clusters a different name and different ports";
     return [{ property: "configFile", reason }];
   });
 }
@@ -79,8 +79,8 @@ export async function rejectNodeRunningElsewhere(
     const pids = (await findNodes(file)).map(({ pid }) => pid);
     const holder = (await readOwner(dirname(file)))?.urn ?? "another resource";
     const reason =
-      `node ${wanted.node.id} runs already for ${holder}, with ${file}. If the program has that resource too, remove one of the ` +
-      "two components, or give one of the clusters another name and other ports. Else bring its data along before pulumi up: " +
+      `node ${wanted.node.id} is already running for ${holder}, with ${file}. If the program still contains that resource, remove one of the ` +
+      "two components, or give one of the clusters a different name and different ports. Otherwise, move the node's data before you run pulumi up: " +
       [`kill ${pids.join(" ")}`, ...moveCommands(config, wanted)].join(" && ");
     return [{ property: "configFile", reason }];
   }

@@ -65,8 +65,8 @@ async function findPlacement(
     };
   }
   throw new Error(
-    `cluster ${cluster} has files in ${free.map(({ directory }) => directory).join(" and in ")}, and nothing says which are meant. ` +
-      "Move those away that aren't needed, then run pulumi up again",
+    `cluster ${cluster} has files in ${free.map(({ directory }) => directory).join(" and in ")}, and it is unclear which to use. ` +
+      "Move the directories that you do not need out of the way, then run pulumi up again",
   );
 }
 
@@ -168,7 +168,7 @@ export function clusterPlace(claims = new Claims()): Handler {
     diff(_context, _id, old, news) {
       const changes = diffInputs(old, parseInputs(news));
       const notes = changes.some(({ path }) => path === "stack")
-        ? ["its files and containers stay where they are"]
+        ? ["the cluster's files and containers are not moved"]
         : [];
       return Promise.resolve({ changes, notes });
     },
@@ -201,8 +201,8 @@ async function checkAccess(directory: string, existing = directory): Promise<Che
   } catch (error) {
     if ((error as NodeJS.ErrnoException).code === "ENOENT") return checkAccess(directory, dirname(existing));
     const reason =
-      `the cluster has its files in ${directory}, which this account may not write (${(error as Error).message}). ` +
-      "Run pulumi up as the account that they belong to";
+      `the cluster's files are in ${directory}, which this user cannot write to (${(error as Error).message}). ` +
+      "Run pulumi up as the user that owns them";
     return [{ property: "directory", reason }];
   }
 }

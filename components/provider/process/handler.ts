@@ -58,7 +58,10 @@ export function nodeProcess(): Handler {
       const inputs = parseInputs(news);
       const changes = diffInputs(old, inputs);
       if (inputs.configFile !== id) {
-        return { changes, notes: [`config file: moves from ${id} to ${inputs.configFile}, the node is replaced`] };
+        return {
+          changes,
+          notes: [`the config file moves from ${id} to ${inputs.configFile}, which replaces the node`],
+        };
       }
       changes.push(...listOnChange(news));
       const observed = await observe(inputs, old, probeTimeouts.preview);
@@ -121,7 +124,7 @@ export function nodeProcess(): Handler {
         const holder = (await readOwner(dirname(id)))?.urn;
         await log(
           "info",
-          `the node is left alone: it belongs to ${holder === urn ? "its replacement" : (holder ?? "another resource")} now`,
+          `the node was not stopped: it now belongs to ${holder === urn ? "the replacement resource" : (holder ?? "another resource")}`,
         );
         return;
       }
@@ -148,11 +151,11 @@ async function findDrift(
   { processes: [found] }: ProcessObservation,
 ): Promise<{ path: string; note: string } | undefined> {
   if (found !== undefined && found.pid !== old["pid"]) {
-    return { path: "pid", note: `the node runs as process ${found.pid}: it will be recorded` };
+    return { path: "pid", note: `the node is running as process ${found.pid}: the new PID will be recorded` };
   }
   if (await ownsDirectory(dirname(id), old["owner"])) return undefined;
   const holder = (await readOwner(dirname(id)))?.urn ?? "another resource";
-  return { path: "owner", note: `the node was taken over by ${holder}: it will be taken back` };
+  return { path: "owner", note: `the node was adopted by ${holder}: this resource will adopt it again` };
 }
 
 async function read({ log }: Context, id: string, old: Properties): Promise<ReadResult | undefined> {
@@ -161,7 +164,10 @@ async function read({ log }: Context, id: string, old: Properties): Promise<Read
   const config = observed.filed ?? recorded;
   if (config === undefined || (observed.process === "gone" && observed.fileText === undefined)) return undefined;
   if (observed.filed === undefined) {
-    await log("warning", `${id} holds no valid config; the recorded one is kept until the next update writes it again`);
+    await log(
+      "warning",
+      `${id} does not contain a valid config; the recorded config is kept until the next update rewrites the file`,
+    );
   }
   const inputs = parseInputs({ ...old, configFile: id, ...toConfigParts(config) });
   const version = old["runtimeVersion"];
@@ -247,8 +253,8 @@ async function removeData(directory: string, configFile: string): Promise<void> 
   };
   if (directory.split("/").filter((part) => part !== "").length < 2 || contains(homedir()) || contains(process.cwd())) {
     throw new Error(
-      `storage.data_dir: ${directory} is not removed, it holds more than the data of a node. ` +
-        "Remove the data yourself and set keep_data of the target to true.",
+      `storage.data_dir: ${directory} was not deleted because it contains more than a node's data. ` +
+        "Delete the data yourself and set the target's keep_data to true.",
     );
   }
   await rm(directory, { recursive: true, force: true });

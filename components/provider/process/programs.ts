@@ -95,7 +95,7 @@ async function resolveEtcd(dataDirectory: string, { etcd }: Providers): Promise<
 function cancelled(signal: AbortSignal): Promise<never> {
   return new Promise((_resolve, reject) => {
     signal.addEventListener("abort", () => {
-      reject(new Error("cancelled before the node was started; pulumi up goes on from here"));
+      reject(new Error("cancelled before the node was started; run pulumi up to continue"));
     });
   });
 }
@@ -124,8 +124,8 @@ export function locateRuntime(given: string | undefined): Runtime {
     if (manifest !== undefined) return readRuntime(manifest);
   }
   throw new Error(
-    `the node program is missing: ${packageName} was not found from ${searchRoots.join(" or ")}. ` +
-      `Fix: npm install ${packageName}, or set \`runtime\` to the directory of the package.`,
+    `the node runtime is missing: ${packageName} could not be resolved from ${searchRoots.join(" or ")}. ` +
+      `Fix: npm install ${packageName}, or set \`runtime\` to the package's directory.`,
   );
 }
 
@@ -147,10 +147,12 @@ function readRuntime(manifest: string): Runtime {
   try {
     content = JSON.parse(readFileSync(manifest, "utf8")) as typeof content;
   } catch (error) {
-    throw new Error(`runtime: no node program in ${dirname(manifest)}: ${(error as Error).message}`, { cause: error });
+    throw new Error(`runtime: no node runtime found in ${dirname(manifest)}: ${(error as Error).message}`, {
+      cause: error,
+    });
   }
   const entry = content.bin?.["quorumkit-node"];
-  if (entry === undefined) throw new Error(`runtime: ${manifest} names no program quorumkit-node`);
+  if (entry === undefined) throw new Error(`runtime: ${manifest} has no bin entry for quorumkit-node`);
   return {
     node: process.execPath,
     directory: dirname(manifest),

@@ -44,14 +44,14 @@ export async function requireQuorumWithout(
     .filter(({ answer }) => answer?.ready !== true)
     .map(({ id, answer }) => `${id} ${describeNotReady(answer)}`);
   throw new Error(
-    `${config.node.id} is not restarted: without it ${ready} of ${others.length + 1} members would be left, and a quorum is ${needed}. ` +
+    `cannot restart ${config.node.id}: ${ready} of ${others.length + 1} members would be ready, but a quorum needs ${needed}. ` +
       `Not ready: ${missing.join("; ")}. Nothing was changed. ` +
-      "Fix: set the changed options back and run pulumi up, which starts members that are down; then change them again.",
+      "Fix: revert the changed options and run pulumi up to start the members that are down, then apply the change again.",
   );
 }
 
 function describeNotReady(response: ReadyResponse | undefined): string {
-  return response === undefined ? "(does not answer)" : `(${response.reasons.join("; ")})`;
+  return response === undefined ? "(does not respond)" : `(${response.reasons.join("; ")})`;
 }
 
 /**

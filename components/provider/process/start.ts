@@ -76,12 +76,12 @@ export async function startNode(start: StartRequest): Promise<ProcessIdentity> {
   });
   const identity = child.pid === undefined ? undefined : await identify(child.pid);
   const problem = await waitForStart(ended, { config, timeout, enough, signal }).catch(
-    (error: unknown) => `was given up: ${String(error)}`,
+    (error: unknown) => `did not finish starting: ${String(error)}`,
   );
   if (signal.aborted && goesOn && identity !== undefined && (await isRunning(identity))) {
     child.unref();
     throw new InterruptedError(
-      `cancelled while node ${config.node.id} was starting: it goes on as process ${identity.pid}, and pulumi up waits for it. Its log: ${files.logFile}`,
+      `cancelled while node ${config.node.id} was starting: it keeps running as process ${identity.pid}, and the next pulumi up waits for it. Log file: ${files.logFile}`,
     );
   }
   if (problem === undefined && identity !== undefined) {
@@ -91,7 +91,7 @@ export async function startNode(start: StartRequest): Promise<ProcessIdentity> {
   if (identity !== undefined) await stopNode(identity, 5_000);
   const stderr = (await readIfExists(files.errorFile))?.trim();
   throw new Error(
-    [`node ${config.node.id} ${problem ?? "ended at once"}.`, stderr, `Its log: ${files.logFile}`]
+    [`node ${config.node.id} ${problem ?? "exited immediately"}.`, stderr, `Log file: ${files.logFile}`]
       .filter((line) => line !== undefined && line !== "")
       .join("\n"),
   );
@@ -103,7 +103,7 @@ export async function stopNode(identity: ProcessIdentity, timeout: number): Prom
   if (await waitForExit(identity, timeout)) return "stopped";
   await signalProcess(identity, "SIGKILL");
   if (!(await waitForExit(identity, 10_000))) {
-    throw new Error(`process ${identity.pid} did not end after SIGKILL; is its disk stuck?`);
+    throw new Error(`process ${identity.pid} did not exit after SIGKILL; it may be blocked on disk I/O`);
   }
   return "killed";
 }
@@ -161,7 +161,7 @@ async function waitForStart(
     AbortSignal.any([signal, finished.signal]),
   );
   const outcome = await Promise.race([
-    ended.then((reason) => `ended before it was ready (${reason})`),
+    ended.then((reason) => `exited before it was ready (${reason})`),
     waiting.then(({ done, seen }) => (done ? undefined : describeWait(seen, config, timeout))),
   ]);
   finished.abort();
@@ -170,9 +170,9 @@ async function waitForStart(
 }
 
 function describeWait(response: ReadyResponse | undefined, config: NodeConfig, timeout: number): string {
-  const limit = `was not ready within ${timeout / 1000} s (start_timeout of the target)`;
-  if (response === undefined) return `${limit}: ${apiAddress(config)} does not answer`;
+  const limit = `was not ready within ${timeout / 1000} s (the target's start_timeout)`;
+  if (response === undefined) return `${limit}: ${apiAddress(config)} does not respond`;
   if (response.nodeId !== config.node.id) return `${limit}: ${apiAddress(config)} is node ${response.nodeId}`;
   if (!response.ready) return `${limit}: ${response.reasons.join("; ")}`;
-  return `${limit}: it runs another config than the one in its file; does an environment variable override it?`;
+  return `${limit}: its running config differs from its config file; check whether an environment variable overrides an option`;
 }

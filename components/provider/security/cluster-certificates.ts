@@ -26,7 +26,7 @@ const inputSchema = z.object({
       z.object({ id: z.string().min(1).max(63), hosts: z.array(host).min(1), use: z.literal("server").optional() }),
     )
     .min(1)
-    .refine((nodes) => new Set(nodes.map(({ id }) => id)).size === nodes.length, "must have ids that differ"),
+    .refine((nodes) => new Set(nodes.map(({ id }) => id)).size === nodes.length, "must have unique ids"),
   /** The validity of a certificate. A change applies to the next certificate issued. */
   validity: durationInput
     .refine((text) => {
@@ -74,10 +74,11 @@ export function clusterCertificates(now: () => number): Handler {
       const inputs = parseInputs(news);
       const changes = diffInputs(old, inputs);
       if (changes.some(({ kind }) => kind === "replace")) {
-        return Promise.resolve({ changes, notes: ["makes another authority: every node needs its new certificate"] });
+        return Promise.resolve({ changes, notes: ["creates a new CA: every node needs a new certificate"] });
       }
       if (needsNewCa(old, inputs)) {
-        const note = "makes another authority: nodes take it over while they serve, and drop the old one last";
+        const note =
+          "rotates the CA: the nodes keep serving while they switch to the new CA, and then stop trusting the old one";
         return Promise.resolve({ changes, notes: [note] });
       }
       const outputs = readOutputs(old);
@@ -152,15 +153,16 @@ function describePlan({ renewAuthority, issue, drop }: IssuancePlan, { caCertifi
   const why = {
     new: () => "",
     hosts: () => ", whose addresses have changed",
-    renewal: (id: string) => `: the one it has ends on ${issued[id]?.ends.slice(0, 10) ?? "an unknown day"}`,
+    renewal: (id: string) =>
+      `: its current certificate expires on ${issued[id]?.ends.slice(0, 10) ?? "an unknown date"}`,
   };
   const end = new Date(getExpiry(caCertificate)).toISOString().slice(0, 10);
   return [
     ...(renewAuthority
-      ? [`renews the authority, which ends on ${end}: it keeps its key, all certificates stay good`]
+      ? [`renews the CA certificate, which expires on ${end}: the CA keeps its key, so all certificates stay valid`]
       : []),
     ...issue.map(({ node, cause }) => `issues a certificate for ${node.id}${why[cause](node.id)}`),
-    ...drop.map((id) => `drops the certificate of ${id}`),
+    ...drop.map((id) => `removes the certificate of ${id}`),
   ];
 }
 

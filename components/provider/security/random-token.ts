@@ -65,9 +65,9 @@ export const randomToken: Handler = {
 };
 
 function describeTokenChange(old: Properties, inputs: z.output<typeof inputSchema>, replaced: boolean): string[] {
-  const suffix = "another token: everything that shares it has to be told";
-  if (inputs.given !== undefined) return inputs.given === old["token"] ? [] : [`takes ${suffix}`];
-  return replaced || isNextGeneration(old, inputs) ? [`draws ${suffix}`] : [];
+  const suffix = "a new token: everything that uses the old one must be updated";
+  if (inputs.given !== undefined) return inputs.given === old["token"] ? [] : [`sets ${suffix}`];
+  return replaced || isNextGeneration(old, inputs) ? [`generates ${suffix}`] : [];
 }
 
 /** Generates letters and digits without bias. */

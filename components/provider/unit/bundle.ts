@@ -105,7 +105,7 @@ function locatePackage(from: string, name: string): string {
       // Not found here; try the next directory up.
     }
   }
-  throw new Error(`the node program can't be bundled: its dependency ${name} is not installed. Fix: npm install`);
+  throw new Error(`cannot bundle the node runtime: its dependency ${name} is not installed. Fix: npm install`);
 }
 
 function unscoped(name: string): string {

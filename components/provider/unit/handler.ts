@@ -62,7 +62,7 @@ export function nodeUnit(): Handler {
         const { decision, observed, remote } = await observeAndPlan(inputs, old, bundle);
         const notes = describeReconcilePlan(decision, observed);
         const owned = isOwnedBy(remote.ownerText, old["owner"]);
-        if (!owned) notes.push(`the node was taken over by ${getOwnerUrn(remote)}: it will be taken back`);
+        if (!owned) notes.push(`the node was adopted by ${getOwnerUrn(remote)}: this resource will adopt it again`);
         if (changes.length === 0 && (decision.steps.length > 0 || !owned)) {
           changes.push({ path: owned ? getOutdatedOutput(decision) : "owner", kind: "update", input: false });
         }
@@ -88,7 +88,7 @@ export function nodeUnit(): Handler {
       const [host = "", unit = ""] = id.split("/");
       const nodeId = /^quorumkit-(.*)\.service$/.exec(unit)?.[1];
       if (nodeId === undefined)
-        throw new Error(`import id must be HOST/quorumkit-NODE.service, got ${JSON.stringify(id)}`);
+        throw new Error(`the import ID must be HOST/quorumkit-NODE.service, got ${JSON.stringify(id)}`);
       const base = readInputs(nodeUnitInputs.omit({ config: true, secretConfig: true }), { ...old, host });
       const places = getUnitPaths(base, nodeId, toText(old["runtimeChecksum"]));
       const remote = await inspectUnit(getSshTarget(base), places);
@@ -112,7 +112,7 @@ export function nodeUnit(): Handler {
       const places = getUnitPaths(inputs, config.node.id, toText(old["runtimeChecksum"]));
       const remote = await inspectUnit(getSshTarget(inputs), places);
       if (!isOwnedBy(remote.ownerText, old["owner"])) {
-        await log("info", `the node is left alone: it belongs to ${getOwnerUrn(remote)} now`);
+        await log("info", `the node was not stopped: it now belongs to ${getOwnerUrn(remote)}`);
         return;
       }
       await removeUnit(inputs, places, getSshTarget(inputs), inputs.keepData ? undefined : config.storage.dataDir);
@@ -134,7 +134,7 @@ function getOwnerUrn({ ownerText }: RemoteState): string {
 function rejectDuplicateNode(claims: Claims, urn: string, news: Properties): CheckFailure[] {
   const { host } = news;
   if (typeof host !== "string" || !hasConfig(news)) return [];
-  const reason = claims.claimOrExplain(`node ${getNodeConfig(news).node.id} of ${host}`, urn);
+  const reason = claims.claimOrExplain(`node ${getNodeConfig(news).node.id} on ${host}`, urn);
   return reason === undefined ? [] : [{ property: "host", reason }];
 }
 
@@ -146,9 +146,9 @@ function rejectHostChange(urn: string, olds: Properties | undefined, news: Prope
   if (before === after || olds?.["keepData"] === false) return [];
   const { dataDir } = recorded.storage;
   const reason =
-    `host can't change from ${before} to ${after} in place: the data of ${recorded.node.id} are in ${dataDir} of ${before}. ` +
-    `Set it back, or: 1. pulumi destroy (keeps the data); 2. copy ${dataDir} to ${after}; 3. pulumi up. ` +
-    `If both are names of one machine, or to start empty on ${after}: pulumi up --replace ${shellQuote(urn)}`;
+    `host cannot change from ${before} to ${after} in place: the data of ${recorded.node.id} is in ${dataDir} on ${before}. ` +
+    `Revert the change, or: 1. pulumi destroy (keeps the data); 2. copy ${dataDir} to ${after}; 3. pulumi up. ` +
+    `If both names refer to the same host, or to start without data on ${after}, run pulumi up --replace ${shellQuote(urn)}`;
   return [{ property: "host", reason }];
 }
 
@@ -208,8 +208,8 @@ async function reconcileUnit({ urn, signal }: Context, inputs: NodeUnitInputs, o
       }
     } catch (error) {
       if (signal.aborted && remote.active) {
-        const reason = `cancelled while node ${wanted.node.id} on ${inputs.host} took its new config over`;
-        throw new Error(`${reason}: it goes on, and pulumi up waits for it`, { cause: error });
+        const reason = `cancelled while node ${wanted.node.id} on ${inputs.host} was applying its new config`;
+        throw new Error(`${reason}: the node continues, and the next pulumi up waits for it`, { cause: error });
       }
       if (remote.configText !== undefined && remote.unitText !== undefined) {
         await write(remote.configText);
@@ -219,7 +219,7 @@ async function reconcileUnit({ urn, signal }: Context, inputs: NodeUnitInputs, o
           `restoring ${places.unit}`,
           `systemctl daemon-reload\nsystemctl restart ${shellQuote(places.unit)}`,
         );
-        throw new Error(`${(error as Error).message}\nThe old config and unit were put back and started.`, {
+        throw new Error(`${(error as Error).message}\nThe previous config and unit were restored and started.`, {
           cause: error,
         });
       }
@@ -264,13 +264,13 @@ async function startUnit(
     signal,
   );
   if (isReady(answer, wanted)) return;
-  const reasons = answer === undefined ? "it does not answer" : answer.reasons.join("; ");
+  const reasons = answer === undefined ? "it does not respond" : answer.reasons.join("; ");
   const reason = unitState.failed
     ? "has failed"
     : `was not ready within ${limit / 1000} s (target.single_node.start_timeout): ${reasons}`;
   throw new Error(
     `node ${wanted.node.id} on ${inputs.host} ${reason}\n` +
-      `The last it said:\n${await readJournal(target, places.unit)}`,
+      `Last log lines:\n${await readJournal(target, places.unit)}`,
   );
 }
 

@@ -21,7 +21,7 @@ export const nodeUnitInputs = z.object({
   files: filesInput(["node.yaml"]),
   serviceUser: z
     .string()
-    .regex(/^[a-z_][a-z0-9_-]{0,31}$/, "must be an account name")
+    .regex(/^[a-z_][a-z0-9_-]{0,31}$/, "must be a valid user name")
     .default("quorumkit"),
   installDirectory: absolutePathInput.default("/opt/quorumkit"),
   /** The path of Node.js on the host. If unset, the binary that runs Pulumi is copied there. */

@@ -26,7 +26,7 @@ export async function inspectUnit(target: SshTarget, unitPaths: UnitPaths): Prom
     `if [ -f ${shellQuote(path)} ]; then base64 -w0 ${shellQuote(path)}; else printf -- -; fi; echo`;
   const files = [unitFile, configFile, ownerFile].map(show);
   const script = [`systemctl is-active ${shellQuote(unit)} || true`, ...files].join("\n");
-  const [active, ...texts] = (await runRemoteOrThrow(target, `looking at ${unit}`, script)).split("\n");
+  const [active, ...texts] = (await runRemoteOrThrow(target, `inspecting ${unit}`, script)).split("\n");
   const decode = (text: string | undefined) =>
     text === undefined || text === "-" ? undefined : Buffer.from(text, "base64").toString();
   const [unitText, configText, ownerText] = texts.map(decode);
@@ -167,13 +167,13 @@ async function sendFile(target: SshTarget, local: string, remote: string): Promi
   const path = shellQuote(remote);
   const existing = await runRemote(target, `sha256sum 2>/dev/null < ${path} || true`);
   if (existing.stdout.startsWith(expectedChecksum)) return;
-  const advice = `The Node.js of this machine (${type()} ${machine()}) doesn't run there. Fix: install Node.js 24 on the host, and name it in target.single_node.systemd.node_binary`;
+  const advice = `The local Node.js binary (${type()} ${machine()}) does not run on the remote host. Fix: install Node.js 24 there, and set target.single_node.systemd.node_binary to its path`;
   const script = [
     `cat > ${path}.new; printf '%s\\n' ${shellQuote(`${expectedChecksum}  ${remote}.new`)} | sha256sum -c --quiet -; chmod 0755 ${path}.new`,
     `${path}.new --version >/dev/null || { rm -f ${path}.new; echo ${shellQuote(advice)} >&2; exit 1; }`,
     `mv -f ${path}.new ${path}`,
   ].join("\n");
-  await runRemoteOrThrow(target, `sending Node.js to ${remote}`, script, createReadStream(local));
+  await runRemoteOrThrow(target, `uploading Node.js to ${remote}`, script, createReadStream(local));
 }
 
 async function sendBundle(target: SshTarget, bundle: Bundle, remote: string): Promise<void> {
@@ -186,7 +186,7 @@ async function sendBundle(target: SshTarget, bundle: Bundle, remote: string): Pr
     env: { ...process.env, COPYFILE_DISABLE: "1" },
   });
   const script = `rm -rf ${path}.new; mkdir ${path}.new; tar -C ${path}.new --no-same-owner -xzf -; chmod -R a+rX ${path}.new; mv ${path}.new ${path}`;
-  await runRemoteOrThrow(target, `sending the node program to ${remote}`, script, tar.stdout);
+  await runRemoteOrThrow(target, `uploading the node runtime to ${remote}`, script, tar.stdout);
 }
 
 async function checksumFile(path: string): Promise<string> {

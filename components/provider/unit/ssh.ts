@@ -102,17 +102,17 @@ export async function runRemoteOrThrow(
 
 function suggestFix(code: number, stderr: string): string {
   if (/host key verification failed/i.test(stderr)) {
-    return "\nFix: check the host's key and add it to the known hosts (target.single_node.systemd.known_hosts_file).";
+    return "\nFix: verify the host key and add it to the known hosts file (target.single_node.systemd.known_hosts_file).";
   }
   if (/permission denied/i.test(stderr) && code === 255) {
-    return "\nFix: set target.single_node.systemd.ssh_user and identity_file to an account and key that the host accepts.";
+    return "\nFix: set target.single_node.systemd.ssh_user and identity_file to a user and key that the host accepts.";
   }
   if (
     code === 255 &&
     /connection (?:refused|timed out|closed|reset)|no route to host|could not resolve/i.test(stderr)
   ) {
-    return "\nFix: check that the host is up, and that target.single_node.systemd.host and ssh_port are those of its ssh server.";
+    return "\nFix: check that the host is up, and that target.single_node.systemd.host and ssh_port point to its SSH server.";
   }
-  if (/sudo:/.test(stderr)) return "\nFix: use root, or let the account use sudo without a password.";
+  if (/sudo:/.test(stderr)) return "\nFix: connect as root, or give the user passwordless sudo.";
   return "";
 }

@@ -102,7 +102,7 @@ export function resolveContents(
     files.map(({ name, content }) => {
       if ("text" in content) return [name, content.text];
       if (!(content.from in provided)) {
-        throw new Error(`file ${name} of service ${service} is from what nobody provides`);
+        throw new Error(`file ${name} of service ${service} refers to a value that no resource provides`);
       }
       // Undefined only with test mocks that generate no values.
       return [name, provided[content.from] as string];

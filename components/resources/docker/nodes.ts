@@ -76,7 +76,7 @@ export interface NodesChildren {
 export function createNodes(context: NodesContext): NodesChildren {
   const { name, component, host, nodes, cluster, joinToken, dependsOn = [] } = context;
   const [first] = nodes;
-  if (first === undefined) throw new Error("a cluster has at least one node");
+  if (first === undefined) throw new Error("a cluster must have at least one node");
   const image = createImage(context, "node", first.service);
   const prepared = nodes.map((node) => prepareNode(context, node, image));
   const leaderArgs: LeaderLastArgs = {

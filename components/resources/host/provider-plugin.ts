@@ -82,8 +82,8 @@ function isProviderAvailable(project: Project | undefined): boolean {
 function describeInstallFailure(home: string, reason: string, project: Project | undefined): string {
   const path = relative(project?.directory ?? process.cwd(), dirname(provider));
   return (
-    `Pulumi does not find the provider of quorumkit: ${join(home, "plugins")} can't be written (${reason}). ` +
-    `Fix: let PULUMI_HOME name a folder that can, or add this line to Pulumi.yaml: ` +
+    `Pulumi cannot find the quorumkit provider: ${join(home, "plugins")} is not writable (${reason}). ` +
+    `Fix: set PULUMI_HOME to a writable directory, or add this line to Pulumi.yaml: ` +
     `plugins: { providers: [{ name: quorumkit, path: ${path} }] }`
   );
 }

@@ -24,7 +24,7 @@ const systemCaBundle = "/etc/ssl/certs/ca-certificates.crt";
 export function tlsLines({ loadBalancer, security }: Pick<ClusterSpec, "loadBalancer" | "security">): string[] {
   const { certFile, keyFile, caFile, verifyPeer, minVersion } = loadBalancer.tls;
   if (certFile === undefined || keyFile === undefined) {
-    throw new Error("load_balancer.tls: HTTPS needs cert_file and key_file");
+    throw new Error("load_balancer.tls: HTTPS requires cert_file and key_file");
   }
   // OpenSSL configures TLS 1.3 ciphers in a separate list.
   const tls13Ciphers = security.tls.ciphers.filter((name) => name.startsWith("TLS_"));

@@ -12,7 +12,9 @@ export function block(head: string, lines: readonly string[]): string[] {
  */
 export function quotePath(option: string, path: string): string {
   if (/[$\p{Cc}]/u.test(path)) {
-    throw new Error(`${option}: nginx can't use the path ${JSON.stringify(path)}; rename it without $ and line breaks`);
+    throw new Error(
+      `${option}: nginx cannot use the path ${JSON.stringify(path)}; choose a path without $ or line breaks`,
+    );
   }
   return `"${path.replace(/[\\"]/g, "\\$&")}"`;
 }

@@ -15,25 +15,25 @@ function checkConfig(config: PrometheusConfig): void {
     ...durationProblems("evaluationInterval", config.evaluationInterval),
     ...(config.alertmanagers ?? []).flatMap((address, index) => addressProblems(`alertmanagers[${index}]`, address)),
     ...(config.ruleFiles ?? []).flatMap((path, index) => {
-      const expected = "a path with a * in its last part only, for example /etc/prometheus/rules/*.yaml";
+      const expected = "a path with * only in its last segment, for example /etc/prometheus/rules/*.yaml";
       return ruleFilePattern.test(path) ? [] : [problem(`ruleFiles[${index}]`, expected, path)];
     }),
     ...labelProblems("externalLabels", config.externalLabels),
     // Prometheus 3 expands environment variables in external labels.
     ...Object.entries(config.externalLabels ?? {}).flatMap(([name, value]) =>
-      value.includes("$") ? [problem(`externalLabels.${name}`, "a text without $", value)] : [],
+      value.includes("$") ? [problem(`externalLabels.${name}`, "a string without $", value)] : [],
     ),
     ...config.jobs.flatMap((job, index) => jobProblems(config, job, index)),
   ];
-  if (problems.length > 0) throw new RangeError(`the config of Prometheus is wrong:\n  ${problems.join("\n  ")}`);
+  if (problems.length > 0) throw new RangeError(`the Prometheus config is invalid:\n  ${problems.join("\n  ")}`);
 }
 
 function jobProblems(config: PrometheusConfig, job: ScrapeJob, index: number): string[] {
   const at = `jobs[${index}]`;
   const first = config.jobs.findIndex(({ name }) => name === job.name);
   return [
-    ...(job.name === "" ? [problem(`${at}.name`, "a name", job.name)] : []),
-    ...(first < index ? [problem(`${at}.name`, `another name than that of jobs[${first}]`, job.name)] : []),
+    ...(job.name === "" ? [problem(`${at}.name`, "a non-empty name", job.name)] : []),
+    ...(first < index ? [problem(`${at}.name`, `different from the name of jobs[${first}]`, job.name)] : []),
     ...durationProblems(`${at}.interval`, job.interval),
     ...durationProblems(`${at}.timeout`, job.timeout),
     ...timeoutProblems(`${at}.timeout`, job.timeout, job.interval ?? config.scrapeInterval),
@@ -52,10 +52,10 @@ function targetProblems(at: string, { address, labels }: ScrapeTarget): string[]
 function tlsProblems(at: string, { scheme, tls }: ScrapeJob): string[] {
   if (tls === undefined) return [];
   return [
-    ...(scheme === "https" ? [] : [problem(`${at}.scheme`, "https, since it has tls", scheme)]),
+    ...(scheme === "https" ? [] : [problem(`${at}.scheme`, "https if tls is set", scheme)]),
     ...((tls.certFile === undefined) === (tls.keyFile === undefined)
       ? []
-      : [`${at}.tls must have both or neither of certFile and keyFile`]),
+      : [`${at}.tls must set both certFile and keyFile, or neither`]),
   ];
 }
 
@@ -69,7 +69,9 @@ function labelProblems(at: string, labels: Readonly<Record<string, string>> = {}
   return Object.keys(labels).flatMap((name) =>
     labelPattern.test(name) && !name.startsWith("__")
       ? []
-      : [`${at} must have names of letters, digits and _ that don't begin with a digit or __, got ${show(name)}`],
+      : [
+          `${at} must have label names of letters, digits and _ that do not begin with a digit or __, got ${show(name)}`,
+        ],
   );
 }
 
@@ -81,7 +83,7 @@ function durationProblems(at: string, text: string | undefined): string[] {
 function timeoutProblems(at: string, timeout: string | undefined, interval: string): string[] {
   const [max, requested] = [milliseconds(interval), timeout === undefined ? undefined : milliseconds(timeout)];
   if (max === undefined || requested === undefined || requested <= max) return [];
-  return [problem(at, `at most the interval, ${interval}`, timeout)];
+  return [problem(at, `at most the scrape interval (${interval})`, timeout)];
 }
 
 function milliseconds(text: string): number | undefined {

@@ -191,14 +191,14 @@ function getNodeArgs(
 
 function getService({ services }: ComposePlan, name: string): PlannedService {
   const service = services.services.find((each) => each.name === name);
-  if (service === undefined) throw new Error(`a plan without ${name}`);
+  if (service === undefined) throw new Error(`the plan has no service ${name}`);
   return service;
 }
 
 function getNode({ plan: { nodes } }: ComposePlan, id: string): { node: PlannedNode; position: number } {
   const position = nodes.findIndex((each) => each.id === id);
   const node = nodes[position];
-  if (node === undefined) throw new Error(`a plan without node ${id}`);
+  if (node === undefined) throw new Error(`the plan has no node ${id}`);
   return { node, position };
 }
 

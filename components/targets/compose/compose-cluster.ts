@@ -81,7 +81,9 @@ export class ComposeCluster extends ClusterComponent {
     const { known, plan } = planArgs(this, subject, cluster, planCompose);
     const structure = planStructure(cluster);
     if (structure === undefined) {
-      throw new Error("the args that decide what exists can't be read by themselves: give all of them as plain values");
+      throw new Error(
+        "the arguments that determine which resources are created cannot be evaluated on their own: pass all of them as plain values",
+      );
     }
 
     this.nodes = createChildren({

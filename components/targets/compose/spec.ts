@@ -82,7 +82,7 @@ function pageProblems(spec: ClusterSpec): Problem[] {
   const address = pagesAddress(spec);
   if (isLoopback(address)) return [];
   if (spec.loadBalancer.enabled) return pageUserProblems(spec);
-  const want = "a loopback address where load_balancer.enabled is false";
+  const want = "a loopback address if load_balancer.enabled is false";
   return [mustBe("pages-need-the-load-balancer", "target.compose.pages_address", address, want)];
 }
 
@@ -92,7 +92,7 @@ function pageUserProblems({ observability }: ClusterSpec): Problem[] {
   if (!/^#|[:\p{Cc}]/u.test(got)) return [];
   const path = "observability.grafana.admin_user";
   const want = "a name without a colon, a line break or a leading #, for example admin";
-  const message = `${path} opens the pages through the load balancer, which can't ask for ${show(got)}`;
+  const message = `${path} is the basic auth user for the web UIs behind the load balancer, and ${show(got)} is not valid there`;
   return [{ severity: "error", path, message, got, want, rule: "pages-need-a-plain-user" }];
 }
 
@@ -100,7 +100,7 @@ function pageUserProblems({ observability }: ClusterSpec): Problem[] {
 function pathProblems(spec: ClusterSpec): Problem[] {
   return listPaths(clusterSpecSchema, spec, "writes").flatMap(({ option: path, path: got }): Problem[] => {
     if (got.startsWith(`${dataDirectory}/`)) return [];
-    const want = `a path below ${dataDirectory}, where a container has its volume, or no value`;
+    const want = `a path under ${dataDirectory} (the container's volume), or no value`;
     // Nodes still run without the recovery data.
     const severity = path === "recovery.dir" ? "warning" : "error";
     return [{ ...mustBe("compose-writes-to-its-volume", path, got, want), severity }];
@@ -116,8 +116,8 @@ export function findPortConflicts(services: readonly PlannedService[]): Problem[
     const earlier = all.slice(0, index).find((other) => portsConflict(other, later));
     if (earlier === undefined) return [];
     const { option, service, port } = later;
-    const message = `${option} gives ${service} port ${port} of the host, which ${earlier.option} gives to ${earlier.service}`;
-    const want = `another port than the ${port} of ${earlier.option}`;
+    const message = `${option} publishes ${service} on host port ${port}, which ${earlier.option} already uses for ${earlier.service}`;
+    const want = `a port that differs from ${earlier.option} (${port})`;
     return [{ severity: "error", path: option, message, got: port, want, rule: "published-ports-differ" }];
   });
 }

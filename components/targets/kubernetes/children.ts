@@ -126,7 +126,7 @@ export function createChildren(context: KubernetesContext): Children {
 }
 
 function required<Value>(value: Value | undefined, what: string): Value {
-  if (value === undefined) throw new Error(`a plan without ${what}`);
+  if (value === undefined) throw new Error(`the plan is missing ${what}`);
   return value;
 }
 
@@ -214,7 +214,7 @@ function createPart(
           admissions[id] === undefined ? undefined : JSON.stringify({ admitted_at: admissions[id] }),
         );
       default:
-        throw new Error(`nothing is known as ${wanted}`);
+        throw new Error(`unknown value ${wanted}`);
     }
   };
   const storage = pulumi.output(getMemberArgs(plan)).apply(({ connection, namespace, nodes }) => ({

@@ -50,8 +50,8 @@ export async function discoverOrPreviewUnseen(connection: KubernetesConnection):
     const { message } = error as Error;
     // After a timeout, the Kubernetes provider would hang too, and an update would be slow to report the cause.
     if (!pulumi.runtime.isDryRun() || error instanceof DiscoveryTimeoutError) throw new pulumi.RunError(message);
-    const what = "its version, storage classes, operators and what runs there";
-    void pulumi.log.warn(`${offlinePreviewPrefix} ${what}. An update needs it: ${message}`);
+    const what = "its version, storage classes, operators and running workloads are unknown";
+    void pulumi.log.warn(`${offlinePreviewPrefix} ${what}. An update requires access to it: ${message}`);
     return { args: {}, options: { transformations: [skipPreflight] } };
   }
 }
@@ -74,8 +74,8 @@ async function queryCluster(connection: KubernetesConnection): Promise<Discovere
   } catch (error) {
     if (!timeout.aborted) throw error;
     throw new DiscoveryTimeoutError(
-      `target.kubernetes.context: the Kubernetes cluster of the context ${kubernetes.context} did not answer within ${timeoutMs / 1_000} s. ` +
-        "Fix: start it, or set target.kubernetes.context to another",
+      `target.kubernetes.context: the Kubernetes cluster of the context ${kubernetes.context} did not respond within ${timeoutMs / 1_000} s. ` +
+        "Fix: start it, or set target.kubernetes.context to a different context",
       { cause: error },
     );
   }
@@ -85,7 +85,7 @@ async function queryCluster(connection: KubernetesConnection): Promise<Discovere
 function requireZstandard(): void {
   if ("createZstdDecompress" in zlib) return;
   throw new Error(
-    `discoverKubernetes needs Node.js 24, and this program runs on ${process.versions.node}. Fix: install Node.js 24, or ` +
+    `discoverKubernetes requires Node.js 24, but this program runs on ${process.versions.node}. Fix: install Node.js 24, or ` +
       "npm install --save-dev node@24 and run npx quorumkit start, which uses it",
   );
 }

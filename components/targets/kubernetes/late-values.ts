@@ -74,8 +74,8 @@ export function requireSameShape(shape: KubernetesPlan, plan: KubernetesPlan, ou
   const differing = [...before.filter((key) => !after.includes(key)), ...after.filter((key) => !before.includes(key))];
   if (differing.length === 0) return;
   throw new Error(
-    `${outputs.join(", ")} decide what exists (${differing.join(", ")}), so they must be known beforehand, got Outputs: ` +
-      "give plain values",
+    `${outputs.join(", ")} must be known in advance to determine which resources are created (${differing.join(", ")}), got Outputs: ` +
+      "pass plain values",
   );
 }
 

@@ -126,7 +126,7 @@ export interface ConfigFiles {
 /** Splits the configs of the nodes of one role, which differ only in their per-node options. */
 export function splitConfigs(nodes: readonly PlannedNode[]): ConfigFiles {
   const [first] = nodes;
-  if (first === undefined) throw new Error("no node to split the config of");
+  if (first === undefined) throw new Error("cannot split the config of an empty list of nodes");
   const { cold, secret, credentials } = splitConfig(first);
   return { cold, secret, credentials, hot: Object.fromEntries(nodes.map((node) => [node.id, splitConfig(node).hot])) };
 }

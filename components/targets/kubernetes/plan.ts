@@ -110,7 +110,7 @@ function certificateProblems(spec: ClusterSpec, discovered: Discovered): Problem
   const { issuer, from } = spec.target.kubernetes.certificates;
   if (resolveCertificateSource(spec, discovered) !== "cert-manager" || issuer !== undefined) return [];
   const path = "target.kubernetes.certificates.issuer";
-  const message = `${path} is required where ${path.replace("issuer", "from")} is ${show(from)}`;
+  const message = `${path} is required if ${path.replace("issuer", "from")} is ${show(from)}`;
   return [{ severity: "error", path, message, want: "the name of an issuer", rule: "cert-manager-needs-an-issuer" }];
 }
 
@@ -180,7 +180,7 @@ export type OtherChild = (typeof otherChildren)[number];
  * so that the content cannot be brute-forced.
  */
 export function computeSecretName(plan: KubernetesPlan, key: string): string {
-  if (key === "") throw new Error("the name of a Secret needs a key");
+  if (key === "") throw new Error("a key is required to compute the Secret's name");
   const secret = plan.objects.find((object) => object.key === "secret");
   const content = canonicalJson(secret?.manifest["stringData"] ?? {});
   const digest = createHmac("sha256", key).update(content).digest("hex").slice(0, 10);
@@ -218,7 +218,7 @@ export function resolveObjects(plan: KubernetesPlan, texts: Readonly<Record<stri
     // Without Pulumi, no member has been removed, so there are no admissions.
     if (name.startsWith("admission/")) return undefined;
     const text = texts[name];
-    if (text === undefined) throw new Error(`nothing was made for ${name}`);
+    if (text === undefined) throw new Error(`no value was generated for ${name}`);
     return text;
   };
   return resolveManifests(plan.objects, resolveValue);

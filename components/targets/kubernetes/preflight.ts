@@ -155,7 +155,7 @@ function requiredObjects({ spec, certificates }: KubernetesPlan): RequiredObject
     const { issuer, issuerKind } = kubernetes.certificates;
     const other = issuerKind === "Issuer" ? "ClusterIssuer" : "Issuer";
     want(issuerKind, issuer, "certificates.issuer", {
-      remedy: `make it, set ${base}.certificates.issuer to one that is there, or issuer_kind to ${other}`,
+      remedy: `create it, set ${base}.certificates.issuer to an existing issuer, or set issuer_kind to ${other}`,
     });
   }
   const { kind, className, gateway, gatewayNamespace, tlsSecret } = kubernetes.ingress;
@@ -173,7 +173,7 @@ const crdsByKind: Readonly<Record<string, Omit<RequiredCrd, "version"> & { versi
     name: "certificates.cert-manager.io",
     option: "target.kubernetes.certificates.from",
     value: "cert-manager",
-    remedy: "install cert-manager, or set it to kit",
+    remedy: "install cert-manager, or set the option to kit",
   },
   ServiceMonitor: monitoringDefinition("servicemonitors"),
   PodMonitor: monitoringDefinition("podmonitors"),
@@ -182,21 +182,21 @@ const crdsByKind: Readonly<Record<string, Omit<RequiredCrd, "version"> & { versi
     name: "httproutes.gateway.networking.k8s.io",
     option: "target.kubernetes.ingress.kind",
     value: "http-route",
-    remedy: "install the Gateway API, or set it to ingress",
+    remedy: "install the Gateway API, or set the option to ingress",
   },
   VerticalPodAutoscaler: {
     name: "verticalpodautoscalers.autoscaling.k8s.io",
     option: "autoscaling.vertical.mode",
     value: "recommend",
-    remedy: "install the Vertical Pod Autoscaler, or set it to off",
+    remedy: "install the Vertical Pod Autoscaler, or set the option to off",
   },
   HorizontalPodAutoscaler: {
     name: "pods.metrics.k8s.io",
     version: "v1beta1",
     option: "autoscaling.enabled",
     value: "true",
-    remedy: "install metrics-server, or set it to false",
-    loss: "gateways aren't scaled by load",
+    remedy: "install metrics-server, or set the option to false",
+    loss: "gateways are not autoscaled",
   },
 };
 
@@ -205,7 +205,7 @@ function monitoringDefinition(plural: string) {
     name: `${plural}.monitoring.coreos.com`,
     option: "target.kubernetes.monitoring.by",
     value: "operator",
-    remedy: "install the Prometheus operator, or set it to bundled",
+    remedy: "install the Prometheus Operator, or set the option to bundled",
   };
 }
 

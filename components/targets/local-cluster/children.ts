@@ -115,7 +115,7 @@ const owned = ["configFile", "config", "secretConfig", "files"] as const;
 
 function nodeAt({ plan: { nodes } }: LocalClusterPlan, position: number): PlannedNode {
   const node = nodes[position];
-  if (node === undefined) throw new Error(`a plan without node ${position + 1}`);
+  if (node === undefined) throw new Error(`the plan has no node ${position + 1}`);
   return node;
 }
 

@@ -48,7 +48,7 @@ export interface LocalClusterPlan {
 
 const unshared: DirectoryConstraint = {
   allows: (_path, { members }) => members < 2,
-  reason: "the nodes of this host would share it",
+  reason: "all nodes on this host would share it",
   want: "no value, or members: 1",
 };
 
@@ -102,7 +102,7 @@ function sharedPathProblems(spec: ClusterSpec): Problem[] {
   return shared.map(({ option, path }) => ({
     severity: "error",
     path: option,
-    message: `${option} is one place, and ${spec.members} nodes of this machine would share it`,
+    message: `${option} is a single path, which all ${spec.members} nodes on this host would share`,
     got: path,
     want: "no value, or members: 1",
     rule: "local-cluster-shares-no-file",
@@ -135,8 +135,8 @@ function collisionProblem(earlier: Listener, later: Listener, portStep: number):
     path: "target.local_cluster.port_step",
     message:
       `with a port_step of ${portStep}, ${later.endpoint.option} of ${later.id} is port ${later.endpoint.port}, ` +
-      `which is ${earlier.endpoint.option} of ${earlier.id}`,
-    want: `another port_step, or other ports for ${earlier.endpoint.option} and ${later.endpoint.option}`,
+      `which conflicts with ${earlier.endpoint.option} of ${earlier.id}`,
+    want: `a different port_step, or different ports for ${earlier.endpoint.option} and ${later.endpoint.option}`,
     rule: "local-cluster-ports-differ",
   };
 }

@@ -133,7 +133,7 @@ export class SingleNode extends ClusterComponent {
 /** Returns the child that completes once the node is ready. */
 function runningNode({ process, unit, ready }: Children): NodeProcess | NodeUnit | NodeReady {
   const found = process ?? unit ?? ready;
-  if (found === undefined) throw new Error("a node that nothing waits for");
+  if (found === undefined) throw new Error("no child resource waits for the node");
   return found;
 }
 

@@ -70,7 +70,7 @@ export function planSingleNode(args: Readonly<Record<string, unknown>>, director
   if (spec === undefined || problems.length > 0) return { value: undefined, errors: problems, warnings };
   const plan = planCluster(spec, singleNodePlacement(spec, directory));
   const [node] = plan.nodes;
-  if (node === undefined) throw new Error("a plan without nodes");
+  if (node === undefined) throw new Error("the plan has no nodes");
   return { value: { spec, plan, node }, errors: [], warnings };
 }
 
@@ -105,7 +105,7 @@ function withDataDirectory(args: Readonly<Record<string, unknown>>, directory: s
 function dockerProblems({ target: { singleNode } }: ClusterSpec): Problem[] {
   if (singleNode.runOn !== "container") return [];
   const option = "target.single_node.container.docker_host";
-  return dockerHostProblems(option, singleNode.container.dockerHost, "; for another host use run_on: systemd");
+  return dockerHostProblems(option, singleNode.container.dockerHost, "; for a remote host, use run_on: systemd");
 }
 
 function countProblems(spec: ClusterSpec): Problem[] {
@@ -115,7 +115,7 @@ function countProblems(spec: ClusterSpec): Problem[] {
     .map((name) => ({
       severity: "error",
       path: name,
-      message: `${name} must be ${wants[name]} where target.kind is single-node, got ${spec[name]}`,
+      message: `${name} must be ${wants[name]} if target.kind is single-node, got ${spec[name]}`,
       got: spec[name],
       want: String(wants[name]),
       rule: "single-node-is-one-node",

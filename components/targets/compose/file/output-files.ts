@@ -36,7 +36,7 @@ export function resolveContent(
 ): { text: string; secret: boolean } {
   if ("text" in content) return { text: content.text, secret: content.secret === true };
   const text = texts[content.from];
-  if (text === undefined) throw new Error(`nothing was made for ${content.from}, which is ${name} of ${service}`);
+  if (text === undefined) throw new Error(`no value was generated for ${content.from} (file ${name} of ${service})`);
   return { text, secret: true };
 }
 
@@ -52,7 +52,7 @@ export function collectOutputFiles(main: OutputFile, others: readonly OutputFile
 /** Joins parts into a path below the output directory. Throws if a part could escape it. */
 export function joinOutputPath(...parts: readonly string[]): string {
   const names = parts.flatMap((part) => part.split("/")).filter((name) => name !== "");
-  if (names.some((name) => name === "." || name === "..")) throw new Error(`not a path to write: ${parts.join("/")}`);
+  if (names.some((name) => name === "." || name === "..")) throw new Error(`invalid output path: ${parts.join("/")}`);
   return names.join("/");
 }
 

@@ -53,7 +53,7 @@ export function volumeMounts({ volumes }: PlannedService): YamlValue[] {
 /** Returns a tmpfs size in bytes. The input uses Docker's units (`64m`), not the schema's. */
 export function temporarySize({ size }: PlannedService["temporary"][number]): number {
   const [, amount, unit = ""] = /^(\d+)([bkmg]?)$/.exec(size) ?? [];
-  if (amount === undefined) throw new RangeError(`not a size of a temporary directory: ${size}; write it like 64m`);
+  if (amount === undefined) throw new RangeError(`invalid tmpfs size ${size}; use a size such as 64m`);
   return Number(amount) * 1024 ** Math.max(0, ["b", "k", "m", "g"].indexOf(unit));
 }
 

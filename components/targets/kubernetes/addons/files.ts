@@ -175,8 +175,8 @@ export function mountProblems(
 ): Problem[] {
   return files.flatMap(({ option, path }): Problem[] => {
     if (path === undefined || findMount(spec, path) !== undefined) return [];
-    const want = `a file in the directory of one of target.kubernetes.mounts, for example a mount with directory: ${posix.dirname(path)}`;
-    const message = `${option} must be ${want}, since ${reader} reads it, got ${show(path)}`;
+    const want = `a file in a directory listed in target.kubernetes.mounts, for example a mount with directory: ${posix.dirname(path)}`;
+    const message = `${option} must be ${want}, because ${reader} reads it, got ${show(path)}`;
     return [{ severity: "error", path: option, message, got: path, want, rule: "files-are-mounted" }];
   });
 }

@@ -62,7 +62,7 @@ function nodeFlows(layout: Layout): Flow[] {
   const names = { node: "members", gateway: "gateways" };
   return components.map((component) => ({
     name: names[component],
-    description: `${components.map((each) => names[each]).join(" and ")} reach ${names[component]}: API, traffic between nodes and consensus`,
+    description: `${components.map((each) => names[each]).join(" and ")} reach ${names[component]}: API, peer and consensus traffic`,
     from: [{ pods: components }],
     to: { pods: [component] },
     ports: toPorts(nodePorts(layout, component, peerPurposes)),
@@ -90,7 +90,7 @@ function clientFlows(layout: Layout): Flow[] {
   const networks: FlowPeer[] = clientNetworks.length === 0 ? [] : [{ networks: clientNetworks }];
   const front: Flow = {
     name: "clients",
-    description: `clients reach ${balanced ? "the load balancer" : "the API of the nodes"}`,
+    description: `clients reach ${balanced ? "the load balancer" : "the node API"}`,
     from: open ? [{ everybody: true }] : [...pods, ...networks],
     to: { pods: balanced ? ["load-balancer"] : nodeComponents(layout) },
     ports: toPorts(publicPorts(layout).map(({ number }) => number)),
@@ -99,7 +99,7 @@ function clientFlows(layout: Layout): Flow[] {
   const inside: FlowPeer[] = open ? [{ everyNamespace: true }] : pods;
   const direct: Flow = {
     name: "clients-nodes",
-    description: "clients within Kubernetes reach the API of the nodes",
+    description: "clients inside Kubernetes reach the node API",
     from: inside,
     to: { pods: nodeComponents(layout) },
     ports: toPorts(nodePorts(layout, "node", ["api", "api-tls"])),
@@ -107,14 +107,14 @@ function clientFlows(layout: Layout): Flow[] {
   const ports = [...new Set(layout.plan.nodes.map((node) => apiEndpoint(node).port))];
   const behind: Flow = {
     name: "load-balancer-nodes",
-    description: "the load balancer reaches the API of the nodes",
+    description: "the load balancer reaches the node API",
     from: [{ pods: ["load-balancer"] }],
     to: { pods: nodeComponents(layout) },
     ports: toPorts(ports),
   };
   const backup: Flow = {
     name: "backup-nodes",
-    description: "backups are asked for at the API of the nodes",
+    description: "backup jobs reach the node API",
     from: [{ pods: ["backup"] }],
     to: { pods: nodeComponents(layout) },
     ports: toPorts(ports),
@@ -136,14 +136,14 @@ function metricsFlows(layout: Layout): Flow[] {
   const exported = [metrics, nginx].filter((port) => port !== undefined);
   const nodes: Flow = {
     name: "metrics-nodes",
-    description: "the metrics of the nodes are collected",
+    description: "Prometheus scrapes the nodes",
     from,
     to: { pods: nodeComponents(layout) },
     ports: toPorts(nodePorts(layout, "node", ["metrics"])),
   };
   const balancers: Flow = {
     name: "metrics-load-balancer",
-    description: "the metrics of the load balancer and of its nginx are collected",
+    description: "Prometheus scrapes the load balancer and its nginx exporter",
     from,
     to: { pods: ["load-balancer"] },
     ports: toPorts(exported),
@@ -169,16 +169,16 @@ function monitoringFlows(layout: Layout): Flow[] {
   });
   const pages = (name: "prometheus" | "grafana", port: number): Flow[] => {
     if (uiClients.length === 0) return [];
-    const description = `people open the pages of ${name === "grafana" ? "Grafana" : "Prometheus"}`;
+    const description = `users reach the ${name === "grafana" ? "Grafana" : "Prometheus"} web UI`;
     return [{ name: `pages-${name}`, description, from: uiClients, to: { pods: [name] }, ports: toPorts([port]) }];
   };
   const alerting = present.alertmanager === true;
   return [
-    ...(alerting ? [flow("prometheus", "alertmanager", "Prometheus sends alerts, and collects metrics")] : []),
+    ...(alerting ? [flow("prometheus", "alertmanager", "Prometheus sends alerts to Alertmanager and scrapes it")] : []),
     ...(present.prometheus === true ? pages("prometheus", metricsPorts.prometheus) : []),
     ...(present.grafana === true
       ? [
-          flow("grafana", "prometheus", "Grafana asks Prometheus"),
+          flow("grafana", "prometheus", "Grafana queries Prometheus"),
           ...(alerting ? [flow("grafana", "alertmanager", "Grafana shows and silences alerts")] : []),
           ...pages("grafana", grafanaPort),
         ]
@@ -193,7 +193,7 @@ function egressFlows(layout: Layout): Flow[] {
   const senders: PodComponent[] = [...nodeComponents(layout), ...(alerting ? (["alertmanager"] as const) : [])];
   const networks: Flow = {
     name: "egress",
-    description: `${senders.join(", ")} reach networks beyond the cluster`,
+    description: `${senders.join(", ")} reach networks outside the cluster`,
     from: [{ pods: senders }],
     to: { networks: egressNetworks },
   };
@@ -202,7 +202,7 @@ function egressFlows(layout: Layout): Flow[] {
       name: "dns",
       // The DNS address depends on the cluster: kube-system pods, a node-local cache on a link-local address, or the Service
       // address served by that cache. All of them use this port, and nothing else does.
-      description: "names are looked up, wherever the Kubernetes cluster answers them",
+      description: "pods send DNS queries, wherever the cluster DNS runs",
       from: [{ pods: [] }],
       to: { everybody: true },
       ports: [
@@ -219,7 +219,7 @@ function egressFlows(layout: Layout): Flow[] {
 function backupBucketFlows({ spec }: Layout): Flow[] {
   const { enabled, storage } = spec.backup;
   if (!(enabled && storage.type === "s3") && spec.restore?.from.startsWith("s3://") !== true) return [];
-  const description = "members bring backups to their bucket, and restore drills fetch them";
+  const description = "members upload backups to the bucket and download them for restore drills";
   return [{ name: "backup-bucket", description, from: [{ pods: ["node"] }], ...toBucket(storage.endpoint) }];
 }
 

@@ -36,9 +36,9 @@ export function balancerPorts(spec: ClusterSpec): Record<string, number> {
 export function balancerListeners(spec: ClusterSpec): { option: string; port: number }[] {
   const { http = 0, https, metrics = 0, nginx } = balancerPorts(spec);
   return [
-    { option: "the status of nginx has", port: status.port },
-    { option: "the metrics of the load balancer have", port: metrics },
-    ...(nginx === undefined ? [] : [{ option: "the metrics of nginx have", port: nginx }]),
+    { option: "the nginx status endpoint", port: status.port },
+    { option: "the load balancer's metrics endpoint", port: metrics },
+    ...(nginx === undefined ? [] : [{ option: "the nginx exporter", port: nginx }]),
     { option: "load_balancer.http_port", port: http },
     ...(https === undefined ? [] : [{ option: "load_balancer.https_port", port: https }]),
   ];

@@ -18,7 +18,7 @@ export function planPolicies(layout: Layout): PlannedObject[] {
   if (!layout.spec.target.kubernetes.networkPolicies.enabled) return [];
   const denied: Spec = { podSelector: toPodSelector(layout, []), policyTypes: ["Ingress", "Egress"] };
   return [
-    policy(layout, "deny", "denies pods of the cluster everything that no other policy allows", denied),
+    policy(layout, "deny", "denies all traffic to and from the cluster's pods that no other policy allows", denied),
     ...listFlows(layout).flatMap((flow) => flowPolicies(layout, flow)),
   ];
 }

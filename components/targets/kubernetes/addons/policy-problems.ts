@@ -155,11 +155,12 @@ export function policyProblems(layout: Layout & { objects: readonly PlannedObjec
     const side = findDeniedSide(policies, { from: from.pod, to: to.pod, port, protocol });
     if (side === undefined) return [];
     reported.add(need);
-    const which = side === "egress" ? `no policy lets ${from.name} send` : `no policy lets ${to.name} receive`;
+    const which =
+      side === "egress" ? `no policy allows egress from ${from.name}` : `no policy allows ingress to ${to.name}`;
     const message =
-      `the network policies cut ${need}: ${which} ` +
-      `(${from.name} to ${to.name}, ${purpose}, ${protocol} ${port}); take back the override of policy-* or of the pods' labels`;
-    const want = "policies that let through what the cluster lives on";
+      `the network policies block ${need}: ${which} ` +
+      `(${from.name} to ${to.name}, ${purpose}, ${protocol} ${port}); revert the override of policy-* or of the pod labels`;
+    const want = "policies that allow the traffic that the cluster requires";
     const path = "target.kubernetes.network_policies";
     return [{ severity: "error", path, message, want, rule: "policies-keep-the-cluster-together" }];
   });
@@ -168,7 +169,7 @@ export function policyProblems(layout: Layout & { objects: readonly PlannedObjec
 function requiredConnections(layout: Layout, pods: PodLookup): RequiredConnection[] {
   const { spec, plan } = layout;
   const named = (component: PodComponent, name: string = component) => ({ name, pod: pods(component, name) });
-  const dns = { name: "the cluster's DNS", pod: { namespace: "kube-system", labels: { "k8s-app": "kube-dns" } } };
+  const dns = { name: "the cluster DNS", pod: { namespace: "kube-system", labels: { "k8s-app": "kube-dns" } } };
   const nodes = plan.nodes.map((node) => ({ ...named(componentByRole[node.role], node.id), node }));
   const balancer = spec.loadBalancer.enabled ? [named("load-balancer")] : [];
   const scrapes = layout.monitoring === "bundled" && getEnabledServices(spec).prometheus === true;
@@ -180,27 +181,27 @@ function requiredConnections(layout: Layout, pods: PodLookup): RequiredConnectio
   const required: RequiredConnection[] = [];
   for (const from of nodes) {
     for (const listener of listeners.filter(({ to, purpose }) => to !== from && purpose !== "metrics")) {
-      required.push({ need: "nodes off from each other", from, ...listener });
+      required.push({ need: "traffic between nodes", from, ...listener });
     }
   }
   for (const from of [...nodes, ...balancer, ...prometheus]) {
     for (const protocol of ["UDP", "TCP"] as const) {
-      required.push({ need: "pods off from names", from, to: dns, purpose: "dns", port: 53, protocol });
+      required.push({ need: "DNS queries", from, to: dns, purpose: "dns", port: 53, protocol });
     }
   }
   for (const from of balancer) {
     for (const to of nodes) {
       const { purpose, port } = apiEndpoint(to.node);
-      required.push({ need: "the load balancer off from nodes", from, to, purpose, port });
+      required.push({ need: "traffic from the load balancer to the nodes", from, to, purpose, port });
     }
   }
   for (const from of prometheus) {
     for (const listener of listeners.filter(({ purpose }) => purpose === "metrics")) {
-      required.push({ need: "Prometheus off from nodes", from, ...listener });
+      required.push({ need: "Prometheus from scraping the nodes", from, ...listener });
     }
     for (const to of balancer) {
       for (const port of [metrics, nginx].filter((each) => each !== undefined)) {
-        required.push({ need: "Prometheus off from the load balancer", from, to, purpose: "metrics", port });
+        required.push({ need: "Prometheus from scraping the load balancer", from, to, purpose: "metrics", port });
       }
     }
   }

@@ -43,7 +43,7 @@ function nameProblems({ spec, monitoring }: Layout): Problem[] {
   const want = `at most ${spec.name.length - worst.excess} characters`;
   const message =
     `name must have ${want}, got ${spec.name.length}: ${worst.kind} ${worst.name} would have ` +
-    `${worst.name.length} characters, and may have ${worst.most}`;
+    `${worst.name.length} characters, but the limit is ${worst.most}`;
   return [{ severity: "error", path: "name", message, got: spec.name, want, rule: "kubernetes-names-fit" }];
 }
 
@@ -65,7 +65,7 @@ function portProblems(spec: ClusterSpec): Problem[] {
   return listeners.flatMap(({ option, port }, index): Problem[] => {
     const other = listeners.slice(0, index).find((earlier) => earlier.port === port);
     if (other === undefined) return [];
-    const want = `another port than ${port}, which ${other.option} in its pod`;
+    const want = `a port other than ${port}, which ${other.option} uses in the same pod`;
     const message = `${option} must be ${want}`;
     return [{ severity: "error", path: option, message, got: port, want, rule: "balancer-ports-differ" }];
   });
@@ -75,7 +75,7 @@ function nodePortProblems({ loadBalancer, target }: ClusterSpec): Problem[] {
   const { nodePort } = target.kubernetes;
   if (nodePort === undefined || loadBalancer.serviceType === "NodePort") return [];
   const path = "target.kubernetes.node_port";
-  const want = "no value where load_balancer.service_type isn't NodePort";
+  const want = "no value unless load_balancer.service_type is NodePort";
   const message = `${path} must have ${want}, got ${show(nodePort)} with service_type ${loadBalancer.serviceType}`;
   return [{ severity: "error", path, message, got: nodePort, want, rule: "node-port-needs-its-service-type" }];
 }
@@ -86,7 +86,7 @@ function collectorProblems({ spec, monitoring }: Layout): Problem[] {
   if (monitoring !== "operator" || !enabled || monitoringNamespaces.length > 0) return [];
   if (getEnabledServices(spec).prometheus !== true) return [];
   const path = "target.kubernetes.network_policies.monitoring_namespaces";
-  const want = "the namespace of the operator's Prometheus";
-  const message = `${path} must name ${want}, got none: the network policies would let nobody collect metrics`;
+  const want = "the namespace of the Prometheus Operator's Prometheus";
+  const message = `${path} must list ${want}, got none: the network policies would block all scrapes`;
   return [{ severity: "error", path, message, got: [], want, rule: "somebody-collects-metrics" }];
 }

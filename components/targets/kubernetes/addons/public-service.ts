@@ -41,7 +41,7 @@ function servingPort(layout: Layout): PublicPort {
   const secure = ports.find(({ name }) => name === "https");
   const plain = ports.find(({ name }) => name === "http");
   const serving = redirects ? (secure ?? plain) : (plain ?? secure);
-  if (serving === undefined) throw new Error(`cluster ${layout.spec.name} has no port for clients`);
+  if (serving === undefined) throw new Error(`cluster ${layout.spec.name} has no client port`);
   return serving;
 }
 
@@ -138,17 +138,17 @@ export function ingressProblems({ target }: Pick<ClusterSpec, "target">): Proble
   const problems: Problem[] = [];
   const common = { severity: "error", rule: "ingress-is-whole" } as const;
   if (host === undefined || isIP(host) !== 0 || !/^[a-z0-9.-]+$/.test(host)) {
-    const want = "a host name in lower case, for example orders.example.com";
-    const message = `${base}.host must be ${want}, where ${base}.kind is ${kind}, got ${show(host)}`;
+    const want = "a lowercase host name, for example orders.example.com";
+    const message = `${base}.host must be ${want} if ${base}.kind is ${kind}, got ${show(host)}`;
     problems.push({ ...common, path: `${base}.host`, message, ...(host === undefined ? {} : { got: host }), want });
   }
   if (kind === "http-route" && gateway === undefined) {
     const want = "the name of an existing Gateway";
-    const message = `${base}.gateway must be ${want}, where ${base}.kind is http-route, got nothing`;
+    const message = `${base}.gateway must be ${want} if ${base}.kind is http-route, got nothing`;
     problems.push({ ...common, path: `${base}.gateway`, message, want });
   }
   if (kind === "http-route" && tlsSecret !== undefined) {
-    const want = "no value where the kind is http-route: the Gateway has the certificate";
+    const want = "no value if kind is http-route, because the Gateway holds the certificate";
     const message = `${base}.tls_secret must have ${want}, got ${show(tlsSecret)}`;
     problems.push({ ...common, path: `${base}.tls_secret`, message, got: tlsSecret, want });
   }

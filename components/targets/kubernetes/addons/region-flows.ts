@@ -25,8 +25,20 @@ function voterFlows(layout: Layout): Flow[] {
   const members: FlowPeer = { pods: ["node"] };
   const ports = nodePorts(layout, "node", peerPurposes).map((port) => ({ port }));
   return [
-    { name: "voters-in", description: "members of other regions reach these", from: [voters], to: members, ports },
-    { name: "voters-out", description: "members reach those of other regions", from: [members], to: voters, ports },
+    {
+      name: "voters-in",
+      description: "members in other regions reach this region's members",
+      from: [voters],
+      to: members,
+      ports,
+    },
+    {
+      name: "voters-out",
+      description: "members reach the members in other regions",
+      from: [members],
+      to: voters,
+      ports,
+    },
   ];
 }
 
@@ -37,7 +49,7 @@ export function witnessClientFlows(layout: Layout): Flow[] | undefined {
   return [
     {
       name: "clients",
-      description: "nodes of all regions ask the witness who the primary is",
+      description: "nodes in all regions ask the witness which region is the primary",
       from: [toNetworkPeer(regionsWithData(spec.regions)), { nodesOf: part.keys.name }],
       to: { pods: ["node"] },
       ports: nodePorts(layout, "node", ["api-tls"]).map((port) => ({ port })),
@@ -54,13 +66,13 @@ function standbyFlows(layout: Layout): Flow[] {
   const endpointPorts = new Set(
     withData.flatMap(({ endpoint }) => (endpoint === undefined ? [] : getUrlPort(endpoint))),
   );
-  const witnessFlow = { description: "nodes ask witnesses who the primary is", from, ports: [{ port }] };
+  const witnessFlow = { description: "nodes ask the witnesses which region is the primary", from, ports: [{ port }] };
   return [
     { ...witnessFlow, name: "witnesses", to: toNetworkPeer(witnessesOf(spec.regions)) },
     ...(name === undefined ? [] : [{ ...witnessFlow, name: "own-witness", to: { nodesOf: name } }]),
     {
       name: "regions-out",
-      description: "nodes reach the endpoints of regions",
+      description: "nodes reach the regions' endpoints",
       from,
       // Policies cannot match host names, and a public endpoint may have any address.
       to: withData.some(({ exposure }) => exposure === "public") ? { everybody: true } : toNetworkPeer(withData),
@@ -68,7 +80,7 @@ function standbyFlows(layout: Layout): Flow[] {
     },
     {
       name: "regions-in",
-      description: "other regions reach the load balancer, whoever its clients may be",
+      description: "other regions reach the load balancer, regardless of which clients are allowed",
       from: [toNetworkPeer(withData)],
       to: { pods: ["load-balancer"] },
       ports: publicPorts(layout).map(({ number }) => ({ port: number })),

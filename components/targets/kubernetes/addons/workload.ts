@@ -149,6 +149,6 @@ function getComponent({ kind, name }: PlannedService): PodComponent {
     case "grafana":
       return kind;
     default:
-      throw new Error(`service ${name} of kind ${kind} has no workload of its own on Kubernetes`);
+      throw new Error(`service ${name} of kind ${kind} has no Kubernetes workload of its own`);
   }
 }

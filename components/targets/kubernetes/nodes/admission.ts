@@ -270,14 +270,14 @@ function structureValidations(layout: Layout) {
     },
     {
       expression: "variables.keys.size() > 0",
-      message: "the ConfigMap must have a key <node id>.yaml for each node: put them back",
+      message: "the ConfigMap must have a key <node id>.yaml for each node: restore the missing keys",
       reason: "Invalid",
     },
     {
       expression:
         "variables.keys.all(k, object.data[k].split(" +
         `${heading})[0].contains('\\n  id: ' + k.substring(0, k.size() - 5) + '\\n'))`,
-      message: "node.id must be the name of its key: a pod reads the key that is named like it",
+      message: "node.id must match the name of its key: each pod reads the key that has its name",
       reason: "Invalid",
     },
     {
@@ -286,7 +286,7 @@ function structureValidations(layout: Layout) {
         remotePeerFilter(layout) +
         ".all(f, (f.substring(f.lastIndexOf(' ') + 1) + '.yaml') in object.data))",
       message:
-        "each node that is in cluster.peers of another must have its own key <node id>.yaml: a node without one can't start",
+        "every node listed in cluster.peers must have its own key <node id>.yaml: a node cannot start without it",
       reason: "Invalid",
     },
   ];

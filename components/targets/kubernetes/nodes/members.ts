@@ -22,7 +22,7 @@ export function podDependencies({ spec, certificates }: Layout): string[] {
 export function planMembers(layout: Layout): PlannedObject[] {
   const { spec } = layout;
   const [first] = getNodesByRole(layout, "member");
-  if (first === undefined) throw new Error(`${spec.name} has no member`);
+  if (first === undefined) throw new Error(`${spec.name} has no members`);
   const { keepData } = spec.target.kubernetes;
   const selector = { matchLabels: selectorLabels(spec, "node") };
   const backupsClaim = objectName(spec, "backups");

@@ -33,7 +33,7 @@ function nameProblems(spec: ClusterSpec): Problem[] {
   const { name } = spec;
   const first = /^[a-z]/.test(name)
     ? []
-    : [mustBe("kubernetes-names-fit", "name", name, "one that begins with a letter", "Services have it, too")];
+    : [mustBe("kubernetes-names-fit", "name", name, "a name that begins with a letter", "it is used in Service names")];
   return [...first, ...lengthProblems(spec)];
 }
 
@@ -42,14 +42,26 @@ function lengthProblems(spec: ClusterSpec): Problem[] {
   const { backup, name, target } = spec;
   // StatefulSet pods have a label with the set's name and a ten-character hash, limited to 63 characters.
   const names: { made: string; limit: number; why: string }[] = [
-    { made: objectName(spec), limit: 52, why: "pods carry the name of their StatefulSet and a hash in a label" },
+    { made: objectName(spec), limit: 52, why: "a pod label contains the StatefulSet's name and a hash" },
     ...(getMaxGateways(spec) > 0
-      ? [{ made: objectName(spec, "gateway"), limit: 52, why: "so do the pods of gateways" }]
+      ? [
+          {
+            made: objectName(spec, "gateway"),
+            limit: 52,
+            why: "a pod label contains the name of the gateways' StatefulSet and a hash",
+          },
+        ]
       : []),
     ...(backup.enabled
-      ? [{ made: objectName(spec, "backup"), limit: 52, why: "jobs carry the name of their CronJob and the time" }]
+      ? [
+          {
+            made: objectName(spec, "backup"),
+            limit: 52,
+            why: "a Job's name contains the CronJob's name and a timestamp",
+          },
+        ]
       : []),
-    { made: target.kubernetes.namespace ?? name, limit: 63, why: "it is the name of the namespace" },
+    { made: target.kubernetes.namespace ?? name, limit: 63, why: "it is used as the namespace name" },
   ];
   const tooLong = names.filter(({ made, limit }) => made.length > limit);
   const [worst] = tooLong.sort((a, b) => b.made.length - b.limit - (a.made.length - a.limit));
@@ -57,16 +69,16 @@ function lengthProblems(spec: ClusterSpec): Problem[] {
   const { made, limit, why } = worst;
   const characters = name.length - (made.length - limit);
   const want = `at most ${characters} characters`;
-  const because = `${made} has ${made.length} of at most ${limit}; ${why}`;
+  const because = `${made} has ${made.length} characters, but the limit is ${limit}; ${why}`;
   return [mustBe("kubernetes-names-fit", "name", name, want, because)];
 }
 
 /** On Kubernetes, only the kubelet assigns cores and memory pages. */
 function hostTuningProblems({ resources }: ClusterSpec): Problem[] {
   const { cpu, memory } = resources;
-  const because = "the kubelet decides it there, by its CPU, memory and topology managers";
+  const because = "the kubelet controls this through its CPU, memory and topology managers";
   const check = (option: string, got: unknown, allowed: string | number | undefined): Problem[] => {
-    const want = `${allowed ?? "left out"} on Kubernetes`;
+    const want = `${allowed ?? "unset"} on Kubernetes`;
     return got === allowed ? [] : [mustBe("kubernetes-places-on-machines", option, got, want, because)];
   };
   return [
@@ -93,14 +105,20 @@ function mountProblems({ target }: ClusterSpec): Problem[] {
     }
     const own = reservedDirectories.find((other) => overlaps(directory, other));
     if (own !== undefined) {
-      const want = `a directory of its own, for example /etc/mounted/${secret ?? configMap ?? "files"}`;
-      problems.push(mustBe("mounts-stand-apart", `${path}.directory`, directory, want, `the node has ${own}`));
+      const want = `a separate directory, for example /etc/mounted/${secret ?? configMap ?? "files"}`;
+      problems.push(mustBe("mounts-stand-apart", `${path}.directory`, directory, want, `the node uses ${own}`));
     }
     const earlier = mounts.slice(0, index).findIndex((other) => overlaps(directory, other.directory));
     if (earlier >= 0) {
-      const because = `target.kubernetes.mounts.${earlier} has ${show(mounts[earlier]?.directory)}`;
+      const because = `target.kubernetes.mounts.${earlier} uses ${show(mounts[earlier]?.directory)}`;
       problems.push(
-        mustBe("mounts-stand-apart", `${path}.directory`, directory, "apart from those of other mounts", because),
+        mustBe(
+          "mounts-stand-apart",
+          `${path}.directory`,
+          directory,
+          "a directory that does not overlap another mount",
+          because,
+        ),
       );
     }
     return problems;
@@ -123,8 +141,14 @@ function fileProblems(spec: ClusterSpec): Problem[] {
   const missing = [...named].filter((path) => !mounts.some(({ directory }) => isWithin(path, directory)));
   return missing.map((path) => {
     const option = findOptionByValue(toWire(clusterSpecSchema, spec), path) ?? "a file";
-    const want = "in a directory of target.kubernetes.mounts";
-    return mustBe("kubernetes-mounts-files", option, path, want, "mount the Secret or ConfigMap that has it there");
+    const want = "in a directory listed in target.kubernetes.mounts";
+    return mustBe(
+      "kubernetes-mounts-files",
+      option,
+      path,
+      want,
+      "mount the Secret or ConfigMap that contains the file",
+    );
   });
 }
 
@@ -141,7 +165,7 @@ function findOptionByValue(value: unknown, wanted: string, path: readonly string
 
 /** A node must write to its volume, because only that persists and the rest is read-only. */
 function writablePathProblems(spec: ClusterSpec): Problem[] {
-  const want = `a path below ${directories.data}, where a pod has its volume, or no value`;
+  const want = `a path under ${directories.data} (the pod's volume), or no value`;
   return listPaths(clusterSpecSchema, spec, "writes")
     .filter(({ path }) => !isWithin(path, directories.data))
     .map(({ option, path }) => mustBe("kubernetes-writes-to-its-volume", option, path, want));
@@ -152,12 +176,12 @@ function backupProblems(spec: ClusterSpec): Problem[] {
   const { type, path } = spec.backup.storage;
   if (!backsUpToFolder(spec)) return [];
   if (spec.members > 1) {
-    const because = `any of the ${spec.members} members may lead and make backups, and a volume belongs to one pod; a lone member may have ${show("filesystem")}`;
+    const because = `any of the ${spec.members} members can become the leader and take backups, but a volume belongs to one pod; only a single member can use ${show("filesystem")}`;
     const want = "s3 on Kubernetes, with a bucket";
     return [mustBe("kubernetes-backups-go-to-a-bucket", "backup.storage.type", type, want, because)];
   }
   if (path === undefined || isWithin(path, directories.backups)) return [];
-  const want = `${directories.backups} or below, where the pod has a volume for backups, or no value`;
+  const want = `${directories.backups} (the pod's backup volume), a path under it, or no value`;
   return [mustBe("kubernetes-backups-go-to-their-volume", "backup.storage.path", path, want)];
 }
 
@@ -165,7 +189,7 @@ function backupProblems(spec: ClusterSpec): Problem[] {
 function restoreProblems(spec: ClusterSpec): Problem[] {
   const path = restoreDirectory(spec);
   if (path === undefined || (hasBackupsVolume(spec) && isWithin(path, directories.backups))) return [];
-  const want = `s3://bucket/prefix, or a directory below ${directories.backups} for a single member with filesystem backups`;
+  const want = `s3://bucket/prefix, or a directory under ${directories.backups} for a single member with filesystem backups`;
   return [mustBe("kubernetes-restores-from-a-bucket", "restore.from", path, want)];
 }
 
@@ -183,7 +207,7 @@ function sizeProblems(spec: ClusterSpec): Problem[] {
   const bytes = nodes.length * length;
   if (bytes <= maxConfigBytes) return [];
   const path = autoscaling.enabled ? "autoscaling.max_gateways" : "gateways";
-  const because = `the config of ${nodes.length} nodes takes ${bytes} bytes of the ${maxConfigBytes} that a ConfigMap has room for`;
+  const because = `the config of ${nodes.length} nodes takes ${bytes} bytes, but a ConfigMap holds at most ${maxConfigBytes}`;
   return [mustBe("kubernetes-config-fits", path, gateways, "lower", because)];
 }
 
@@ -191,7 +215,7 @@ function sizeProblems(spec: ClusterSpec): Problem[] {
 function scalingProblems({ autoscaling, members }: ClusterSpec): Problem[] {
   if (!autoscaling.enabled || autoscaling.minGateways > 0) return [];
   const quorum = quorumSize(members);
-  const because = `a HorizontalPodAutoscaler keeps at least one. It scales gateways alone: the ${members} members, of which ${quorum} are the quorum, change by members`;
+  const because = `a HorizontalPodAutoscaler cannot scale to zero. It scales only gateways: the ${members} members (quorum ${quorum}) are set by the members option`;
   const path = "autoscaling.min_gateways";
   return [mustBe("kubernetes-scales-from-one", path, autoscaling.minGateways, "at least 1", because)];
 }
