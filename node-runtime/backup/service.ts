@@ -100,7 +100,7 @@ export class BackupService {
     const savePassword = (): void => {
       if (!config.current.backup.enabled) return;
       backupSettings(config.current).catch((error: unknown) => {
-        log.warn({ err: error }, "the password of the backups can't be kept");
+        log.warn({ err: error }, "cannot save the backup password");
       });
     };
     savePassword();

@@ -10,12 +10,16 @@ import type { BackupKind, BackupRecord } from "./types.ts";
 
 /** The result of a restore drill. The CLI output, the store and the API all use this JSON format. */
 export const drillResult = z.object({
-  at: z.iso.datetime().describe("When it began"),
-  succeeded: z.boolean().describe("Whether the restored state was that of the backup"),
-  backup: z.string().nullable().describe("Id of the full backup; null where none was found"),
-  rpo_seconds: z.number().min(0).nullable().describe("How old the restored state was when the drill began"),
-  rto_seconds: z.number().min(0).nullable().describe("From its start until the restored node was ready"),
-  reason: z.string().nullable().describe("Why it failed; null where it did not"),
+  at: z.iso.datetime().describe("When the drill started"),
+  succeeded: z.boolean().describe("Whether the restored state matched the backup"),
+  backup: z.string().nullable().describe("The ID of the full backup; null if none was found"),
+  rpo_seconds: z.number().min(0).nullable().describe("The age of the restored state when the drill started (RPO)"),
+  rto_seconds: z
+    .number()
+    .min(0)
+    .nullable()
+    .describe("The time from the start of the drill until the restored node was ready (RTO)"),
+  reason: z.string().nullable().describe("Why the drill failed; null if it passed"),
 });
 
 export type DrillResult = z.output<typeof drillResult>;
@@ -151,7 +155,7 @@ export class StatusWriter {
       await updateBackupStatus(store, (before) => applyUpdate(before, place, merged));
       if (this.#pending === merged) this.#pending = { latest: {} };
     } catch (error) {
-      log.debug({ err: error }, "what is known of backups can't be written down now");
+      log.debug({ err: error }, "cannot save the backup status");
     }
   }
 }
@@ -226,7 +230,7 @@ function drillEvent(
     written_by: nodeId,
     backup,
     detail: succeeded
-      ? `the restored state is that of the backup; ${measurements.join(", ")}`
-      : (reason ?? "no reason was given"),
+      ? `the restored state matches the backup; ${measurements.join(", ")}`
+      : (reason ?? "unknown reason"),
   };
 }

@@ -126,8 +126,8 @@ const calmScore = 0.9;
 export function evaluateStability(facts: StabilityFacts): Stability {
   const problems = [
     facts.healingAttempts > 0 ? `${facts.healingAttempts} healing attempts` : "",
-    facts.nodeFailures > 0 ? `${facts.nodeFailures} failures of nodes` : "",
-    facts.predictions > 0 ? `${facts.predictions} predictions of trouble` : "",
+    facts.nodeFailures > 0 ? `${facts.nodeFailures} node failures` : "",
+    facts.predictions > 0 ? `${facts.predictions} predicted failures` : "",
     facts.degraded ? "performance is degraded" : "",
     facts.lowestScore !== null && facts.lowestScore < facts.healingThreshold
       ? `health fell to ${facts.lowestScore.toFixed(2)}`
@@ -136,9 +136,9 @@ export function evaluateStability(facts: StabilityFacts): Stability {
   if (problems.length > 0) return { state: "unstable", reason: problems.join(", ") };
   if (facts.lowestScore === null) return { state: "unknown", reason: "health was not measured" };
   if (facts.lowestScore < calmScore) {
-    return { state: "unknown", reason: `health was ${facts.lowestScore.toFixed(2)} at the lowest` };
+    return { state: "unknown", reason: `the lowest health score was ${facts.lowestScore.toFixed(2)}` };
   }
-  return { state: "calm", reason: `no trouble, health at least ${facts.lowestScore.toFixed(2)}` };
+  return { state: "calm", reason: `no problems, health at least ${facts.lowestScore.toFixed(2)}` };
 }
 
 export interface Adaptation {
@@ -230,10 +230,7 @@ export class ConfigAdapter {
     this.#stability = null;
     this.#reasons.clear();
     if (overrides.adapted.size === 0) return false;
-    log.info(
-      { options: [...overrides.adapted.keys()] },
-      "config adaptation is off: what is configured is in effect again",
-    );
+    log.info({ options: [...overrides.adapted.keys()] }, "config adaptation is off: the configured values apply again");
     overrides.clearAdapted();
     return true;
   }

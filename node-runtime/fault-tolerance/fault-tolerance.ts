@@ -112,7 +112,7 @@ export class FaultTolerance {
         this.#detection = this.#createDetection(Object.fromEntries(known) as Record<string, number>);
       }
     } catch (error) {
-      this.#log.warn({ err: error }, "what fault tolerance had learned can't be read; it is learned anew");
+      this.#log.warn({ err: error }, "cannot read the learned fault tolerance state; learning starts from scratch");
     }
     this.#unsubscribe = config.subscribe((_config, changes) => {
       this.#applySettings(changes);
@@ -129,7 +129,7 @@ export class FaultTolerance {
     await stopping;
     if (this.#settings.enabled) {
       await this.#save().catch((error: unknown) => {
-        this.#log.warn({ err: error }, "what fault tolerance has learned can't be saved");
+        this.#log.warn({ err: error }, "cannot save the learned fault tolerance state");
       });
     }
     this.#detection.close();
@@ -206,25 +206,25 @@ export class FaultTolerance {
       new PeriodicTask({
         round,
         onError: (error) => {
-          this.#log.warn({ err: error }, `${label} failed; it is tried again`);
+          this.#log.warn({ err: error }, `${label} failed and will be retried`);
         },
       });
     return {
-      healing: createTask("a look at the node's health", async (signal) => {
+      healing: createTask("the node health check", async (signal) => {
         await this.healing.round(signal);
         if (!signal.aborted && this.#settings.healing.strategies.scaling) this.watches.countGateways();
       }),
-      learning: createTask("learning from healing", () => {
+      learning: createTask("learning from healing attempts", () => {
         this.healing.outcomes.learn();
       }),
-      redundancy: createTask("counting copies", () => this.watches.countCopies()),
-      tracking: createTask("tracking performance", () => {
+      redundancy: createTask("the redundancy check", () => this.watches.countCopies()),
+      tracking: createTask("performance tracking", () => {
         this.watches.track();
       }),
       adaptation: createTask("config adaptation", () => {
         this.adapter.round();
       }),
-      checkpoint: createTask("saving what was learned", () => this.#save()),
+      checkpoint: createTask("saving the learned state", () => this.#save()),
     };
   }
 

@@ -55,9 +55,9 @@ export function countCopies(
 
 function describeRedundancy(copies: number, wanted: number, voters: number): string {
   if (copies >= wanted) return "enough";
-  const missing = `${copies} of ${wanted} wanted copies of the state are there`;
+  const missing = `${copies} of ${wanted} desired copies of the state are available`;
   return voters > copies
-    ? `${missing}: bring the ${voters - copies} unhealthy voters back`
+    ? `${missing}: recover the ${voters - copies} unhealthy voters`
     : `${missing}: add ${wanted - copies} members, or set fault_tolerance.replication_factor and redundancy.default_factor to ${copies}`;
 }
 
@@ -98,7 +98,7 @@ export class PassiveMonitors {
         const level = poll === undefined ? "info" : "warn";
         this.#log[level]({ component, copies, wanted }, `Redundancy is low: ${detail}`);
       } else if (spare >= 0 && spareBefore < 0) {
-        this.#log.info({ component, copies, wanted }, "Redundancy is as wanted again");
+        this.#log.info({ component, copies, wanted }, "Redundancy is restored");
       }
     }
   }
@@ -125,7 +125,7 @@ export class PassiveMonitors {
     const { load, now } = this.#sources;
     const { begun, over } = this.tracker.add(load.samples(), now(), this.#settings().trackingWindow);
     for (const reason of begun) this.#log.warn({ reason }, "Performance degradation detected");
-    if (over) this.#log.info("Performance is as usual again");
+    if (over) this.#log.info("Performance is back to normal");
   }
 
   recordHealing({ at, target, outcome, milliseconds }: HealingResult): void {

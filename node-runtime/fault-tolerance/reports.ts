@@ -93,7 +93,7 @@ export class DetectionReporter {
     for (const { signal, detector, confidence, reason } of raised) {
       this.#raised += 1;
       this.#predictions.inc({ signal, detector });
-      log.warn({ signal, detector, confidence }, `Trouble predicted: ${reason}`);
+      log.warn({ signal, detector, confidence }, `Failure predicted: ${reason}`);
       emit({ type: "prediction", signal, detector, confidence, reason });
     }
   }
@@ -101,7 +101,7 @@ export class DetectionReporter {
   reportOutcome({ kind, signal, detector, leadSeconds }: PredictionOutcome): void {
     this.#outcomes.inc({ outcome: kind });
     const fields = { outcome: kind, signal, detector, lead_seconds: leadSeconds };
-    if (kind === "confirmed") this.#options.log.info(fields, "Prediction came true");
+    if (kind === "confirmed") this.#options.log.info(fields, "Prediction confirmed");
     else this.#options.log.warn(fields, "Prediction failed");
   }
 

@@ -116,11 +116,11 @@ export async function switchFaultTolerance(
   } catch (error) {
     const { code } = error as NodeJS.ErrnoException;
     if (!unwritableCodes.has(code)) throw error;
-    return inMemory(`${basename(file)} can't be written (${code ?? ""})`);
+    return inMemory(`${basename(file)} cannot be written (${code ?? ""})`);
   }
   const reload = await config.reload();
   if (reload.outcome === "applied" || reload.outcome === "unchanged") return { outcome: "written", file, reload };
-  return inMemory(`the config file was written, and the reload was refused: ${reload.message}`);
+  return inMemory(`the config file was written, but the reload was rejected: ${reload.message}`);
 }
 
 async function write(file: string, enabled: boolean, replace?: typeof replaceFile): Promise<void> {

@@ -68,7 +68,7 @@ class Call<Request, Response> implements ConnectionCall {
     const headers = { ":method": "POST", ":path": method.path, "content-type": "application/grpc", te: "trailers" };
     // The server sent GOAWAY before the first call.
     if (session.closed || session.destroyed) {
-      this.onConnectionLost("the other side has closed it");
+      this.onConnectionLost("closed by the peer");
       return;
     }
     const stream = session.request(Object.assign(headers, metadata));
@@ -90,7 +90,7 @@ class Call<Request, Response> implements ConnectionCall {
 
   onConnectionLost(reason: string): void {
     const sent = this.#stream !== undefined;
-    this.fail(status.UNAVAILABLE, `${sent ? "the connection has ended" : "there is no connection"}: ${reason}`, sent);
+    this.fail(status.UNAVAILABLE, `${sent ? "the connection was lost" : "there is no connection"}: ${reason}`, sent);
   }
 
   /** Fails the call locally and cancels it on the server. */
@@ -136,7 +136,7 @@ class Call<Request, Response> implements ConnectionCall {
     try {
       response = this.#target.method.read(new Reader(message), message.length);
     } catch (error) {
-      this.fail(status.INTERNAL, `the answer can't be read: ${(error as Error).message}`);
+      this.fail(status.INTERNAL, `cannot decode the response: ${(error as Error).message}`);
       return;
     }
     this.#listener?.message(response);
@@ -146,10 +146,10 @@ class Call<Request, Response> implements ConnectionCall {
     if (this.#isEnded) return;
     const { "grpc-status": code, "grpc-message": message = "", ":status": httpStatus } = this.#statusHeaders;
     if (code === undefined && httpStatus !== undefined && Number(httpStatus) !== 200) {
-      this.fail(status.UNAVAILABLE, `the answer is not one of gRPC: it has the status ${String(httpStatus)}`);
-    } else if (code === undefined) this.fail(status.UNAVAILABLE, "the call was cut off");
+      this.fail(status.UNAVAILABLE, `the response is not a gRPC response: its HTTP status is ${String(httpStatus)}`);
+    } else if (code === undefined) this.fail(status.UNAVAILABLE, "the call was interrupted");
     else if (Number(code) !== status.OK) this.fail(Number(code), unescape(String(message)));
-    else if (this.#length > 0) this.fail(status.INTERNAL, "the answer ends within a message");
+    else if (this.#length > 0) this.fail(status.INTERNAL, "the response ends in the middle of a message");
     else this.#end(undefined);
   }
 
@@ -181,15 +181,15 @@ export function callUnary<Request, Response>(
         clearTimeout(timer);
         signal?.removeEventListener("abort", cancel);
         if (error === undefined && result !== undefined) resolve(result);
-        else reject(error ?? new GrpcError(target.method.name, { code: status.INTERNAL, details: "no answer" }));
+        else reject(error ?? new GrpcError(target.method.name, { code: status.INTERNAL, details: "no response" }));
       },
     });
     call.send(request, true);
     const timer = setTimeout(() => {
-      call.fail(status.DEADLINE_EXCEEDED, `no answer within ${timeoutMilliseconds} ms`);
+      call.fail(status.DEADLINE_EXCEEDED, `no response within ${timeoutMilliseconds} ms`);
     }, timeoutMilliseconds);
     const cancel = (): void => {
-      call.fail(status.CANCELLED, "it was called off");
+      call.fail(status.CANCELLED, "the call was cancelled");
     };
     if (signal?.aborted === true) {
       cancel();
@@ -224,7 +224,7 @@ export class StreamingCall<Request, Response> extends Readable {
 
   /** Fails the call with the code CANCELLED. */
   cancel(): void {
-    this.#call.fail(status.CANCELLED, "it was called off");
+    this.#call.fail(status.CANCELLED, "the call was cancelled");
   }
 
   override _read(): void {

@@ -47,13 +47,13 @@ export class Connection {
       maxSessionMemory: 1024,
     });
     this.#session = session;
-    this.#timer = this.#dropAfter(connectMilliseconds, "it was not made in time");
+    this.#timer = this.#dropAfter(connectMilliseconds, "connecting timed out");
     session.on("error", (error: NodeJS.ErrnoException) => {
       // If a name has several addresses, the aggregate error has no message.
       this.drop(error.message === "" ? String(error.code) : error.message);
     });
     session.on("close", () => {
-      this.drop("the other side has closed it");
+      this.drop("closed by the peer");
       onEnd(this);
     });
     // Not "connect", because a certificate can still be rejected after that event.
@@ -89,14 +89,14 @@ export class Connection {
     if (place === undefined) return;
     this.#calls.remove(place);
     if (this.#calls.size > 0) return;
-    if (this.#retired) this.drop("it is not needed");
+    if (this.#retired) this.drop("it is no longer needed");
     else this.#session.unref();
   }
 
   /** Drains the connection: it closes after its last in-flight call. */
   retire(): void {
     this.#retired = true;
-    if (this.#calls.size === 0 || !this.#ready) this.drop("another one takes its place");
+    if (this.#calls.size === 0 || !this.#ready) this.drop("it was replaced by a new connection");
   }
 
   /** Closes immediately and fails all calls. */
@@ -115,7 +115,7 @@ export class Connection {
         this.#schedulePing();
         return;
       }
-      this.#timer = this.#dropAfter(pongMilliseconds, "a ping was not answered");
+      this.#timer = this.#dropAfter(pongMilliseconds, "a ping timed out");
       this.#session.ping((error) => {
         if (error === null) this.#schedulePing();
       });

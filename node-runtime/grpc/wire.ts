@@ -16,7 +16,7 @@ export class Reader {
     let value = 0;
     for (let factor = 1; ; factor *= 0x80) {
       const byte = this.#bytes[this.position];
-      if (byte === undefined) throw new RangeError("a message ends within a number");
+      if (byte === undefined) throw new RangeError("a message ends in the middle of a number");
       this.position += 1;
       if (byte < 0x80) return value + byte * factor;
       value += (byte - 0x80) * factor;
@@ -41,7 +41,7 @@ export class Reader {
   /** Reads a length prefix and returns the end position of that field. @throws RangeError */
   end(): number {
     const end = this.number() + this.position;
-    if (end > this.#bytes.length) throw new RangeError("a message ends within a field");
+    if (end > this.#bytes.length) throw new RangeError("a message ends in the middle of a field");
     return end;
   }
 
@@ -60,7 +60,7 @@ export class Reader {
     else if (type === 1) this.position += 8;
     else if (type === 2) this.position = this.end();
     else if (type === 5) this.position += 4;
-    else throw new RangeError(`a message has a field of the wire type ${type}`);
+    else throw new RangeError(`a message has a field with the unsupported wire type ${type}`);
   }
 }
 

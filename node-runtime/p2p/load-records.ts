@@ -11,13 +11,13 @@ const rate = z.number().nonnegative();
 /** The wire format of a record. */
 export const loadRecord = z.strictObject({
   node_id: z.string().min(1).max(63),
-  at: z.int().nonnegative().describe("Milliseconds since the epoch, by the clock of its node"),
+  at: z.int().nonnegative().describe("Milliseconds since the Unix epoch, by that node's clock"),
   ready: z.boolean(),
   leader: z.boolean(),
   requests_per_second: rate,
   in_flight: z.int().nonnegative(),
-  p99_ms: rate.nullable().describe("Null where nothing was answered, or nothing is known"),
-  cpu: rate.describe("CPU time per time; 1 is one core used in full"),
+  p99_ms: rate.nullable().describe("Null if the node served no requests, or the value is unknown"),
+  cpu: rate.describe("CPU usage in cores; 1 is one fully used core"),
   rss: z.int().nonnegative().describe("Bytes"),
   workload: z.string().max(63),
 });

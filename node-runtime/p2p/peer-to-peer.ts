@@ -200,7 +200,7 @@ export class PeerToPeer implements P2pView {
       const record = await this.#options.localLoad();
       this.#supervisor.send({ kind: "publish", record });
     } catch (error) {
-      this.#options.log.debug({ reason: getErrorMessage(error) }, "the load of this node is not known");
+      this.#options.log.debug({ reason: getErrorMessage(error) }, "cannot determine the load of this node");
     }
   }
 
@@ -233,7 +233,7 @@ export class PeerToPeer implements P2pView {
         // Both may have changed since the worker received its settings.
         if (this.#members !== undefined) this.#supervisor.send({ kind: "members", members: this.#members });
         this.#sendConfigured();
-        this.#options.log.info({ peer_id: message.peerId, listening: message.listening }, "the libp2p host runs");
+        this.#options.log.info({ peer_id: message.peerId, listening: message.listening }, "the libp2p host is running");
         break;
       case "load":
         this.#load.put(message.record);
@@ -245,10 +245,10 @@ export class PeerToPeer implements P2pView {
         this.#connected.delete(message.peerId);
         break;
       case "peer-refused":
-        this.#options.log.debug({ peer_id: message.peerId, reason: message.reason }, "a peer was refused");
+        this.#options.log.debug({ peer_id: message.peerId, reason: message.reason }, "rejected a peer");
         break;
       case "peer-trusted":
-        this.#options.log.debug({ peer_id: message.peerId, node_id: message.nodeId }, "a peer is connected");
+        this.#options.log.debug({ peer_id: message.peerId, node_id: message.nodeId }, "a peer connected");
     }
     this.#emit(message);
   }

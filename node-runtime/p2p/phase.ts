@@ -74,7 +74,7 @@ export function createPeerToPeer(sources: PeerToPeerSources): P2pView {
   const { config, joinToken, overrides, log } = sources;
   if (!p2pRuns(config.current)) {
     return createDisabledP2p(
-      new P2pError("p2p-off", "peer-to-peer is off on this node; p2p.enabled: true turns it on"),
+      new P2pError("p2p-off", "peer-to-peer is off on this node; set p2p.enabled: true to turn it on"),
     );
   }
   const metrics = new P2pMetrics(sources.metrics, () => p2p.connectedPeers);

@@ -124,7 +124,7 @@ export class WorkerSupervisor {
       this.#options.onMessage(message);
     });
     worker.on("error", (error: unknown) => {
-      failure ??= { code: "worker-died", message: `the worker of libp2p died: ${getErrorMessage(error)}` };
+      failure ??= { code: "worker-died", message: `the libp2p worker crashed: ${getErrorMessage(error)}` };
     });
     worker.once("exit", (code) => {
       this.#worker = undefined;
@@ -132,7 +132,7 @@ export class WorkerSupervisor {
       if (this.#stopping) return;
       const { code: reason, message } = failure ?? {
         code: "worker-died",
-        message: `the worker of libp2p ended with code ${code}`,
+        message: `the libp2p worker exited with code ${code}`,
       };
       this.#failed(reason, message);
     });

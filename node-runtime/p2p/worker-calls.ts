@@ -53,7 +53,7 @@ export class WorkerRpc {
   /** Rejects all pending calls after the worker has exited. */
   rejectAll(): void {
     for (const { reject } of this.#pending.values()) {
-      reject(new P2pError("p2p-unavailable", "the worker of libp2p ended before it answered"));
+      reject(new P2pError("p2p-unavailable", "the libp2p worker exited before it responded"));
     }
     this.#pending.clear();
   }

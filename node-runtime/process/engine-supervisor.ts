@@ -113,17 +113,17 @@ export class EngineSupervisor extends ProcessSupervisor {
     const deadline = performance.now() + timeout;
     this.setState({ phase: "starting", serving: false, pid });
     await writePidFile(this.#pidFile, pid, binary).catch((error: unknown) => {
-      this.log.warn({ reason: (error as Error).message }, `the process of ${this.#name} can't be noted`);
+      this.log.warn({ reason: (error as Error).message }, `cannot record the process ID of ${this.#name}`);
     });
     for (let ready = false; !ready;) {
       ready = await responds(`${engineUrl(port, host)}${probe.path}`, exited);
       if (!ready && performance.now() > deadline) {
-        throw new Error(`it did not answer within ${timeout} ms (${options.settings}.start_timeout)`);
+        throw new Error(`it did not respond within ${timeout} ms (${options.settings}.start_timeout)`);
       }
       // Also after a success: the response may be from another server on the port, and this process about to exit.
       await delay(probeIntervalMilliseconds, undefined, { signal: exited });
     }
-    this.log.info({ pid, port }, `${this.#name} answers`);
+    this.log.info({ pid, port }, `${this.#name} is responding`);
     this.setState({ phase: "running", serving: true, pid });
   }
 
@@ -131,11 +131,11 @@ export class EngineSupervisor extends ProcessSupervisor {
     await rm(this.#pidFile, { force: true }).catch(() => undefined);
     if (code === 0) await this.#options.onCleanExit?.();
     const status = signal === null ? `code ${code ?? "?"}` : `signal ${signal}`;
-    const message = [`it ended with ${status}`, ...lastLines.slice(-1)].join(": ");
+    const message = [`it exited with ${status}`, ...lastLines.slice(-1)].join(": ");
     if (!/address already in use/.test(message)) return new Error(message);
     const { port } = this.#current;
     return new Error(
-      `port ${port} is in use; stop what listens there, or set ${this.#options.engine.options.settings}.port`,
+      `port ${port} is in use; stop the process that listens on it, or set ${this.#options.engine.options.settings}.port`,
     );
   }
 
@@ -144,7 +144,7 @@ export class EngineSupervisor extends ProcessSupervisor {
   }
 
   protected logFailure({ message }: Error, retry: object): void {
-    this.log.error({ reason: message, ...retry }, `${this.#name} does not run: ${message}`);
+    this.log.error({ reason: message, ...retry }, `${this.#name} is not running: ${message}`);
   }
 
   /** An engine or its workers may have outlived a killed node. They would still use the port and the memory. */
@@ -154,9 +154,9 @@ export class EngineSupervisor extends ProcessSupervisor {
     if (recorded?.binary === undefined) return;
     const { pid, binary, running } = recorded;
     if (running !== undefined) {
-      this.log.warn({ pid }, `${this.#name} of an earlier run of this node is still there and is stopped`);
+      this.log.warn({ pid }, `stopping ${this.#name}, which an earlier run of this node left running`);
       if (!(await terminateProcess(running, stopMilliseconds))) {
-        throw new Error(`${this.#name} of an earlier run (process ${pid}) does not end. Stop it`);
+        throw new Error(`${this.#name} of an earlier run (process ${pid}) does not exit. Stop it manually`);
       }
     }
     await this.#killWorkers(pid, binary);
@@ -183,10 +183,10 @@ export function locateEngine(
   const { settings, url } = engine.options;
   const variable = engineVariable(engine);
   const fix =
-    `${engine.installHint}, and name it in ${settings}.binary or ${variable} or put it on the PATH` +
+    `${engine.installHint}, and set ${settings}.binary or ${variable} to its path, or put it on the PATH` +
     (url === undefined
       ? ""
-      : `; or set ${settings}.managed: false and name the ${engineTitle(engine)}s that are there in ${url}`);
+      : `; or set ${settings}.managed: false and list your existing ${engineTitle(engine)}s in ${url}`);
   const refuse = (problem: string): Error => new Error(`${problem}. ${fix}`);
   return locateProgram(engine.binary, {
     configured,

@@ -97,7 +97,7 @@ export abstract class ProcessSupervisor<Failure extends Error = Error> {
     const { name, stopLimitMilliseconds } = this.#options;
     this.#shutdown.abort();
     await this.#child?.end(stopLimitMilliseconds, () => {
-      this.log.warn(`${name} did not end in time and is killed`);
+      this.log.warn(`${name} did not exit in time; killing it`);
     });
     await this.#loop;
     if (this.#state.phase !== "stopped")
@@ -150,7 +150,7 @@ export abstract class ProcessSupervisor<Failure extends Error = Error> {
   async #restart(reason: string, signal: AbortSignal | undefined, routine: boolean): Promise<void> {
     const child = this.#child;
     if (child !== undefined) {
-      this.log.warn({ reason, pid: child.pid }, `${this.#options.name} is restarted`);
+      this.log.warn({ reason, pid: child.pid }, `restarting ${this.#options.name}`);
       this.#restartRequest = { reason, routine };
       await child.end(this.#options.restartLimitMilliseconds);
     }
@@ -176,7 +176,7 @@ export abstract class ProcessSupervisor<Failure extends Error = Error> {
         await delay(pause, undefined, { signal: this.#shutdown.signal }).catch(() => undefined);
       } else {
         this.#pauses.reset();
-        const reason = this.toFailure(new RestartRequested(`${this.#options.name} is restarted: ${request.reason}`));
+        const reason = this.toFailure(new RestartRequested(`${this.#options.name} is restarting: ${request.reason}`));
         this.setState({ phase: "backing-off", serving: false, reason, routine: request.routine });
       }
       if (!this.isStopping()) this.#restarts += 1;

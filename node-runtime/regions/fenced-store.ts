@@ -37,7 +37,7 @@ export function fencedStore(store: Store, fence: Fence): Store {
 
 async function fencedTxn(store: Store, fence: Fence, { compare = [], then = [], else: otherwise = [] }: TxnRequest) {
   if (otherwise.some(({ operation }) => operation !== "get" && operation !== "range")) {
-    throw new Error("`else` is also done where the region is not the primary, so it can only read");
+    throw new Error("`else` also runs if the region is not the primary, so it must only read");
   }
   const held = fence.primaryRevision();
   if (held === undefined) throw fence.rejection("not-applied");

@@ -64,7 +64,8 @@ export async function follow({ store, state, open, log, ...options }: FollowOpti
     await image?.complete();
     await replica.commit(await prepare(pages.flat()), { position, forks, seeding: false });
     for (const callback of afterCommit.splice(0)) await callback();
-    if (image !== undefined) log.info({ epoch: position.epoch }, "this region has a whole copy of the primary");
+    if (image !== undefined)
+      log.info({ epoch: position.epoch }, "this region has a complete copy of the primary's data");
     image = undefined;
   }
   // Thrown last, so that the changes before it are committed.
@@ -90,7 +91,10 @@ async function beginImage(
     complete: async () => {
       const count = divergence === undefined ? 0 : await recountUnreplicated(store, replica);
       if (count > 0)
-        log.warn({ count }, "writes that the primary never got are set aside: quorumkit regions set-aside");
+        log.warn(
+          { count },
+          "saved unreplicated writes that the primary never received; list them with quorumkit regions set-aside",
+        );
     },
   };
 }

@@ -98,21 +98,27 @@ export class RegionHttpClient {
     const { statusCode: status, body } = await raceAbort(sent, signal);
     if (status === 200) return body;
     const { code, detail } = (parseJson(await body.text()) ?? {}) as Record<string, unknown>;
-    throw new CallError(`${url}: ${typeof detail === "string" ? detail : `it answers ${status}`}`, { status, code });
+    throw new CallError(`${url}: ${typeof detail === "string" ? detail : `it responded with ${status}`}`, {
+      status,
+      code,
+    });
   }
 }
 
 function parseResponse<Body>({ url, answer: schema }: Call<Body>, text: string): Body {
   const { data, success } = schema.safeParse(parseJson(text));
   if (success) return data;
-  throw new CallError(`${url}: its answer is not what this version expects`, { status: 200, code: undefined });
+  throw new CallError(`${url}: its response is not in the format that this version expects`, {
+    status: 200,
+    code: undefined,
+  });
 }
 
 function toCallError({ url }: { url: string }, error: unknown): CallError {
   if (error instanceof CallError) return error;
   const { name, message } = error as Error;
   const reason = name.endsWith("TimeoutError")
-    ? "it did not answer in time"
+    ? "it did not respond in time"
     : (describeConnectionError(error) ?? message);
   return new CallError(`${url}: ${reason}`);
 }

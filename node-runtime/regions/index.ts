@@ -105,9 +105,9 @@ function drillOnSchedule(region: Region, started: Date): Loop {
         region.standing.primaryRevision() !== undefined
       ) {
         runFailoverDrill(region, (step) => {
-          log.info({ step }, "drill of a failover");
+          log.info({ step }, "failover drill");
         }).catch((error: unknown) => {
-          log.error({ reason: (error as Error).message }, "the drill of a failover has failed");
+          log.error({ reason: (error as Error).message }, "the failover drill failed");
         });
       }
       return drillPollMilliseconds;

@@ -18,7 +18,7 @@ const stepMilliseconds = 30_000;
 export async function switchOver(region: Region, target: string, report: ProgressReporter): Promise<Outcome> {
   const { others, settings, store, clock } = region.parts;
   const primary = await requirePrimary(region);
-  if (target === settings().region) throw new Error(`${target} is the primary already`);
+  if (target === settings().region) throw new Error(`${target} is already the primary`);
   requirePromotable(region, primary, await others.status(target));
   const begin = clock().steady;
   await withWritesStopped(region, primary, report, async (state) => {
@@ -26,11 +26,11 @@ export async function switchOver(region: Region, target: string, report: Progres
     if (settings().validate) {
       const [own, theirs] = await Promise.all([digestReplicatedKeys(store), others.digest(target)]);
       if (own.digest !== theirs.digest) {
-        throw new Error(`the data of ${target} (${theirs.keys} keys) is not that of the primary (${own.keys} keys)`);
+        throw new Error(`the data of ${target} (${theirs.keys} keys) differs from the primary's (${own.keys} keys)`);
       }
-      report(`both have the same ${own.keys} keys`);
+      report(`both regions have the same ${own.keys} keys`);
     }
-    await pollUntil(region, `the witnesses name ${target}`, stepMilliseconds, async () => {
+    await pollUntil(region, `the witnesses to record ${target} as the primary`, stepMilliseconds, async () => {
       const view = await region.standing.poll();
       if (!isOwnRecord(state, view.record)) return true;
       return (await region.standing.replace(view, nextRecord(view.record, status, settings()))) || undefined;
@@ -46,24 +46,24 @@ export async function failOver(region: Region, force: boolean, report: ProgressR
   const { standing } = region;
   const name = settings().region;
   const begin = clock().steady;
-  const pollWitnesses = () => pollUntil(region, "the witnesses answer", stepMilliseconds, () => standing.poll());
+  const pollWitnesses = () => pollUntil(region, "the witnesses to respond", stepMilliseconds, () => standing.poll());
   const isNamed = ({ state, record }: LeaseView) => isOwnRecord(state, record) || isPromotionPending(state, record);
   let view = await pollWitnesses();
   const { recordRevision } = view;
-  if (isNamed(view)) throw new Error(`${name} is the primary already`);
-  if (!view.expired) report(`waiting for the lease of ${view.record?.region ?? "an earlier primary"} to end`);
+  if (isNamed(view)) throw new Error(`${name} is already the primary`);
+  if (!view.expired) report(`waiting for the lease of ${view.record?.region ?? "an earlier primary"} to expire`);
   const loss = estimateLoss(view.record, view.state.position);
   while (!view.expired && !isNamed(view)) {
     if (view.recordRevision !== recordRevision) {
       const primary = view.record?.region ?? "another region";
-      throw new Error(`${primary} is the primary, and alive. Fix: quorumkit regions switch --to ${name}`);
+      throw new Error(`${primary} is the primary and is still up. Fix: quorumkit regions switch --to ${name}`);
     }
     await delay(settings().round);
     view = await pollWitnesses();
   }
   const { state, record } = view;
   if (!isNamed(view)) {
-    if (state.seeding) throw new Error(`${name} has only a part of its first copy. Fix: choose another region`);
+    if (state.seeding) throw new Error(`${name} has not finished its initial sync. Fix: choose another region`);
     const statuses = await others.statuses(record?.region);
     // The operator chose this region, so only a newer replica can block the choice.
     const newer = statuses.filter(
@@ -71,13 +71,15 @@ export async function failOver(region: Region, force: boolean, report: ProgressR
     );
     const objectionReason = findPromotionBlocker(record, state.position, newer, settings());
     if (objectionReason !== undefined && !force)
-      throw new Error(`${objectionReason}. Fix: choose another region, or --force`);
+      throw new Error(`${objectionReason}. Fix: choose another region, or pass --force`);
     const known = statuses.map(({ position }) => position);
     const next = nextRecord(record, { ...state, region: name }, { ...settings(), known });
     if (!(await standing.replace(view, next)))
-      throw new Error("another region came first; see quorumkit regions status");
+      throw new Error("another region was promoted first; see quorumkit regions status");
   }
-  await pollUntil(region, `${name} takes writes`, stepMilliseconds, () => Promise.resolve(standing.primaryRevision()));
+  await pollUntil(region, `${name} to accept writes`, stepMilliseconds, () =>
+    Promise.resolve(standing.primaryRevision()),
+  );
   return { primary: name, seconds: secondsSince(region, begin), lost_seconds: loss && loss / 1000 };
 }
 
@@ -91,7 +93,7 @@ export async function runFailoverDrill(region: Region, report: ProgressReporter)
   const at = new Date(clock().wall).toISOString();
   const result: Drill = { at, ok: null, taken_by: null, rto_seconds: null, rpo_seconds: null, error: null };
   const revision = await witnesses.drill.write(result, (await witnesses.drill.read()).revision);
-  if (revision === undefined) throw new Error("another drill has just begun");
+  if (revision === undefined) throw new Error("another drill has just started");
   try {
     const outcome = await relinquishPrimary(region, primary, report);
     Object.assign(result, {
@@ -115,26 +117,26 @@ async function relinquishPrimary(region: Region, primary: VersionedState, report
   const { others, settings, store, clock } = region.parts;
   const before = await others.statuses();
   const [best] = before.toSorted((a, b) => (a.lag_seconds ?? Infinity) - (b.lag_seconds ?? Infinity));
-  if (best === undefined) throw new Error("no standby answers");
+  if (best === undefined) throw new Error("no standby responds");
   requirePromotable(region, primary, best);
   const begin = clock().steady;
   const successor = await withWritesStopped(region, primary, report, async (state) => {
     await waitForCatchUp(region, state, best.region, report);
     await writeState(store, state, { leaving: state.leaving && { ...state.leaving, renews: false } });
-    report("it renews its lease no more");
+    report("it has stopped renewing its lease");
     // Wait for the last renewal to complete, or the standby would see it as a sign that the primary is alive.
     if (!settings().automated) {
       await delay(2 * settings().round + settings().timeout);
       await others.run(best.region, "fail-over", {});
     }
     const limit = takeOverMilliseconds(region.standing.record?.lease_ms ?? 0) + stepMilliseconds;
-    return pollUntil(region, "a standby takes over", limit, () => {
+    return pollUntil(region, "a standby to be promoted", limit, () => {
       const { record } = region.standing;
       return Promise.resolve(record?.life === state.life ? undefined : record?.region);
     });
   });
   await waitUntilWritable(region, successor, stepMilliseconds);
-  report(`${successor} takes writes`);
+  report(`${successor} accepts writes`);
   const lag = before.find(({ region: name }) => name === successor)?.lag_seconds ?? null;
   return { primary: successor, seconds: secondsSince(region, begin), lost_seconds: lag };
 }
@@ -142,7 +144,7 @@ async function relinquishPrimary(region: Region, primary: VersionedState, report
 async function switchBack(region: Region, from: string, report: ProgressReporter): Promise<void> {
   const { others, settings } = region.parts;
   const { region: name, rto } = settings();
-  await pollUntil(region, `${name} follows ${from}`, Math.max(rto, stepMilliseconds), async () => {
+  await pollUntil(region, `${name} to replicate from ${from}`, Math.max(rto, stepMilliseconds), async () => {
     const { position, primary } = await region.status();
     return (position !== null && position.epoch === primary?.epoch && primary.region === from) || undefined;
   });
@@ -160,7 +162,8 @@ function requirePromotable({ parts }: Region, primary: VersionedState, status: R
   const { region, position, lag_seconds: lag, witnessed, reason } = status;
   const { lagThreshold } = parts.settings();
   const follows = position !== null && primary.position !== null && sameSource(position, primary.position);
-  if (!witnessed || !follows) throw new Error(`${region} can't take over: ${reason ?? "it has no whole copy yet"}`);
+  if (!witnessed || !follows)
+    throw new Error(`${region} cannot be promoted: ${reason ?? "it has no complete copy yet"}`);
   if ((lag ?? 0) * 1000 <= lagThreshold) return;
   const threshold = formatDuration(lagThreshold);
   throw new Error(`${region} is ${Math.round(lag ?? 0)} s behind, more than replication_lag_threshold (${threshold})`);
@@ -178,11 +181,11 @@ async function withWritesStopped<Result>(
   const maxDuration = Math.max(rto / 2, takeOverMilliseconds(lease) + 2 * stepMilliseconds);
   const leaving = { until: clock().wall + maxDuration, renews: true };
   const state = await stopWrites(store, primary, { role: "leaving", leaving });
-  report(`${name} takes no more writes`);
+  report(`${name} has stopped accepting writes`);
   try {
     return await work(state);
   } catch (error) {
-    await pollUntil(region, "the witnesses answer", stepMilliseconds, async () => {
+    await pollUntil(region, "the witnesses to respond", stepMilliseconds, async () => {
       const view = await region.standing.poll();
       await region.resume(view);
       return isOwnRecord(state, view.record) ? undefined : true;
@@ -198,7 +201,7 @@ async function waitForCatchUp(
   target: string,
   report: ProgressReporter,
 ): Promise<RegionStatus> {
-  const status = await pollUntil(region, `${target} has the last write`, stepMilliseconds, async () => {
+  const status = await pollUntil(region, `${target} to receive the last write`, stepMilliseconds, async () => {
     const status = await region.parts.others.status(target);
     const { position } = status;
     return position && last && sameSource(position, last) && position.revision >= last.revision ? status : undefined;
@@ -210,7 +213,7 @@ async function waitForCatchUp(
 async function waitUntilWritable(region: Region, name: string, limit: number): Promise<void> {
   await pollUntil(
     region,
-    `${name} takes writes`,
+    `${name} to accept writes`,
     limit,
     async () => (await region.parts.others.status(name)).writable || undefined,
   );
@@ -234,7 +237,7 @@ async function pollUntil<Result>(
     }
     await delay(pollMilliseconds, undefined, { ref: false });
   }
-  throw new Error(`waited ${Math.round(limit / 1000)} s in vain until ${condition}${reason}`);
+  throw new Error(`timed out after ${Math.round(limit / 1000)} s waiting for ${condition}${reason}`);
 }
 
 function secondsSince({ parts }: Region, begin: number): number {

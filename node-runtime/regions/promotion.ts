@@ -35,9 +35,9 @@ export function findPromotionBlocker(
   others: readonly RegionStatus[],
   { region, regions, rpo }: Pick<RegionSettings, "region" | "regions" | "rpo">,
 ): string | undefined {
-  if (record === null) return "the witnesses have no record of a primary, so nobody knows which copy is the newest";
+  if (record === null) return "the witnesses have no record of a primary, so it is unknown which copy is the newest";
   const loss = estimateLoss(record, own);
-  if (own === null || loss === null) return `${region} has no whole copy`;
+  if (own === null || loss === null) return `${region} has no complete copy`;
   const rank = (name: string) => regions.findIndex((each) => each.name === name);
   // A region that cannot reach the witnesses cannot be promoted. Its extra writes are later saved as unreplicated.
   const better = others.find(
@@ -48,5 +48,5 @@ export function findPromotionBlocker(
     const behind = formatDuration(Math.ceil(loss / 1000) * 1000);
     return `the copy of ${region} is ${behind} behind, more than rpo_target allows (${formatDuration(rpo)})`;
   }
-  return better && `${better.region} has a copy that is at least as new, and comes first`;
+  return better && `${better.region} has a copy that is at least as new, and takes precedence`;
 }

@@ -63,7 +63,7 @@ export class Region {
     const { settings, log } = this.parts;
     const onError = (error: unknown, consecutiveFailures: number): void => {
       if (consecutiveFailures > 1 || error instanceof StateChangedError) return;
-      log.warn({ reason: (error as Error).message }, "the role of this region can't be settled");
+      log.warn({ reason: (error as Error).message }, "cannot determine the role of this region");
     };
     const backoffMilliseconds = { first: 100, most: settings().round };
     this.#loops = [
@@ -90,7 +90,8 @@ export class Region {
     const time = clock().wall;
     return {
       ...{ region: settings().region, role: state.role, life: state.life, writable, position, time },
-      reason: failure ?? this.#problem ?? (this.standing.primarySilent ? "no region renews the primary's lease" : null),
+      reason:
+        failure ?? this.#problem ?? (this.standing.primarySilent ? "no region is renewing the primary's lease" : null),
       lag_seconds: writable ? 0 : position && Math.max(0, time - position.beat) / 1000,
       witnessed: failure === undefined,
       primary: record && { region: record.region, epoch: record.epoch },
@@ -131,7 +132,7 @@ export class Region {
     } else {
       const standby = { role: "standby", leaving: null } as const;
       await (state.role === "primary" ? stopWrites : writeState)(store, state, standby);
-      log.warn({ primary: record.region, epoch: record.epoch }, "this region is a standby now");
+      log.warn({ primary: record.region, epoch: record.epoch }, "this region is now a standby");
     }
     return true;
   }
@@ -149,7 +150,7 @@ export class Region {
       return false;
     }
     if (region === primary) return this.standing.replace(view, nextRecord(null, { ...state, region }, { lease }));
-    this.#reportProblem(`it waits for ${primary} to be the first primary`);
+    this.#reportProblem(`it is waiting for ${primary} to become the initial primary`);
     return false;
   }
 
@@ -166,7 +167,7 @@ export class Region {
     await replica.updateState({ role: "primary", position, as_of_now: true, shift, forks, leaving: null }, [
       putHeartbeat(beat),
     ]);
-    log.warn({ epoch }, "this region is the primary now");
+    log.warn({ epoch }, "this region is now the primary");
   }
 
   /** The primary is gone. It is not contacted, because it has already fenced itself. */
@@ -180,7 +181,7 @@ export class Region {
       : "automated_failover is off";
     if (objectionReason === undefined)
       return this.standing.replace(view, nextRecord(record, { ...state, region }, { lease }));
-    this.#reportProblem(`${record.region} is gone, and this region doesn't take over: ${objectionReason}`);
+    this.#reportProblem(`${record.region} is down, and this region is not promoted: ${objectionReason}`);
     return false;
   }
 
@@ -208,7 +209,7 @@ export class Region {
     })
       .catch((error: unknown) => {
         if (stop.signal.aborted || error instanceof StateChangedError) return;
-        this.#reportProblem(`it can't follow ${primary}: ${(error as Error).message}`);
+        this.#reportProblem(`it cannot replicate from ${primary}: ${(error as Error).message}`);
       })
       .finally(() => (this.#following = undefined));
     this.#following = { epoch, stop, ended };

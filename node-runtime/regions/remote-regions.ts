@@ -48,7 +48,8 @@ export function createRemoteRegions(
   const status = async (region: string): Promise<RegionStatus> => {
     const call = { ...endpoint(region, "status"), answer: regionStatusSchema, timeoutMilliseconds: settings().timeout };
     const response = await client.json(call);
-    if (response.region !== region) throw new CallError(`${call.url} leads to ${response.region}, not to ${region}`);
+    if (response.region !== region)
+      throw new CallError(`${call.url} belongs to the region ${response.region}, not to ${region}`);
     return response;
   };
   return {
@@ -90,5 +91,5 @@ export async function runProcedure(
       if (outcome !== undefined) return outcome;
     }
   }
-  throw new CallError(`${call.url} ended its answer early; quorumkit regions status says what has come of it`);
+  throw new CallError(`${call.url} ended its response early; run quorumkit regions status to see the result`);
 }

@@ -75,7 +75,7 @@ async function* streamImage(store: Store, base: number, changes: ChangeReader): 
   }
   // Once the region is a standby, its keys come from a different primary.
   if (changes.ended && (await store.get(stateKey))?.modRevision !== changes.stateRevision) {
-    throw new Error("the region stopped being the primary while its keys were read");
+    throw new Error("the region stopped being the primary while its keys were being read");
   }
 }
 
@@ -111,7 +111,7 @@ class ChangeReader {
   async next(): Promise<Change[]> {
     const next = this.#first ?? (await this.#batches.next());
     this.#first = undefined;
-    if (next.done === true) throw new Error("the stream was ended");
+    if (next.done === true) throw new Error("the stream was closed");
     const { events } = next.value;
     const stateChange = events.find(
       (event) => getEventKey(event) === stateKey && getEventRevision(event) > this.stateRevision,

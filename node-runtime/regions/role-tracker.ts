@@ -44,7 +44,7 @@ export class RoleTracker implements Fence {
   state: VersionedState | undefined;
   record: PrimaryRecord | null = null;
   /** Why the latest poll failed. */
-  failure: string | undefined = "it has not asked the witnesses yet";
+  failure: string | undefined = "it has not contacted the witnesses yet";
   readonly #deps: RoleTrackerDeps;
   readonly #lease = new Lease();
   readonly #mutex = new Mutex();
@@ -143,12 +143,12 @@ export class RoleTracker implements Fence {
     const primary = regions.find(({ name }) => name === this.record?.region && name !== region);
     const headers = { connection: "close", "retry-after": "1" };
     if (primary !== undefined && this.primaryAlive && outcome === "not-applied") {
-      const detail = `${region} is a standby, and the primary is ${primary.name} (${primary.url}); here keys are read with ?consistency=stale`;
+      const detail = `${region} is a standby, and the primary is ${primary.name} (${primary.url}); to read keys from this region, add ?consistency=stale`;
       const members = { outcome, primary: primary.name, primary_url: primary.url };
       return new ApiProblem("not-primary", detail, { headers, members });
     }
-    const reason = this.failure === undefined ? "" : ": it can't tell who is";
-    return new ApiProblem("no-primary", `${region} is not the primary now${reason}; try again`, {
+    const reason = this.failure === undefined ? "" : ": it cannot determine which region is";
+    return new ApiProblem("no-primary", `${region} is not currently the primary${reason}; try again`, {
       headers,
       members: { outcome },
     });

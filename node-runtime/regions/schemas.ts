@@ -6,10 +6,10 @@ export const regionsPath = "/api/v1/regions";
 /** A replica's position: a revision in the store of one epoch's primary. */
 export const positionSchema = z.object({
   epoch: z.int(),
-  life: z.string().describe("Of that primary's store"),
+  life: z.string().describe("Identifies the store of that epoch's primary"),
   revision: z.int(),
-  shift: z.int().describe("What that primary adds to revisions that clients see"),
-  beat: z.number().describe("The latest time that it had written, in milliseconds since the epoch"),
+  shift: z.int().describe("The offset that this primary adds to the revisions that clients see"),
+  beat: z.number().describe("The primary's latest heartbeat, in milliseconds since the Unix epoch"),
 });
 export type Position = z.output<typeof positionSchema>;
 
@@ -40,10 +40,13 @@ export type PrimaryRecord = z.output<typeof primaryRecordSchema>;
 
 export const drillSchema = z.object({
   at: z.iso.datetime(),
-  ok: z.boolean().nullable().describe("Null until it has ended"),
+  ok: z.boolean().nullable().describe("Null while the drill is running"),
   taken_by: z.string().nullable(),
-  rto_seconds: z.number().nullable().describe("From the last write that was taken until another region took writes"),
-  rpo_seconds: z.number().nullable().describe("The lag of that region when the drill began"),
+  rto_seconds: z
+    .number()
+    .nullable()
+    .describe("The time from the last accepted write until another region accepted writes (RTO)"),
+  rpo_seconds: z.number().nullable().describe("The replication lag of that region when the drill started (RPO)"),
   error: z.string().nullable(),
 });
 export type Drill = z.output<typeof drillSchema>;
@@ -52,14 +55,14 @@ export const regionStatusSchema = z.object({
   region: z.string(),
   role: z.enum(["primary", "leaving", "standby"]),
   writable: z.boolean(),
-  reason: z.string().nullable().describe("What is in the way; null where all is as it should be"),
+  reason: z.string().nullable().describe("The region's current problem; null if there is none"),
   life: z.string(),
-  position: positionSchema.nullable().describe("Null where it has no whole copy"),
-  lag_seconds: z.number().nullable().describe("Null where it is not known"),
-  witnessed: z.boolean().describe("Whether the witnesses answer"),
-  primary: z.object({ region: z.string(), epoch: z.int() }).nullable().describe("As the witnesses last said"),
-  set_aside: z.int().describe("Writes that a failover left behind here"),
-  time: z.number().describe("Milliseconds since the epoch"),
+  position: positionSchema.nullable().describe("Null if the region has no complete copy"),
+  lag_seconds: z.number().nullable().describe("Null if unknown"),
+  witnessed: z.boolean().describe("Whether the witnesses respond"),
+  primary: z.object({ region: z.string(), epoch: z.int() }).nullable().describe("As last reported by the witnesses"),
+  set_aside: z.int().describe("The number of unreplicated writes that a failover left in this region"),
+  time: z.number().describe("Milliseconds since the Unix epoch"),
 });
 export type RegionStatus = z.output<typeof regionStatusSchema>;
 
@@ -77,7 +80,7 @@ export const overviewSchema = z.object({
       status: regionStatusSchema.nullable(),
       error: z.string().nullable(),
       round_trip_ms: z.number().nullable(),
-      clock_lead_ms: z.number().nullable().describe("How far its clock is ahead of that of the region that asks"),
+      clock_lead_ms: z.number().nullable().describe("How far its clock is ahead of the requesting region's clock"),
     }),
   ),
 });
@@ -132,14 +135,14 @@ export const progressSchema = z.object({
 export const unreplicatedWritesSchema = z.object({
   writes: z.array(
     z.object({
-      epoch: z.int().describe("Of the primary that answered it"),
+      epoch: z.int().describe("The epoch of the primary that acknowledged the write"),
       key: z.string().describe("kv/KEY, or a key of the workload"),
       // Nodes of earlier versions omit this field, and their lists may contain uncertain entries.
       uncertain: z
         .boolean()
         .default(true)
-        .describe("True if the key differs from the primary's but this may not be a lost write. Don't replay it"),
-      value: z.string().nullable().describe("As JSON text; null where the key was deleted"),
+        .describe("True if the key differs from the primary's but this may not be a lost write. Do not replay it"),
+      value: z.string().nullable().describe("The value as JSON text; null if the key was deleted"),
     }),
   ),
   next_cursor: z.string().nullable(),

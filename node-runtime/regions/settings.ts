@@ -4,7 +4,7 @@ import { type NodeConfig, parseDuration } from "@quorumkit/schema";
 export type RegionSettings = ReturnType<typeof getRegionSettings>;
 
 export function getRegionSettings({ multiRegion, cluster }: NodeConfig) {
-  if (multiRegion === undefined) throw new Error("the config has no multi_region");
+  if (multiRegion === undefined) throw new Error("the config has no multi_region section");
   const { disasterRecovery: recovery, ...topology } = multiRegion;
   const lease = parseDuration(recovery.lease);
   return {

@@ -43,7 +43,7 @@ export class StateChangedError extends Error {
   override readonly name = "StateChangedError";
 
   constructor() {
-    super("another node has changed the role of this region meanwhile");
+    super("another node changed the role of this region concurrently");
   }
 }
 

@@ -58,7 +58,7 @@ export function createWitnesses(client: RegionHttpClient, settings: () => Witnes
         first = (urls.indexOf(url) + 1) % urls.length;
       }
     }
-    throw new CallError(`no witness with a majority answers (${reasons.join("; ")})`);
+    throw new CallError(`no witness with a quorum responds (${reasons.join("; ")})`);
   }
 
   const key = <Value>(name: string, schema: z.ZodType<Value>): WitnessedKey<Value> => ({

@@ -87,5 +87,5 @@ test("names the missing permission if access is denied", () => {
     /needs (.*): AccessDenied\)$/.exec(bucketError(store, action, denied).message)?.[1];
   assert.equal(permissionFor("reading key"), "s3:GetObject");
   assert.equal(permissionFor("removing full/x.data"), "s3:DeleteObject");
-  assert.equal(permissionFor("ending uploads to full"), "s3:ListBucketMultipartUploads and s3:AbortMultipartUpload");
+  assert.equal(permissionFor("aborting uploads to full"), "s3:ListBucketMultipartUploads and s3:AbortMultipartUpload");
 });

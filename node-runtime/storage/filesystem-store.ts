@@ -8,14 +8,17 @@ import type { FailureKind, ObjectStore, StoredObject, StoreOwner } from "./objec
 
 function knownErrors({ options, freeSpaceAdvice }: StoreOwner): Record<string, readonly [FailureKind, string]> {
   return {
-    ENOSPC: ["storage-full", `has no room left: free some, or ${freeSpaceAdvice}`],
+    ENOSPC: ["storage-full", `is full: free disk space, or ${freeSpaceAdvice}`],
     EDQUOT: ["storage-full", `is over its quota: raise it, or ${freeSpaceAdvice}`],
-    EFBIG: ["storage-full", "takes no file this large: raise the limit of the file system or of the process"],
-    EACCES: ["permission", "may not be used by this user: give it to the user that the node runs as"],
-    EPERM: ["permission", "may not be used by this user: give it to the user that the node runs as"],
-    EROFS: ["permission", `is read-only: mount it writable, or name another ${options}.path`],
-    ENOTDIR: ["config", `is not a folder: name another ${options}.path`],
-    ENAMETOOLONG: ["config", `has too long a name: shorten ${options}.path or ${options}.prefix`],
+    EFBIG: [
+      "storage-full",
+      "does not allow a file this large: raise the file size limit of the file system or the process",
+    ],
+    EACCES: ["permission", "is not accessible to this user: change its owner to the user that the node runs as"],
+    EPERM: ["permission", "is not accessible to this user: change its owner to the user that the node runs as"],
+    EROFS: ["permission", `is read-only: mount it writable, or set a different ${options}.path`],
+    ENOTDIR: ["config", `is not a directory: set a different ${options}.path`],
+    ENAMETOOLONG: ["config", `has a name that is too long: shorten ${options}.path or ${options}.prefix`],
   };
 }
 
@@ -25,9 +28,9 @@ export function filesystemError(owner: StoreOwner, path: string, action: string,
   const code = errorCode(error) ?? "";
   const [kind, advice] = knownErrors(owner)[code] ?? [
     "storage-unavailable" as const,
-    `failed (${code || String(error)}): check that it is mounted and its disk is sound`,
+    `failed (${code || String(error)}): check that it is mounted and that its disk is healthy`,
   ];
-  const message = `the ${owner.name} folder ${path} ${advice} (${action}${code ? `: ${code}` : ""})`;
+  const message = `the ${owner.name} directory ${path} ${advice} (${action}${code ? `: ${code}` : ""})`;
   return owner.createError(kind, message, { cause: error });
 }
 
@@ -64,7 +67,7 @@ export class FilesystemObjectStore implements ObjectStore {
     return this.#try("opening it", async () => {
       try {
         const found = await stat(this.#path);
-        if (!found.isDirectory()) throw Object.assign(new Error("not a folder"), { code: "ENOTDIR" });
+        if (!found.isDirectory()) throw Object.assign(new Error("not a directory"), { code: "ENOTDIR" });
         return true;
       } catch (error) {
         if (errorCode(error) !== "ENOENT") throw error;
@@ -124,7 +127,7 @@ export class FilesystemObjectStore implements ObjectStore {
   }
 
   async abortUploads(folder: string, namePrefix: string): Promise<void> {
-    await this.#try(`tidying ${folder}`, async () => {
+    await this.#try(`cleaning up ${folder}`, async () => {
       const path = join(this.#path, folder);
       for (const name of await this.#files(folder)) {
         if (!name.startsWith(`.${namePrefix}`) || !name.endsWith(".part")) continue;

@@ -57,7 +57,7 @@ export class TimeoutObjectStore implements ObjectStore {
   }
 
   abortUploads(folder: string, namePrefix: string): Promise<void> {
-    return this.#run(`tidying ${folder}`, () => this.#store.abortUploads(folder, namePrefix));
+    return this.#run(`cleaning up ${folder}`, () => this.#store.abortUploads(folder, namePrefix));
   }
 
   close(): Promise<void> {
@@ -96,8 +96,7 @@ export class TimeoutObjectStore implements ObjectStore {
     work: (timer: IdleTimer) => Promise<Result>,
     limit = this.#limit,
   ): Promise<Result> {
-    if (stalled.has(this.description))
-      throw this.#timeoutError(action, "has not answered yet what it was asked before");
+    if (stalled.has(this.description)) throw this.#timeoutError(action, "has not responded to an earlier request yet");
     const timer = new IdleTimer(limit);
     const done = work(timer);
     const outcome = await Promise.race([done.then((result) => ({ result })), timer.expired]).finally(() => {
@@ -105,13 +104,13 @@ export class TimeoutObjectStore implements ObjectStore {
     });
     if (outcome !== undefined) return outcome.result;
     trackStalled(this.description, done);
-    throw this.#timeoutError(action, `has moved nothing for ${limit / 1000} s`);
+    throw this.#timeoutError(action, `has transferred no data for ${limit / 1000} s`);
   }
 
   #timeoutError(action: string, problem: string): Error {
     return this.owner.createError(
       "storage-unavailable",
-      `the ${this.owner.name} storage ${this.description} ${problem}: check that its server runs and can be reached (${action})`,
+      `the ${this.owner.name} storage ${this.description} ${problem}: check that its server is running and reachable (${action})`,
     );
   }
 }

@@ -57,7 +57,7 @@ export class RevisionCompactedError extends StoreError {
   readonly compactRevision: number | null;
 
   constructor(revision: number, compactRevision: number | null) {
-    const oldest = compactRevision === null ? "" : `; the oldest one left is ${compactRevision}`;
+    const oldest = compactRevision === null ? "" : `; the oldest available revision is ${compactRevision}`;
     super(`revision ${revision} has been compacted${oldest}`);
     this.revision = revision;
     this.compactRevision = compactRevision;
@@ -78,7 +78,7 @@ export class LeaseNotFoundError extends StoreError {
   readonly lease: string;
 
   constructor(lease: string) {
-    super(`lease ${lease} does not exist or has ended`);
+    super(`lease ${lease} does not exist or has expired`);
     this.lease = lease;
   }
 }
@@ -120,7 +120,7 @@ export class DuplicateKeyError extends StoreError {
   readonly code = "duplicate_key";
 
   constructor(list: string, key: string) {
-    super(`\`${list}\` changes key ${JSON.stringify(key)} more than once; a transaction may change a key once`);
+    super(`\`${list}\` changes key ${JSON.stringify(key)} more than once; a transaction may change each key only once`);
   }
 }
 

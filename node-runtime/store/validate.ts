@@ -52,7 +52,7 @@ export function checkPositiveInteger(field: string, value: unknown, maximum = Nu
 
 export function checkLeaseId(field: string, value: unknown): void {
   const wellFormed = typeof value === "string" && /^[1-9][0-9]{0,18}$/.test(value) && BigInt(value) < 2n ** 63n;
-  if (!wellFormed) throw createInvalidRequestError(field, value, "a lease id (a positive decimal integer in a string)");
+  if (!wellFormed) throw createInvalidRequestError(field, value, "a lease ID (a positive decimal integer in a string)");
 }
 
 export function checkSelection(field: string, selection: KeySelection, limits: StoreLimits): number {
@@ -90,7 +90,7 @@ function checkCompare(field: string, compare: Compare, limits: StoreLimits): num
     case "createRevision":
     case "modRevision":
       if (!Number.isSafeInteger(compare.value) || compare.value < 0) {
-        throw createInvalidRequestError(`${field}.value`, compare.value, "a whole number from 0");
+        throw createInvalidRequestError(`${field}.value`, compare.value, "a non-negative integer");
       }
       return bytes;
     case "lease":

@@ -24,7 +24,7 @@ export async function checkBucket(store: S3ObjectStore, name: string, bytes: num
     });
   const requireContent = async (stored: AsyncIterable<Uint8Array> | undefined, expected: Buffer): Promise<void> => {
     if (stored !== undefined && expected.equals(await readAll(stored, bytes))) return;
-    throw new BackupError("backup-damaged", `${store.description} does not return what was written to ${name}`);
+    throw new BackupError("backup-damaged", `${store.description} did not return the data that was written to ${name}`);
   };
 
   // The last part may have any size, so the completed upload is tiny. Object lock would retain a large one.
@@ -33,8 +33,9 @@ export async function checkBucket(store: S3ObjectStore, name: string, bytes: num
   await requireContent(await store.get(name), content);
   await abortFullSizePart(store, name);
   const folder = name.replace(/\/.*/s, "");
-  await warnIfFails("uploads that a killed node leaves open can't be ended, and go on costing money", () =>
-    store.abortUploads(folder, `${folder}-`),
+  await warnIfFails(
+    "incomplete multipart uploads of a killed node cannot be aborted, and continue to incur storage costs",
+    () => store.abortUploads(folder, `${folder}-`),
   );
 
   const { ETag = "", VersionId: versionId = "null" } = await client.run(`reading ${name}`, () =>

@@ -63,18 +63,18 @@ export function requireNoGap(chain: Chain, listing: TimelineListing): void {
   // An unfinished backup was never reported as stored.
   const problem = problems.find(({ code }) => code !== "backup-unfinished");
   if (problem !== undefined) {
-    const advice = `without it the state of ${covered} can be restored: ask for that time, or for revision ${toRevision}`;
+    const advice = `the state as of ${covered} can be restored without it: restore to that time, or to revision ${toRevision}`;
     throw new BackupError(problem.code, `${problem.reason}; ${advice}`);
   }
   const [next] = backups;
   if (next === undefined) return;
   const missing =
     next.fromRevision > toRevision + 1 || isFull(next)
-      ? `the changes of revisions ${toRevision + 1} to ${isFull(next) ? next.toRevision : next.fromRevision - 1} are missing (${covered} to ${next.fromTime.toISOString()}, before ${next.id})`
-      : `${next.parent ?? "the backup before it"}, the parent of ${next.id}, is missing`;
+      ? `revisions ${toRevision + 1} to ${isFull(next) ? next.toRevision : next.fromRevision - 1} are missing from the backups (${covered} to ${next.fromTime.toISOString()}, before ${next.id})`
+      : `${next.parent ?? "the previous backup"}, the parent of ${next.id}, is missing`;
   throw new BackupError(
     "backup-gap",
-    `${missing}: what can be restored is the state of ${covered} (revision ${toRevision}), or a full backup by its id`,
+    `${missing}: restore to ${covered} (revision ${toRevision}), or restore a full backup by its ID`,
   );
 }
 

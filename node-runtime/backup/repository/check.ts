@@ -73,7 +73,7 @@ async function checkObject(store: ObjectStore, name: string): Promise<void> {
   if (listed?.sizeBytes === testBytes && same) return;
   throw new BackupError(
     "backup-damaged",
-    `${store.description} doesn't give back what was written to it (${name}): name another place in backup.storage`,
+    `${store.description} did not return the data that was written to it (${name}): set a different location in backup.storage`,
   );
 }
 

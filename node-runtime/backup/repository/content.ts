@@ -46,7 +46,7 @@ export async function verifyStored(
   if (meter.bytes === expected.sizeBytes && meter.digest() === expected.storedDigest) return;
   throw new BackupError(
     "backup-damaged",
-    `${place.description} does not give back what was written to ${name}: ${meter.bytes} bytes of ${expected.sizeBytes}, or others; see what it does to files`,
+    `${place.description} did not return the data that was written to ${name} (wrote ${expected.sizeBytes} bytes, read ${meter.bytes}): check whether the storage modifies files`,
   );
 }
 
@@ -110,21 +110,21 @@ export async function* readBlob(
     blocks.return(undefined).catch(() => undefined);
   }
   if (!meter.ended || meter.bytes !== blob.sizeBytes) {
-    throw corruptionError(id, `${subject} has not the ${blob.sizeBytes} bytes that were stored`);
+    throw corruptionError(id, `${subject} does not have the expected size of ${blob.sizeBytes} bytes`);
   }
-  if (meter.digest() !== blob.storedDigest) throw corruptionError(id, `${subject} isn't the one that was stored`);
+  if (meter.digest() !== blob.storedDigest) throw corruptionError(id, `${subject} does not match the stored checksum`);
 }
 
 function asCorruption(id: string, subject: string, error: unknown): BackupError {
   if (error instanceof BackupError) return error;
-  return corruptionError(id, `${subject} was changed or cut off (${firstLine(error)})`, error);
+  return corruptionError(id, `${subject} was modified or truncated (${firstLine(error)})`, error);
 }
 
 /** @param reason a clause without final punctuation */
 export function corruptionError(id: string, reason: string, cause?: unknown): BackupError {
   return new BackupError(
     "backup-damaged",
-    `backup ${id} is damaged: ${reason}: restore another one, and see what its storage does to files`,
+    `backup ${id} is corrupted: ${reason}. Restore a different backup, and check whether the storage modifies files`,
     { cause },
   );
 }
@@ -160,7 +160,7 @@ export async function readAll(blocks: AsyncIterable<Uint8Array>, limit: number):
   let bytes = 0;
   for await (const block of blocks) {
     bytes += block.length;
-    if (bytes > limit) throw new RangeError(`it has more than ${limit} bytes`);
+    if (bytes > limit) throw new RangeError(`it is larger than ${limit} bytes`);
     parts.push(block);
   }
   return Buffer.concat(parts);

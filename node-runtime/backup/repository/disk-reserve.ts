@@ -33,7 +33,7 @@ export class DiskReserve {
     if (free - reserved >= bytes) return Math.min(free - reserved, Math.max(stepBytes, bytes));
     throw new BackupError(
       "backup-storage-full",
-      `the backup folder ${this.#folder} is on the disk of the node's data (${this.#dataDirectory}), which has ${formatSize(free)} left, and ${formatSize(reserved)} stay free for the node: free some, name a folder on another disk (backup.storage.path, or recovery.dir for checkpoints), or keep fewer of those (recovery.max_checkpoints)`,
+      `the backup directory ${this.#folder} shares a disk with the data directory ${this.#dataDirectory}. The disk has ${formatSize(free)} free, and ${formatSize(reserved)} is reserved for the node: free disk space, use a different disk (backup.storage.path, or recovery.dir for checkpoints), or lower recovery.max_checkpoints`,
     );
   }
 }

@@ -42,7 +42,7 @@ export async function readKeyCopy(store: ObjectStore, { file, keys }: Identity):
       failure ??=
         error instanceof BackupError
           ? error
-          : new BackupError("backup-damaged", `the object ${name} in ${store.description} is damaged`, {
+          : new BackupError("backup-damaged", `the object ${name} in ${store.description} is corrupted`, {
               cause: error,
             });
     }
@@ -51,7 +51,7 @@ export async function readKeyCopy(store: ObjectStore, { file, keys }: Identity):
   const others = await describeRecipients(store);
   throw new BackupError(
     "backup-wrong-key",
-    `no private key in ${file} opens the backups in ${store.description}: their password does${others === undefined ? "" : `, and ${others}`}`,
+    `no private key in ${file} decrypts the backups in ${store.description}: use their password${others === undefined ? "" : ` or ${others}`}`,
   );
 }
 

@@ -58,7 +58,7 @@ export async function readKeyText(store: ObjectStore, passphrase: string): Promi
   const others = await describeRecipients(store);
   throw new BackupError(
     "backup-wrong-key",
-    `the password doesn't open the backups in ${store.description}: give the one that they were made with (backup.storage.password_file), or put back their object ${keyName} if that was changed${others === undefined ? "" : `; ${others} opens them, too`}`,
+    `the password does not decrypt the backups in ${store.description}: use the password that they were written with (backup.storage.password_file), or restore their object ${keyName} if it was modified${others === undefined ? "" : `; ${others} also decrypts them`}`,
   );
 }
 
@@ -91,14 +91,14 @@ export async function createKey(store: ObjectStore, password: string): Promise<s
   if (key !== undefined) return key;
   throw new BackupError(
     "backup-storage-unavailable",
-    `the key that was just written to ${store.description} isn't there: check that nothing else clears that place`,
+    `the encryption key that was just written to ${store.description} is missing: check that nothing else deletes files there`,
   );
 }
 
 function corruptKeyError(store: ObjectStore, name: string, cause: unknown): BackupError {
   return new BackupError(
     "backup-damaged",
-    `the object ${name} in ${store.description} is damaged: put it back from a copy, since nothing opens the backups without it`,
+    `the object ${name} in ${store.description} is corrupted: restore it from a copy, because the backups cannot be decrypted without it`,
     { cause },
   );
 }

@@ -134,7 +134,7 @@ export async function* toLines(blocks: AsyncIterable<Uint8Array>, digest?: Hash)
     restBytes = block.length - end - 1;
     yield decoder.decode(complete).split("\n");
   }
-  if (restBytes > 0) throw new Error("the last line is cut off");
+  if (restBytes > 0) throw new Error("the last line is truncated");
 }
 
 const newline = 0x0a;

@@ -25,7 +25,7 @@ export async function openRepository(settings: RepositorySettings): Promise<Back
   if (storage.encryption && identity === undefined && (password === undefined || password === "")) {
     throw new BackupError(
       "backup-config",
-      "encrypted backups need a password: name a file with it in backup.storage.password_file, or set backup.storage.encryption to false",
+      "encrypted backups require a password: set backup.storage.password_file, or set backup.storage.encryption to false",
     );
   }
   const store = new TimeoutObjectStore(await openObjectStore({ ...settings, create }));
@@ -107,7 +107,7 @@ export async function openObjectStore(
     );
   }
   if (storage.bucket === undefined) {
-    throw new BackupError("backup-config", "backup.storage.type s3 needs backup.storage.bucket: name the bucket");
+    throw new BackupError("backup-config", "backup.storage.bucket is required if backup.storage.type is s3");
   }
   // Loaded lazily, so that only S3 users pay for the SDK's memory.
   const { openS3Store } = await import("../../storage/s3/s3-store.ts");
@@ -123,7 +123,7 @@ function cleanPrefix(prefix: string): string {
   if (!parts.some((part) => part === "." || part === ".." || part.includes("\0"))) return parts.join("/");
   throw new BackupError(
     "backup-config",
-    `backup.storage.prefix ${JSON.stringify(prefix)} can't have . or .. in it: name a folder below the place`,
+    `backup.storage.prefix ${JSON.stringify(prefix)} must not contain . or .. as a path segment`,
   );
 }
 
@@ -149,10 +149,10 @@ async function initializeKey(store: ObjectStore, password: string, create: boole
   const newest = await newestRecord(store);
   // Creating a new key next to backups whose key was lost would hide the loss.
   if (newest?.encrypted === true) {
-    const advice = (await deletionAdvice(store)) ?? "put it back from a copy, or name another place";
+    const advice = (await deletionAdvice(store)) ?? "restore it from a copy, or use a different location";
     throw new BackupError(
       "backup-damaged",
-      `the object ${keyName} in ${store.description} is missing, without which nothing opens ${newest.name} and the other backups there: ${advice}`,
+      `the object ${keyName} in ${store.description} is missing, so ${newest.name} and the other backups there cannot be decrypted: ${advice}`,
     );
   }
   if (create) return createKey(store, password);
@@ -190,7 +190,7 @@ async function newestRecord(
 
 function noBackupsError(
   store: ObjectStore,
-  advice = "check backup.storage, or make one with quorumkit-node backup-data",
+  advice = "check backup.storage, or create a backup with quorumkit-node backup-data",
 ): BackupError {
   return new BackupError("backup-not-found", `there are no backups in ${store.description}: ${advice}`);
 }

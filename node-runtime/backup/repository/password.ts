@@ -18,7 +18,7 @@ export async function readBackupPassword(
   if (passwordFile === undefined) {
     throw new BackupError(
       "backup-config",
-      "backup.storage.password_file is missing: name a file with the password of the backups, or set backup.storage.encryption to false",
+      "backup.storage.password_file is missing: set it to a file that contains the backup password, or set backup.storage.encryption to false",
     );
   }
   let text: string;
@@ -28,7 +28,7 @@ export async function readBackupPassword(
     const code = error instanceof Error && "code" in error ? String(error.code) : "unknown";
     throw new BackupError(
       "backup-config",
-      `backup.storage.password_file ${passwordFile} can't be read (${code}): make it readable to the node's user`,
+      `backup.storage.password_file ${passwordFile} can't be read (${code}): make it readable by the node's user`,
       { cause: error },
     );
   }
@@ -36,7 +36,7 @@ export async function readBackupPassword(
   if (password === "") {
     throw new BackupError(
       "backup-config",
-      `backup.storage.password_file ${passwordFile} has no password in its first line: write one there`,
+      `the first line of backup.storage.password_file ${passwordFile} is empty: it must contain the password`,
     );
   }
   return password;
@@ -60,7 +60,7 @@ export function parseIdentity(file: string, text: string, name = file): Identity
   if (keys.length > 0) return { file, keys };
   throw new BackupError(
     "backup-config",
-    `${name} has no private key of age (AGE-SECRET-KEY-1…): give the file that age-keygen wrote, decrypted where it has a passphrase`,
+    `${name} contains no age private key (AGE-SECRET-KEY-1…): use the file that age-keygen wrote, and decrypt it first if it has a passphrase`,
   );
 }
 

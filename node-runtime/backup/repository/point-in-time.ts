@@ -162,7 +162,7 @@ function notReachedError(at: Date, barriers: readonly Barrier[], chain: Chain): 
     .reduce((latest, barrier) => Math.max(latest, barrier.at), Number(chain.full.toTime));
   return new BackupError(
     "backup-not-found",
-    `no backup reaches ${iso(at)}: everything up to ${iso(covered)} can be restored; take that time, or latest`,
+    `no backup covers ${iso(at)}: the latest restorable time is ${iso(covered)}; restore to that time, or to latest`,
   );
 }
 

@@ -94,7 +94,7 @@ export async function* readChanges(source: RepositoryContext, record: BackupReco
     for (const line of lines) {
       const change = decodeLine(record, line, decodeChange);
       if (change.revision <= previous || change.revision > record.toRevision) {
-        throw corruptionError(record.id, `revision ${change.revision} is not in its place`);
+        throw corruptionError(record.id, `revision ${change.revision} is out of order`);
       }
       previous = change.revision;
       items += 1;
@@ -108,12 +108,13 @@ function decodeLine<Line>(record: BackupRecord, line: string, decode: (line: str
   try {
     return decode(line);
   } catch (error) {
-    throw corruptionError(record.id, "a line of its content is not what this release writes", error);
+    throw corruptionError(record.id, "its content has a line in an unknown format", error);
   }
 }
 
 function verifyContent(record: BackupRecord, items: number, digest: string): void {
   if (items !== record.items)
-    throw corruptionError(record.id, `it has ${items} items, not the ${record.items} of its record`);
-  if (digest !== record.digest) throw corruptionError(record.id, "what it holds isn't what its record says (checksum)");
+    throw corruptionError(record.id, `it has ${items} items, but its record lists ${record.items}`);
+  if (digest !== record.digest)
+    throw corruptionError(record.id, "its content does not match the checksum in its record");
 }

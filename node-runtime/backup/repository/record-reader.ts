@@ -67,14 +67,14 @@ export class RecordReader {
 
   /** Returns undefined if the backup was removed in the meantime. */
   async #read(id: string, objects: ReadonlyMap<string, StoredObject>): Promise<ReadResult | undefined> {
-    if (parseRecordId(id) === undefined) return problem(id, `${id} is not a backup: remove it, or put it elsewhere`);
+    if (parseRecordId(id) === undefined) return problem(id, `${id} is not a backup: delete it, or move it elsewhere`);
     const names = objectNames(id);
     const record = objects.get(names.record);
     const content = objects.get(names.content);
     if (record === undefined) {
       return problem(
         id,
-        `backup ${id} has no record: it was not finished, or its record was removed; it can't be used`,
+        `backup ${id} has no record and cannot be used: it was not finished, or its record was deleted`,
         "backup-unfinished",
       );
     }
@@ -83,11 +83,12 @@ export class RecordReader {
     if (found === undefined) return undefined;
     this.#cache.set(record.name, { tag: record.tag, found });
     if ("reason" in found) return found;
-    if (content === undefined) return problem(id, `backup ${id} is damaged: its content is missing; it can't be used`);
+    if (content === undefined)
+      return problem(id, `backup ${id} is corrupted and cannot be used: its content is missing`);
     if (content.mayBeUnreadable === true) await readFirstBlock(this.#source.place, content.name);
     if (content.sizeBytes !== found.sizeBytes) {
-      const sizes = `its content has ${content.sizeBytes} bytes, not the ${found.sizeBytes} that were stored`;
-      return problem(id, `backup ${id} is damaged: ${sizes}; it can't be used`);
+      const sizes = `its content has ${content.sizeBytes} bytes instead of ${found.sizeBytes}`;
+      return problem(id, `backup ${id} is corrupted and cannot be used: ${sizes}`);
     }
     return found;
   }
@@ -110,7 +111,7 @@ export class RecordReader {
       }
       return problem(
         id,
-        `the record of backup ${id} is damaged: it was changed or cut off, or written with another key; the backup can't be used`,
+        `the record of backup ${id} is corrupted, so the backup cannot be used: the record was modified, truncated or encrypted with a different key`,
       );
     }
   }
@@ -136,14 +137,14 @@ function checkEncryption(id: string, bytes: Uint8Array, expected: boolean): void
   if (!expected && isEncrypted(bytes)) {
     throw new BackupError(
       "backup-config",
-      `backup ${id} is encrypted: set backup.storage.encryption to true and name its password in backup.storage.password_file`,
+      `backup ${id} is encrypted: set backup.storage.encryption to true, and set backup.storage.password_file`,
     );
   }
   // Otherwise anyone with write access to the location could plant a backup that gets restored.
   if (expected && bytes[0] === openBrace) {
     throw new BackupError(
       "backup-config",
-      `backup ${id} is not encrypted, so that nothing proves that it is yours: set backup.storage.encryption to false to use it all the same`,
+      `backup ${id} is not encrypted, so its origin cannot be verified: set backup.storage.encryption to false to use it anyway`,
     );
   }
 }

@@ -111,18 +111,18 @@ function decodeDatasets({ names, bytes, manifest }: StoredDatasets): DatasetSnap
 /** @throws BackupError backup-damaged, backup-from-future */
 export function decodeRecord(id: string, bytes: Uint8Array): BackupRecord {
   const corrupted = (reason: string, cause?: unknown): BackupError =>
-    new BackupError("backup-damaged", `the record of backup ${id} is damaged: ${reason}`, { cause });
+    new BackupError("backup-damaged", `the record of backup ${id} is corrupted: ${reason}`, { cause });
   let value: unknown;
   try {
     value = JSON.parse(new TextDecoder("utf-8", { fatal: true }).decode(bytes));
   } catch (error) {
-    throw corrupted(bytes.length === 0 ? "it is empty" : "it is not JSON", error);
+    throw corrupted(bytes.length === 0 ? "it is empty" : "it is not valid JSON", error);
   }
   const format = z.object({ format: z.number() }).safeParse(value).data?.format;
   if (format !== undefined && format > recordFormat) {
     throw new BackupError(
       "backup-from-future",
-      `backup ${id} has format ${format}, which is newer than this release knows (${recordFormat}): use the release that made it, or a later one`,
+      `backup ${id} has format ${format}, but this release supports formats up to ${recordFormat}: use the release that wrote it, or a later one`,
     );
   }
   const parsed = (format === 1 ? formatOne : format === 3 ? formatThree : formatTwo).safeParse(value);
@@ -132,8 +132,8 @@ export function decodeRecord(id: string, bytes: Uint8Array): BackupRecord {
   }
   const fields = parsed.data;
   if (checksumOf({ ...(value as object), checksum: undefined }) !== fields.checksum)
-    throw corrupted("its checksum doesn't fit");
-  if (fields.id !== id) throw corrupted(`it is that of ${fields.id}`);
+    throw corrupted("its checksum does not match");
+  if (fields.id !== id) throw corrupted(`it belongs to ${fields.id}`);
   const added = fields.format === 1 ? undefined : fields;
   return {
     id,

@@ -202,7 +202,7 @@ function checkRevisions({ fromRevision, toRevision, changes }: DeltaContent): vo
   for (const { firstRevision, lastRevision } of changes) {
     if (firstRevision <= previous || lastRevision > toRevision) {
       throw new RangeError(
-        `revisions ${firstRevision} to ${lastRevision} of a backup of changes ${fromRevision} to ${toRevision} are out of order`,
+        `revisions ${firstRevision} to ${lastRevision} are out of order in the incremental backup of revisions ${fromRevision} to ${toRevision}`,
       );
     }
     previous = lastRevision;

@@ -29,7 +29,7 @@ export async function findRestorePoint(
 ): Promise<RestorePoint> {
   const { backupId, at, revision } = request;
   if (at !== undefined && Number.isNaN(at.getTime())) {
-    throw new BackupError("backup-config", "the time to restore is none: write it like 2026-11-21T02:00:00Z");
+    throw new BackupError("backup-config", "the restore time is not valid: use a time such as 2026-11-21T02:00:00Z");
   }
   if (at !== undefined && revision !== undefined) {
     throw new BackupError("backup-config", "a restore takes a time or a revision, not both");
@@ -65,9 +65,9 @@ async function findCut(
   const { backups, problems } = findUnreachable(chain, listing);
   const skipped = [
     ...problems.map(({ reason }) => reason),
-    ...backups.map(({ id }) => `backup ${id} is whole, but changes before it are missing`),
+    ...backups.map(({ id }) => `backup ${id} is intact, but changes before it are missing`),
   ];
-  const warnings = skipped.map((reason) => (copied === true ? `passed over: ${reason}` : reason));
+  const warnings = skipped.map((reason) => (copied === true ? `skipped: ${reason}` : reason));
   return { revision: lastBackup(chain).toRevision, at: lastBackup(chain).toTime, warnings };
 }
 
@@ -84,7 +84,10 @@ async function cutAtRevision(
     if (revision > idleUntil) {
       requireNoGap(chain, listing);
       const highest = Math.max(last.toRevision, idleUntil);
-      throw new BackupError("backup-not-found", `no backup reaches revision ${revision}: the last one is ${highest}`);
+      throw new BackupError(
+        "backup-not-found",
+        `no backup covers revision ${revision}: the latest restorable revision is ${highest}`,
+      );
     }
   }
   if (revision >= last.toRevision) return { revision, at: last.toTime, warnings: [] };
@@ -122,7 +125,7 @@ function newestBase(all: readonly History[], { problems }: BackupListing, reques
   throw new BackupError("backup-not-found", earliest ? tooEarlyMessage(earliest, newest, request) : noFullBackup);
 }
 
-const noFullBackup = "there is no full backup here: check where backups are stored, or make one";
+const noFullBackup = "this location has no full backup: check the backup location, or create a backup";
 
 function tooEarlyMessage(
   earliest: BackupRecord,
@@ -133,15 +136,15 @@ function tooEarlyMessage(
     return `the newest timeline, ${describeHistory(newest)}, has no full backup; choose an older one, such as ${earliest.timeline}, with --timeline or restore.timeline`;
   }
   return at === undefined
-    ? `no backup reaches back to revision ${String(revision)}: the earliest revision that can be restored is ${earliest.toRevision}`
-    : `no backup reaches back to ${at.toISOString()}: the earliest time that can be restored is ${earliest.toTime.toISOString()}`;
+    ? `no backup covers revision ${String(revision)}: the earliest restorable revision is ${earliest.toRevision}`
+    : `no backup covers ${at.toISOString()}: the earliest restorable time is ${earliest.toTime.toISOString()}`;
 }
 
 function candidates(all: readonly History[], { timeline, owner }: RestoreRequest): readonly History[] {
   const named = all.filter((history) => timeline === undefined || history.timeline === timeline);
   if (named.length === 0 && all.length > 0) {
     const known = all.map(describeHistory).join(", ");
-    throw new BackupError("backup-not-found", `there is no timeline ${String(timeline)} here, only ${known}`);
+    throw new BackupError("backup-not-found", `this location has no timeline ${String(timeline)}, only ${known}`);
   }
   const own = named.filter((history) => owner !== undefined && hasOwner(history, owner));
   return own.length > 0 ? own : named;
@@ -161,7 +164,7 @@ function namedBase({ backups, problems }: BackupListing, request: RestoreRequest
   if (!isFull(record)) {
     throw new BackupError(
       "backup-config",
-      `${id} holds changes only: name a full backup, or latest with the time ${record.toTime.toISOString()}`,
+      `${id} is an incremental backup: specify a full backup, or latest with the time ${record.toTime.toISOString()}`,
     );
   }
   if (timeline !== undefined && record.timeline !== timeline) {
@@ -171,7 +174,7 @@ function namedBase({ backups, problems }: BackupListing, request: RestoreRequest
   const target = at?.toISOString() ?? `revision ${String(revision)}`;
   throw new BackupError(
     "backup-not-found",
-    `backup ${id} is of ${record.toTime.toISOString()} (revision ${record.toRevision}), after ${target}: name an earlier backup`,
+    `backup ${id} was taken at ${record.toTime.toISOString()} (revision ${record.toRevision}), after ${target}: specify an earlier backup`,
   );
 }
 

@@ -72,7 +72,7 @@ export class StateOrderError extends Error {
   constructor(previous: string, key: string) {
     super(
       previous === key
-        ? `the key ${JSON.stringify(key)} is there twice`
+        ? `the key ${JSON.stringify(key)} appears twice`
         : `the key ${JSON.stringify(key)} comes after ${JSON.stringify(previous)}`,
     );
   }

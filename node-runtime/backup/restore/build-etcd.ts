@@ -35,8 +35,8 @@ async function locateEtcdutl(etcd: string, environment: Environment = process.en
   if (onPath !== undefined) return onPath;
   throw new BackupError(
     "restore-failed",
-    `there is no etcdutl beside ${etcd} and none on the PATH, and a restore with consensus.engine etcd needs it; ` +
-      "install the etcdutl of the same release there",
+    `etcdutl was not found next to ${etcd} or on the PATH, and a restore with consensus.engine etcd requires it; ` +
+      "install etcdutl from the same etcd release",
   );
 }
 
@@ -79,7 +79,7 @@ async function restoreSnapshot(request: SnapshotRestore): Promise<void> {
     const lastLine = stderr.trim().split("\n").at(-1) ?? "";
     throw new BackupError(
       /no space left/i.test(stderr) ? "restore-no-room" : "restore-failed",
-      `etcdutl could not make the data: ${lastLine === "" ? message : lastLine}`,
+      `etcdutl could not create the data directory: ${lastLine === "" ? message : lastLine}`,
       { cause: error },
     );
   }

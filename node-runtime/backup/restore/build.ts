@@ -130,9 +130,9 @@ function createVerifier({ state: { point }, config, now, onVerify }: StateBuild)
         if (found.digest !== expected.digest) {
           throw new BackupError(
             "restore-mismatch",
-            `what was restored is not what ${point.full.id} holds: ${found.keys} keys (${found.digest.slice(0, 12)}) ` +
-              `came back of ${expected.keys} (${expected.digest.slice(0, 12)}); nothing was changed. Try again, and look at ` +
-              "the disk and the memory of this machine if it stays so",
+            `the restored data does not match ${point.full.id}: found ${found.keys} keys (${found.digest.slice(0, 12)}), ` +
+              `expected ${expected.keys} (${expected.digest.slice(0, 12)}); nothing was changed. Try again, and check ` +
+              "this host's disk and memory if the error persists",
           );
         }
         const { revision } = await store.status();
@@ -151,7 +151,7 @@ function createVerifier({ state: { point }, config, now, onVerify }: StateBuild)
       },
     },
     result: (): BuiltState => {
-      if (built === undefined) throw new BackupError("restore-failed", "the restored state was never looked at");
+      if (built === undefined) throw new BackupError("restore-failed", "the restored state was not verified");
       return built;
     },
   };
@@ -176,10 +176,10 @@ export function toRestoreError(error: unknown): BackupError {
   if (code === "ENOSPC" || code === "etcd-disk-full" || /database or disk is full|no space left/i.test(reason)) {
     return new BackupError(
       "restore-no-room",
-      `the disk became full while the data was made (${reason}); make space, or set storage.data_dir to a larger disk`,
+      `the disk filled up during the restore (${reason}); free disk space, or set storage.data_dir to a larger disk`,
       { cause: error },
     );
   }
-  const part = error instanceof EtcdError ? "etcd" : error instanceof StoreError ? "the store" : "it";
-  return new BackupError("restore-failed", `the data could not be made: ${part}: ${reason}`, { cause: error });
+  const part = error instanceof EtcdError ? "etcd: " : error instanceof StoreError ? "the store: " : "";
+  return new BackupError("restore-failed", `the data could not be restored: ${part}${reason}`, { cause: error });
 }

@@ -102,7 +102,7 @@ export async function requireFreeSpace(directory: string, neededBytes: number, o
   if (free >= neededBytes) return;
   throw new BackupError(
     "restore-no-room",
-    `${existing} has ${formatMebibytes(free)} free, and this takes about ${formatMebibytes(neededBytes)}; make space there, or ${option}`,
+    `${existing} has ${formatMebibytes(free)} free, but about ${formatMebibytes(neededBytes)} is required; free disk space, or ${option}`,
   );
 }
 

@@ -136,7 +136,7 @@ class Drill {
     await requireFreeSpace(
       directory,
       estimateSpace(engine, point) + (lastBackup(point).datasets?.bytes ?? 0),
-      "name another folder by --dir",
+      "choose a different directory with --dir",
     );
     await requireMemory(engine);
 
@@ -162,7 +162,7 @@ class Drill {
     try {
       await node.ready(signal);
       this.#readyMilliseconds = performance.now() - this.#begin;
-      onProgress("the node is ready; comparing what it holds with the backup");
+      onProgress("the node is ready; comparing its data with the backup");
       const url = `http://127.0.0.1:${api}`;
       const pages =
         engine === "etcd" ? etcdStateAt(`http://127.0.0.1:${client}`, built) : embeddedStateAt(dataDir, built.revision);
@@ -185,8 +185,8 @@ class Drill {
 function mismatchError(point: RestorePoint, expected: number, found: number): BackupError {
   return new BackupError(
     "restore-mismatch",
-    `the restored node does not hold what ${point.full.id} does: ${found} keys of ${expected}, or other values; ` +
-      "make a new backup, and keep the old ones until a drill passes",
+    `the restored node's keys or values do not match ${point.full.id} (found ${found} keys, expected ${expected}); ` +
+      "create a new backup, and keep the old ones until a drill passes",
   );
 }
 
@@ -241,8 +241,8 @@ export async function requireMemory(engine: Engine, available = availableMemory)
   if (free >= needed) return;
   throw new BackupError(
     "restore-no-room",
-    `a drill takes about ${formatMebibytes(needed)} of memory, and ${formatMebibytes(Math.max(0, free))} are free; raise the memory limit, ` +
-      "or run quorumkit-node drill on another machine",
+    `a drill requires about ${formatMebibytes(needed)} of memory, but only ${formatMebibytes(Math.max(0, free))} is free; raise the memory limit, ` +
+      "or run quorumkit-node drill on a different host",
   );
 }
 

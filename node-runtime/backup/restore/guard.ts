@@ -24,14 +24,14 @@ export function requireState({ consensus, node, cluster }: NodeConfig): void {
   if (node.role === "gateway") {
     throw new BackupError(
       "backup-config",
-      `${node.id} is a gateway and keeps no state; run restore-data with the config of a member of ${cluster.name}`,
+      `${node.id} is a gateway and stores no data; run restore-data with the config of a member of ${cluster.name}`,
     );
   }
   if (consensus.mode !== "external") return;
   throw new BackupError(
     "backup-config",
-    "consensus.mode is external: this node's state is in an etcd of its own; restore that one, " +
-      "or set consensus.mode to managed to have the node run the restored state itself",
+    "consensus.mode is external, so this node's data is in an external etcd; restore that etcd, " +
+      "or set consensus.mode to managed so that the node runs its own etcd on the restored data",
   );
 }
 
@@ -43,7 +43,7 @@ export async function requireStopped(paths: DataPaths): Promise<void> {
       const holder = await readLockHolder(directory);
       throw new BackupError(
         "restore-target-in-use",
-        `a node runs on ${dataDirectory}${holder === undefined ? "" : ` (process ${holder})`}; stop it first, and restore then`,
+        `a node is running on ${dataDirectory}${holder === undefined ? "" : ` (process ${holder})`}; stop it before you restore`,
       );
     }
   }
@@ -51,7 +51,7 @@ export async function requireStopped(paths: DataPaths): Promise<void> {
   if (orphan === undefined) return;
   throw new BackupError(
     "restore-target-in-use",
-    `an etcd still runs on ${dataDirectory} (process ${orphan.pid}), though its node has ended; stop that process first`,
+    `etcd is still running on ${dataDirectory} (process ${orphan.pid}), although its node has exited; stop that process first`,
   );
 }
 
@@ -61,7 +61,7 @@ export async function requireNoData(paths: DataPaths): Promise<void> {
   if (first === undefined) return;
   throw new BackupError(
     "restore-target-in-use",
-    `there is data already (${first}); give --force to move it to ${paths.recoveryDirectory} and put the restored data in its place`,
+    `data already exists (${first}); pass --force to move it to ${paths.recoveryDirectory} and replace it with the restored data`,
   );
 }
 
@@ -79,8 +79,8 @@ export async function requirePeersStopped(config: NodeConfig, joinToken: string 
     const [names, verb] = [running.map(({ id }) => id).join(", "), running.length === 1 ? "runs" : "run"];
     throw new BackupError(
       "restore-target-in-use",
-      `${names} still ${verb} as a member of the cluster ${config.cluster.name}, and a restore makes a new one; ` +
-        `stop ${names} first, or give --force to go on all the same`,
+      `${names} still ${verb} in the cluster ${config.cluster.name}, and a restore creates a new cluster; ` +
+        `stop ${names} first, or pass --force to continue anyway`,
     );
   } finally {
     client.close();
@@ -99,8 +99,8 @@ export async function requireWritable({ dataDirectory, walDirectory }: DataPaths
     await access(existing, R_OK | W_OK | X_OK).catch((error: unknown) => {
       throw new BackupError(
         "backup-permission",
-        `${existing} can't be written (${(error as NodeJS.ErrnoException).code ?? "unknown"}); give the user that runs this ` +
-          `(id ${process.getuid?.() ?? "?"}) the right to, or set ${option} to another directory`,
+        `${existing} is not writable (${(error as NodeJS.ErrnoException).code ?? "unknown"}); give the current user ` +
+          `(uid ${process.getuid?.() ?? "?"}) write access, or set ${option} to a different directory`,
         { cause: error },
       );
     });
@@ -130,14 +130,14 @@ export async function lockData({ dataDirectory }: DataPaths): Promise<DataLock> 
         if (locks.length > 1 || !(await exists(store))) return;
         throw new BackupError(
           "restore-target-in-use",
-          `a node was started on ${dataDirectory} while the data was restored; stop it, and give --force to replace what it has begun`,
+          `a node was started on ${dataDirectory} during the restore; stop it, and pass --force to replace its data`,
         );
       },
     };
   } catch (error) {
     release();
     const reason = error instanceof Error ? error.message : String(error);
-    throw new BackupError("restore-target-in-use", `${reason}; stop what uses it first`, { cause: error });
+    throw new BackupError("restore-target-in-use", `${reason}; stop the process that uses it first`, { cause: error });
   }
 }
 

@@ -119,11 +119,14 @@ export async function compareSamples(url: string, samples: readonly StateEntry[]
     const { status, value: found } = await retryPolicy.execute(() => fetchKey(url, key, signal), signal);
     if (status === 200 && isDeepStrictEqual(found, JSON.parse(value))) continue;
     if (status === 503) {
-      throw new BackupError("restore-failed", `the restored node does not serve: it answers 503 for the key ${key}`);
+      throw new BackupError(
+        "restore-failed",
+        `the restored node is not serving: it responds with 503 for the key ${key}`,
+      );
     }
     throw new BackupError(
       "restore-mismatch",
-      `the restored node answers ${status} for the key ${key}, or another value than the backup has`,
+      `the restored node did not return the backup's value for the key ${key} (status ${status})`,
     );
   }
 }

@@ -30,7 +30,7 @@ import { discardWork, finishSwitch, planSwitch, switchData, createWorkPaths, typ
 export const revisionGap = 1_000_000_000;
 
 export function describePoint({ full, deltas }: RestorePoint): string {
-  const changes = deltas.length === 1 ? "1 backup of changes" : `${deltas.length} backups of changes`;
+  const changes = deltas.length === 1 ? "1 incremental backup" : `${deltas.length} incremental backups`;
   return deltas.length === 0 ? full.id : `${full.id} and ${changes}`;
 }
 
@@ -47,13 +47,13 @@ function requireKnown({ backups, problems }: BackupListing, id: string): void {
 export function requireSameOwner(point: RestorePoint, { cluster, system }: StateOwner, force: boolean): void {
   if ((point.cluster === cluster && point.system === system) || force) return;
   if (point.cluster === cluster) {
-    const message = `${point.full.id} is a backup of the system ${point.system}, and this cluster runs ${system}`;
+    const message = `${point.full.id} is a backup of the system ${point.system}, but this cluster runs ${system}`;
     throw new BackupError("backup-other-cluster", `${message}; choose a backup of that system`);
   }
   throw new BackupError(
     "backup-other-cluster",
-    `${point.full.id} is of the cluster ${point.cluster} (system ${point.system}), and this node belongs to ${cluster} ` +
-      `(system ${system}); choose a backup of that cluster, or give --force to take this one all the same`,
+    `${point.full.id} is a backup of the cluster ${point.cluster} (system ${point.system}), but this node belongs to ${cluster} ` +
+      `(system ${system}); choose a backup of that cluster, or pass --force to restore this one anyway`,
   );
 }
 
@@ -126,12 +126,12 @@ export async function restoreData(options: RestoreDataOptions): Promise<RestoreR
   const locate = (name: string): string =>
     datasets.replaced.find((dataset) => dataset.name === name)?.directory?.(config) ?? join(paths.dataDirectory, name);
   const warnings =
-    datasets.incomplete === undefined ? [] : [`${datasets.incomplete}; this node keeps those that it has`];
+    datasets.incomplete === undefined ? [] : [`${datasets.incomplete}; this node keeps its existing files`];
   const point = { ...found, warnings: [...found.warnings, ...warnings] };
   const engine = engineOfNode(config);
   await requireFreeSpace(paths.dataDirectory, estimateSpace(engine, point), "set storage.data_dir to a larger disk");
   for (const warning of point.warnings) onProgress(warning);
-  onProgress(`restoring ${describePoint(point)}: the state of ${point.at.toISOString()}`);
+  onProgress(`restoring ${describePoint(point)}: the state as of ${point.at.toISOString()}`);
 
   const lock = await lockData(paths);
   let replaced: string | null = null;
@@ -149,10 +149,10 @@ export async function restoreData(options: RestoreDataOptions): Promise<RestoreR
         onProgress(`${keys} keys so far`);
       }),
       onVerify: () => {
-        onProgress("all keys are in; reading them back");
+        onProgress("all keys are written; verifying them");
       },
     });
-    onProgress(`${built.keys} keys are the same (${built.digest.slice(0, 12)})`);
+    onProgress(`${built.keys} keys verified (${built.digest.slice(0, 12)})`);
     signal?.throwIfAborted();
     try {
       const stage = (name: string): string => stagingDirectory(locate(name));
@@ -205,14 +205,14 @@ async function openState(repository: BackupRepository, point: RestorePoint, work
 /** Cleans up after an interrupted restore: completes a committed switch and removes partially built data. */
 async function cleanUpPreviousRestore(paths: DataPaths, onProgress: (text: string) => void): Promise<void> {
   try {
-    if (await finishSwitch(paths.dataDirectory)) onProgress("an earlier restore was brought to its end");
+    if (await finishSwitch(paths.dataDirectory)) onProgress("completed an interrupted restore");
   } catch (error) {
     if (error instanceof ForeignDataError) throw new BackupError("restore-failed", error.message, { cause: error });
     throw error;
   }
   for (const path of await findLeftovers(paths)) {
     await rm(path, { recursive: true, force: true });
-    onProgress(`removed ${path}, which an earlier restore had left half-made`);
+    onProgress(`removed ${path}, which an interrupted restore left behind`);
   }
 }
 

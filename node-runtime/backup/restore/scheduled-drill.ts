@@ -57,7 +57,7 @@ export async function runScheduledDrill(options: ScheduledDrillOptions): Promise
   limit.removeEventListener("abort", terminate);
   for (const kill of kills) clearTimeout(kill);
   if (problem !== undefined) return failed(problem);
-  if (signal.aborted) return failed("the node was stopped while the drill ran");
+  if (signal.aborted) return failed("the node was stopped during the drill");
   if (limit.aborted) return failed(`it took longer than backup.drill.timeout (${timeoutMilliseconds / 1000} s)`);
   return parseResult(out) ?? failed(failureReason(errors, child));
 }

@@ -48,7 +48,7 @@ async function storageAt(storage: BackupStorage, from: string): Promise<BackupSt
   }
   const [, bucket = "", prefix = ""] = /^s3:\/\/([^/]+)\/?(.*?)\/*$/.exec(from) ?? [];
   if (bucket === "") {
-    throw new BackupError("backup-config", `--from ${from} names no bucket; write s3://bucket/prefix`);
+    throw new BackupError("backup-config", `--from ${from} has no bucket name; use s3://bucket/prefix`);
   }
   return { ...storage, type: "s3", bucket, prefix };
 }

@@ -86,7 +86,7 @@ export async function recoverPendingRestore(
   const [leftover] = await findLeftovers(paths);
   if (leftover === undefined || (await findData(paths)).length > 0) return;
   throw new ForeignDataError(
-    `a restore to ${paths.dataDirectory} has not come to its end, and there is no other data: run restore-data again, or remove ${leftover} to have the node begin without`,
+    `a restore to ${paths.dataDirectory} did not finish, and there is no other data: run restore-data again, or delete ${leftover} to start the node empty`,
   );
 }
 
@@ -97,8 +97,8 @@ async function readJournal(dataDirectory: string): Promise<SwitchJournal | undef
   } catch (error) {
     if ((error as NodeJS.ErrnoException).code === "ENOENT") return undefined;
     throw new ForeignDataError(
-      `${path} says what a restore was about to do, and can't be read (${error instanceof Error ? error.message : String(error)}); ` +
-        "mend it, or move it away and run restore-data again",
+      `${path} records the pending steps of a restore, but cannot be read (${error instanceof Error ? error.message : String(error)}); ` +
+        "repair it, or move it away and run restore-data again",
       { cause: error },
     );
   }

@@ -53,7 +53,7 @@ export class DrillScheduler {
       this.#last = new Date(result.at);
       this.#backoff.succeeded();
       if (result.succeeded) failures.succeeded("drill");
-      else failures.failed("drill", result.reason ?? "no reason was given");
+      else failures.failed("drill", result.reason ?? "unknown reason");
       await recordDrill(result);
     } catch (error) {
       if (this.#signal.aborted) return;

@@ -19,7 +19,7 @@ interface FailureSinks {
 
 const operationLabels: Readonly<Record<BackupOperation, string>> = {
   full: "a full backup",
-  delta: "a backup of changes",
+  delta: "an incremental backup",
   retention: "removing old backups",
   drill: "a restore drill",
   checkpoint: "a checkpoint",
@@ -49,7 +49,7 @@ export class FailureTracker {
     if (!isFirst) return;
     log.error(
       { operation, reason, code: getErrorCode(error) },
-      `${operationLabels[operation]} failed; it is tried again`,
+      `${operationLabels[operation]} failed and will be retried`,
     );
     // Checkpoints are local to a node, and a drill has its own, more detailed event.
     if (operation === "checkpoint" || operation === "drill") return;

@@ -67,12 +67,12 @@ function assertClaimExpired(lastSeen: Date, since: Date, now: number, location: 
   if (lastSeen > since) {
     throw new TimelineConflictError(
       "backup-config",
-      `another cluster of this name makes its backups in ${location} (last seen ${lastSeen.toISOString()}), of which this one is a copy: set another backup.storage.prefix here, or stop the other one and remove the folder owners there`,
+      `this cluster is a copy of another cluster with the same name, which writes its backups to ${location} (last seen ${lastSeen.toISOString()}): set a different backup.storage.prefix here, or stop the other cluster and delete the folder owners there`,
     );
   }
   if (now - lastSeen.getTime() >= claimTtlMilliseconds) return;
   throw new BackupError(
     "backup-storage-unavailable",
-    `another cluster of this name made its backups in ${location} until ${lastSeen.toISOString()}: this one goes on there when nothing has come of it for ${claimTtlMilliseconds / 1000} s`,
+    `another cluster with the same name wrote backups to ${location} until ${lastSeen.toISOString()}: this cluster will start writing there once the other has been inactive for ${claimTtlMilliseconds / 1000} s`,
   );
 }

@@ -106,7 +106,7 @@ export class BackupScheduler {
     await this.#closeSession();
     const session = await this.#open(settings);
     this.#session = { of, config: currentConfig, session };
-    log.info({ place: session.place, encrypted: settings.storage.encryption }, "this node makes the backups");
+    log.info({ place: session.place, encrypted: settings.storage.encryption }, "this node now writes the backups");
     return session;
   }
 
@@ -140,7 +140,7 @@ export class BackupScheduler {
         if (!(error instanceof BackupError && foreignKeyCodes.includes(error.code))) throw error;
         throw timelineConflict(
           location,
-          `holds backups that this cluster's password does not open (newest: ${newest})`,
+          `holds backups that this cluster's password does not decrypt (newest: ${newest})`,
         );
       });
       await admit({ store, repository, maker }).finally(() => repository.close());

@@ -94,7 +94,7 @@ export class BackupSession {
       // A missing permission to abort uploads must not prevent backups.
       await options.repository.abortUnfinished().catch(() => undefined);
       const { problems } = admission.listing;
-      if (problems.length > 0) options.log.warn({ problems }, "some of the backups in the storage can't be used");
+      if (problems.length > 0) options.log.warn({ problems }, "some of the stored backups cannot be used");
       return new BackupSession(options, ownership, admission);
     } catch (error) {
       await options.repository.close();
@@ -262,12 +262,12 @@ export class BackupSession {
       },
       onCompacted: () => {
         this.#restartChain(
-          "the store has forgotten changes that are in no backup yet: times between the last ones and the next full backup can't be restored",
+          "the store compacted changes that were not backed up yet: times between the last incremental backup and the next full backup cannot be restored",
         );
       },
       onWatchError: (error, consecutiveFailures) => {
         if (consecutiveFailures === 1)
-          log.warn({ err: error }, "changes can't be followed for backups now; it is tried again");
+          log.warn({ err: error }, "cannot watch the store for incremental backups; retrying");
       },
     });
   }
@@ -278,13 +278,13 @@ export class BackupSession {
     const full = this.#newestFull;
     if (full === undefined || this.#needsFull || (await repository.has(full.id).catch(() => true))) return;
     this.#restartChain(
-      `the full backup ${full.id} is gone from ${repository.place}, without which the changes after it can't be used`,
+      `the full backup ${full.id} is missing from ${repository.place}, so the incremental backups after it cannot be used`,
     );
   }
 
   /** Forces a full backup because the stored chain cannot be continued. */
   #restartChain(reason: string): void {
-    this.#options.failures.failed("delta", new BackupError("backup-gap", `${reason}; a full backup is made now`));
+    this.#options.failures.failed("delta", new BackupError("backup-gap", `${reason}; starting a full backup`));
     this.#needsFull = true;
     this.tick();
   }
@@ -301,7 +301,7 @@ export class BackupSession {
       );
       if (expired.length > 0) {
         await repository.remove(expired);
-        log.info({ removed: expired }, "old backups were removed");
+        log.info({ removed: expired }, "removed old backups");
       }
       await repository.removeUnusedFiles(this.#writer);
       failures.succeeded("retention");

@@ -36,11 +36,11 @@ export function detectAnomaly({ signal, points, limit }: Series, threshold: numb
   const progress = (latest - mean) / (limit - mean);
   const unusual = normalCdf(deviations - (2 + 6 * threshold));
   const confidence = unusual * (1 - Math.exp(-3.1 * progress));
-  const by = `${Number(deviations.toPrecision(2))} deviations`;
+  const by = `${Number(deviations.toPrecision(2))} standard deviations`;
   return {
     confidence,
     secondsLeft: null,
-    reason: `${signal} is ${formatSignalValue(signal, latest)}, ${by} above its usual ${formatSignalValue(signal, mean)}; its limit is ${formatSignalValue(signal, limit)}`,
+    reason: `${signal} is ${formatSignalValue(signal, latest)}, ${by} above its baseline of ${formatSignalValue(signal, mean)}; its limit is ${formatSignalValue(signal, limit)}`,
   };
 }
 
@@ -72,7 +72,7 @@ const slopeWeight = 0.15;
 /** Holt's linear trend (double exponential smoothing). Needs at least one point; spacing may be uneven. */
 export function holt(points: readonly Point[]): HoltTrend {
   const [first] = points;
-  if (first === undefined) throw new RangeError("holt needs a point, got none");
+  if (first === undefined) throw new RangeError("holt requires at least one point");
   let { time, value: level } = first;
   let slope = 0;
   let variance = 0;
@@ -174,7 +174,7 @@ function detectFlapping({ signal, points, limit, window }: Series): DetectorFind
   const confidence = (1 - 0.65 ** excursions.length) * (0.4 + 0.6 * progress) * (1 - 0.5 * unevenness(gaps));
   const sawTooth = median(excursions.map(({ rise, fall }) => rise / Math.max(fall, 1e-9))) >= 3;
   const next = (begins.at(-1) ?? 0) + median(gaps) - (points.at(-1)?.time ?? 0);
-  const words = sawTooth ? "climbed and fell back at once" : "came and went";
+  const words = sawTooth ? "rose and dropped sharply" : "spiked";
   return {
     confidence,
     secondsLeft: Math.min(Math.max(0, next), window),
@@ -195,7 +195,7 @@ function detectRepeatedRestarts({ signal, points, limit, window }: Series): Dete
   return {
     confidence,
     secondsLeft: Math.max(0, Math.min(last + gap - latest.time, window)),
-    reason: `the engine restarted ${latest.value} times in ${formatSeconds(window)}, the last two ${formatSeconds(gap)} apart; ${formatSignalValue(signal, limit)} are too many`,
+    reason: `the engine restarted ${latest.value} times in ${formatSeconds(window)}, the last two ${formatSeconds(gap)} apart; the limit is ${formatSignalValue(signal, limit)}`,
   };
 }
 

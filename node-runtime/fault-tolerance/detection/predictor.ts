@@ -249,6 +249,6 @@ function isCounter({ signal }: Series): boolean {
 
 function describeBreach({ signal, points, limit }: Series): DetectorFinding {
   const value = points.at(-1)?.value ?? limit;
-  const reason = `${signal} is ${formatSignalValue(signal, value)} and has been at its limit of ${formatSignalValue(signal, limit)} or beyond`;
+  const reason = `${signal} is ${formatSignalValue(signal, value)} and has reached its limit of ${formatSignalValue(signal, limit)}`;
   return { confidence: 1, secondsLeft: null, reason };
 }

@@ -42,7 +42,7 @@ export function checkQuorum({ healthy, unhealthy }: RemainingVoters): string | u
   const needed = quorumSize(voters);
   return healthy.length >= needed
     ? undefined
-    : `${healthy.length} of ${voters} voters would be well, and ${needed} have to agree`;
+    : `${healthy.length} of ${voters} voters would be healthy, and a quorum requires ${needed}`;
 }
 
 export interface DisruptionGuardOptions {
@@ -72,11 +72,11 @@ export async function acquireDisruption(
   if (only?.member.nodeId === nodeId && !only.healthy && others.length === 0) return undefined;
   requireQuorum(nodeId, candidate, poll);
   const connection = budgetStore();
-  if (connection === undefined) throw new RefusedError("quorum", "no other member can be reached to decide on it");
+  if (connection === undefined) throw new RefusedError("quorum", "no other member is reachable to approve the action");
   let releaseBudget: (() => Promise<void>) | undefined;
   const release = async (): Promise<void> => {
     await releaseBudget?.().catch((error: unknown) => {
-      log.warn({ err: error }, "the disruption budget can't be given back; it comes free by itself");
+      log.warn({ err: error }, "cannot release the disruption budget; it will expire automatically");
     });
     connection.close();
   };
@@ -86,15 +86,19 @@ export async function acquireDisruption(
       ...durations,
     });
     if (!result.granted) {
-      const { state = "held", node = "another node", target = "another part" } = result.holder ?? {};
-      throw new RefusedError("budget", `${node} ${state === "held" ? "disrupts" : "has just disrupted"} ${target}`);
+      const { state = "held", node = "another node", target = "another component" } = result.holder ?? {};
+      throw new RefusedError(
+        "budget",
+        `${node} ${state === "held" ? "is disrupting" : "has just disrupted"} ${target}`,
+      );
     }
     releaseBudget = () => result.hold.release();
     // A member may have failed since the first poll. From now on, no other node disrupts anything.
     const latest = await rollCall();
     requireProblem(nodeId, candidate, latest);
     requireQuorum(nodeId, candidate, latest);
-    if (!(await result.hold.isHeld())) throw new RefusedError("budget", "the budget was lost before it could be used");
+    if (!(await result.hold.isHeld()))
+      throw new RefusedError("budget", "the disruption budget was lost before it could be used");
     return release;
   } catch (error) {
     await release();
@@ -106,7 +110,7 @@ export async function acquireDisruption(
 function requireProblem(nodeId: string, { action }: Candidate, { reports }: MemberStatusPoll): void {
   const own = reports.find(({ member }) => member.nodeId === nodeId);
   if (action === "restart-etcd" && own?.reachable === true)
-    throw new RefusedError("cooldown", "its etcd answers again");
+    throw new RefusedError("cooldown", "its etcd is responding again");
 }
 
 function requireQuorum(nodeId: string, { action, cause }: Candidate, poll: MemberStatusPoll): void {

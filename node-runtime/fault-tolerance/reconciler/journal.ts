@@ -14,7 +14,7 @@ export const recoveryEvent = z.strictObject({
   id: z
     .string()
     .max(300)
-    .regex(/^recovery\/[\x21-\x7e]+$/, "must begin with recovery/ and have no spaces"),
+    .regex(/^recovery\/[\x21-\x7e]+$/, "must start with recovery/ and contain no spaces"),
   at: z.iso.datetime(),
   condition: z.string().min(1).max(64),
   node: z.string().max(63).nullable(),

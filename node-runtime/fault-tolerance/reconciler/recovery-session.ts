@@ -72,7 +72,7 @@ export class RecoverySession extends Reconciler<ClusterState, ActionStep> {
     };
     // The diagnosis is still reported if the journal cannot be written.
     await this.#recordFindings(facts, findings).catch((error: unknown) => {
-      report(`the journal of recovery can't be written: ${(error as Error).message}`);
+      report(`cannot write the recovery journal: ${(error as Error).message}`);
     });
     return { facts, pending, steps: planRecovery({ findings, facts, limits, attempts }) };
   }
@@ -156,7 +156,7 @@ export class RecoverySession extends Reconciler<ClusterState, ActionStep> {
         createRecoveryEvent(known as Finding, {
           action: "look",
           outcome: "over",
-          detail: "it is not seen any more",
+          detail: "it is no longer detected",
           at: facts.at,
         }),
       ),

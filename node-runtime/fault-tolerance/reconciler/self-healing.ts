@@ -46,7 +46,8 @@ type HealingAction = Candidate & { readonly signals: readonly SignalName[] };
 const rejectionDetails: Readonly<Record<PlanRejection, string>> = {
   "switched-off": "its strategy is off in fault_tolerance.self_healing",
   cooldown: "the latest attempt was less than fault_tolerance.self_healing.healing_interval ago",
-  attempts: "attempts failed, or helped only for a while: none for fault_tolerance.recovery_timeout after the latest",
+  attempts:
+    "earlier attempts failed or the problem returned: no further attempt until fault_tolerance.recovery_timeout has passed since the last one",
 };
 
 /** The targets whose supervisors restart them after a crash, and report that to the meter. */
@@ -169,7 +170,7 @@ export class SelfHealing extends Reconciler<NodeState, HealingAction> {
       record?.recordFailure();
       record?.recordStart();
       const detail = await raceAbort(actions.run(candidate, signal), signal).catch((error: unknown) => {
-        if (stop.aborted) throw new Error("the node stops, or self-healing was switched off");
+        if (stop.aborted) throw new Error("the node is stopping, or self-healing was switched off");
         throw signal.aborted ? new Error("it took longer than fault_tolerance.recovery_timeout") : error;
       });
       record?.recordServing();
@@ -200,25 +201,30 @@ export class SelfHealing extends Reconciler<NodeState, HealingAction> {
     this.#refusals.set(reason, (this.#refusals.get(reason) ?? 0) + 1);
     if (this.#logged.has(`${action} ${reason}`)) return;
     this.#logged.add(`${action} ${reason}`);
-    this.#options.log.info({ action, because, reason }, `Healing attempt not made: ${detail}`);
+    this.#options.log.info({ action, because, reason }, `Healing attempt skipped: ${detail}`);
   }
 
   #recordRestart(event: HealingEvent): void {
     const action = supervised[event.target];
     // A restart that self-healing requested is recorded when its action ends.
     if (action === undefined || action === this.running?.action.action) return;
-    const reason = `${event.target} had ended`;
+    const reason = `${event.target} exited`;
     const since = this.#restartingSince.get(event.target);
     if (event.kind === "success") {
       this.#restartingSince.delete(event.target);
       const milliseconds = Math.round(event.seconds * 1_000);
-      this.#report(action, { reason, outcome: "succeeded", detail: "its supervisor started it again", milliseconds });
+      this.#report(action, { reason, outcome: "succeeded", detail: "its supervisor restarted it", milliseconds });
       return;
     }
     this.#restartingSince.set(event.target, performance.now());
     if (since === undefined) return;
     const milliseconds = Math.round(performance.now() - since);
-    this.#report(action, { reason, outcome: "failed", detail: "it ended again before it was well", milliseconds });
+    this.#report(action, {
+      reason,
+      outcome: "failed",
+      detail: "it exited again before it became healthy",
+      milliseconds,
+    });
   }
 
   #report(action: ActionName, fields: Pick<HealingResult, "reason" | "outcome" | "detail" | "milliseconds">): void {

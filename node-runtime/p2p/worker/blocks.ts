@@ -126,7 +126,7 @@ export class BlockExchange {
           return { path: await block.publish(), resumedFrom, sources: [...sources] };
         }
         mismatched = true;
-        failures.push(`${name}: what it sent makes another digest`);
+        failures.push(`${name}: its data does not match the digest`);
         await block.restart();
         sources.clear();
       }
@@ -154,12 +154,12 @@ export class BlockExchange {
       const reader = new StreamReader(stream, stallMilliseconds);
       await writeJson(stream, { digest, offset: block.offset, folder }, stallMilliseconds);
       const head = await readJson(reader, responseSchema, headLimitBytes);
-      if (head.status === "absent") throw new Error("it doesn't have the block");
-      if (head.size !== size) throw new Error(`its block has ${head.size} bytes, ${size} are expected`);
+      if (head.status === "absent") throw new Error("it does not have the block");
+      if (head.size !== size) throw new Error(`its block has ${head.size} bytes, expected ${size}`);
       while (block.offset < size) {
         const chunk = await readFrame(reader, bodyFrameBytes);
-        if (chunk.byteLength === 0) throw new Error("it ended the block early");
-        if (block.offset + chunk.byteLength > size) throw new FrameError("it sent more than the block has");
+        if (chunk.byteLength === 0) throw new Error("it sent an incomplete block");
+        if (block.offset + chunk.byteLength > size) throw new FrameError("it sent more bytes than the block has");
         await block.append(chunk);
         onReceived(chunk.byteLength);
       }
@@ -198,7 +198,7 @@ function toFetchError(
   const details = failures.length === 0 ? "no provider is connected" : failures.join("; ");
   if (state.begun) return new P2pError("block-incomplete", `block ${digest} is not complete yet: ${details}`);
   if (state.mismatched) {
-    return new P2pError("block-corrupt", `block ${digest} was refused and deleted: ${details}`);
+    return new P2pError("block-corrupt", `block ${digest} was rejected and deleted: ${details}`);
   }
   return new P2pError("block-absent", `block ${digest} was not found: ${details}`);
 }

@@ -102,7 +102,7 @@ export class Hello {
       () => undefined,
     );
     const timer = setTimeout(() => {
-      this.#closeIfUntrusted(connection, `it did not prove the join token within ${limitMilliseconds} ms`);
+      this.#closeIfUntrusted(connection, `it did not authenticate with the join token within ${limitMilliseconds} ms`);
     }, limitMilliseconds);
     connection.addEventListener("close", () => {
       clearTimeout(timer);
@@ -122,7 +122,7 @@ export class Hello {
       await stream.close({ signal: AbortSignal.timeout(stall) });
     } catch (error) {
       stream?.abort(new Error("hello failed"));
-      this.#closeIfUntrusted(connection, `it did not prove the join token: ${getErrorMessage(error)}`);
+      this.#closeIfUntrusted(connection, `it did not authenticate with the join token: ${getErrorMessage(error)}`);
     }
   }
 
@@ -139,7 +139,7 @@ export class Hello {
       await stream.close({ signal: AbortSignal.timeout(stall) });
     } catch (error) {
       stream.abort(new Error("hello failed"));
-      this.#closeIfUntrusted(connection, `its proof of the join token is wrong: ${getErrorMessage(error)}`);
+      this.#closeIfUntrusted(connection, `its proof of the join token is invalid: ${getErrorMessage(error)}`);
     }
   }
 

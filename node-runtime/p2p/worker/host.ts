@@ -126,7 +126,7 @@ export async function startHost(
           "p2p-port-in-use",
           `p2p.listen_addr: ${settings.listen.join(" or ")} is in use by another process; stop it, or choose another port`,
         )
-      : new P2pError("p2p-start-failed", `the libp2p host does not start: ${reason}`, error);
+      : new P2pError("p2p-start-failed", `the libp2p host failed to start: ${reason}`, error);
   }
   return host;
 }

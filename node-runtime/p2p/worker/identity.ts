@@ -15,12 +15,13 @@ export async function loadIdentity(path: string): Promise<Ed25519PrivateKey> {
   const existing = await readKey(path);
   const key = existing ?? (await generateKey(path));
   const { d: seed } = key.export({ format: "jwk" });
-  if (seed === undefined) throw identityError(path, "holds no private key");
+  if (seed === undefined) throw identityError(path, "contains no private key");
   return generateKeyPairFromSeed("Ed25519", Buffer.from(seed, "base64url"));
 }
 
 function identityError(path: string, problem: string, cause?: unknown): P2pError {
-  const fix = "put an Ed25519 private key in PKCS #8 PEM there, or move the file away and the node makes a new one";
+  const fix =
+    "replace it with an Ed25519 private key in PKCS #8 PEM format, or move it away so that the node generates a new key";
   return new P2pError("p2p-identity", `p2p.identity_file: ${path} ${problem}; ${fix}`, cause);
 }
 
@@ -30,7 +31,7 @@ async function readKey(path: string): Promise<KeyObject | undefined> {
     file = await open(path, constants.O_RDONLY);
   } catch (error) {
     if ((error as NodeJS.ErrnoException).code === "ENOENT") return undefined;
-    throw identityError(path, `can't be read (${getErrorMessage(error)})`, error);
+    throw identityError(path, `cannot be read (${getErrorMessage(error)})`, error);
   }
   try {
     const stats = await file.stat();
@@ -40,10 +41,10 @@ async function readKey(path: string): Promise<KeyObject | undefined> {
       const mode = (stats.mode & 0o777).toString(8).padStart(4, "0");
       throw new P2pError(
         "p2p-identity",
-        `p2p.identity_file: ${path} has mode ${mode}, so every user of this machine can use the key; chmod 600 it`,
+        `p2p.identity_file: ${path} has mode ${mode}, so other users of this host can use the key; run chmod 600 on it`,
       );
     }
-    if (stats.size > fileLimitBytes) throw identityError(path, `has ${stats.size} bytes and is no key`);
+    if (stats.size > fileLimitBytes) throw identityError(path, `has ${stats.size} bytes and is not a valid key`);
     return parseKey(path, await file.readFile("utf8"));
   } finally {
     await file.close();
@@ -56,10 +57,10 @@ function parseKey(path: string, text: string): KeyObject {
     key = createPrivateKey(text);
   } catch {
     // Omit the cause, which is not helpful and might contain part of the key.
-    throw identityError(path, "is not a private key in PEM");
+    throw identityError(path, "is not a private key in PEM format");
   }
   if (key.asymmetricKeyType !== "ed25519") {
-    throw identityError(path, `holds a key of type ${key.asymmetricKeyType ?? "unknown"}`);
+    throw identityError(path, `contains a key of type ${key.asymmetricKeyType ?? "unknown"}`);
   }
   return key;
 }
@@ -81,7 +82,7 @@ async function generateKey(path: string): Promise<KeyObject> {
   } catch (error) {
     throw new P2pError(
       "p2p-identity",
-      `p2p.identity_file: ${path} can't be written (${getErrorMessage(error)})`,
+      `p2p.identity_file: ${path} cannot be written (${getErrorMessage(error)})`,
       error,
     );
   } finally {

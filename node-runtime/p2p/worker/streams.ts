@@ -20,7 +20,7 @@ class StreamStalledError extends Error {
   override readonly name = "StreamStalledError";
 
   constructor(milliseconds: number) {
-    super(`nothing moved for ${milliseconds} ms`);
+    super(`no data was transferred for ${milliseconds} ms`);
   }
 }
 
@@ -153,7 +153,7 @@ function writeFrame(stream: Stream, payload: Uint8Array, stallMilliseconds: numb
 export async function readFrame(reader: StreamReader, limitBytes: number): Promise<Uint8Array> {
   const header = await reader.readExactly(4);
   const length = new DataView(header.buffer, header.byteOffset, 4).getUint32(0);
-  if (length > limitBytes) throw new FrameError(`a frame of ${length} bytes, at most ${limitBytes} are allowed`);
+  if (length > limitBytes) throw new FrameError(`a frame has ${length} bytes, more than the limit of ${limitBytes}`);
   return length === 0 ? noBytes : reader.readExactly(length);
 }
 
@@ -169,9 +169,10 @@ export async function readJson<Value>(
 ): Promise<Value> {
   const bytes = await readFrame(reader, limitBytes);
   const value = parseJson(new TextDecoder().decode(bytes));
-  if (value === undefined) throw new FrameError("a frame that is not JSON");
+  if (value === undefined) throw new FrameError("a frame is not valid JSON");
   const parsed = schema.safeParse(value);
-  if (!parsed.success) throw new FrameError(`a frame of another form: ${parsed.error.issues[0]?.message ?? ""}`);
+  if (!parsed.success)
+    throw new FrameError(`a frame has an unexpected format: ${parsed.error.issues[0]?.message ?? ""}`);
   return parsed.data;
 }
 

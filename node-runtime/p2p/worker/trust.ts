@@ -58,7 +58,7 @@ export class Trust {
   }
 
   /** Called when the peer's last connection closes or its proof fails. */
-  forget(peerId: string, reason = "the connection has ended"): void {
+  forget(peerId: string, reason = "the connection was closed"): void {
     this.#proven.delete(peerId);
     const waiting = this.#waiting.get(peerId) ?? [];
     this.#waiting.delete(peerId);

@@ -83,5 +83,5 @@ class WorkerThread {
   }
 }
 
-if (parentPort === null) throw new Error("p2p/worker/worker.ts runs as a worker thread only");
+if (parentPort === null) throw new Error("p2p/worker/worker.ts must run in a worker thread");
 await new WorkerThread(parentPort).start(workerData as WorkerSettings);

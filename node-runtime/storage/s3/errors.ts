@@ -6,30 +6,30 @@ type Diagnosis = readonly [kind: FailureKind, advice: string];
 
 const badCredentials: Diagnosis = [
   "permission",
-  "doesn't know these credentials: check {options}.access_key_id and {options}.secret_access_key, and for temporary credentials {options}.session_token or AWS_SESSION_TOKEN",
+  "rejects these credentials: check {options}.access_key_id and {options}.secret_access_key, and for temporary credentials {options}.session_token or AWS_SESSION_TOKEN",
 ];
-const full: Diagnosis = ["storage-full", "has no room left: raise its quota, free some, or {freeSpaceAdvice}"];
+const full: Diagnosis = ["storage-full", "is full: raise its quota, free space, or {freeSpaceAdvice}"];
 const forbidden: Diagnosis = [
   "permission",
-  "isn't allowed for these credentials: grant them s3:ListBucket, s3:GetObject, s3:PutObject, s3:DeleteObject, s3:AbortMultipartUpload and s3:ListBucketMultipartUploads on it",
+  "denies these credentials access: grant them s3:ListBucket, s3:GetObject, s3:PutObject, s3:DeleteObject, s3:AbortMultipartUpload and s3:ListBucketMultipartUploads on it",
 ];
 const forbiddenVersions: Diagnosis = [
   "permission",
   "denies these credentials access to object versions: grant them s3:ListBucketVersions and s3:GetObjectVersion on it",
 ];
-const wrongRegion: Diagnosis = ["config", "is in another region: set {options}.region to that one"];
-const unreachable: Diagnosis = ["storage-unavailable", "can't be reached: check {options}.endpoint and the network"];
+const wrongRegion: Diagnosis = ["config", "is in a different region: set {options}.region to the bucket's region"];
+const unreachable: Diagnosis = ["storage-unavailable", "is unreachable: check {options}.endpoint and the network"];
 
 const known: Readonly<Record<string, Diagnosis>> = {
-  NoSuchBucket: ["config", "doesn't exist: make it, or correct {options}.bucket"],
-  InvalidBucketName: ["config", "has a name that isn't one: correct {options}.bucket"],
+  NoSuchBucket: ["config", "does not exist: create it, or correct {options}.bucket"],
+  InvalidBucketName: ["config", "has an invalid name: correct {options}.bucket"],
   InvalidAccessKeyId: badCredentials,
   SignatureDoesNotMatch: badCredentials,
   InvalidToken: badCredentials,
-  ExpiredToken: ["permission", "was used with credentials that have expired: renew them"],
+  ExpiredToken: ["permission", "was accessed with expired credentials: renew them"],
   CredentialsProviderError: [
     "config",
-    "needs credentials: set {options}.access_key_id and {options}.secret_access_key, or give the machine a role",
+    "requires credentials: set {options}.access_key_id and {options}.secret_access_key, or give the host an IAM role",
   ],
   InvalidObjectState: [
     "archived",
@@ -44,11 +44,11 @@ const known: Readonly<Record<string, Diagnosis>> = {
   ServiceQuotaExceededException: full,
   XMinioStorageFull: full,
   XMinioAdminBucketQuotaExceeded: full,
-  EntityTooLarge: ["storage-full", "takes no object this large: raise its limit"],
+  EntityTooLarge: ["storage-full", "does not allow an object this large: raise its object size limit"],
   PermanentRedirect: wrongRegion,
   AuthorizationHeaderMalformed: wrongRegion,
   IllegalLocationConstraintException: wrongRegion,
-  RequestTimeTooSkewed: ["config", "refuses this machine's time: set its clock"],
+  RequestTimeTooSkewed: ["config", "rejects requests because of clock skew: correct this host's clock"],
   ECONNREFUSED: unreachable,
   ENOTFOUND: unreachable,
   EAI_AGAIN: unreachable,
@@ -56,9 +56,9 @@ const known: Readonly<Record<string, Diagnosis>> = {
   ENETUNREACH: unreachable,
   NoSuchUpload: [
     "storage-unavailable",
-    "has lost an upload that was under way: where another cluster stores its objects there, too, give each a {options}.prefix of its own",
+    "has lost an upload in progress: if another cluster uses the same bucket, give each cluster its own {options}.prefix",
   ],
-  TimeoutError: ["storage-unavailable", "doesn't answer in time: check the network and the service"],
+  TimeoutError: ["storage-unavailable", "did not respond in time: check the network and the service"],
 };
 
 const byStatus: Readonly<Record<number, Diagnosis>> = { 403: forbidden, 507: full };
@@ -70,7 +70,7 @@ const permissions: Readonly<Record<string, string>> = {
   reading: "s3:GetObject",
   writing: "s3:PutObject",
   removing: "s3:DeleteObject",
-  ending: "s3:ListBucketMultipartUploads and s3:AbortMultipartUpload",
+  aborting: "s3:ListBucketMultipartUploads and s3:AbortMultipartUpload",
 };
 
 /** Detects a service that rejects or requires CRC32 checksums. */
@@ -78,8 +78,8 @@ function diagnoseChecksums({ name, message, status }: ErrorDetails, sent: boolea
   if (name === "BadDigest") return undefined;
   if (!/checksum/i.test(message) && !(sent && (name === "NotImplemented" || status === 501))) return undefined;
   return sent
-    ? ["config", "doesn't take the CRC32 checksums of objects: set {options}.checksums to false"]
-    : ["config", "asks for CRC32 checksums of objects: set {options}.checksums to true"];
+    ? ["config", "does not support CRC32 checksums: set {options}.checksums to false"]
+    : ["config", "requires CRC32 checksums: set {options}.checksums to true"];
 }
 
 /**
@@ -101,7 +101,7 @@ export function bucketError(
     (/no space left|quota exceeded|storage full|insufficient storage/i.test(message) ? full : undefined) ??
     byStatus[status] ?? [
       "storage-unavailable" as const,
-      `failed (${[name, code, message].filter((part) => part !== "").join(", ")}): look at the service, then run it again`,
+      `failed (${[name, code, message].filter((part) => part !== "").join(", ")}): check the service, then try again`,
     ];
   const deniesVersions = diagnosis === forbidden && /^(listing versions|reading a version)/.test(action);
   const [kind, template] = deniesVersions ? forbiddenVersions : diagnosis;

@@ -119,7 +119,7 @@ export class S3ObjectStore implements ObjectStore {
   }
 
   async abortUploads(folder: string, namePrefix: string): Promise<void> {
-    await this.client.run(`ending uploads to ${folder}`, async () => {
+    await this.client.run(`aborting uploads to ${folder}`, async () => {
       const where = { Bucket: this.client.bucket, Prefix: `${this.client.prefix}${folder}/${namePrefix}` };
       let page: ListMultipartUploadsCommandOutput | undefined;
       do {

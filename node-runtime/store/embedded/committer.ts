@@ -108,7 +108,7 @@ export class Committer {
       died: (reason) => {
         this.#thread = null;
         this.#probeInFlight = false;
-        this.#fail("unknown", "store_unavailable", `the write thread ended: ${reason}`);
+        this.#fail("unknown", "store_unavailable", `the write thread exited: ${reason}`);
       },
     });
     this.#thread = thread;

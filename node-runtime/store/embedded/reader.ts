@@ -157,7 +157,7 @@ async function syncPath(path: string): Promise<void> {
  * the path exists
  */
 export async function writeSnapshot(file: string, path: string): Promise<Snapshot> {
-  if (existsSync(path)) throw new InvalidRequestError(`snapshot path ${path} exists; give a new one`);
+  if (existsSync(path)) throw new InvalidRequestError(`snapshot path ${path} already exists; use a new path`);
   const partial = `${path}.partial`;
   await rm(partial, { force: true });
   const database = openForReading(file);

@@ -67,7 +67,7 @@ function checkIntegrity(database: DatabaseSync, file: string, quickCheckLimitByt
   const checks = fullCheck ? ["quick_check(1)"] : ["meta", "lease", "schema_version"].map((t) => `quick_check('${t}')`);
   for (const check of checks) {
     const finding = Object.values(database.prepare(`PRAGMA ${check}`).get() ?? {})[0];
-    if (finding !== "ok") throw new StoreCorruptError(`${file} is damaged: ${String(finding)}; restore a backup`);
+    if (finding !== "ok") throw new StoreCorruptError(`${file} is corrupted: ${String(finding)}; restore a backup`);
   }
 }
 
@@ -84,7 +84,7 @@ function migrate(database: DatabaseSync, file: string): void {
   const found = readFormatVersion(database, file);
   if (found > migrations.length) {
     throw new StoreFormatError(
-      `${file} has format ${found}, written by a newer version; this one knows formats up to ${migrations.length}`,
+      `${file} has format ${found}, written by a newer version; this version supports formats up to ${migrations.length}`,
     );
   }
   if (found === migrations.length) return;
@@ -129,7 +129,7 @@ export function openForWriting(file: string, quickCheckLimitBytes: number): Data
     database.close();
     if (isCorruption(error)) {
       const reason = error instanceof Error ? error.message : String(error);
-      throw new StoreCorruptError(`${file} is damaged: ${reason}; restore a backup`, { cause: error });
+      throw new StoreCorruptError(`${file} is corrupted: ${reason}; restore a backup`, { cause: error });
     }
     throw error;
   }
@@ -185,7 +185,7 @@ export function translateReadErrors<Result>(read: () => Result): Result {
   } catch (error) {
     const reason = error instanceof Error ? error.message : String(error);
     if (isCorruption(error)) {
-      throw new StoreCorruptError(`the store is damaged: ${reason}; restore a backup`, { cause: error });
+      throw new StoreCorruptError(`the store is corrupted: ${reason}; restore a backup`, { cause: error });
     }
     throw new StoreUnavailableError(`the store cannot be read: ${reason}`, "not-applied", { cause: error });
   }

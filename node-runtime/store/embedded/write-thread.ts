@@ -177,7 +177,7 @@ export function startWriteThread(
       reason = error instanceof Error ? error.message : String(error);
     });
     worker.once("exit", () => {
-      fail(reason ?? "the write thread ended");
+      fail(reason ?? "the write thread exited");
     });
   });
 }

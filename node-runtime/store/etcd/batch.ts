@@ -94,7 +94,7 @@ export function decodeBatch(requests: readonly TxnRequest[], response: WireRespo
     if (isConditional(request)) {
       const nested = response.responses[position]?.response_txn;
       position += 1;
-      if (nested === undefined) throw new TypeError("etcd's answer has no part for a nested transaction");
+      if (nested === undefined) throw new TypeError("etcd's response has no result for a nested transaction");
       return toTxnResult(request, nested, revision);
     }
     const operations = request.then ?? [];

@@ -295,7 +295,7 @@ export class Committer {
     for (let entry = this.#pending.oldest; entry !== undefined; entry = this.#pending.oldest) {
       const txn = entry.item;
       if (txn.deadline > now) break;
-      const error = createUnavailableError("etcd didn't answer in time", txn.sent ? "unknown" : "not-applied");
+      const error = createUnavailableError("etcd did not respond in time", txn.sent ? "unknown" : "not-applied");
       this.#options.failed(error);
       this.#reject(txn, error);
     }

@@ -55,12 +55,17 @@ export function toStoreError(error: unknown, full = false): StoreError {
     return createCorruptAlarmError(error);
   }
   if (isSpaceExceeded(error)) {
-    const advice = "quorumkit-node free-space makes room, as far as keys were deleted or overwritten";
-    return createUnavailableError(`etcd's space quota is used up; ${advice}`, full ? "not-applied" : "unknown", error);
+    const advice = "run quorumkit-node free-space to reclaim the space of deleted and overwritten keys";
+    return createUnavailableError(
+      `etcd's space quota is exhausted; ${advice}`,
+      full ? "not-applied" : "unknown",
+      error,
+    );
   }
   if (code === status.CANCELLED)
-    return createUnavailableError("the leader changed while this was under way", "unknown", error);
-  if (code === status.DEADLINE_EXCEEDED) return createUnavailableError("etcd didn't answer in time", "unknown", error);
+    return createUnavailableError("the leader changed during the request", "unknown", error);
+  if (code === status.DEADLINE_EXCEEDED)
+    return createUnavailableError("etcd did not respond in time", "unknown", error);
   return createUnavailableError(
     `etcd: ${details}`,
     classifyFailure(error) === "unknown" ? "unknown" : "not-applied",
@@ -89,17 +94,18 @@ function isSpaceExceeded(error: unknown): boolean {
 
 /** With this alarm all members reject writes, including those with intact data. */
 export function createCorruptAlarmError(cause?: unknown): StoreUnavailableError {
-  const why = "etcd has found that the data of a member differs, and refuses writes until that member is removed";
+  const why =
+    "etcd has detected that a member's data differs from the others', and rejects writes until that member is removed";
   return createUnavailableError(why, "not-applied", cause);
 }
 
 /** The local member is known to be unresponsive. */
 export function createUnresponsiveError(): StoreUnavailableError {
-  return createUnavailableError("this node's etcd member doesn't answer", "not-applied");
+  return createUnavailableError("this node's etcd member does not respond", "not-applied");
 }
 
 export function createNoQuorumError(cause?: unknown): NoQuorumError {
-  return new NoQuorumError("this node's etcd member knows of no leader: no majority of the members is in reach", {
+  return new NoQuorumError("this node's etcd member knows of no leader: no majority of the members is reachable", {
     cause,
   });
 }

@@ -24,7 +24,7 @@ function getMemberError(view: MemberView | undefined): StoreError | undefined {
   if (view === undefined) return createUnresponsiveError();
   if (view.leaderId === null) return createNoQuorumError();
   if (view.learner) {
-    const why = "it gets the data, but takes no requests before it is promoted";
+    const why = "it replicates data, but serves no requests until it is promoted";
     return createUnavailableError(`this node's etcd member is a learner: ${why}`, "not-applied");
   }
   return undefined;
@@ -150,6 +150,6 @@ export class StoreHealth {
     if (hasAlarm(monitor.current?.errors ?? [], "CORRUPT"))
       return { error: createCorruptAlarmError(), code: "corrupt_alarm" };
     if (!leadership.isFull) return undefined;
-    return { error: createUnavailableError("etcd's space quota is used up", "not-applied"), code: "no_space" };
+    return { error: createUnavailableError("etcd's space quota is exhausted", "not-applied"), code: "no_space" };
   }
 }

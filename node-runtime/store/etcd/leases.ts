@@ -53,7 +53,7 @@ export class Leases {
     this.#options.leadership.assertAvailable();
     const answer = Promise.withResolvers<Lease>();
     const timer = setTimeout(() => {
-      this.#fail(createUnavailableError("etcd didn't answer in time", "unknown"));
+      this.#fail(createUnavailableError("etcd did not respond in time", "unknown"));
     }, this.#options.requestTimeoutMilliseconds);
     const waiting = this.#waiting.get(id) ?? [];
     waiting.push({ answer, timer });
@@ -92,7 +92,7 @@ export class Leases {
     };
     stream.on("error", onStreamLost);
     stream.on("end", () => {
-      onStreamLost(createUnavailableError("etcd ended the stream that keeps leases alive", "unknown"));
+      onStreamLost(createUnavailableError("etcd closed the lease keep-alive stream", "unknown"));
     });
     this.#stream = stream;
     return stream;

@@ -81,7 +81,7 @@ export class ReadBarrier {
     const group: ReadGroup = {
       passed: Promise.withResolvers(),
       timer: setTimeout(() => {
-        this.#fail(group, createUnavailableError("etcd didn't answer in time", "not-applied"));
+        this.#fail(group, createUnavailableError("etcd did not respond in time", "not-applied"));
       }, this.#options.requestTimeoutMilliseconds),
       reads: 0,
       place: undefined,

@@ -41,7 +41,7 @@ export class WatchCall {
       this.#fail(error);
     });
     this.#stream.on("end", () => {
-      this.#fail(new Error("etcd ended the watch"));
+      this.#fail(new Error("etcd closed the watch"));
     });
     this.#stream.write({ create_request: { ...request, watch_id: watchId, fragment: true } });
   }
@@ -70,7 +70,7 @@ export class WatchCall {
       const compactRevision = Number(response.compact_revision);
       this.close();
       if (compactRevision > 0) this.#events.compacted(compactRevision);
-      else this.#events.lost(new Error(`etcd ended the watch: ${response.cancel_reason}`));
+      else this.#events.lost(new Error(`etcd closed the watch: ${response.cancel_reason}`));
       return;
     }
     if (response.created) this.#events.created?.();
@@ -147,13 +147,13 @@ export class CompactionProbe {
         },
         lost: (error: unknown) => {
           clearTimeout(timer);
-          reject(error instanceof Error ? error : new Error("etcd ended the watch", { cause: error }));
+          reject(error instanceof Error ? error : new Error("etcd closed the watch", { cause: error }));
         },
       };
       const call = new WatchCall(this.#client, { key: absentKey, start_revision: compacted }, events);
       const timer = setTimeout(() => {
         call.close();
-        events.lost(new Error("etcd didn't tell its compacted revision in time"));
+        events.lost(new Error("etcd did not report its compacted revision in time"));
       }, this.#timeoutMilliseconds);
     });
   }

@@ -44,9 +44,13 @@ export function visibleModels(fleet: Pick<Fleet, "models" | "served">, mayUse: M
 /** @throws ApiProblem model-not-allowed */
 export function requireAllowed(model: string, mayUse: ModelFilter): void {
   if (mayUse(model)) return;
-  throw inferenceProblem("model-not-allowed", `the API key may not use the model '${model}'; its models are listed`, {
-    members: { field: "model" },
-  });
+  throw inferenceProblem(
+    "model-not-allowed",
+    `the API key is not allowed to use the model '${model}'; it is restricted to a list of models`,
+    {
+      members: { field: "model" },
+    },
+  );
 }
 
 const ranks: Readonly<Record<Priority, number>> = { high: 0, normal: 1, low: 2 };
@@ -83,7 +87,7 @@ export function requireTextSize(body: Buffer, value: unknown, { maxPromptBytes }
   if (bytes <= maxPromptBytes) return;
   throw new ApiProblem(
     "body-too-large",
-    `the text of the request has ${bytes} bytes without images; inference.limits.max_prompt allows ${maxPromptBytes}`,
+    `the request has ${bytes} bytes of text, excluding images; inference.limits.max_prompt allows ${maxPromptBytes}`,
   );
 }
 
@@ -106,7 +110,7 @@ export function requireOutputTokens(field: string, requested: unknown, { maxOutp
   if (requested >= 0 && requested <= maxOutputTokens) return;
   throw new ApiProblem(
     "invalid-request",
-    `body ${field}: ${requested} tokens are asked for; inference.limits.max_output_tokens allows 0 to ${maxOutputTokens}`,
+    `body ${field}: ${requested} tokens were requested; inference.limits.max_output_tokens allows 0 to ${maxOutputTokens}`,
     { members: { field } },
   );
 }

@@ -92,14 +92,14 @@ class InferenceClient {
   async #request<Body>(request: NodeRequest, schema: z.ZodType<Body>): Promise<Body> {
     const { status, body } = await requestNode(this.#config, request);
     if (status !== 200) {
-      const detail = typeof body["detail"] === "string" ? body["detail"] : `the node answered ${status}`;
+      const detail = typeof body["detail"] === "string" ? body["detail"] : `the node responded with ${status}`;
       throw new CommandError(detail, exitCode.failure, { problem: body });
     }
     const read = schema.safeParse(body);
     if (read.success) return read.data;
     const [problem] = read.error.issues;
-    const where = problem === undefined || problem.path.length === 0 ? "its form" : problem.path.join(".");
-    const message = `the answer to ${request.path} is not what this version expects (${where}); are node and command of the same version?`;
+    const where = problem === undefined || problem.path.length === 0 ? "its structure" : problem.path.join(".");
+    const message = `the response to ${request.path} is not in the format that this version expects (${where}); check that the node and the CLI have the same version`;
     throw new CommandError(message, exitCode.failure);
   }
 }
@@ -113,7 +113,7 @@ async function createInferenceClient(files: readonly string[], output: Output): 
   if (warnings.length > 0) output.err(formatProblems(output, warnings));
   const { workload } = systems[config.system];
   if (workload !== "inference") {
-    const message = `${config.node.id} is a node of system ${config.system}, whose workload is ${workload}: only nodes of system ollamamax have model servers`;
+    const message = `${config.node.id} runs the system ${config.system} with the workload ${workload}: only nodes of the system ollamamax have model servers`;
     throw new CommandError(message, exitCode.failure, { system: config.system });
   }
   return new InferenceClient(config);
@@ -127,7 +127,7 @@ export async function backendsCommand({ config: files }: { config: readonly stri
 }
 
 function describeBackends(backends: readonly ListedBackend[], output: Pick<Output, "style">): string {
-  if (backends.length === 0) return "the cluster has no model server; inference.backends of its nodes names them";
+  if (backends.length === 0) return "the cluster has no model server; set inference.backends on its nodes";
   const columns = [
     { title: "BACKEND" },
     { title: "STATE" },
@@ -177,7 +177,7 @@ export async function modelsCommand({ config: files }: { config: readonly string
 
 function describeModels(models: readonly ListedModel[], output: Pick<Output, "style">): string {
   if (models.length === 0) {
-    return "no model server has a model; `ollama pull NAME` with OLLAMA_HOST set to the node's address fetches one";
+    return "no model server has a model; to pull one, run `ollama pull NAME` with OLLAMA_HOST set to the node's address";
   }
   const columns = [
     { title: "MODEL" },
@@ -187,13 +187,13 @@ function describeModels(models: readonly ListedModel[], output: Pick<Output, "st
     { title: "WHERE" },
   ];
   const missing = models.filter(({ copies, wanted_copies: wanted }) => copies.length < wanted).length;
-  const total = `${count(models.length, "model")}${missing === 0 ? "" : `, ${missing} with fewer copies than wanted`}`;
+  const total = `${count(models.length, "model")}${missing === 0 ? "" : `, ${missing} with fewer copies than desired`}`;
   return [formatTable(columns, models.map(modelRow), output), "", `${total}; * is loaded`].join("\n");
 }
 
 function modelRow({ name, size, digest, copies, wanted_copies: wanted }: ListedModel): Cell[] {
   const locations = copies.map((copy) => {
-    const older = copy.digest === digest ? "" : " (another version)";
+    const older = copy.digest === digest ? "" : " (different version)";
     return `${copy.backend}${copy.loaded ? "*" : ""}${older}`;
   });
   const share = `${copies.length}/${wanted}`;
@@ -228,7 +228,7 @@ export async function drainCommand({ config: files, name, draining }: DrainOptio
     printResult(
       output,
       { ok: true, backends: [{ id: name, draining }] },
-      `${name} is not drained any more; it is not there`,
+      `${name} is no longer drained, but it is not in the cluster`,
     );
     return;
   }
@@ -239,7 +239,7 @@ export async function drainCommand({ config: files, name, draining }: DrainOptio
       await client.setDraining(backend, draining);
     } catch (error) {
       if (!(error instanceof CommandError) || done.length === 0) throw error;
-      const message = `${backend.id}: ${error.message} (done before: ${done.join(", ")})`;
+      const message = `${backend.id}: ${error.message} (already done: ${done.join(", ")})`;
       throw new CommandError(message, error.exitCode, { ...error.document, done });
     }
     done.push(backend.id);
@@ -274,12 +274,14 @@ function chooseBackends(name: string, backends: readonly ListedBackend[]): Liste
   const near = nearest(name, known);
   const more = ids.length > maxSuggestions ? `, and ${ids.length - maxSuggestions} more` : "";
   const hint =
-    near === undefined ? `there are ${ids.slice(0, maxSuggestions).join(", ")}${more}` : `did you mean ${near}?`;
-  throw new CommandError(`no model server or node is called ${show(name)}; ${hint}`, exitCode.failure, { known });
+    near === undefined
+      ? `the model servers are ${ids.slice(0, maxSuggestions).join(", ")}${more}`
+      : `did you mean ${near}?`;
+  throw new CommandError(`no model server or node is named ${show(name)}; ${hint}`, exitCode.failure, { known });
 }
 
 function describeDrain({ id, load, draining: before }: ListedBackend, draining: boolean): string {
-  if (!draining) return before ? `${id} gets requests again` : `${id} was not drained; it gets requests`;
-  const rest = load === 0 ? "it works on none" : `it still works on ${count(load, "request")}`;
-  return before ? `${id} was drained already; ${rest}` : `${id} gets no further requests; ${rest}`;
+  if (!draining) return before ? `${id} receives requests again` : `${id} was not drained; it receives requests`;
+  const rest = load === 0 ? "it has no requests in flight" : `it still has ${count(load, "request")} in flight`;
+  return before ? `${id} was already drained; ${rest}` : `${id} receives no new requests; ${rest}`;
 }

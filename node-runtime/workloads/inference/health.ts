@@ -33,7 +33,7 @@ export function checkInference({ nodeId, fleet, scheduler, queueLimit }: Inferen
       : {
           name: "own_model_servers",
           status: "degraded",
-          reason: `model servers of ${nodeId} don't answer: ${down.map(describeBackend).join("; ")}`,
+          reason: `model servers of ${nodeId} do not respond: ${down.map(describeBackend).join("; ")}`,
           details: { backends: localBackends.length, down: down.length },
         },
     checkQueue(scheduler.queued, queueLimit()),
@@ -42,18 +42,18 @@ export function checkInference({ nodeId, fleet, scheduler, queueLimit }: Inferen
 
 function describeOutage(backends: readonly Backend[]): string {
   if (backends.length === 0) return "the cluster has no model server: set inference.backends";
-  return `none of the ${backends.length} model servers answers: ${backends.map(describeBackend).join("; ")}`;
+  return `none of the ${backends.length} model servers responds: ${backends.map(describeBackend).join("; ")}`;
 }
 
 function describeBackend({ id, reason, breaker }: Backend): string {
-  return `${id}: ${reason ?? (breaker === "closed" ? "no reason is known" : "its breaker is open")}`;
+  return `${id}: ${reason ?? (breaker === "closed" ? "unknown reason" : "its circuit breaker is open")}`;
 }
 
 function checkQueue(queued: number, limit: number): HealthCheck {
   const details = { queued, limit };
   if (queued < queueWarningRatio * limit || queued === 0)
     return { name: "inference_queue", status: "healthy", details };
-  const reason = `the queue is ${queued >= limit ? "full" : "nearly full"}: ${queued} of ${limit} requests wait for a model server`;
+  const reason = `the queue is ${queued >= limit ? "full" : "nearly full"}: ${queued} of ${limit} requests are waiting for a model server`;
   return { name: "inference_queue", status: "degraded", reason, details };
 }
 

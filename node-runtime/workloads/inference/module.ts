@@ -5,7 +5,10 @@ function defineDrainCommand(name: "drain" | "undrain", description: string): Wor
     name,
     description,
     examples: [`${name} models-1/local --config node.yaml`, `${name} models-1 -c node.yaml`],
-    argument: { name: "<name>", description: "`<node>/<name>` of a model server, or a node: all of its model servers" },
+    argument: {
+      name: "<name>",
+      description: "`<node>/<name>` of a model server, or a node ID for all of its model servers",
+    },
     run: async ({ config, args: [target = ""] }, output) =>
       (await import("./commands.ts")).drainCommand({ config, name: target, draining: name === "drain" }, output),
   };
@@ -16,26 +19,26 @@ export const inferenceModule: WorkloadModule = {
   load: async () => (await import("./index.ts")).createInferenceWorkload,
   largeBodies: true,
   apiTags: [
-    { name: "ollama", description: "Ollama's API over every model server of the cluster" },
-    { name: "openai", description: "OpenAI's API over every model server of the cluster" },
-    { name: "inference", description: "Model servers, where models are, and why requests went where they went" },
+    { name: "ollama", description: "Ollama's API, served by all model servers of the cluster" },
+    { name: "openai", description: "OpenAI's API, served by all model servers of the cluster" },
+    { name: "inference", description: "Model servers, model placement and routing decisions" },
   ],
   commands: [
     {
       name: "models",
-      description: "List the models of the cluster, and on which model servers they are.",
+      description: "List the cluster's models and the model servers that have them.",
       examples: ["models --config node.yaml", "models --config node.yaml --json"],
       run: async (request, output) => (await import("./commands.ts")).modelsCommand(request, output),
     },
     {
       name: "backends",
-      description: "List the model servers of the cluster: health, breaker, load, latency, models.",
+      description: "List the cluster's model servers with their health, circuit breaker, load, latency and models.",
       examples: ["backends --config node.yaml"],
       run: async (request, output) => (await import("./commands.ts")).backendsCommand(request, output),
     },
     defineDrainCommand(
       "drain",
-      "Send no further requests to a model server. What it works on goes on; the drain outlives restarts.",
+      "Stop sending new requests to a model server. Requests in flight finish, and the drain persists across restarts.",
     ),
     defineDrainCommand("undrain", "Send requests to a drained model server again."),
   ],

@@ -28,21 +28,23 @@ export const backendsResponse = z
         id: backendId,
         node_id: z.string(),
         name: z.string(),
-        url: z.string().describe("Where its node reaches it"),
+        url: z.string().describe("The URL at which its node reaches it"),
         via: z
           .enum(["direct", "node"])
-          .describe("direct: every node calls the URL itself; node: its node passes requests on"),
-        version: z.string().nullable().describe("Of Ollama; null until it has answered"),
+          .describe("direct: every node calls the URL itself; node: its node forwards the requests"),
+        version: z.string().nullable().describe("The Ollama version; null until the model server has responded"),
         healthy: z.boolean(),
-        reason: z.string().nullable().describe("Why it isn't healthy, or gets only single trials from this node"),
+        reason: z.string().nullable().describe("Why it is unhealthy, or receives only probe requests from this node"),
         draining: z.boolean(),
-        breaker: z.enum(["closed", "open", "half-open"]).describe("Of this node"),
-        warmth: z.number().describe("Share of its weight that it gets after it came back, 0 to 1"),
-        in_flight: z.int().describe("Requests of this node that it works on"),
-        load: z.int().describe("Requests of all nodes that it works on, as far as this node knows"),
+        breaker: z.enum(["closed", "open", "half-open"]).describe("As seen by this node"),
+        warmth: z
+          .number()
+          .describe("The share of its weight that it receives while it ramps up after a recovery, 0 to 1"),
+        in_flight: z.int().describe("Requests in flight from this node"),
+        load: z.int().describe("Requests in flight from all nodes, as far as this node knows"),
         max_concurrent: z.int(),
         weight: z.number(),
-        latency_ms: milliseconds.describe("Time to the first token, recent answers counting most"),
+        latency_ms: milliseconds.describe("Time to first token, weighted towards recent responses"),
         models: z.array(
           z.object({
             name: z.string(),
@@ -51,10 +53,10 @@ export const backendsResponse = z
             loaded: z
               .object({ size_vram: z.number().describe("Bytes"), expires_at: z.string() })
               .nullable()
-              .describe("Null while it isn't in memory"),
+              .describe("Null if the model is not loaded"),
           }),
         ),
-        local: z.boolean().describe("Whether it is one of this node's own"),
+        local: z.boolean().describe("Whether it belongs to this node"),
       }),
     ),
   })
@@ -65,44 +67,54 @@ export const modelsResponse = z
     models: z.array(
       z.object({
         name: z.string(),
-        digest: z.string().describe("Of the build that is served"),
-        size: z.number().describe("Bytes, of that build"),
+        digest: z.string().describe("The digest of the served build"),
+        size: z.number().describe("The size of that build in bytes"),
         details: z.record(z.string(), z.unknown()),
         copies: z.array(z.object({ backend: backendId, node_id: z.string(), loaded: z.boolean(), digest: z.string() })),
         wanted_copies: z.int(),
       }),
     ),
   })
-  .describe("The models of the cluster, and where they live");
+  .describe("The models of the cluster and their placement");
 
 const explainQuery = z.strictObject({
-  model: z.string().min(1).max(255).optional().describe("What would be decided now for this model; nothing is sent"),
-  prefix: z.string().min(1).max(256).optional().describe("With model: digest of how the conversation begins"),
+  model: z
+    .string()
+    .min(1)
+    .max(255)
+    .optional()
+    .describe("Simulate a routing decision for this model; no request is sent"),
+  prefix: z.string().min(1).max(256).optional().describe("With model: a digest of the start of the conversation"),
   priority: priority.optional().describe("With model; default normal"),
-  request: z.string().min(1).max(256).optional().describe("The decisions of the request with this id (x-request-id)"),
+  request: z
+    .string()
+    .min(1)
+    .max(256)
+    .optional()
+    .describe("Return the decisions for the request with this ID (x-request-id)"),
 });
 
 const decision = z.object({
-  request_id: z.string().nullable().describe("Null where nothing was asked for"),
+  request_id: z.string().nullable().describe("Null if no request was made"),
   at: z.iso.datetime(),
   model: z.string(),
   policy: z.enum(["model_affinity", "least_loaded", "round_robin"]),
   priority,
-  chosen: backendId.nullable().describe("Null where there was no place"),
+  chosen: backendId.nullable().describe("Null if no model server was available"),
   queue_ms: z.number(),
   candidates: z.array(
     z.object({
       backend: backendId,
-      score: z.number().nullable().describe("Higher is better; null where it was out of the question"),
-      parts: z.record(z.string(), z.number()).describe("Parts of the score"),
-      excluded: z.string().nullable().describe("Why it was out of the question"),
+      score: z.number().nullable().describe("Higher is better; null if the model server was excluded"),
+      parts: z.record(z.string(), z.number()).describe("The components of the score"),
+      excluded: z.string().nullable().describe("Why the model server was excluded"),
     }),
   ),
 });
 
 export const explainResponse = z
   .union([z.object({ decision }), z.object({ decisions: z.array(decision) })])
-  .describe("One decision where a model was given, else the latest ones, newest first");
+  .describe("One decision if a model was given; otherwise the latest decisions, newest first");
 
 const backendParams = z.object({
   node: z.string().min(1).max(255),
@@ -118,11 +130,11 @@ export const statsResponse = z
     requests_per_second: z.number(),
     tokens_per_second: z.number(),
     time_to_first_token_ms: z.object({ p50: milliseconds, p95: milliseconds }),
-    overhead_ms: z.object({ p50: milliseconds, p99: milliseconds }).describe("What the gateway itself added"),
+    overhead_ms: z.object({ p50: milliseconds, p99: milliseconds }).describe("The latency that the gateway added"),
     retries: z.int(),
     cut_streams: z.int(),
   })
-  .describe("Requests of this node: queued and in flight now, the rest over the last minute");
+  .describe("This node's requests. Queued and in-flight counts are current; the rest cover the last minute");
 
 const base = "/api/v1/inference";
 const maxDecisions = 100;
@@ -168,9 +180,9 @@ export function inferenceRoutes(parent: FastifyInstance, deps: InferenceRouteDep
     {
       schema: {
         tags,
-        summary: "Explain where requests go",
+        summary: "Explain routing decisions",
         description:
-          "With `model`: what would be decided now, without sending anything. With `request`: the decisions of that request, while they are among the latest 1,000 of this node. Without either: the latest 100.",
+          "With `model`: simulates a decision without sending a request. With `request`: returns the decisions for that request, if they are among this node's latest 1,000. With neither: returns the latest 100.",
         querystring: explainQuery,
         response: { 200: explainResponse, ...problemResponses(400, 401, 403) },
       },
@@ -178,7 +190,7 @@ export function inferenceRoutes(parent: FastifyInstance, deps: InferenceRouteDep
     ({ query: { model, prefix, priority = "normal", request }, holderLimits }, reply) => {
       const mayUse = getModelFilter(holderLimits);
       if (model !== undefined && request !== undefined) {
-        throw invalidFields([{ in: "query", field: "request", message: "can't be given together with model" }]);
+        throw invalidFields([{ in: "query", field: "request", message: "cannot be combined with model" }]);
       }
       if (model !== undefined) {
         requireAllowed(modelKey(model), mayUse);
@@ -195,7 +207,7 @@ export function inferenceRoutes(parent: FastifyInstance, deps: InferenceRouteDep
     {
       schema: {
         tags,
-        summary: "Read this node's figures",
+        summary: "Get this node's request statistics",
         response: { 200: statsResponse, ...problemResponses(401, 403) },
       },
     },
@@ -211,7 +223,7 @@ export function inferenceRoutes(parent: FastifyInstance, deps: InferenceRouteDep
 function drainRoutes(parent: FastifyInstance, fleet: InferenceRouteDeps["fleet"]): void {
   const app = parent.withTypeProvider<ZodTypeProvider>();
   for (const draining of [true, false]) {
-    const description = "It gets no further requests, from any node, until it is undrained; those that it has go on.";
+    const description = "No node sends it new requests until it is undrained. Requests in flight finish.";
     app.post(
       `${base}/backends/:node/:name/${draining ? "drain" : "undrain"}`,
       {
@@ -240,7 +252,7 @@ function drainRoutes(parent: FastifyInstance, fleet: InferenceRouteDeps["fleet"]
 function unknownBackend(id: string, fleet: Pick<LiveFleet, "list">): ApiProblem {
   const ids = fleet.list().map((backend) => backend.id);
   const near = nearest(id, ids);
-  const hint = near === undefined ? `; there are ${ids.join(", ") || "none"}` : `; did you mean ${near}?`;
+  const hint = near === undefined ? `; the model servers are ${ids.join(", ") || "none"}` : `; did you mean ${near}?`;
   return new ApiProblem("not-found", `there is no model server ${id}${hint}`);
 }
 
@@ -275,7 +287,7 @@ function backendBody(backend: LiveBackend, mayUse: ModelFilter): Record<string, 
 }
 
 function describeDegradation({ isHung, failing }: LiveBackend, mayUse: ModelFilter): string | null {
-  if (isHung) return "it answers health questions, and no requests";
+  if (isHung) return "it responds to health checks, but not to requests";
   const names = failing
     .filter(({ model }) => mayUse(model))
     .map(({ model, loadOptions }) => (loadOptions === "" ? model : `${model} with ${loadOptions}`));

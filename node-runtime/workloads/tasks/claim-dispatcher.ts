@@ -272,7 +272,7 @@ function createContentionError(): ApiProblem {
 }
 
 function createTooManyWaitersError(limit: number): ApiProblem {
-  const detail = `there is no task, and ${limit} claims wait already: half of network.max_concurrent_connections`;
+  const detail = `no task is pending, and ${limit} claims are already waiting, which is the limit (half of network.max_concurrent_connections)`;
   return new ApiProblem("overloaded", detail, { headers: { "retry-after": "5" } });
 }
 

@@ -168,7 +168,7 @@ export class Committer {
         item.reject(
           new ApiProblem(
             "overloaded",
-            `${maximumRounds} other writers came first; is another node named ${this.#nodeId}?`,
+            `the write conflicted with other writers ${maximumRounds} times; is another node named ${this.#nodeId}?`,
             {
               headers: { "retry-after": "1" },
             },

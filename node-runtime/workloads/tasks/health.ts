@@ -68,11 +68,11 @@ async function checkQueue({ ledgers, settings }: HealthDeps): Promise<HealthChec
   const limit = settings().maxQueued;
   const details = { depth, limit, ...counts };
   if (depth >= limit) {
-    const reason = `the queue is full: ${depth} of ${limit} tasks wait, and new ones are refused`;
+    const reason = `the queue is full: ${depth} of ${limit} tasks are waiting, and new tasks are rejected`;
     return { name: "task_queue", status: "degraded", reason, details };
   }
   if (depth < queueWarningRatio * limit) return { name: "task_queue", status: "healthy", details };
-  const reason = `the queue is nearly full: ${depth} of ${limit} tasks wait`;
+  const reason = `the queue is nearly full: ${depth} of ${limit} tasks are waiting`;
   return { name: "task_queue", status: "degraded", reason, details };
 }
 
@@ -95,7 +95,7 @@ async function checkClaims({ store, settings, now }: HealthDeps): Promise<Health
   });
   const details = { expired_claims: entries.length };
   if (entries.length === 0) return { name: "task_claims", status: "healthy", details };
-  const reason = `${entries.length} claims have expired and were not ended by the sweep`;
+  const reason = `${entries.length} claims have expired, and the sweep has not released them`;
   return { name: "task_claims", status: "degraded", reason, details };
 }
 

@@ -70,16 +70,20 @@ export class MaintenanceMode {
       });
       if (outcome.committed) return next;
     }
-    throw new ApiProblem("conflict", "maintenance was changed by others at the same time; read it and decide again");
+    throw new ApiProblem("conflict", "maintenance mode was changed concurrently; read its current state and try again");
   }
 }
 
 export function maintenanceProblem(subject: string, state: MaintenanceState | null, retryAfter: number): ApiProblem {
   const since = state === null ? "" : ` since ${new Date(state.since).toISOString()}`;
   const reasonSuffix = state?.reason === null || state === null ? "" : ` (${state.reason})`;
-  return taskProblem("maintenance", `no ${subject} in maintenance mode${since}${reasonSuffix}; try again later`, {
-    headers: { "retry-after": String(Math.ceil(retryAfter / 1000)) },
-  });
+  return taskProblem(
+    "maintenance",
+    `${subject} are rejected: the cluster is in maintenance mode${since}${reasonSuffix}; try again later`,
+    {
+      headers: { "retry-after": String(Math.ceil(retryAfter / 1000)) },
+    },
+  );
 }
 
 function decode(entry: Entry | null): MaintenanceState | null {

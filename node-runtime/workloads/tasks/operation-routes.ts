@@ -17,7 +17,7 @@ export const maintenanceResponse = z.object({
   actor: z.string().nullable(),
   reason: z.string().nullable(),
   running_tasks: z.int(),
-  drained: z.boolean().describe("Maintenance is on and nothing runs any more"),
+  drained: z.boolean().describe("Maintenance mode is on, and no task is running"),
 });
 
 export const ongoingOperationsResponse = z
@@ -32,9 +32,9 @@ export const ongoingOperationsResponse = z
         running_seconds: z.number(),
       }),
     ),
-    more_operations: z.boolean().describe("More tasks run than are listed here"),
+    more_operations: z.boolean().describe("More tasks are running than are listed here"),
   })
-  .describe("What is going on; the counts of /tasks/stats are in it too");
+  .describe("Current activity, including the counts of /tasks/stats");
 
 export const operationsResponse = z.object({
   operations: z.array(
@@ -64,7 +64,7 @@ export function operationRoutes(parent: FastifyInstance, base: string, deps: Tas
   const adminResponses = { 200: maintenanceResponse, ...problemResponses(400, 401, 403, 409, 503) };
   app.get(
     `${base}/maintenance`,
-    { schema: { tags, summary: "Read maintenance mode", response: responses } },
+    { schema: { tags, summary: "Get the maintenance mode", response: responses } },
     async (_request, reply) => sendMaintenance(reply, deps, await maintenance.read()),
   );
   app.post(
@@ -75,7 +75,7 @@ export function operationRoutes(parent: FastifyInstance, base: string, deps: Tas
         tags,
         summary: "Turn maintenance mode on",
         description:
-          "For the whole cluster, and across restarts: no new tasks and no new claims (503 `maintenance` with Retry-After), so that the running tasks come to an end.",
+          "Applies to the whole cluster and persists across restarts. New tasks and new claims are rejected (503 `maintenance` with Retry-After), so that the running tasks can finish.",
         body: reasonBody,
         response: adminResponses,
       },
@@ -104,7 +104,7 @@ export function operationRoutes(parent: FastifyInstance, base: string, deps: Tas
         tags: ["operations"],
         summary: "Read the operations log",
         description:
-          "Each change of a task's status, in the order in which they were committed. next_cursor of an ascending page can be kept and asked again for what has come since; 410 where that has been dropped.",
+          "Lists every change of a task's status in commit order. To poll for new entries, keep the next_cursor of an ascending page and send it again. Responds with 410 if those entries have been trimmed.",
         querystring: pageQuery,
         response: { 200: operationsResponse, ...problemResponses(400, 410, 503) },
       },
@@ -125,8 +125,8 @@ export function operationRoutes(parent: FastifyInstance, base: string, deps: Tas
       config: { permission: "tasks:read", anyRegion: true },
       schema: {
         tags: ["health"],
-        summary: "Operations in progress",
-        description: "The running tasks (the first 100), and what this node has in hand.",
+        summary: "List operations in progress",
+        description: "The first 100 running tasks, and this node's current activity.",
         response: { 200: ongoingOperationsResponse, ...problemResponses(503) },
       },
     },
@@ -134,7 +134,7 @@ export function operationRoutes(parent: FastifyInstance, base: string, deps: Tas
       if (getAllowedTypes(request).length > 0) {
         throw new ApiProblem(
           "forbidden",
-          "this shows tasks of every type, and the credential is only for some; list tasks",
+          "this route shows tasks of every type, but the credential is restricted to some types; list tasks instead",
         );
       }
       const [checks, activity] = await Promise.all([deps.health(), deps.activity()]);

@@ -70,7 +70,7 @@ export class OperationsLog {
     if (query.order === "ascending" && cursor !== undefined && cursor.revision <= trimmedThrough) {
       throw new ApiProblem(
         "revision-compacted",
-        `cursor ${formatCursor(cursor)} is older than the oldest operation that is kept; read on from ${trimmedThrough + 1}.0`,
+        `cursor ${formatCursor(cursor)} is older than the oldest retained operation; continue from ${trimmedThrough + 1}.0`,
         { members: { oldest_cursor: `${trimmedThrough + 1}.0` } },
       );
     }
@@ -179,7 +179,7 @@ function parseCursor(text: string): LogCursor {
   if (match === null) {
     throw new ApiProblem(
       "invalid-request",
-      `cursor must be the next_cursor of a page before, for example 1234.0, got ${JSON.stringify(text.slice(0, 80))}`,
+      `cursor must be the next_cursor of a previous page, for example 1234.0, got ${JSON.stringify(text.slice(0, 80))}`,
     );
   }
   return { revision: Number(match[1]), position: Number(match[2]) };

@@ -40,7 +40,7 @@ export class QueueWatch {
         await this.#follow(signal);
       } catch (error) {
         if (error instanceof StoreClosedError) return;
-        this.#log.warn({ err: error }, "the watch of the task queue broke; it is begun again");
+        this.#log.warn({ err: error }, "the watch of the task queue failed; restarting it");
         await delay(retryDelayMilliseconds, undefined, { signal }).catch(() => undefined);
       }
     }

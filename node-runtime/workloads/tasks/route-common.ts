@@ -38,25 +38,25 @@ export const time = z.iso.datetime({ offset: true });
 export const typeName = z
   .string()
   .regex(/^[A-Za-z0-9][A-Za-z0-9._:-]{0,62}$/, "must be 1 to 63 letters, digits, dots, colons, hyphens and underscores")
-  .describe("What kind of work it is, for example `build`; workers can claim by it");
+  .describe("The kind of work, for example `build`. Workers can claim tasks by type");
 
 export const taskParams = z.object({
-  id: z.string().regex(new RegExp(identifierPattern), "must be the id of a task, a UUID of version 7"),
+  id: z.string().regex(new RegExp(identifierPattern), "must be a task ID (a version 7 UUID)"),
 });
 
 export const pageQuery = z.strictObject({
   limit: z.coerce.number().int().min(1).max(1_000).default(100),
-  cursor: z.string().max(512).describe("`next_cursor` of the page before").optional(),
+  cursor: z.string().max(512).describe("`next_cursor` of the previous page").optional(),
   order: z.enum(["ascending", "descending"]).default("ascending"),
 });
 
-export const reason = z.string().max(1_000).describe("Why, for people");
+export const reason = z.string().max(1_000).describe("A human-readable reason");
 
 export const reasonBody = z.strictObject({ reason: reason.optional() }).nullish();
 
 export const claimResponse = z.object({
   worker_id: z.string(),
-  fencing_token: z.int().describe("Say it with every call about this claim; later claims have higher ones"),
+  fencing_token: z.int().describe("Send it with every request for this claim. Later claims have higher tokens"),
   claimed_at: time,
   heartbeat_at: time,
   expires_at: time.describe("The claim expires at this time unless a heartbeat or an outage of the cluster extends it"),
@@ -75,7 +75,7 @@ export const listedTask = z.object({
   attempts: z.int(),
   max_attempts: z.int(),
   not_before: time.nullable().describe("When a scheduled task becomes pending"),
-  started_at: time.nullable().describe("When the latest attempt began"),
+  started_at: time.nullable().describe("When the latest attempt started"),
   finished_at: time.nullable(),
   claim: claimResponse.nullable(),
   error: z

@@ -126,7 +126,7 @@ export class Sweeper {
       if (due > startedAt) next = Math.min(next, due);
     } catch (error) {
       this.#lastError = error instanceof Error ? error.message : String(error);
-      log.warn({ err: error }, "the sweep of tasks failed; it is tried again");
+      log.warn({ err: error }, "the task sweep failed and will be retried");
     }
     this.#lastSweep = now();
     this.#sweeping = null;

@@ -67,7 +67,7 @@ export class TaskReader {
   async get(id: string): Promise<LocatedTask> {
     const located = await this.find(id);
     if (located === null)
-      throw new ApiProblem("not-found", `there is no task ${id}; it may have been removed after its retention`);
+      throw new ApiProblem("not-found", `there is no task ${id}; it may have been removed after its retention period`);
     return located;
   }
 

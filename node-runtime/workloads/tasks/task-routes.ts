@@ -28,23 +28,31 @@ import type { TaskQuery } from "./task-reader.ts";
 const submitBody = z.strictObject({
   type: typeName,
   payload: json.optional(),
-  priority: z.int().optional().describe("Higher ones are claimed first; default and range: tasks.priorities"),
+  priority: z
+    .int()
+    .optional()
+    .describe("Tasks with a higher priority are claimed first. tasks.priorities sets the default and the range"),
   labels: z
     .record(z.string().min(1).max(63), z.string().max(255, "must have at most 255 characters"), {
-      error: ({ code }) =>
-        code === "invalid_key" ? "the name of a label must have at least 1 and at most 63 characters" : undefined,
+      error: ({ code }) => (code === "invalid_key" ? "a label name must have 1 to 63 characters" : undefined),
     })
     .refine((labels) => Object.keys(labels).length <= 32, "must have at most 32 labels")
     .optional(),
-  deadline: time.nullable().optional().describe("An unfinished task fails at this time; null: never"),
-  timeout_seconds: z.number().min(0.001).max(31_536_000).nullable().optional().describe("Limit for one attempt"),
+  deadline: time.nullable().optional().describe("An unfinished task fails at this time; null means no deadline"),
+  timeout_seconds: z
+    .number()
+    .min(0.001)
+    .max(31_536_000)
+    .nullable()
+    .optional()
+    .describe("The time limit for one attempt"),
   max_attempts: z.int().min(1).optional().describe("At most tasks.retry.max_attempts, which is the default"),
   idempotency_key: z
     .string()
     .min(1)
     .max(255)
     .optional()
-    .describe("The same key gives the same task, for as long as the task is kept"),
+    .describe("A repeated submission with the same key returns the same task, as long as the task is retained"),
 });
 
 const listQuery = z.strictObject({
@@ -55,14 +63,14 @@ const listQuery = z.strictObject({
 export const listResponse = z.object({ tasks: z.array(listedTask), next_cursor: z.string().nullable() });
 
 const retryBody = z
-  .strictObject({ deadline: time.nullable().optional().describe("Replaces the old deadline; null: none") })
+  .strictObject({ deadline: time.nullable().optional().describe("Replaces the old deadline; null means no deadline") })
   .nullish();
 const cancelQuery = z.strictObject({ reason: reason.optional() });
 
 export const statsResponse = z.object({
   counts: z.record(z.enum(taskStatuses), z.int()).describe("Tasks by status"),
   total: z.int(),
-  totals: z.record(z.enum(actions), z.int()).describe("How often each action was done, ever"),
+  totals: z.record(z.enum(actions), z.int()).describe("The total count of each action"),
   queue: z.object({ depth: z.int(), limit: z.int(), oldest_pending_seconds: z.number().nullable() }),
   operations_log: z.object({ entries: z.int(), limit: z.int() }),
 });
@@ -82,7 +90,8 @@ export function taskRoutes(parent: FastifyInstance, base: string, deps: TaskRout
       schema: {
         tags,
         summary: "Submit a task",
-        description: "201 with the new task; 200 with the earlier one where the idempotency key is known.",
+        description:
+          "Responds with 201 and the new task, or with 200 and the existing task if the idempotency key is known.",
         headers: idempotencyHeaders,
         body: submitBody,
         response: { 200: taskResponse, 201: taskResponse, ...problemResponses(400, 409, 413, 429, 503) },
@@ -104,7 +113,7 @@ export function taskRoutes(parent: FastifyInstance, base: string, deps: TaskRout
         tags,
         summary: "List tasks",
         description:
-          "Without payloads and results. Pending tasks come in the order in which they will be claimed, scheduled ones by their next attempt, finished ones by the time of finishing, others by submission.",
+          "Omits payloads and results. Pending tasks are sorted in claim order, scheduled tasks by their next attempt, finished tasks by finish time, and all others by submission time.",
         querystring: listQuery,
         response: { 200: listResponse, ...problemResponses(400, 503) },
       },
@@ -131,7 +140,7 @@ export function taskRoutes(parent: FastifyInstance, base: string, deps: TaskRout
       config: readAccess,
       schema: {
         tags,
-        summary: "Read a task",
+        summary: "Get a task",
         params: taskParams,
         response: { 200: taskResponse, ...problemResponses(400, 404, 503) },
       },
@@ -145,7 +154,7 @@ export function taskRoutes(parent: FastifyInstance, base: string, deps: TaskRout
       schema: {
         tags,
         summary: "Cancel a task",
-        description: "The same as POST cancel: the task stays to be looked up until its retention is over.",
+        description: "The same as POST cancel: the task remains readable until its retention period ends.",
         params: taskParams,
         querystring: cancelQuery,
         response: { 200: taskResponse, ...problemResponses(400, 404, 409, 503) },
@@ -163,7 +172,7 @@ export function taskRoutes(parent: FastifyInstance, base: string, deps: TaskRout
       schema: {
         tags,
         summary: "Cancel a task",
-        description: "A running task's worker learns of it by its next call, which gets `fencing-token-stale`.",
+        description: "If the task is running, its worker's next request fails with `fencing-token-stale`.",
         params: taskParams,
         body: reasonBody,
         response: { 200: taskResponse, ...problemResponses(400, 404, 409, 503) },
@@ -180,8 +189,8 @@ export function taskRoutes(parent: FastifyInstance, base: string, deps: TaskRout
       config: submitAccess,
       schema: {
         tags,
-        summary: "Queue a failed, cancelled or scheduled task again",
-        description: "At once, and with all its attempts.",
+        summary: "Requeue a failed, cancelled or scheduled task",
+        description: "The task is queued immediately, and its attempts are reset.",
         params: taskParams,
         body: retryBody,
         response: { 200: taskResponse, ...problemResponses(400, 404, 409, 429, 503) },

@@ -68,7 +68,7 @@ function parseDeadline(text: string | null, now: number): number | null {
     throw createInvalidRequestError(`deadline must be a time like 2026-01-31T12:00:00Z, got ${JSON.stringify(text)}`);
   if (time <= now)
     throw createInvalidRequestError(
-      `deadline must lie ahead of ${new Date(now).toISOString()}, got ${JSON.stringify(text)}`,
+      `deadline must be later than ${new Date(now).toISOString()}, got ${JSON.stringify(text)}`,
     );
   return time;
 }
@@ -247,7 +247,7 @@ export class TaskService {
     if (located !== null && located.task.idempotency?.digest !== idempotency.digest) {
       throw new ApiProblem(
         "conflict",
-        `idempotency_key ${JSON.stringify(idempotency.key)} was used for another submission; use a new key`,
+        `idempotency_key ${JSON.stringify(idempotency.key)} was used for a different submission; use a new key`,
         { members: { task_id: located.task.id } },
       );
     }
@@ -260,7 +260,7 @@ export class TaskService {
     const { maxQueued } = settings();
     if (ledgers.queuedCount() < maxQueued) return;
     metrics.reject("queue-full");
-    throw taskProblem("queue-full", `${maxQueued} tasks wait already (tasks.max_queued); try again later`, {
+    throw taskProblem("queue-full", `${maxQueued} tasks are already waiting (tasks.max_queued); try again later`, {
       headers: { "retry-after": "1" },
     });
   }
@@ -286,5 +286,5 @@ function getWorkerId(located: LocatedTask): string {
 }
 
 function createConflictError(subject: string): ApiProblem {
-  return new ApiProblem("conflict", `${subject} was changed by others at the same time; read it and decide again`);
+  return new ApiProblem("conflict", `${subject} was changed concurrently; read its current state and try again`);
 }

@@ -77,7 +77,7 @@ export function claim(state: TaskState, workerId: string, lease: number, now: nu
 export function heartbeat(state: TaskState, token: number, lease: number, now: number): Claim {
   const activeClaim = requireClaim(state, token);
   const end = clampClaimExpiry(state.task, activeClaim.claimedAt, Number.POSITIVE_INFINITY);
-  if (now >= end) throw createStaleTokenError(state, token, "the time that this attempt may run has passed");
+  if (now >= end) throw createStaleTokenError(state, token, "this attempt has timed out");
   return {
     ...activeClaim,
     heartbeatAt: now,
@@ -138,7 +138,7 @@ export function release(state: TaskState, token: number, now: number): Transitio
 export function expire(state: TaskState, now: number): Transition | null {
   const { task, claim: activeClaim } = state;
   if (activeClaim === null || activeClaim.expiresAt > now) return null;
-  const message = `worker ${activeClaim.workerId} was silent or ran too long in attempt ${task.attempts}`;
+  const message = `worker ${activeClaim.workerId} missed its heartbeats or timed out in attempt ${task.attempts}`;
   const error: TaskError = { reason: "claim-expired", message, details: jsonNull };
   const attemptsExhausted = task.attempts >= task.maxAttempts && !isPast(task.deadline, now);
   const next: Task = attemptsExhausted
@@ -172,7 +172,7 @@ export function retry(state: TaskState, deadline: number | null | undefined, now
   if (isPast(until, now)) {
     throw new ApiProblem(
       "conflict",
-      `task ${task.id} has passed its deadline ${formatTime(until)}; give a later \`deadline\`, or null for none`,
+      `task ${task.id} has passed its deadline ${formatTime(until)}; set a later \`deadline\`, or null for none`,
       { members: { task_status: task.status } },
     );
   }
@@ -229,7 +229,7 @@ function requireClaim(state: TaskState, token: number): Claim {
 function createStaleTokenError(state: TaskState, token: number, reason: string): ApiProblem {
   return taskProblem(
     "fencing-token-stale",
-    `fencing_token ${token} no longer holds task ${state.task.id}: ${reason}; stop working on it and claim anew`,
+    `fencing_token ${token} no longer holds task ${state.task.id}: ${reason}; stop working on it and claim a new task`,
     { members: { task_status: state.task.status } },
   );
 }

@@ -14,31 +14,33 @@ const claimRequest = z.strictObject({
     .string()
     .regex(/^[\x21-\x7e]{1,128}$/, "must be 1 to 128 visible ASCII characters without spaces")
     .describe("The worker's name"),
-  types: z.array(typeName).max(32).optional().describe("Only tasks of these types; default: of every type"),
-  limit: z.int().min(1).optional().describe("Tasks wanted at most, up to tasks.max_claim; default 1"),
+  types: z.array(typeName).max(32).optional().describe("Claim only tasks of these types; default: all types"),
+  limit: z.int().min(1).optional().describe("The maximum number of tasks to claim, up to tasks.max_claim; default 1"),
   wait_seconds: z
     .number()
     .min(0)
     .max(3_600)
     .optional()
-    .describe("How long to wait for a first task; at most 30 s and half of api.request_timeout; default 0"),
+    .describe(
+      "How long to wait for the first task (long polling); at most 30 s and half of api.request_timeout; default 0",
+    ),
 });
 const claimedTasksResponse = z.object({ tasks: z.array(taskResponse) });
 
 const tokenBody = z.strictObject({
-  fencing_token: z.int().min(1).describe("`claim.fencing_token` of the claim's answer"),
+  fencing_token: z.int().min(1).describe("`claim.fencing_token` from the claim response"),
 });
 const completeBody = tokenBody.extend({ result: json.optional() });
 const failBody = tokenBody.extend({
-  error: z.string().min(1).max(4_000).describe("What went wrong, for people"),
+  error: z.string().min(1).max(4_000).describe("A human-readable description of the error"),
   details: json.optional(),
-  retryable: z.boolean().optional().describe("false: no further attempt is made; default true"),
+  retryable: z.boolean().optional().describe("If false, the task is not retried; default true"),
 });
 export const heartbeatResponse = z.object({ id: z.string(), claim: claimResponse.nullable() });
 
 const tags = ["tasks: workers"];
 const permission = "tasks:work";
-const fenced = "409 `fencing-token-stale` where the claim has ended or another one holds the task.";
+const fenced = "Responds with 409 `fencing-token-stale` if the claim has ended or another claim holds the task.";
 
 /** @param base path of the tasks: `/api/v1/tasks` or `/api/tasks` */
 export function workerRoutes(parent: FastifyInstance, base: string, deps: TaskRouteDeps): void {
@@ -52,7 +54,7 @@ export function workerRoutes(parent: FastifyInstance, base: string, deps: TaskRo
         tags,
         summary: "Claim tasks",
         description:
-          "The pending tasks of the highest priority, oldest first; an empty list where none came within wait_seconds. 503 in maintenance mode, and where too many wait already.",
+          "Returns the pending tasks with the highest priority, oldest first, or an empty list if none arrived within wait_seconds. Responds with 503 in maintenance mode, or if too many claims are already waiting.",
         body: claimRequest,
         response: { 200: claimedTasksResponse, ...problemResponses(400, 503) },
       },
@@ -86,7 +88,7 @@ export function workerRoutes(parent: FastifyInstance, base: string, deps: TaskRo
       schema: {
         tags,
         summary: "Extend a claim",
-        description: `By tasks.heartbeat_timeout, within the task's timeout and deadline. ${fenced}`,
+        description: `Extends the claim by tasks.heartbeat_timeout, within the task's timeout and deadline. ${fenced}`,
         params: taskParams,
         body: tokenBody,
         response: { 200: heartbeatResponse, ...problemResponses(400, 404, 409, 503) },
@@ -105,7 +107,7 @@ export function workerRoutes(parent: FastifyInstance, base: string, deps: TaskRo
       schema: {
         tags,
         summary: "Complete a task",
-        description: `Asked again with the same token it answers the same. ${fenced}`,
+        description: `Idempotent: a repeated request with the same token gets the same response. ${fenced}`,
         params: taskParams,
         body: completeBody,
         response: responses,
@@ -122,8 +124,8 @@ export function workerRoutes(parent: FastifyInstance, base: string, deps: TaskRo
       config: { permission, keepsText: ["details"] },
       schema: {
         tags,
-        summary: "Report that an attempt failed",
-        description: `The task is tried again after a wait (tasks.retry), or has failed for good. ${fenced}`,
+        summary: "Report a failed attempt",
+        description: `The task is retried after a delay (tasks.retry), or fails permanently. ${fenced}`,
         params: taskParams,
         body: failBody,
         response: responses,
@@ -141,8 +143,8 @@ export function workerRoutes(parent: FastifyInstance, base: string, deps: TaskRo
       config: { permission },
       schema: {
         tags,
-        summary: "Give a task back",
-        description: `It is pending again, and the attempt does not count. ${fenced}`,
+        summary: "Release a task",
+        description: `The task becomes pending again, and the attempt does not count. ${fenced}`,
         params: taskParams,
         body: tokenBody,
         response: responses,

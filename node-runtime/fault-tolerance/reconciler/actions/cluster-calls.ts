@@ -25,7 +25,7 @@ export async function requestAny(
   targets: readonly NodeTarget[],
   request: NodeApiRequest,
 ): Promise<Record<string, unknown>> {
-  let last = "no other node could be asked";
+  let last = "no other node is reachable";
   for (const target of targets) {
     const outcome = await asker.request(target, {
       ...request,
@@ -76,7 +76,7 @@ export async function waitUntilReady(
   { enough, ended }: { enough: "ready" | "waiting"; ended?: Promise<string> },
 ): Promise<"ready" | "waiting"> {
   const deadline = performance.now() + limitMilliseconds;
-  let last = "it did not answer";
+  let last = "it did not respond";
   let exitReason: string | undefined;
   void ended?.then((how) => {
     exitReason = how;
@@ -88,7 +88,8 @@ export async function waitUntilReady(
       if (enough === "waiting" && outcome.body["waiting_for_members"] === true) return "waiting";
       last = ((outcome.body["reasons"] as unknown[] | undefined) ?? []).map(String).join("; ");
     } else last = outcome.detail;
-    if (exitReason !== undefined) throw new ActionError(`the node ended again (${exitReason}); its log says why`);
+    if (exitReason !== undefined)
+      throw new ActionError(`the node exited again (${exitReason}); see its log for the cause`);
     await delay(200);
   }
   throw new ActionError(`the node was not ready within ${limitMilliseconds / 1000} s: ${last}`);
@@ -97,7 +98,7 @@ export async function waitUntilReady(
 /** Reclaims space in the databases of all listed members and disarms the alarm. @throws ActionError */
 export async function freeEngineSpace(config: NodeConfig, onProgress: (text: string) => void): Promise<void> {
   if (engineOfNode(config) !== "etcd" || config.consensus.mode === "external") {
-    throw new ActionError("the cluster has no etcd of its own: there is nothing to free here");
+    throw new ActionError("the cluster has no managed etcd, so there is no space to free");
   }
   const open = await createClientFactory(config);
   const { localUrl } = planEtcd(config, { initialCluster: [], state: "existing" });

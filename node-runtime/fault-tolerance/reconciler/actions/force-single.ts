@@ -54,7 +54,7 @@ export async function forceSingle(
   const own = await readLocalData(config.storage);
   if (own.kind !== "member" && own.kind !== "started") {
     throw new ActionError(
-      `${config.storage.dataDir} has no data of a member: restore a backup (quorumkit-node restore-data) instead`,
+      `${config.storage.dataDir} contains no member data: restore a backup (quorumkit-node restore-data) instead`,
     );
   }
   const plan = planEtcd(config, { initialCluster: [], state: "existing" });
@@ -68,7 +68,7 @@ export async function forceSingle(
     const surviving = await buildNewCluster(config, plan, work, { report, now });
     const { note, replaced } = await planSwitch(places, work, now());
     await switchData(places.dataDirectory, note);
-    report(`${plan.name} is the only member now`);
+    report(`${plan.name} is now the only member`);
     return { movedTo: replaced ?? places.dataDirectory, ...surviving };
   } catch (error) {
     await discardWork(work);
@@ -94,7 +94,7 @@ async function buildNewCluster(
   const snapshot = join(copy, "alone.db");
   const limit = parseDuration(config.faultTolerance.recoveryTimeout);
   const surviving = await runForceNewCluster(planForCopy(plan, copy), { program, folder: copy, snapshot, limit });
-  report(`${plan.name} alone has ${surviving.keys} keys at revision ${surviving.revision}`);
+  report(`${plan.name} has ${surviving.keys} keys at revision ${surviving.revision}`);
   const fill = (store: Store): Promise<void> => recordRestore(store, createForceSingleEvent(config, surviving, now()));
   await bootstrapFromSnapshot({ config, ...work, snapshot, raiseRevision: revisionGap, fill, signal: undefined });
   await rm(copy, { recursive: true });
@@ -111,7 +111,7 @@ function createForceSingleEvent({ node }: NodeConfig, { revision, keys }: Surviv
     node: node.id,
     action: "force-single",
     outcome: "succeeded",
-    detail: `${node.id} became a cluster of one with ${keys} keys as of revision ${revision}; what only lost members had is gone`,
+    detail: `${node.id} is now a single-member cluster with ${keys} keys as of revision ${revision}; writes that only the lost members had are lost`,
   };
 }
 
@@ -122,7 +122,7 @@ async function copyData(plan: EtcdPlan, to: string): Promise<void> {
   // Space for the copy, its snapshot, and the data restored from that.
   if (bavail * bsize < bytes * 4) {
     throw new ActionError(
-      `${plan.dataDirectory} has room for ${bavail * bsize} bytes, and this takes ${bytes * 4}: make space there`,
+      `${plan.dataDirectory} has ${bavail * bsize} bytes free, but ${bytes * 4} are required: free disk space`,
     );
   }
   for (const [index, path] of from.entries()) {
@@ -175,14 +175,14 @@ async function runForceNewCluster(
   const client = new EtcdClient({ endpoints: [url], timeoutMilliseconds: 2_000 });
   try {
     const deadline = performance.now() + limit;
-    for (let last = "it does not answer"; ;) {
+    for (let last = "it does not respond"; ;) {
       if (exit !== undefined) throw new ActionError(describeExit(exit, fatal));
       if (performance.now() > deadline)
-        throw new ActionError(`etcd did not become a cluster of its own in time: ${last}`);
+        throw new ActionError(`etcd did not form a single-member cluster in time: ${last}`);
       try {
         const { members } = await client.memberList(true);
         const names = members.map(({ name }) => name).join(", ");
-        if (members.length !== 1) throw new ActionError(`etcd still names ${names} as members`);
+        if (members.length !== 1) throw new ActionError(`etcd still lists ${names} as members`);
         const { header, count } = await client.range({ ...allKeys, count_only: true });
         await writeSnapshot(client, snapshot);
         return { revision: Number(header.revision), keys: Number(count) };
@@ -200,5 +200,5 @@ async function runForceNewCluster(
 
 function describeExit({ code, signal, lastLines }: ProcessExit, fatal: string | undefined): string {
   const status = signal ?? `exit code ${String(code)}`;
-  return `etcd ended (${status}) before it was a cluster of its own: ${fatal ?? lastLines.at(-1) ?? ""}`;
+  return `etcd exited (${status}) before it formed a single-member cluster: ${fatal ?? lastLines.at(-1) ?? ""}`;
 }

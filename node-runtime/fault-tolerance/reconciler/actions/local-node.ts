@@ -32,14 +32,14 @@ export async function stopLocal(
 ): Promise<"stopped" | "killed" | undefined> {
   const found = await findNodeProcess(config, files);
   if (found === undefined) return undefined;
-  report(`stops ${config.node.id} (process ${found.pid})`);
+  report(`stopping ${config.node.id} (process ${found.pid})`);
   // A hung node does not drain.
   const limit = hangs ? 5_000 : parseDuration(config.api.drainTimeout) + stopGraceMilliseconds;
   if (await signalAndWait(found, "SIGTERM", limit)) return "stopped";
   if (!(await signalAndWait(found, "SIGKILL", 10_000))) {
-    throw new Error(`process ${found.pid} does not end after SIGKILL; is its disk stuck?`);
+    throw new Error(`process ${found.pid} did not exit after SIGKILL; check whether its disk hangs`);
   }
-  report(`${config.node.id} did not end in time and was killed`);
+  report(`${config.node.id} did not exit in time and was killed`);
   return "killed";
 }
 
@@ -52,7 +52,7 @@ export async function startLocal(node: LocalNode, enough: "ready" | "waiting" = 
     const logFile = await chooseLogFile(config, files);
     const started = await startProcess(files, { program: node.program, logFile, env: inheritedEnvironment(config) });
     ended = started.ended;
-    report(`started ${config.node.id} (process ${started.pid}); its log goes on in ${logFile}`);
+    report(`started ${config.node.id} (process ${started.pid}); it logs to ${logFile}`);
   }
   return waitUntilReady(asker, limit, { enough, ...(ended === undefined ? {} : { ended }) });
 }
@@ -93,15 +93,15 @@ export async function replaceLocalData(
   const wasMember = await removeNode(asker, id);
   report(
     wasMember
-      ? `${id} was taken out of the cluster by the others`
-      : `${id} is no member of the cluster: nothing to remove`,
+      ? `${id} was removed from the cluster by the other members`
+      : `${id} is not a member of the cluster: nothing to remove`,
   );
   await stopLocal(node);
   const movedTo = await moveDataAside(config, now());
   report(movedTo === undefined ? `${id} has no data to move aside` : `moved the data of ${id} to ${movedTo}`);
   if (!start) return { movedTo, state: "stopped" };
   const state = await startLocal(node);
-  report(`${id} is back with the state of the others`);
+  report(`${id} has rejoined with the data of the other members`);
   return { movedTo, state };
 }
 
@@ -214,8 +214,8 @@ async function move(from: string, to: string): Promise<void> {
     const { code, message } = error as NodeJS.ErrnoException;
     const fix =
       code === "EXDEV"
-        ? "recovery.dir lies on another disk than storage.data_dir: set it to a directory of the same one"
-        : "make room, or give the user that runs this the right to write there";
+        ? "recovery.dir and storage.data_dir are on different disks: set recovery.dir to a directory on the same disk"
+        : "free disk space, or give the current user write access";
     throw new Error(`${from} could not be moved to ${to}: ${message}; ${fix}`, { cause: error });
   }
 }

@@ -50,22 +50,22 @@ export class RemediationActions {
     const engine = this.#sources.engines.find(({ name }) => restartAction(name) === action);
     if (engine?.supervisor === undefined) throw new Error("this node does not run the engine");
     await engine.supervisor.restart(reason, signal);
-    return `the ${engine.name.replaceAll("_", " ")} answers again`;
+    return `the ${engine.name.replaceAll("_", " ")} is responding again`;
   };
 
   readonly #builtIn: Readonly<Record<BuiltInAction, Action>> = {
     "restart-etcd": async ({ reason }, signal) => {
       await this.#maintenance().restart(reason, signal);
-      return "etcd answers again";
+      return "etcd is responding again";
     },
     "restart-p2p": async (_candidate, signal) => {
       await this.#sources.restartP2p(signal);
-      return "the worker of peer-to-peer runs again";
+      return "the peer-to-peer worker is running again";
     },
     "reclaim-space": (_candidate, signal) =>
       this.#maintenance().reclaimSpace(signal, () => {
         if (this.#sources.cluster()?.raftStatus().role !== "leader")
-          throw new Error("this node does not lead any more");
+          throw new Error("this node is no longer the leader");
       }),
     compact: () => this.#compact(keptRevisions),
     defragment: async (_candidate, signal) => {
@@ -85,22 +85,22 @@ export class RemediationActions {
     if (store === undefined) throw new Error("the store is not open");
     const { revision, compactRevision } = await store.status();
     const target = revision - kept;
-    if (target <= compactRevision) return "there is no history to give up";
+    if (target <= compactRevision) return "there is no history to compact";
     await (this.#sources.engine()?.care ?? store).compact(target);
-    return `history up to revision ${target} was given up`;
+    return `compacted the history up to revision ${target}`;
   }
 
   async #moveLeadership(): Promise<string> {
     const cluster = this.#sources.cluster();
     if (cluster === undefined) throw new Error("the node has not joined its cluster yet");
     const { moved, leader } = await cluster.membership.transferLeadership();
-    if (!moved) throw new Error("nobody else could take the leadership");
-    return `${leader.nodeId ?? leader.id} leads now`;
+    if (!moved) throw new Error("no other member could become the leader");
+    return `${leader.nodeId ?? leader.id} is now the leader`;
   }
 
   #maintenance(): EtcdMaintenance {
     const maintenance = this.#sources.engine()?.care;
-    if (maintenance === undefined) throw new Error("this node has no etcd of its own");
+    if (maintenance === undefined) throw new Error("this node has no managed etcd");
     return maintenance;
   }
 }

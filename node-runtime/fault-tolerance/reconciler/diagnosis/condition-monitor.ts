@@ -48,7 +48,7 @@ export class ConditionMonitor {
         return intervalMilliseconds;
       },
       onError: (error, consecutiveFailures) => {
-        if (consecutiveFailures === 1) log.warn({ err: error }, "the conditions of recovery can't be looked at now");
+        if (consecutiveFailures === 1) log.warn({ err: error }, "cannot check the recovery conditions");
       },
     });
   }

@@ -46,13 +46,13 @@ function unreachableSymptoms(node: NodeFacts, facts: ClusterFacts): Symptom[] {
   const summary = `${nodeId} (${node.url}): ${contact.detail}`;
   const others =
     see.length > 0
-      ? `${see.join(", ")} still reach its etcd`
+      ? `${see.join(", ")} can still reach its etcd`
       : miss.length > 0
-        ? `${miss.join(", ")} don't reach its etcd either`
-        : "nobody else could be asked about it";
+        ? `${miss.join(", ")} cannot reach its etcd either`
+        : "no other node could report on it";
   if (own?.process != null || contact.way === "hangs") {
-    const how = own?.process == null ? "it takes connections" : `its process ${own.process.pid} runs`;
-    const evidence = [summary, `${how}, and no answer comes: it hangs, or the machine is far too slow; ${others}`];
+    const how = own?.process == null ? "it accepts connections" : `its process ${own.process.pid} is running`;
+    const evidence = [summary, `${how}, but it does not respond: it is hung, or the host is overloaded; ${others}`];
     return [{ condition: "deadlock", node: nodeId, confidence: 0.9, evidence, patience: gracePeriods.contact }];
   }
   // For the local node, `localSymptoms` has better evidence than a refused connection.
@@ -60,8 +60,8 @@ function unreachableSymptoms(node: NodeFacts, facts: ClusterFacts): Symptom[] {
   if (contact.way === "nothing-listens") {
     const evidence = [
       summary,
-      `its host answers that nothing listens there, so that the network is not cut; ${others}`,
-      "a node that was stopped in order looks the same from here: `quorumkit-node recover` on its own host can tell",
+      `its host refuses the connection, so the network is not partitioned; ${others}`,
+      "a node that was shut down cleanly looks the same from here: run `quorumkit-node recover` on its host to find out",
     ];
     return [
       { condition: "process-crash", node: nodeId, confidence: 0.7, evidence, patience: gracePeriods.remoteCrash },
@@ -69,11 +69,11 @@ function unreachableSymptoms(node: NodeFacts, facts: ClusterFacts): Symptom[] {
   }
   const evidence =
     see.length > 0
-      ? [summary, `${others}: the way from here to ${nodeId} is cut`]
+      ? [summary, `${others}: this host is partitioned from ${nodeId}`]
       : [
           summary,
-          `nothing comes back from its host; ${others}`,
-          "a machine that is down looks the same from here: one that refuses connections runs, one that says nothing is down or cut off",
+          `its host does not respond; ${others}`,
+          "a host that is down looks the same from here: a host that refuses connections is up, and a host that does not respond is down or partitioned",
         ];
   const confidence = see.length > 0 ? 0.9 : 0.5;
   return [{ condition: "network-partition", node: nodeId, confidence, evidence, patience: gracePeriods.contact }];
@@ -92,17 +92,17 @@ function engineSymptoms(node: NodeFacts): Symptom[] {
   const broken = reasons.find((reason) => corruptPattern.test(reason) || corruptLogPattern.test(reason));
   if (broken !== undefined) {
     const condition = corruptLogPattern.test(broken) ? "log-corruption" : "database-corruption";
-    const evidence = [`${nodeId} says: ${broken}`];
+    const evidence = [`${nodeId} reports: ${broken}`];
     return [{ condition, node: nodeId, confidence: 0.9, evidence, patience: gracePeriods.resources }];
   }
   const gone = reasons.find((reason) => exitedPattern.test(reason));
   if (gone !== undefined) {
-    const evidence = [`${nodeId} says: ${gone}`, "the node starts its etcd again by itself"];
+    const evidence = [`${nodeId} reports: ${gone}`, "the node restarts its etcd automatically"];
     return [{ condition: "process-crash", node: nodeId, confidence: 0.9, evidence, patience: gracePeriods.contact }];
   }
   const own = node.members.find((member) => member.nodeId === nodeId);
   if (own?.reachable === false && !isStarting(node)) {
-    const evidence = [`${nodeId} answers, and its own etcd does not answer it: the etcd hangs`];
+    const evidence = [`${nodeId} responds, but its own etcd does not: etcd is hung`];
     return [{ condition: "deadlock", node: nodeId, confidence: 0.8, evidence, patience: gracePeriods.contact }];
   }
   return [];
@@ -133,7 +133,7 @@ function partitionSymptoms(facts: ClusterFacts): Symptom[] {
     .filter(([, ends]) => ends.length === maxMissed)
     .map(([node, ends]): Symptom => {
       const evidence = [
-        `${node} runs and can be asked, and its etcd and that of ${ends.join(", ")} don't reach each other`,
+        `${node} is running and responds, but its etcd and the etcd of ${ends.join(", ")} cannot reach each other`,
       ];
       return { condition: "network-partition", node, confidence: 0.9, evidence, patience: gracePeriods.contact };
     });
@@ -163,9 +163,9 @@ function lostQuorum(facts: ClusterFacts): Symptom[] {
   const stopped = facts.local !== null && !facts.local.crashed && facts.local.process === null && up.length === 0;
   const silent = known.filter(({ contact }) => contact.kind !== "answers").map(({ nodeId }) => nodeId);
   const evidence = [
-    `no voter that answers knows of a leader: ${up.length} of ${voters.length} answer (${up.map(({ nodeId }) => nodeId).join(", ") || "none"}), and ${needed} have to agree`,
-    ...(silent.length === 0 ? [] : [`not there: ${silent.join(", ")}`]),
-    ...(stopped ? ["the node of this host was stopped in order; perhaps the whole cluster was"] : []),
+    `no reachable voter has a leader: ${up.length} of ${voters.length} respond (${up.map(({ nodeId }) => nodeId).join(", ") || "none"}), and a quorum requires ${needed}`,
+    ...(silent.length === 0 ? [] : [`unreachable: ${silent.join(", ")}`]),
+    ...(stopped ? ["the node on this host was shut down cleanly; the whole cluster may have been stopped"] : []),
   ];
   const confidence = stopped ? 0.5 : up.length > 0 ? 0.95 : 0.8;
   return [{ condition: "quorum-lost", node: null, confidence, evidence, patience: gracePeriods.consensus }];
@@ -179,7 +179,7 @@ function splitBrain(facts: ClusterFacts): Symptom[] {
   );
   if (clusters.size > 1) {
     const sides = [...clusters].map(([id, nodes]) => `${nodes.map(({ nodeId }) => nodeId).join(", ")} in ${id ?? ""}`);
-    const evidence = [`the nodes belong to ${clusters.size} clusters of one name: ${sides.join("; ")}`];
+    const evidence = [`the nodes belong to ${clusters.size} clusters with the same name: ${sides.join("; ")}`];
     return [{ condition: "split-brain", node: null, confidence: 1, evidence, patience: 0 }];
   }
   const leaders = up.filter(({ role }) => role === "leader");
@@ -187,12 +187,12 @@ function splitBrain(facts: ClusterFacts): Symptom[] {
   const list = leaders.map(({ nodeId, term }) => `${nodeId} in term ${term ?? "?"}`).join(", ");
   const terms = new Set(leaders.map(({ term }) => term));
   if (terms.size < leaders.length) {
-    const evidence = [`several nodes lead in one term: ${list}`];
+    const evidence = [`several nodes are leader in the same term: ${list}`];
     return [{ condition: "split-brain", node: null, confidence: 0.95, evidence, patience: gracePeriods.consensus }];
   }
   const evidence = [
-    `several nodes say that they lead: ${list}`,
-    "a leader that is cut off steps down after an election timeout; one of an older term that stays is none",
+    `several nodes claim to be the leader: ${list}`,
+    "a partitioned leader steps down after an election timeout; a leader of an older term that remains is stale",
   ];
   return [{ condition: "split-brain", node: null, confidence: 0.7, evidence, patience: gracePeriods.consensus }];
 }
@@ -203,14 +203,16 @@ function termDivergence(facts: ClusterFacts, before: ClusterFacts | undefined): 
   const found: Symptom[] = [];
   for (const [node, term] of terms) {
     if (term === highest) continue;
-    const evidence = [`${node} is in term ${term}, and others are in term ${highest}: it doesn't hear the leader`];
+    const evidence = [
+      `${node} is in term ${term}, but other members are in term ${highest}: it receives no messages from the leader`,
+    ];
     found.push({ condition: "term-divergence", node, confidence: 0.8, evidence, patience: gracePeriods.consensus });
   }
   if (before === undefined || highest === 0) return found;
   const earlier = Math.max(0, ...getTerms(before).values());
   if (earlier > 0 && highest - earlier > maxTermsPerCheck) {
     const seconds = Math.round((facts.at - before.at) / 1000);
-    const evidence = [`${highest - earlier} elections within ${seconds} s: no leader stays`];
+    const evidence = [`${highest - earlier} elections within ${seconds} s: leadership is unstable`];
     found.push({
       condition: "term-divergence",
       node: null,

@@ -28,7 +28,9 @@ export function localSymptoms(facts: ClusterFacts): Symptom[] {
   );
   if (corruption.length > 0) return corruption;
   if (!local.crashed) return [];
-  const evidence = [`no process of ${node} runs on this host, and it left its data directory without an orderly stop`];
+  const evidence = [
+    `${node} is not running on this host, and its data directory shows that it did not shut down cleanly`,
+  ];
   return [{ condition: "process-crash", node, confidence: 1, evidence, patience: gracePeriods.localCrash }];
 }
 
@@ -54,7 +56,7 @@ function quotaAlarms(facts: ClusterFacts): Symptom[] {
     databaseBytes === null ? [] : [`${nodeId} has ${databaseBytes} bytes`],
   );
   const evidence = [
-    `etcd raised the alarm NOSPACE (${nodes.join(", ")}): the cluster takes no writes`,
+    `etcd raised the NOSPACE alarm (${nodes.join(", ")}): the cluster rejects writes`,
     ...(facts.quotaBytes === null ? [] : [`consensus.quota is ${facts.quotaBytes} bytes; ${sizes.join(", ")}`]),
   ];
   return [{ condition: "resource-exhaustion", node: null, confidence: 1, evidence, patience: 0 }];
@@ -73,16 +75,16 @@ function shortageSymptoms(node: NodeFacts, facts: ClusterFacts): Symptom[] {
   const evidence: string[] = [];
   const nearQuota = quotaBytes !== null && databaseBytes !== null && databaseBytes > quotaBytes * maxQuotaRatio;
   if (nearQuota && getNoSpaceNodes(facts).length === 0) {
-    evidence.push(`the database of ${nodeId} has ${databaseBytes} of ${quotaBytes} bytes of consensus.quota`);
+    evidence.push(`the database of ${nodeId} uses ${databaseBytes} of ${quotaBytes} bytes of consensus.quota`);
   }
   if (disk !== null && disk.freeBytes < disk.totalBytes * minDiskFreeRatio) {
-    evidence.push(`the disk of ${nodeId} has ${disk.freeBytes} of ${disk.totalBytes} bytes left`);
+    evidence.push(`the disk of ${nodeId} has ${disk.freeBytes} of ${disk.totalBytes} bytes free`);
   }
   if (memory !== null && memory < memoryFreeShare) {
-    evidence.push(`the machine of ${nodeId} has ${(memory * 100).toFixed(1)} % of its memory left`);
+    evidence.push(`the host of ${nodeId} has ${(memory * 100).toFixed(1)} % of its memory free`);
   }
   const full = node.reasons.find((reason) => /no space left|disk .* is full|etcd-disk-full/i.test(reason));
-  if (full !== undefined) evidence.push(`${nodeId} says: ${full}`);
+  if (full !== undefined) evidence.push(`${nodeId} reports: ${full}`);
   if (evidence.length === 0) return [];
   return [
     { condition: "resource-exhaustion", node: nodeId, confidence: 0.9, evidence, patience: gracePeriods.resources },
@@ -91,7 +93,7 @@ function shortageSymptoms(node: NodeFacts, facts: ClusterFacts): Symptom[] {
 
 function stuckLoop({ nodeId, loopDelayMilliseconds: delay }: NodeFacts): Symptom[] {
   if (delay === null || delay < stuckMilliseconds) return [];
-  const evidence = [`the event loop of ${nodeId} is ${Math.round(delay)} ms late: it hardly answers`];
+  const evidence = [`the event loop of ${nodeId} is delayed by ${Math.round(delay)} ms: the node barely responds`];
   return [{ condition: "deadlock", node: nodeId, confidence: 0.8, evidence, patience: gracePeriods.contact }];
 }
 
@@ -111,7 +113,7 @@ function divergence(facts: ClusterFacts): Symptom[] {
   const { integrity } = facts;
   if (integrity?.status !== "divergent") return [];
   const at = integrity.revision === null ? "" : ` at revision ${integrity.revision}`;
-  const why = integrity.reason ?? "the members hold different states";
+  const why = integrity.reason ?? "the members have different data";
   const voters = getVoters(facts).length;
   // The faulty members are known only if a majority agrees.
   const known = integrity.differing.length > 0 && voters - integrity.differing.length >= quorumSize(voters);
@@ -120,7 +122,7 @@ function divergence(facts: ClusterFacts): Symptom[] {
     condition: "state-divergence",
     node,
     confidence: node === null ? 0.9 : 1,
-    evidence: [`the states were compared${at}: ${why}`],
+    evidence: [`the members' data was compared${at}: ${why}`],
     patience: 0,
   }));
 }
@@ -136,14 +138,16 @@ function alarmSymptoms(facts: ClusterFacts): Symptom[] {
     .filter(({ complaints }) => complaints.some((complaint) => complaint.includes("CORRUPT")));
   if (named.length === 0) {
     if (!respondingNodes(facts).some(({ reasons }) => reasons.some((reason) => corruptAlarm.test(reason)))) return [];
-    const evidence = ["etcd raised the alarm CORRUPT and names no member: it doesn't know whose state is wrong"];
+    const evidence = [
+      "etcd raised the CORRUPT alarm without naming a member: it cannot tell which member's data is wrong",
+    ];
     return [{ condition: "state-divergence", node: null, confidence: 0.9, evidence, patience: gracePeriods.consensus }];
   }
   return [...new Set(named.map(({ nodeId }) => nodeId))].map((node) => ({
     condition: "state-divergence",
     node,
     confidence: 0.9,
-    evidence: [`etcd raised the alarm CORRUPT for ${node}: its state differs from that of the others`],
+    evidence: [`etcd raised the CORRUPT alarm for ${node}: its data differs from the other members'`],
     patience: 0,
   }));
 }
@@ -164,14 +168,16 @@ function lagging(facts: ClusterFacts, before: ClusterFacts | undefined): Symptom
     const moves = earlier !== undefined && earlier.raftIndex !== raftIndex;
     const suspicious = moves ? normalLag : stalledLag;
     if (lag > suspicious && !shrinks) {
-      const compared = earlier === undefined ? "" : `, ${lagBefore} at the look before: it doesn't catch up`;
-      const evidence = [`${node} lacks ${lag} entries of the log${compared}`];
+      const compared = earlier === undefined ? "" : ` (${lagBefore} at the previous check) and is not catching up`;
+      const evidence = [`${node} is ${lag} log entries behind${compared}`];
       return [{ condition: "slow-follower", node, confidence: 0.9, evidence, patience: gracePeriods.contact }];
     }
     const unapplied = raftIndex - (appliedIndex ?? raftIndex);
     const isStalled = earlier === undefined || appliedIndex === earlier.appliedIndex;
     if (unapplied > normalLag && appliedIndex !== null && isStalled) {
-      const evidence = [`${node} has ${unapplied} entries that it doesn't apply; it stands at ${appliedIndex}`];
+      const evidence = [
+        `${node} has ${unapplied} unapplied log entries; its applied index is stuck at ${appliedIndex}`,
+      ];
       return [{ condition: "deadlock", node, confidence: 0.8, evidence, patience: gracePeriods.contact }];
     }
     return [];

@@ -132,7 +132,12 @@ export function findCandidates(facts: HealthFacts, health: HealthScore, settings
     }
   }
   if (proactive && facts.hollow) {
-    found.push({ action: "defragment", cause: "hollow", score: 1, reason: "most of the database's file is empty" });
+    found.push({
+      action: "defragment",
+      cause: "hollow",
+      score: 1,
+      reason: "most of the database file is unused (fragmentation)",
+    });
   }
   const usable = found.filter(({ action }) => applies(action, facts));
   usable.sort((left, right) => left.score - right.score);
@@ -157,5 +162,5 @@ function applies(action: ActionName, facts: HealthFacts): boolean {
 }
 
 function describeCheck({ name, reason }: CheckScore): string {
-  return reason ?? `${name} is unwell`;
+  return reason ?? `${name} is unhealthy`;
 }

@@ -60,7 +60,7 @@ export function planRecovery(inputs: PlanInputs): readonly RecoveryStep[] {
       return {
         ...step,
         action: null,
-        reason: `it waits for what is done about ${nameFinding(taken.finding)}: one at a time`,
+        reason: `waiting until ${nameFinding(taken.finding)} is handled: only one action runs at a time`,
       };
     }
     taken = step;
@@ -73,16 +73,16 @@ function planStep(finding: Finding, inputs: PlanInputs): RecoveryStep {
     case "quorum-lost":
       return lostQuorum(finding, inputs.facts);
     case "split-brain":
-      return manualStep(finding, "nobody but a person can say which side is to be kept", [
-        "quorumkit-node recover split-brain --config node.yaml (on each host: says which side it is on, and what to do)",
+      return manualStep(finding, "an operator must decide which side to keep", [
+        "quorumkit-node recover split-brain --config node.yaml (on each host: shows which side the host is on, and what to do)",
         "docs/runbooks/procedures/split-brain.md",
       ]);
     case "process-crash":
       return restart(finding, inputs, "it crashed");
     case "deadlock":
-      return skipIfOnlySlow(finding, inputs.facts) ?? restart(finding, inputs, "it hangs");
+      return skipIfOnlySlow(finding, inputs.facts) ?? restart(finding, inputs, "it is hung");
     case "slow-follower":
-      return manualStep(finding, "it follows as fast as it can, and a restart would only keep it longer", slowGuide);
+      return manualStep(finding, "it is catching up as fast as it can, and a restart would only delay it", slowGuide);
     case "database-corruption":
     case "log-corruption":
       return replaceData(finding, inputs);
@@ -95,18 +95,18 @@ function planStep(finding: Finding, inputs: PlanInputs): RecoveryStep {
     case "network-partition":
       return manualStep(
         finding,
-        "a network can't be mended from here; members that can reach each other go on if they are enough",
+        "a network partition cannot be repaired from here; members that can reach each other keep serving if they have a quorum",
         [
-          `see that ${finding.node ?? "the hosts"} and the others reach each other at the peer ports (consensus.peer_port) and API ports`,
-          "nothing is to be done on the nodes: they find each other as soon as the network is there",
+          `check that ${finding.node ?? "the hosts"} and the other members can reach each other on the peer ports (consensus.peer_port) and API ports`,
+          "no action is needed on the nodes: they reconnect as soon as the network is back",
         ],
       );
     case "term-divergence":
       return (
         moveLeadershipFrom(finding, inputs) ??
-        manualStep(finding, "terms meet again as soon as the members hear each other", [
-          "see that the clocks, the disks (commit latency) and the network are well: quorumkit-node monitor --config node.yaml",
-          "where elections go on, raise consensus.election_timeout on all members",
+        manualStep(finding, "the terms converge as soon as the members can reach each other", [
+          "check the clocks, the disks (commit latency) and the network: quorumkit-node monitor --config node.yaml",
+          "if elections continue, raise consensus.election_timeout on all members",
         ])
       );
   }
@@ -116,17 +116,15 @@ function lostQuorum(finding: Finding, facts: ClusterFacts): RecoveryStep {
   const voters = getVoters(facts);
   const missing = voters.filter((id) => !respondingNodes(facts).some(({ nodeId }) => nodeId === id));
   const { count, among } = computeQuorumShortfall(voters, missing);
-  return manualStep(finding, "what brings it back may cost data, which is never decided by a program", [
-    `bring back ${count} of ${among.join(", ")} with their data: the quorum comes back by itself, and nothing is lost`,
-    "only where a majority is gone for good, and one member with its data is left: quorumkit-node recover force-single --config node.yaml (on its host)",
-    "where no member has its data: quorumkit-node restore-data --config node.yaml --backup-id latest",
+  return manualStep(finding, "restoring the quorum can lose data, so it is never done automatically", [
+    `start ${count} of ${among.join(", ")} with their data: the quorum returns automatically, and no data is lost`,
+    "only if a majority is permanently lost and one member still has its data: quorumkit-node recover force-single --config node.yaml (on its host)",
+    "if no member has its data: quorumkit-node restore-data --config node.yaml --backup-id latest",
     "docs/runbooks/procedures/quorum-lost.md",
   ]);
 }
 
-const slowGuide = [
-  "see that its disk (commit latency), its processor and its network are well: quorumkit-node monitor --config node.yaml",
-];
+const slowGuide = ["check its disk (commit latency), CPU and network: quorumkit-node monitor --config node.yaml"];
 
 /** If the node and its etcd both respond, it is only slow and a restart does not help. Otherwise undefined. */
 function skipIfOnlySlow(finding: Finding, facts: ClusterFacts): RecoveryStep | undefined {
@@ -134,15 +132,17 @@ function skipIfOnlySlow(finding: Finding, facts: ClusterFacts): RecoveryStep | u
   if (own === undefined || own.members.some(({ nodeId, reachable }) => nodeId === finding.node && !reachable)) {
     return undefined;
   }
-  return manualStep(finding, "it answers, if late, and a restart makes nothing faster", slowGuide);
+  return manualStep(finding, "it responds, although slowly, and a restart would not make it faster", slowGuide);
 }
 
 /** etcd's leader assumes that its own state is correct, so the member named by the alarm may be the correct one. */
 function skipIfUnconfirmed(finding: Finding, { integrity }: ClusterFacts): RecoveryStep | undefined {
   if (finding.node === null || integrity?.differing.includes(finding.node) === true) return undefined;
-  return manualStep(finding, "etcd's alarm alone doesn't say who is right, and the members could not be compared", [
-    "bring back the members that are missing, then: quorumkit-node recover --config node.yaml",
-  ]);
+  return manualStep(
+    finding,
+    "etcd's alarm alone does not show which member is correct, and the members could not be compared",
+    ["start the missing members, then run: quorumkit-node recover --config node.yaml"],
+  );
 }
 
 /** Plans a restart of the local node, or names the host on which to run it. */
@@ -150,26 +150,26 @@ function restart(finding: Finding, { facts, limits, attempts }: PlanInputs, why:
   const { node } = finding;
   const own = facts.local;
   if (node === null || own?.nodeId !== node) {
-    return manualStep(finding, `it is done on the host of ${node ?? "the node"}`, [
+    return manualStep(finding, `this action must run on the host of ${node ?? "the node"}`, [
       `on the host of ${node ?? "the node"}: quorumkit-node recover --config node.yaml --act`,
-      ...(node === null ? [] : [`where the host is gone for good: quorumkit-node recover replace --node ${node}`]),
+      ...(node === null ? [] : [`if the host is permanently lost: quorumkit-node recover replace --node ${node}`]),
     ]);
   }
   const guide = [`quorumkit-node recover restart --config node.yaml --yes (on the host of ${node})`];
   if (limits.supervised && own.process === null) {
-    return manualStep(finding, "systemd, Docker or Kubernetes starts it again on this host", guide);
+    return manualStep(finding, "systemd, Docker or Kubernetes restarts it on this host", guide);
   }
   if (!limits.autoRestart) return manualStep(finding, "recovery.auto_restart is off", guide);
   const responds = respondingNodes(facts).some(({ nodeId }) => nodeId === node);
   if (responds && finding.condition === "process-crash")
-    return manualStep(finding, "the node starts its etcd again itself", guide);
+    return manualStep(finding, "the node restarts its etcd automatically", guide);
   const blocker = checkAttempts(node, "restart-node", { facts, limits, attempts });
   if (blocker !== undefined) return manualStep(finding, blocker, guide);
   if (own.process !== null) {
     const quorumProblem = checkRemovable(node, facts);
     if (quorumProblem !== undefined) return manualStep(finding, quorumProblem, guide);
   }
-  return { finding, action: { kind: "restart-node", node }, reason: `${node} is started again: ${why}`, guide };
+  return { finding, action: { kind: "restart-node", node }, reason: `restarting ${node}: ${why}`, guide };
 }
 
 /** Checks the attempt limit and cooldown. @returns why the action is not allowed now */
@@ -184,8 +184,8 @@ function checkAttempts(
     maxAttempts: limits.maxRestartAttempts,
   });
   if (exhausted)
-    return `it was tried ${own.length} times in a row (recovery.max_restart_attempts), and ${node} is not well`;
-  return wait > 0 ? `the next attempt comes in ${Math.ceil(wait / 1000)} s (recovery.restart_cooldown)` : undefined;
+    return `${node} is still unhealthy after ${own.length} attempts in a row (recovery.max_restart_attempts)`;
+  return wait > 0 ? `the next attempt is in ${Math.ceil(wait / 1000)} s (recovery.restart_cooldown)` : undefined;
 }
 
 /** Checks that the others have a quorum without this node. @returns why it must not be stopped */
@@ -198,41 +198,45 @@ function checkRemovable(node: string, facts: ClusterFacts): string | undefined {
     ({ nodeId, members }) => nodeId !== node && members.some((member) => member.nodeId === node && member.reachable),
   );
   const problem = !votes && remaining.healthy.length > 0 ? undefined : checkQuorum(remaining);
-  return problem === undefined ? undefined : `without ${node} ${problem}`;
+  return problem === undefined ? undefined : `without ${node}, ${problem}`;
 }
 
 function replaceData(finding: Finding, inputs: PlanInputs): RecoveryStep {
   const { facts } = inputs;
   const { node } = finding;
   if (node === null) {
-    return manualStep(finding, "no majority agrees, so that no member is known to be right", [
-      "stop the writers, and copy the data directory of every member",
-      "quorumkit-node restore-data --config node.yaml --backup-id latest, or find the member that is right by its contents",
+    return manualStep(finding, "no majority of the members has the same data, so no member is known to be correct", [
+      "stop all clients that write, and copy the data directory of every member",
+      "quorumkit-node restore-data --config node.yaml --backup-id latest, or inspect the data to find the correct member",
       "then on the host of each other member: quorumkit-node recover replace --config node.yaml --node <its id> --force --yes",
     ]);
   }
   const guide = [`quorumkit-node recover corrupted --config node.yaml --node ${node} --yes (on the host of ${node})`];
-  if (facts.local?.nodeId !== node) return manualStep(finding, `it is done on the host of ${node}`, guide);
+  if (facts.local?.nodeId !== node) return manualStep(finding, `this action must run on the host of ${node}`, guide);
   const voters = getVoters(facts);
   if (voters.length < 2) {
-    return manualStep(finding, "there is no other copy of the state", [
-      "quorumkit-node restore-data --config node.yaml --backup-id latest --force (the damaged data is moved aside)",
+    return manualStep(finding, "there is no other copy of the data", [
+      "quorumkit-node restore-data --config node.yaml --backup-id latest --force (the corrupted data is moved aside)",
     ]);
   }
   const { healthy, unhealthy } = getRemainingVoters(facts, node);
   if (unhealthy.length > 0) {
-    return manualStep(finding, `${unhealthy.join(", ")} must be well first: its copy may be the only other one`, guide);
+    return manualStep(
+      finding,
+      `${unhealthy.join(", ")} must be healthy first: it may have the only other copy of the data`,
+      guide,
+    );
   }
   const blocker = checkAttempts(node, "replace-data", inputs);
   if (blocker !== undefined) return manualStep(finding, blocker, guide);
   if (!inputs.limits.backupBeforeRecovery) {
     return manualStep(
       finding,
-      "recovery.backup_before_recovery is off, and data is never given up without a copy",
+      "recovery.backup_before_recovery is off, and data is never discarded without a copy",
       guide,
     );
   }
-  const reason = `the data of ${node} is moved aside, and it takes the state of ${healthy.join(", ")}`;
+  const reason = `moving the data of ${node} aside and resyncing it from ${healthy.join(", ")}`;
   return { finding, action: { kind: "replace-data", node }, reason, guide };
 }
 
@@ -243,17 +247,17 @@ function moveLeadershipFrom(finding: Finding, { facts }: PlanInputs): RecoverySt
   if (node === null || leader !== node) return undefined;
   const [to] = getRemainingVoters(facts, node).healthy.toSorted();
   if (to === undefined) return undefined;
-  const reason = `${node} leads and is not well: ${to} leads in its place first`;
+  const reason = `${node} is the leader and is unhealthy: transferring leadership to ${to} first`;
   return { finding, action: { kind: "move-leadership", from: node, to }, reason, guide: [] };
 }
 
 function freeSpace(finding: Finding, { facts, attempts, limits }: PlanInputs): RecoveryStep {
   const guide = [
-    "delete keys that nobody needs, or raise consensus.quota on all members, then quorumkit-node recover --config node.yaml --act",
+    "delete unneeded keys, or raise consensus.quota on all members, then run quorumkit-node recover --config node.yaml --act",
     "docs/runbooks/QuotaUsage.md, docs/runbooks/DiskSpace.md",
   ];
   const quota = finding.evidence.some((sentence) => /NOSPACE|consensus\.quota/.test(sentence));
-  if (!quota) return manualStep(finding, "room on a disk, or memory, can't be made from here", guide);
+  if (!quota) return manualStep(finding, "disk space and memory cannot be freed automatically", guide);
   // No node is ready while the quota is exhausted, so check instead that every member participates in Raft.
   const voters = getVoters(facts);
   const participating = voters.filter((id) =>
@@ -264,13 +268,13 @@ function freeSpace(finding: Finding, { facts, attempts, limits }: PlanInputs): R
   if (participating < voters.length) {
     return manualStep(
       finding,
-      `${participating} of ${voters.length} voters take part: a member that is defragmented answers nothing meanwhile`,
+      `only ${participating} of ${voters.length} voters are available, and a member does not respond while it is defragmented`,
       guide,
     );
   }
   const blocker = checkAttempts("*", "free-space", { facts, limits, attempts });
   if (blocker !== undefined) return manualStep(finding, blocker, guide);
-  const reason = "old revisions go, every database is defragmented, one after the other, and the alarm is taken back";
+  const reason = "compacting the history, defragmenting the members one at a time, and disarming the alarm";
   return { finding, action: { kind: "free-space" }, reason, guide };
 }
 

@@ -191,7 +191,7 @@ export function buildClusterFacts({ cluster, call, nodeId, at, quotaBytes }: Loc
       const base = {
         ...unknownFacts,
         nodeId: entry.nodeId,
-        url: entry.presence?.address ?? "its address is not known",
+        url: entry.presence?.address ?? "its address is unknown",
         gateway: entry.consensusRole === "gateway",
         phase: self ? "ready" : null,
         databaseBytes: report?.sizeBytes ?? null,
@@ -213,13 +213,13 @@ export function buildClusterFacts({ cluster, call, nodeId, at, quotaBytes }: Loc
 
 /** Both a partitioned node and a crashed node keep their presence until the lease expires. */
 function inferContact(reachable: boolean, present: boolean): Contact {
-  if (reachable) return { kind: "refuses", detail: "it was not asked" };
+  if (reachable) return { kind: "refuses", detail: "it was not queried" };
   return present
-    ? { kind: "silent", way: "no-way", detail: "its etcd can't be reached, and it was there a moment ago" }
+    ? { kind: "silent", way: "no-way", detail: "its etcd is unreachable, but the node was up a moment ago" }
     : {
         kind: "silent",
         way: "nothing-listens",
-        detail: "its etcd can't be reached, and it doesn't say any more that it is up",
+        detail: "its etcd is unreachable, and the node no longer reports that it is up",
       };
 }
 

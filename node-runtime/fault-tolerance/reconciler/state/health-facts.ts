@@ -76,13 +76,13 @@ export class FactsReader {
     if (store === undefined) return { storeProblem: undefined, commitMilliseconds: null };
     try {
       const { healthy, lastError, commitLatency } = await withTimeout(store.status(), timeoutMilliseconds);
-      const { code = "unknown", message = "the store takes no writes" } = lastError ?? {};
+      const { code = "unknown", message = "the store rejects writes" } = lastError ?? {};
       return {
         storeProblem: healthy ? null : { code, message },
         commitMilliseconds: this.#commitTime(commitLatency),
       };
     } catch (error) {
-      const message = `the store does not answer: ${(error as Error).message}`;
+      const message = `the store does not respond: ${(error as Error).message}`;
       return { storeProblem: { code: "silent", message }, commitMilliseconds: null };
     }
   }
@@ -177,7 +177,7 @@ export function healthScore(facts: HealthFacts): HealthScore {
   const checks: CheckScore[] = [
     storeCheck(facts),
     componentCheck("engine", "its etcd", facts.engine),
-    componentCheck("p2p", "the worker of peer-to-peer", facts.p2p),
+    componentCheck("p2p", "the peer-to-peer worker", facts.p2p),
     ...Object.entries(facts.engines).map(([name, component]) =>
       componentCheck(name, `its ${name.replaceAll("_", " ")}`, component),
     ),
@@ -186,13 +186,13 @@ export function healthScore(facts: HealthFacts): HealthScore {
         "event_loop",
         loop.meanMilliseconds,
         scales.loopMean,
-        (value) => `the event loop is ${ms(value)} late on average`,
+        (value) => `the event loop is delayed by ${ms(value)} on average`,
       ),
       scaledCheck(
         "event_loop",
         loop.maximumMilliseconds,
         scales.loopMaximum,
-        (value) => `the event loop stood still for ${ms(value)}`,
+        (value) => `the event loop stalled for ${ms(value)}`,
       ),
     ),
     scaledCheck(
@@ -222,7 +222,7 @@ function storeCheck({ storeProblem, noSpace }: HealthFacts): CheckScore {
 
 function quotaCheck({ signals, noSpace }: HealthFacts): CheckScore {
   if (noSpace) {
-    return { name: "quota", score: 0, overLimit: true, reason: "the store's quota is used up: writes are refused" };
+    return { name: "quota", score: 0, overLimit: true, reason: "the store's quota is exhausted: writes are rejected" };
   }
   return scaledCheck(
     "quota",
@@ -238,7 +238,7 @@ function componentCheck(name: string, label: string, component: ComponentState):
     name,
     score: 0,
     overLimit: true,
-    reason: `${label} runs and has not answered for ${ms(component.milliseconds)}`,
+    reason: `${label} is running but has not responded for ${ms(component.milliseconds)}`,
   };
 }
 
@@ -261,7 +261,11 @@ function warningCheck(name: CheckName, confidence: number, reason: string | unde
 function suspicionCheck(suspicions: HealthFacts["suspicions"]): CheckScore {
   const suspected = suspicions.filter((suspicion) => suspicion.suspected).map(({ nodeId }) => nodeId);
   if (suspected.length === 0) return passingCheck("suspicions");
-  return warningCheck("suspicions", suspected.length / suspicions.length, `it takes ${suspected.join(", ")} for gone`);
+  return warningCheck(
+    "suspicions",
+    suspected.length / suspicions.length,
+    `it suspects ${suspected.join(", ")} of being down`,
+  );
 }
 
 function worse(left: CheckScore, right: CheckScore): CheckScore {

@@ -58,7 +58,7 @@ const checkTimeoutMilliseconds = 120_000;
  * intact or cannot be checked here
  */
 async function checkDatabase(engine: "embedded" | "etcd", file: string, binary?: string): Promise<string | null> {
-  if (!(await exists(file))) return engine === "etcd" ? `${file} is gone` : null;
+  if (!(await exists(file))) return engine === "etcd" ? `${file} is missing` : null;
   return engine === "etcd" ? checkEtcd(file, binary) : checkSqlite(file);
 }
 
@@ -76,7 +76,7 @@ export async function checkEtcd(file: string, binary: string | undefined): Promi
   } catch (error) {
     const { killed, stderr } = error as { killed?: boolean; stderr?: string };
     if (killed === true) return null;
-    return `${file} is damaged: ${firstLine(stderr ?? String(error))}`;
+    return `${file} is corrupted: ${firstLine(stderr ?? String(error))}`;
   }
 }
 
@@ -92,7 +92,7 @@ async function checkSqlite(file: string): Promise<string | null> {
     try {
       const row = database.prepare("PRAGMA integrity_check(1)").get();
       const result = row?.["integrity_check"] ?? "ok";
-      return result === "ok" ? null : `${file} is damaged: ${firstLine(String(result))}`;
+      return result === "ok" ? null : `${file} is corrupted: ${firstLine(String(result))}`;
     } finally {
       database.close();
     }
@@ -100,7 +100,7 @@ async function checkSqlite(file: string): Promise<string | null> {
     const { errstr, message } = error as { errstr?: string; message: string };
     // A full disk or a permission error does not mean that the file is corrupted.
     const broken = /malformed|not a database|corrupt/i.test(`${errstr ?? ""} ${message}`);
-    return broken ? `${file} is damaged: ${firstLine(message)}` : null;
+    return broken ? `${file} is corrupted: ${firstLine(message)}` : null;
   } finally {
     await rm(folder, { recursive: true, force: true });
   }

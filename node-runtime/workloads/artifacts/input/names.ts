@@ -16,7 +16,7 @@ export function quote(value: unknown): string {
 export function parseName(name: string): string {
   if (name.length <= maxNameLength && name.split("/").every((part) => componentPattern.test(part))) return name;
   const rule = `use up to ${maxNameLength} lowercase letters and digits, with single separators (/ . _ -) between them`;
-  throw artifactProblem("invalid-name", `${quote(name)} is not a repository name: ${rule}`);
+  throw artifactProblem("invalid-name", `${quote(name)} is not a valid repository name: ${rule}`);
 }
 
 export function isTag(tag: unknown): tag is string {
@@ -27,7 +27,7 @@ export function isTag(tag: unknown): tag is string {
 export function parseTag(tag: unknown): string {
   if (isTag(tag)) return tag;
   const rule = "use up to 128 letters, digits and _ . -, and do not start with . or -";
-  throw artifactProblem("invalid-manifest", `${quote(tag)} is not a tag: ${rule}`);
+  throw artifactProblem("invalid-manifest", `${quote(tag)} is not a valid tag: ${rule}`);
 }
 
 export function isDigest(digest: unknown): digest is string {
@@ -38,7 +38,7 @@ export function isDigest(digest: unknown): digest is string {
 export function parseDigest(digest: unknown): string {
   if (isDigest(digest)) return digest;
   const rule = "use sha256: and 64 lowercase hex digits, or sha512: and 128";
-  throw artifactProblem("invalid-digest", `${quote(digest)} is not a digest: ${rule}`);
+  throw artifactProblem("invalid-digest", `${quote(digest)} is not a valid digest: ${rule}`);
 }
 
 export function algorithmOf(digest: string | undefined): Algorithm {

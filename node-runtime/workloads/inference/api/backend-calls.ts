@@ -17,7 +17,7 @@ export async function tryCallBackend(
   try {
     const response = await callBackend(client, backend, outgoing, { throughNode });
     if (response.status < 500) return response;
-    cause = `answered ${response.status}: ${response.body.toString().slice(0, 500)}`;
+    cause = `responded with ${response.status}: ${response.body.toString().slice(0, 500)}`;
   } catch (error) {
     if (!(error instanceof BackendRequestError)) throw error;
     cause = error.message;

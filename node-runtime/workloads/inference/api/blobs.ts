@@ -21,7 +21,7 @@ export function blobRoutes(app: FastifyInstance, deps: InferenceApiDeps): void {
   acceptStreamBodies(app);
   app.head(
     path,
-    routeOptions(ollamaStyle, "cluster:models", { summary: "Whether a blob is there" }),
+    routeOptions(ollamaStyle, "cluster:models", { summary: "Check whether a blob exists" }),
     (request, reply) => handleHead(deps, request, reply),
   );
   app.post(
@@ -47,7 +47,7 @@ async function handleHead(deps: InferenceApiDeps, request: FastifyRequest, reply
 async function blobExists(deps: InferenceApiDeps, backend: Backend, request: FastifyRequest): Promise<boolean> {
   const found = await hasBlob(deps, backend, parseDigest(request), request.id);
   if (found !== undefined) return found;
-  throw inferenceProblem("no-backend", "the model server doesn't answer; try again", {
+  throw inferenceProblem("no-backend", "the model server does not respond; try again", {
     headers: { "retry-after": "5" },
   });
 }
@@ -111,7 +111,7 @@ function limitSize(maxBytes: number, payload: Readable, onTooLarge: () => void):
   limited.on("error", () => undefined);
   payload.once("error", (error) => limited.destroy(error));
   payload.once("close", () => {
-    if (!payload.readableEnded) limited.destroy(new Error("the client has gone"));
+    if (!payload.readableEnded) limited.destroy(new Error("the client disconnected"));
   });
   return payload.pipe(limited);
 }

@@ -124,16 +124,15 @@ export function parseBody(body: unknown): { received: ReceivedBody; fields: Fiel
   const text = light.toString("utf8");
   const value = parseJson(text);
   if (value === undefined) {
-    const measured = light === body.bytes ? "" : " (counted without pictures)";
-    throw new ApiProblem("invalid-request", `the body is not JSON: ${describeJsonFault(text)}${measured}`);
+    const measured = light === body.bytes ? "" : " (counted without images)";
+    throw new ApiProblem("invalid-request", `the body is not valid JSON: ${describeJsonFault(text)}${measured}`);
   }
   if (typeof value !== "object" || value === null || Array.isArray(value)) {
     throw new ApiProblem("invalid-request", `the body must be a JSON object, not ${describeType(value)}`);
   }
   checkDepth(depth);
   // Ollama merges duplicates and keeps the first if the second is null, so it could use a value that was never validated.
-  if (members !== Object.keys(value).length)
-    throw new ApiProblem("invalid-request", "the body has one of its fields twice");
+  if (members !== Object.keys(value).length) throw new ApiProblem("invalid-request", "the body has a duplicate field");
   return { received: body, fields: value as Fields };
 }
 

@@ -24,7 +24,7 @@ export function requireOrigin(
   allowed: readonly string[],
 ): void {
   if (origin === undefined || holder !== null || isAllowed(origin, host, allowed)) return;
-  const detail = `pages of ${origin.slice(0, 200)} may not ask models; inference.allowed_origins lists those that may`;
+  const detail = `the origin ${origin.slice(0, 200)} is not allowed to send inference requests; add it to inference.allowed_origins`;
   throw new ApiProblem("forbidden", detail);
 }
 

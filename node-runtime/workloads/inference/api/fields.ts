@@ -207,7 +207,7 @@ function checkMessages(messages: readonly unknown[], name: string, table: FieldT
 function requireExactCase(name: string, table: FieldTable, path: string): void {
   const folded = name.toUpperCase().toLowerCase();
   if (folded !== name && Object.hasOwn(table, folded))
-    throw invalidField(`${path}${name}`, `must be written ${folded}`);
+    throw invalidField(`${path}${name}`, `must be spelled ${folded}`);
 }
 
 export function invalidField(field: string, message: string): ApiProblem {

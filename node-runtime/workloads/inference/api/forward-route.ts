@@ -59,7 +59,7 @@ export function uploadRoute(app: FastifyInstance, deps: InferenceApiDeps): void 
   acceptStreamBodies(app);
   const options = { schema: { hide: true }, config: { ...config, unsignedBody: true } };
   app.post<{ Params: { "*": string } }>(`${forwardBase}/:name/upload/*`, options, (request, reply) => {
-    if (!blobPath.test(`/${request.params["*"]}`)) throw new ApiProblem("not-found", "only blobs are uploaded");
+    if (!blobPath.test(`/${request.params["*"]}`)) throw new ApiProblem("not-found", "only blobs can be uploaded");
     allowSlowBody(request.raw);
     forward(deps, request, reply);
   });
@@ -72,7 +72,7 @@ function forward(deps: InferenceApiDeps, request: FastifyRequest, reply: Fastify
   const method = request.method as BackendRequest["method"];
   const isBlob = blobPath.test(path) && (method === "HEAD" || method === "POST");
   if (known?.method !== method && !isBlob) {
-    throw new ApiProblem("not-found", `nothing of a model server is forwarded at ${method} ${path.slice(0, 200)}`);
+    throw new ApiProblem("not-found", `${method} ${path.slice(0, 200)} cannot be forwarded to a model server`);
   }
   const backend = deps.fleet.find(`${deps.nodeId}/${name}`);
   if (backend?.local !== true) {
@@ -85,7 +85,7 @@ function forward(deps: InferenceApiDeps, request: FastifyRequest, reply: Fastify
   const runner = { model: modelKey(String(model ?? "")), loadOptions: String(options) };
   const slot = runsModel ? deps.acquireSlot(name, runner) : undefined;
   if (runsModel && slot === undefined) {
-    throw inferenceProblem("backend-busy", `${backend.id} works on as many requests as it can`, {
+    throw inferenceProblem("backend-busy", `${backend.id} has reached its limit of concurrent requests`, {
       headers: { "retry-after": "1" },
     });
   }
@@ -104,7 +104,7 @@ function forward(deps: InferenceApiDeps, request: FastifyRequest, reply: Fastify
       deps.log.warn({ backend: backend.id, request: id, cause }, "a request to a model server failed");
       // The code indicates to the calling node whether a model may have run the request.
       const code = outcome.kind === "dropped" ? "backend-failed" : "backend-unreachable";
-      reply.send(inferenceProblem(code, `the model server ${backend.id} gave no answer`));
+      reply.send(inferenceProblem(code, `the model server ${backend.id} did not respond`));
     },
     // The calling node writes the error for its client.
     onInterrupted: (raw) => raw.destroy(),

@@ -154,7 +154,7 @@ export class ModelChanges {
     const outcomes = await applyToAll(this.#deps, holders, outgoing);
     const failed = outcomes.filter(({ answer: response }) => response === undefined).map(({ id }) => id);
     if (failed.length > 0) {
-      const detail = `it was not done on ${failed.join(", ")}; ask again when ${failed.length === 1 ? "it answers" : "they answer"}`;
+      const detail = `the operation failed on ${failed.join(", ")}; try again when ${failed.length === 1 ? "it responds" : "they respond"}`;
       throw inferenceProblem("backend-failed", detail);
     }
     // A backend that no longer has the model is fine. If all backends reject the request, the request is at fault.
@@ -185,7 +185,7 @@ function getModelName(fields: Fields): string {
 
 function noBackendProblem(model: string): ApiProblem {
   const headers = { "retry-after": "5" };
-  return inferenceProblem("no-backend", `none of the model servers that have '${model}' answers; try again`, {
+  return inferenceProblem("no-backend", `none of the model servers that have '${model}' responds; try again`, {
     headers,
   });
 }
@@ -193,6 +193,6 @@ function noBackendProblem(model: string): ApiProblem {
 /** A 4xx from Ollama concerns the request, so its message is passed to the client. */
 function toClientProblem({ status, body }: BufferedResponse): ApiProblem {
   const { error } = (parseJson(body.toString()) ?? {}) as { error?: unknown };
-  const text = typeof error === "string" ? error : "the model server refused it";
+  const text = typeof error === "string" ? error : "the model server rejected the request";
   return new ApiProblem(status === 404 ? "not-found" : "invalid-request", text);
 }

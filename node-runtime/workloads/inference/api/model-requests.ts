@@ -82,22 +82,27 @@ export const ollamaModelRoutes: readonly ModelRoute[] = [
     ...{ table: fieldTables.generate, streams: true, prefix: promptPrefix },
   },
   {
-    ...{ style: ollamaStyle, path: "/api/chat", operation: "chat", summary: "Answer a chat" },
+    ...{ style: ollamaStyle, path: "/api/chat", operation: "chat", summary: "Generate a chat response" },
     ...{ table: fieldTables.chat, streams: true, prefix: chatPrefix },
   },
   {
-    ...{ style: ollamaStyle, path: "/api/embed", operation: "embed", summary: "Embed texts" },
+    ...{ style: ollamaStyle, path: "/api/embed", operation: "embed", summary: "Generate embeddings" },
     ...{ table: fieldTables.embed, streams: undefined, prefix: undefined },
   },
   {
-    ...{ style: ollamaStyle, path: "/api/embeddings", operation: "embed", summary: "Embed one text (older form)" },
+    ...{
+      style: ollamaStyle,
+      path: "/api/embeddings",
+      operation: "embed",
+      summary: "Generate one embedding (legacy API)",
+    },
     ...{ table: fieldTables.embeddings, streams: undefined, prefix: undefined },
   },
 ];
 
 export const openAiModelRoutes: readonly ModelRoute[] = [
   {
-    ...{ style: openAiStyle, path: "/v1/chat/completions", operation: "chat", summary: "Answer a chat" },
+    ...{ style: openAiStyle, path: "/v1/chat/completions", operation: "chat", summary: "Generate a chat response" },
     ...{ table: fieldTables.openAiChat, streams: false, prefix: chatPrefix },
   },
   {
@@ -105,7 +110,7 @@ export const openAiModelRoutes: readonly ModelRoute[] = [
     ...{ table: fieldTables.openAiCompletion, streams: false, prefix: promptPrefix },
   },
   {
-    ...{ style: openAiStyle, path: "/v1/embeddings", operation: "embed", summary: "Embed texts" },
+    ...{ style: openAiStyle, path: "/v1/embeddings", operation: "embed", summary: "Generate embeddings" },
     ...{ table: fieldTables.openAiEmbedding, streams: undefined, prefix: undefined },
   },
 ];
@@ -193,7 +198,7 @@ export function requireModel(fields: Fields, field = "model"): string {
   if (typeof name !== "string" || name === "") throw invalidField(field, `${field} is required`);
   // Other characters are invalid in a name, and some of them compare equal to valid letters.
   if (!/^[\x21-\x7e]{1,512}$/.test(name)) {
-    throw invalidField(field, "must be the name of a model: up to 512 printable ASCII characters without spaces");
+    throw invalidField(field, "must be a model name: up to 512 printable ASCII characters without spaces");
   }
   return name;
 }

@@ -56,7 +56,10 @@ export async function confirmModel(deps: InferenceApiDeps, model: string, reques
   try {
     await deps.clearTombstone(model);
   } catch (error) {
-    deps.log.warn({ err: error, model, request: request.id }, "it can't be written down that a model is wanted again");
+    deps.log.warn(
+      { err: error, model, request: request.id },
+      "cannot remove the tombstone of a deleted model that was added again",
+    );
   }
   await waitUntilListed(deps.fleet, model);
 }

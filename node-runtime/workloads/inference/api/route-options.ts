@@ -86,7 +86,7 @@ export function handleOtherMethods(app: FastifyInstance, path: string, supported
     handler: (request, reply) => {
       const allow = supported.join(", ");
       if (request.method === "OPTIONS") return handlePreflight(request, reply, allow);
-      const detail = `${request.url.split("?")[0] ?? path} takes ${allow}, not ${request.method}`;
+      const detail = `${request.url.split("?")[0] ?? path} accepts ${allow}, not ${request.method}`;
       throw new ApiProblem("method-not-allowed", detail, { headers: { allow } });
     },
   });
@@ -110,7 +110,7 @@ export function placementProblem(
 ): unknown {
   if (error instanceof UnknownModelError) return unknownModel(requested, fleet);
   if (error instanceof NoBackendError) {
-    const detail = `none of the model servers that have '${requested.model}' can be used now; try again`;
+    const detail = `none of the model servers that have '${requested.model}' is available; try again`;
     return inferenceProblem("no-backend", detail, { headers: retryAfter(error), cause: error });
   }
   if (error instanceof SchedulingError) {
@@ -128,9 +128,9 @@ export function unknownModel({ model, mayUse }: RequestedModel, fleet: Pick<Flee
   });
   const hint =
     near.length > 0
-      ? `the nearest are ${near.join(", ")}`
+      ? `the closest matches are ${near.join(", ")}`
       : known.length > 0
-        ? "GET /api/tags lists those that are there"
+        ? "GET /api/tags lists the available models"
         : "no model server has any model";
   return inferenceProblem("unknown-model", `model '${displayName(model)}' not found, try pulling it first; ${hint}`, {
     members: { field: "model" },

@@ -88,8 +88,8 @@ export function ollamaRoutes(deps: InferenceApiDeps) {
       const { path, summary, streams } = route;
       const description =
         streams === undefined
-          ? "The body and the answer are Ollama's."
-          : 'The body and the answer are Ollama\'s. Streams lines of JSON unless `stream` is false; a stream that breaks off ends with a line `{"error": …}`.';
+          ? "The request and response have Ollama's format."
+          : 'The request and response have Ollama\'s format. Streams lines of JSON unless `stream` is false. An interrupted stream ends with a line `{"error": …}`.';
       app.post(
         path,
         routeOptions(ollamaStyle, "data:inference", { summary, description, untimed: true }),
@@ -113,19 +113,17 @@ function listRoutes(app: FastifyInstance, deps: InferenceApiDeps): void {
     routeOptions(ollamaStyle, "data:read", { summary: "List the models of the cluster" }),
     (request, reply) => sendJson(reply, { models: listTags(fleet, getModelFilter(request.holderLimits)) }),
   );
-  app.get(
-    "/api/ps",
-    routeOptions(ollamaStyle, "data:read", { summary: "List the models that are loaded" }),
-    (request, reply) => sendJson(reply, { models: listLoaded(fleet, getModelFilter(request.holderLimits)) }),
+  app.get("/api/ps", routeOptions(ollamaStyle, "data:read", { summary: "List the loaded models" }), (request, reply) =>
+    sendJson(reply, { models: listLoaded(fleet, getModelFilter(request.holderLimits)) }),
   );
-  const description = "The lowest version among the model servers that answer: what it has, every one of them has.";
+  const description = "The lowest version among the responding model servers, so all of them support its features.";
   app.get(
     "/api/version",
-    routeOptions(ollamaStyle, "data:read", { summary: "Version of Ollama", description }),
+    routeOptions(ollamaStyle, "data:read", { summary: "Get the Ollama version", description }),
     (_request, reply) => {
       const version = lowestVersion(fleet);
       if (version !== undefined) return sendJson(reply, { version });
-      throw inferenceProblem("no-backend", "no model server answers", { headers: { "retry-after": "5" } });
+      throw inferenceProblem("no-backend", "no model server responds", { headers: { "retry-after": "5" } });
     },
   );
   for (const path of ["/api/tags", "/api/ps", "/api/version"]) handleOtherMethods(app, path, ["GET"]);
@@ -148,12 +146,12 @@ function changeRoutes(app: FastifyInstance, deps: InferenceApiDeps): void {
       return reply.code(response.status).send(response.body);
     },
   );
-  const registries = "Only registries of inference.pulls.registries.";
+  const registries = "Only the registries in inference.pulls.registries are allowed.";
   app.post(
     "/api/pull",
     options(
       "Pull a model",
-      `Onto one model server, the same from every node; copies on others follow. Progress is streamed. ${registries}`,
+      `Pulls the model to one model server, which every node chooses alike, and then replicates it to others. Progress is streamed. ${registries}`,
     ),
     (request, reply) => {
       changes.pull(request, reply);
@@ -164,20 +162,27 @@ function changeRoutes(app: FastifyInstance, deps: InferenceApiDeps): void {
   });
   app.post(
     "/api/create",
-    options("Make a model", `From one that is there, or from uploaded blobs. Progress is streamed. ${registries}`),
+    options(
+      "Create a model",
+      `Creates the model from an existing model or from uploaded blobs. Progress is streamed. ${registries}`,
+    ),
     (request, reply) => {
       changes.create(request, reply).catch((error: unknown) => {
         reply.send(error);
       });
     },
   );
-  app.post("/api/copy", options("Copy a model", "On every model server that has it."), async (request, reply) => {
-    await changes.copy(request);
-    return reply.code(200).send();
-  });
+  app.post(
+    "/api/copy",
+    options("Copy a model", "Copies the model on every model server that has it."),
+    async (request, reply) => {
+      await changes.copy(request);
+      return reply.code(200).send();
+    },
+  );
   app.delete(
     "/api/delete",
-    options("Delete a model", "From every model server that has it."),
+    options("Delete a model", "Deletes the model from every model server that has it."),
     async (request, reply) => {
       await changes.delete(request);
       return reply.code(200).send();
@@ -196,7 +201,7 @@ export async function openAiRoutes(parent: FastifyInstance, deps: InferenceApiDe
     (app, _options, done) => {
       registerApiHooks(app, openAiStyle, deps);
       app.setNotFoundHandler((request) => {
-        throw new ApiProblem("not-found", `there is nothing at ${request.url.split("?")[0] ?? base}`);
+        throw new ApiProblem("not-found", `there is no route ${request.url.split("?")[0] ?? base}`);
       });
       acceptRawBodies(app, () => deps.settings().limits.maxBodyBytes, deps.relay.watch);
       for (const route of openAiModelRoutes) {
@@ -204,8 +209,8 @@ export async function openAiRoutes(parent: FastifyInstance, deps: InferenceApiDe
         const path = route.path.slice(base.length);
         const description =
           streams === undefined
-            ? "The body and the answer are OpenAI's, as Ollama has them."
-            : 'The body and the answer are OpenAI\'s, as Ollama has them. A stream that breaks off ends with `data: {"error": …}` and without `[DONE]`.';
+            ? "The request and response have OpenAI's format, as implemented by Ollama."
+            : 'The request and response have OpenAI\'s format, as implemented by Ollama. An interrupted stream ends with `data: {"error": …}` and without `[DONE]`.';
         app.post(
           path,
           routeOptions(openAiStyle, "data:inference", { summary, description, untimed: true }),

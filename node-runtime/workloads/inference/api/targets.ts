@@ -60,7 +60,7 @@ function usableBackends(fleet: Pick<Fleet, "list">, subject = ""): Backend[] {
 
 function requireOne(backend: Backend | undefined): Backend {
   if (backend !== undefined) return backend;
-  throw inferenceProblem("no-backend", "no model server can be used now; try again", { headers: retryAfter });
+  throw inferenceProblem("no-backend", "no model server is available; try again", { headers: retryAfter });
 }
 
 // A model is created on a backend that has its source model and blobs, wherever they were uploaded.
@@ -100,13 +100,13 @@ const plainName = /^[A-Za-z0-9_.:/-]{1,255}$/;
 /** @throws ApiProblem forbidden if clients may not change models */
 export function requirePullsEnabled({ enabled }: Pulls): void {
   if (enabled) return;
-  throw new ApiProblem("forbidden", "models can't be changed through this gateway: inference.pulls.enabled is off");
+  throw new ApiProblem("forbidden", "models cannot be changed through this gateway: inference.pulls.enabled is off");
 }
 
 /** Validates a name that is only used on the model server and never fetched. @throws ApiProblem if it is invalid */
 export function requireName(field: string, name: string): void {
   if (!plainName.test(name) || name.includes("//") || parseModelName(name) === undefined) {
-    throw invalidField(field, `'${name.slice(0, 300)}' is not a name of a model, such as llama3.2:1b`);
+    throw invalidField(field, `'${name.slice(0, 300)}' is not a valid model name, such as llama3.2:1b`);
   }
 }
 
@@ -117,8 +117,8 @@ export function requireRegistry(field: string, name: string, { registries }: Pul
   if (host === undefined && plainName.test(name) && !name.includes("//")) requireName(field, name);
   throw inferenceProblem(
     "registry-not-allowed",
-    `body ${field}: models come from and go to ${registries.join(", ") || "no registry"}, not ${host ?? `'${name.slice(0, 300)}'`}; ` +
-      "inference.pulls.registries has the list",
+    `body ${field}: the registry ${host ?? `'${name.slice(0, 300)}'`} is not allowed (allowed: ${registries.join(", ") || "none"}); ` +
+      "see inference.pulls.registries",
     { members: { field } },
   );
 }
@@ -132,7 +132,7 @@ export function requireSafeOptions(fields: Fields, { insecure }: Pulls): void {
   }
   const remote = Object.keys(fields).find((name) => /^remote_/i.test(name));
   if (remote !== undefined) {
-    throw new ApiProblem("forbidden", `body ${remote}: models of other hosts are not served here`, {
+    throw new ApiProblem("forbidden", `body ${remote}: remote models are not supported`, {
       members: { field: remote },
     });
   }
@@ -143,13 +143,10 @@ export function requireBlobs(field: string, files: unknown): void {
   if (files === undefined || files === null) return;
   for (const [name, digest] of Object.entries(files as Fields)) {
     if (name.split(/[/\\]/).includes("..") || /^[/\\]|^[a-z]+:/i.test(name)) {
-      throw invalidField(
-        `${field}.${name.slice(0, 100)}`,
-        "must be the name of a file, without a path that leads elsewhere",
-      );
+      throw invalidField(`${field}.${name.slice(0, 100)}`, "must be a relative file name without ..");
     }
     if (typeof digest !== "string" || !/^sha256[:-][0-9a-f]{64}$/.test(digest)) {
-      throw invalidField(`${field}.${name.slice(0, 100)}`, "must be the digest of a blob, sha256:<64 hex digits>");
+      throw invalidField(`${field}.${name.slice(0, 100)}`, "must be a blob digest, sha256:<64 hex digits>");
     }
   }
 }

@@ -31,5 +31,5 @@ export async function unload(
   const failed = outcomes.filter(({ answer: response }) => response?.status !== 200).map(({ id }) => id);
   const response = outcomes[0]?.answer;
   if (response !== undefined && failed.length === 0) return response;
-  throw inferenceProblem("backend-failed", `the model is still loaded on ${failed.join(", ")}; ask again`);
+  throw inferenceProblem("backend-failed", `the model is still loaded on ${failed.join(", ")}; try again`);
 }

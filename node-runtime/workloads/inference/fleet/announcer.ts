@@ -144,7 +144,7 @@ export class Announcer {
     const { store, log } = options;
     const onLost = (): void => {
       log.warn(
-        "the lease of the announced model servers had ended: the node was cut off or stuck for longer than it lasts",
+        "the lease of the announced model servers expired: the node was partitioned or stalled for longer than its TTL",
       );
     };
     this.#lease = new RenewableLease({ store, ttlMilliseconds: this.#ttl, onLost });
@@ -156,7 +156,7 @@ export class Announcer {
       round: () => this.#round(),
       onError: (error, consecutiveFailures) => {
         if (consecutiveFailures === 1)
-          log.warn({ err: error }, "model servers can't be announced; other nodes go by what they know");
+          log.warn({ err: error }, "cannot announce the model servers; other nodes use the last known state");
       },
     });
   }
@@ -179,7 +179,7 @@ export class Announcer {
         await this.#write(leaving.map((backend) => put(backend.id, serializeAnnouncement(backend, true), lease)));
       });
     } catch (error) {
-      log.info({ err: error }, "the lease of the announced model servers was left to end");
+      log.info({ err: error }, "cannot revoke the lease of the announced model servers; it will expire");
     }
   }
 

@@ -75,7 +75,7 @@ export class BackendDirectory {
     const { nodeId, now, onChange } = this.#options;
     if (after !== undefined) this.#gone.delete(after.value.backend.id);
     else if (before !== undefined && !before.value.leaving && before.value.backend.nodeId !== nodeId) {
-      const reason = "its node has gone";
+      const reason = "its node is down";
       const models = before.value.backend.models.map((copy) => ({ ...copy, loaded: null }));
       const backend = { ...before.value.backend, healthy: false, reason, models };
       this.#gone.set(backend.id, { backend, until: now() + lostRetentionMilliseconds });

@@ -102,7 +102,8 @@ export class ClusterFleet implements LiveFleet {
     };
     let storeFailing = false;
     const onError = (error: unknown) => {
-      if (!storeFailing) log.warn({ err: error }, "model servers of other nodes can't be read; those known last stay");
+      if (!storeFailing)
+        log.warn({ err: error }, "cannot read the model servers of other nodes; using the last known state");
       storeFailing = true;
     };
     const settled = () => {

@@ -58,7 +58,7 @@ export async function fetchBackendStatus(
 ): Promise<BackendStatus> {
   const get = async <Schema extends z.ZodType>(path: string, schema: Schema): Promise<z.output<Schema>> => {
     const response = schema.safeParse(await fetchJson(url, path, signal));
-    if (!response.success) throw new UnexpectedResponseError(`${path} is not answered as Ollama does`);
+    if (!response.success) throw new UnexpectedResponseError(`the response to ${path} is not in Ollama's format`);
     return response.data;
   };
   const [{ version }, tags, processes] = await Promise.all([
@@ -88,7 +88,7 @@ export async function fetchBackendStatus(
 /** Checks only that the backend is up. @throws the same errors as {@link fetchBackendStatus} */
 export async function checkVersion(fetchJson: FetchJson, url: string, signal: AbortSignal): Promise<void> {
   const response = versionResponse.safeParse(await fetchJson(url, "/api/version", signal));
-  if (!response.success) throw new UnexpectedResponseError("/api/version is not answered as Ollama does");
+  if (!response.success) throw new UnexpectedResponseError("the response to /api/version is not in Ollama's format");
 }
 
 export function jsonFetcher(client: BackendClient): FetchJson {
@@ -97,21 +97,21 @@ export function jsonFetcher(client: BackendClient): FetchJson {
     const text = await readLimited(
       body as AsyncIterable<Buffer>,
       maxResponseBytes,
-      () => new UnexpectedResponseError("its answer is larger than any Ollama's"),
+      () => new UnexpectedResponseError("its response is too large to be from Ollama"),
     );
-    if (statusCode !== 200) throw new UnexpectedResponseError(`${path} is answered with ${statusCode}`);
+    if (statusCode !== 200) throw new UnexpectedResponseError(`${path} responded with ${statusCode}`);
     try {
       return JSON.parse(text) as unknown;
     } catch {
-      throw new UnexpectedResponseError(`${path} is answered with something else than JSON`);
+      throw new UnexpectedResponseError(`the response to ${path} is not JSON`);
     }
   };
 }
 
 export function describeFailure(error: unknown, timedOut: boolean): string {
-  if (timedOut) return "it did not answer in time";
+  if (timedOut) return "it did not respond in time";
   if (error instanceof UnexpectedResponseError) return error.message;
-  return describeConnectionError(error) ?? "it can't be reached";
+  return describeConnectionError(error) ?? "it is unreachable";
 }
 
 // Probes backends with an open circuit breaker as soon as the breaker allows it.

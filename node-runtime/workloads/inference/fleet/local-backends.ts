@@ -27,7 +27,7 @@ interface BackendPollerOptions {
 
 class BackendPoller {
   settings: BackendSettings;
-  state: PolledState = { version: null, healthy: false, reason: "it has not been asked yet", models: [] };
+  state: PolledState = { version: null, healthy: false, reason: "it has not been checked yet", models: [] };
   readonly #options: BackendPollerOptions;
   readonly #stop = new AbortController();
   #loop: Loop | undefined;

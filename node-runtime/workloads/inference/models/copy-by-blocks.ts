@@ -108,7 +108,7 @@ export async function copyByBlocks(request: CopyRequest, deps: CopyDeps, signal:
     deps.onBytes(sizeBytes - result.resumedFrom);
     fetched.push({ digest: block, path: result.path });
   }
-  if (!deps.isWanted()) throw new Error("it was deleted meanwhile");
+  if (!deps.isWanted()) throw new Error("it was deleted during the copy");
   // Install all blobs at the end, because Ollama removes unreferenced blobs when it starts.
   for (const block of fetched) await installBlob(modelsDirectory, block.digest, block.path);
   await installManifest(modelsDirectory, { model, bytes, modifiedAt, layers });
@@ -135,7 +135,7 @@ async function fetchManifests(
       failures.push(`${nodeId}: ${(error as Error).message}`);
     }
   }
-  if (found === undefined) throw new Error(`no node gave its manifest: ${failures.join("; ")}`);
+  if (found === undefined) throw new Error(`no node returned its manifest: ${failures.join("; ")}`);
   return { ...found, providers };
 }
 
@@ -151,7 +151,7 @@ async function requireSpace(
     const free = await measure(directory);
     if (free - bytes < reservedBytes) {
       throw new Error(
-        `${directory} has ${free} bytes free; the model takes ${bytes}, and ${reservedBytes} are to stay free. Make room, or give the node a larger disk`,
+        `${directory} has ${free} bytes free, but the model requires ${bytes} and ${reservedBytes} are reserved. Free disk space, or give the node a larger disk`,
       );
     }
   }

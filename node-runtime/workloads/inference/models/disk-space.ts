@@ -54,7 +54,7 @@ export class DiskSpaceTracker {
       prefix,
       parse: (text) => recordSchema.safeParse(parseJson(text)).data?.free_bytes,
       onError: (error) => {
-        log.debug({ reason: (error as Error).message }, "the space for models can't be followed; tried again");
+        log.debug({ reason: (error as Error).message }, "cannot watch the free disk space of other nodes; retrying");
       },
     });
   }

@@ -37,11 +37,11 @@ export function manifestDigest(bytes: Uint8Array): string {
 /** Returns the distinct blobs that a manifest references. @throws ManifestError */
 export function parseLayers(bytes: Uint8Array): Layer[] {
   const value = parseJson(Buffer.from(bytes).toString("utf8"));
-  if (value === undefined) throw new ManifestError("the manifest is not JSON");
+  if (value === undefined) throw new ManifestError("the manifest is not valid JSON");
   const parsed = manifestSchema.safeParse(value);
   if (!parsed.success) {
     const paths = parsed.error.issues.map(({ path }) => path.join(".")).join(", ");
-    throw new ManifestError(`the manifest has another form than Ollama's (${paths})`);
+    throw new ManifestError(`the manifest is not in Ollama's format (${paths})`);
   }
   const { config, layers } = parsed.data;
   const sizes = new Map([config, ...layers].map(({ digest, size }) => [digest.slice("sha256:".length), size]));
@@ -53,7 +53,7 @@ export function manifestFile(modelsDirectory: string, model: string): string {
   const parts = parseModelName(model);
   // Only the host needs the dot check. The other path segments must start with a letter, digit or underscore.
   if (parts === undefined || parts.host.includes("..")) {
-    throw new ManifestError(`${JSON.stringify(model.slice(0, 300))} is no name of a model`);
+    throw new ManifestError(`${JSON.stringify(model.slice(0, 300))} is not a valid model name`);
   }
   const { host, namespace, model: name, tag } = parts;
   return join(modelsDirectory, "manifests", host, namespace, name, tag);
@@ -118,7 +118,7 @@ export async function installManifest(
 
 async function requireBlobs(modelsDirectory: string, layers: readonly Layer[]): Promise<void> {
   for (const layer of layers) {
-    if (!(await hasBlob(modelsDirectory, layer))) throw new Error(`blob ${layer.digest} went away while it was copied`);
+    if (!(await hasBlob(modelsDirectory, layer))) throw new Error(`blob ${layer.digest} was deleted during the copy`);
   }
 }
 

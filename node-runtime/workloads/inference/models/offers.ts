@@ -20,13 +20,13 @@ const query = z.strictObject({
     .string()
     .regex(/^[0-9a-f]{64}$/)
     .optional()
-    .describe("Digest that the model has to have; without it any."),
+    .describe("The digest that the model must have. Default: any."),
 });
 
 const manifestResponse = z.object({
   model: z.string().describe("Name of the model, with its tag."),
   digest: z.string().describe("SHA-256 of the manifest."),
-  modified_at: z.string().describe("When the model was made, RFC 3339."),
+  modified_at: z.string().describe("When the model was created, in RFC 3339 format."),
   manifest: z.string().describe("The bytes of the manifest, as text."),
 });
 
@@ -77,9 +77,9 @@ export class BlockOffers {
         config: { access: "admin", peers: true },
         schema: {
           tags: ["inference"],
-          summary: "Manifest of a model that this node has",
+          summary: "Get the manifest of a model on this node",
           description:
-            "For other nodes, signed with the join token: they copy the model from here. Its blobs are blocks of peer-to-peer from then on.",
+            "Other nodes call this, signed with the join token, to copy the model. The node then offers the model's blobs as peer-to-peer blocks.",
           querystring: query,
           response: { 200: manifestResponse, ...problemResponses(400, 401, 403, 404, 503) },
         },
@@ -92,7 +92,10 @@ export class BlockOffers {
         });
         if (offered !== undefined) return offered;
         const wanted = digest === undefined ? "" : ` with digest ${digest}`;
-        throw new ApiProblem("not-found", `no model server of this node has ${model}${wanted} where the node sees it`);
+        throw new ApiProblem(
+          "not-found",
+          `no model server of this node has ${model}${wanted} in a directory that the node can read`,
+        );
       },
     );
   }
@@ -135,8 +138,8 @@ export async function fetchManifest(
   const path = `${manifestPath}?${new URLSearchParams({ model, digest }).toString()}`;
   const limited = AbortSignal.any([signal, AbortSignal.timeout(fetchTimeoutMilliseconds)]);
   const { statusCode, body } = await client.getFromNode(nodeUrl, path, limited);
-  const text = await readLimited(body, maxManifestBytes, () => new Error("the answer is larger than any manifest"));
-  if (statusCode !== 200) throw new Error(`${nodeUrl} answered ${statusCode}: ${text.slice(0, 300)}`);
+  const text = await readLimited(body, maxManifestBytes, () => new Error("the response is too large to be a manifest"));
+  if (statusCode !== 200) throw new Error(`${nodeUrl} responded with ${statusCode}: ${text.slice(0, 300)}`);
   const response = manifestResponse.parse(JSON.parse(text));
   const bytes = Buffer.from(response.manifest, "utf8");
   const found = manifestDigest(bytes);

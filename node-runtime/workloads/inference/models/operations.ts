@@ -70,7 +70,7 @@ export class ModelOperations {
   async #send(url: string, request: ControlRequest): Promise<Dispatcher.ResponseData["body"]> {
     const { statusCode, body } = await this.#client.request(url, request);
     if (statusCode < 300) return body;
-    throw new OllamaError(statusCode, parseRecord(await body.text()).error ?? `it answered ${statusCode}`);
+    throw new OllamaError(statusCode, parseRecord(await body.text()).error ?? `it responded with ${statusCode}`);
   }
 }
 

@@ -132,7 +132,7 @@ export function planCopies(input: CopyPlanInput): CopyPlan {
       if (held?.copy.digest === newest.digest) continue;
       if (held !== undefined && held.copy.name !== model) {
         // The new copy would exist next to the old one, and Ollama could serve either.
-        stuck.push({ backend, model, reason: `another version of it is there, spelled ${held.copy.name}` });
+        stuck.push({ backend, model, reason: `the backend has a different version of it, spelled ${held.copy.name}` });
         continue;
       }
       const method = chooseTransfer(input, { backend, model, newest, holders, outdated: held !== undefined });
@@ -167,11 +167,12 @@ function chooseTransfer(
   const sources = findSources(need.holders, need.newest.digest, node);
   if (modelsDirectory !== null && sources.length > 0) return { kind: "blocks", sources, modelsDirectory };
   // The registry may have a different version than the newest copy, so a pull never replaces an existing copy.
-  if (need.outdated) return "another version of it is there, and no node gives blocks of the newest";
+  if (need.outdated)
+    return "the backend has a different version of it, and no node offers blocks of the newest version";
   const registry = getRegistry(need.model) ?? "";
-  if (!pulls.enabled) return "no node gives blocks of it to this backend, and inference.pulls.enabled is false";
+  if (!pulls.enabled) return "no node offers its blocks to this backend, and inference.pulls.enabled is false";
   if (pulls.registries.some((allowed) => allowed.toLowerCase() === registry)) return { kind: "pull" };
-  return `no node gives blocks of it to this backend, and ${registry} is not in inference.pulls.registries`;
+  return `no node offers its blocks to this backend, and ${registry} is not in inference.pulls.registries`;
 }
 
 /** Returns the distinct nodes that offer this version as blocks. */

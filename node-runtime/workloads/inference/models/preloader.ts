@@ -38,7 +38,7 @@ export class Preloader {
     const onError = (error: unknown, consecutiveFailures: number): void => {
       options.log.warn(
         { reason: (error as Error).message, row: consecutiveFailures },
-        "a model of inference.preload could not be loaded",
+        "cannot load a model listed in inference.preload",
       );
     };
     const round = (signal: AbortSignal): Promise<number> => this.#round(signal);
@@ -105,6 +105,6 @@ export class Preloader {
     const key = `${id}\0${model}`;
     if (keepAlive === "forever") this.#pinned.add(key);
     else this.#pinned.delete(key);
-    this.#options.log.info({ backend: id, model, keep_alive: keepAlive }, "how long a model stays loaded is set");
+    this.#options.log.info({ backend: id, model, keep_alive: keepAlive }, "set the keep-alive time of a model");
   }
 }

@@ -63,7 +63,7 @@ export class ModelReplicator {
     this.#operations = new ModelOperations(options.client);
     this.#retries = new BackoffTable(options.now);
     const onError = (error: unknown): void => {
-      this.#log.warn({ reason: (error as Error).message }, "copies of models can't be looked after now; tried again");
+      this.#log.warn({ reason: (error as Error).message }, "cannot reconcile the model copies; retrying");
     };
     const round = (signal: AbortSignal): Promise<number> => this.#round(signal);
     this.#loop = new FleetLoop(options.fleet, { round, onError }, options.pauseMilliseconds);
@@ -95,7 +95,7 @@ export class ModelReplicator {
     const isStopped = (): boolean => signal.aborted;
     if (isStopped()) return Infinity;
     await diskSpace.announce().catch((error: unknown) => {
-      this.#log.debug({ reason: (error as Error).message }, "the space for models can't be told now");
+      this.#log.debug({ reason: (error as Error).message }, "cannot announce the free disk space for models");
     });
     const plan = this.#plan();
     for (const deletion of plan.deletions) await this.#delete(deletion, signal);
@@ -110,7 +110,7 @@ export class ModelReplicator {
     await cleanUpTransfers(blocksDirectory, (digest) => !allHealthy || needed.has(digest));
     await offers.prune();
     await tombstones.prune().catch((error: unknown) => {
-      this.#log.debug({ reason: (error as Error).message }, "old tombstones can't be removed now");
+      this.#log.debug({ reason: (error as Error).message }, "cannot remove old tombstones");
     });
     this.#logStuck(after);
     this.#retries.retain(after.needs.map(retryKey));
@@ -145,12 +145,12 @@ export class ModelReplicator {
     if (!this.#retries.isDue(key)) return;
     const logFields = { model, backend: backend.id, digest, way: method.kind };
     const begin = performance.now();
-    this.#log.info(logFields, "a copy of a model is fetched");
+    this.#log.info(logFields, "fetching a copy of a model");
     try {
       await (method.kind === "blocks" ? this.#fetch(need, method, signal) : this.#pull(need, signal));
       this.#retries.succeeded(key);
       metrics.transferred(method.kind, "done");
-      this.#log.info({ ...logFields, ms: Math.round(performance.now() - begin) }, "a copy of a model is there");
+      this.#log.info({ ...logFields, ms: Math.round(performance.now() - begin) }, "fetched a copy of a model");
     } catch (error) {
       if (signal.aborted) return;
       metrics.transferred(method.kind, "failed");
@@ -196,9 +196,9 @@ export class ModelReplicator {
       model,
       AbortSignal.any([signal, AbortSignal.timeout(deleteTimeoutMilliseconds)]),
     );
-    if (deleted) throw new Error("it was deleted meanwhile");
+    if (deleted) throw new Error("it was deleted during the copy");
     throw new VersionMismatchError(
-      `its registry has another version (${pulled?.digest ?? "none"}) than the cluster (${digest}); pull it through the gateway to have the new one everywhere`,
+      `its registry has a different version (${pulled?.digest ?? "none"}) than the cluster (${digest}); pull it through the gateway to update all copies`,
     );
   }
 
@@ -210,11 +210,11 @@ export class ModelReplicator {
         model,
         AbortSignal.any([signal, AbortSignal.timeout(deleteTimeoutMilliseconds)]),
       );
-      this.#log.info({ model, backend: backend.id }, "a copy of a model that was deleted is removed");
+      this.#log.info({ model, backend: backend.id }, "removed a copy of a deleted model");
     } catch (error) {
       this.#log.warn(
         { model, backend: backend.id, reason: (error as Error).message },
-        "a copy of a deleted model could not be removed; tried again",
+        "cannot remove a copy of a deleted model; retrying",
       );
     }
     await fleet.refresh(backend.name).catch(() => undefined);
@@ -258,7 +258,7 @@ export class ModelReplicator {
       const text = `${backend.id}\0${model}\0${reason}`;
       if (this.#logged.has(text)) continue;
       this.#logged.add(text);
-      this.#log.info({ model, backend: backend.id, reason }, "a wanted copy of a model can't be made");
+      this.#log.info({ model, backend: backend.id, reason }, "cannot create a desired copy of a model");
     }
   }
 }

@@ -46,7 +46,7 @@ export class Tombstones {
         this.#onChange();
       },
       onError: (error) => {
-        this.#log.debug({ reason: (error as Error).message }, "deleted models can't be followed; tried again");
+        this.#log.debug({ reason: (error as Error).message }, "cannot watch for deleted models; retrying");
       },
     });
   }

@@ -14,7 +14,7 @@ export interface ResponseListener<Self> {
   onFailed: (attempt: Self, error: Error) => void;
 }
 
-const cancelled = new Error("the client has gone");
+const cancelled = new Error("the client disconnected");
 /** How long to drain a paused backend response before closing the connection. */
 const drainMilliseconds = 500;
 
@@ -170,7 +170,7 @@ const callTimeoutMilliseconds = 30_000;
 /** Checks that a backend is up. @throws the same errors as {@link callBackend} */
 export async function pingBackend(client: BackendClient, backend: Backend, signal: AbortSignal): Promise<void> {
   const { status } = await callBackend(client, backend, bodilessRequest("GET", "/api/version", "probe"), { signal });
-  if (status !== 200) throw new BackendRequestError(`${backend.id} answered ${status}`);
+  if (status !== 200) throw new BackendRequestError(`${backend.id} responded with ${status}`);
 }
 
 /**
@@ -204,11 +204,11 @@ export function callBackend(
         headers = found;
       },
       onData: (_attempt, chunk) => {
-        if (!buffer.push(chunk)) failWith("its answer is too large");
+        if (!buffer.push(chunk)) failWith("its response is too large");
       },
       onEnd: () => {
         if (client.isFromNode(backend, headers, throughNode)) {
-          failWith(`its node answered ${status}: ${buffer.bytes().toString().slice(0, 500)}`);
+          failWith(`its node responded with ${status}: ${buffer.bytes().toString().slice(0, 500)}`);
           return;
         }
         const contentType = headers["content-type"] ?? "application/json; charset=utf-8";
@@ -227,7 +227,7 @@ export function callBackend(
       });
     };
     const timer = setTimeout(() => {
-      failWith(`no answer within ${callTimeoutMilliseconds} ms`);
+      failWith(`no response within ${callTimeoutMilliseconds} ms`);
     }, callTimeoutMilliseconds);
     signal?.addEventListener("abort", onAbort, { once: true });
     client.send(backend, request, attempt, throughNode);

@@ -43,7 +43,7 @@ export class StreamDelivery implements Delivery {
     if (error !== 0) this.#forward(error === -1 ? data : data.subarray(0, error));
     return error === -1
       ? undefined
-      : classifyOllamaError(`said in its stream: ${data.toString("utf8", error, error + 2_000)}`);
+      : classifyOllamaError(`sent an error in its stream: ${data.toString("utf8", error, error + 2_000)}`);
   }
 
   end(): Failure | undefined {
@@ -51,7 +51,7 @@ export class StreamDelivery implements Delivery {
     const rest = this.#records.flush();
     if (rest !== undefined && (this.#context.asked.style.endsStream(rest) ?? this.#complete)) this.#forward(rest);
     // Ollama ends a stream like this if a model repeats itself, and under /v1 also after a failure.
-    if (!this.#complete) return { outcome: { kind: "doubtful" }, cause: "its stream ended without the last record" };
+    if (!this.#complete) return { outcome: { kind: "doubtful" }, cause: "its stream ended without the final record" };
     this.#raw?.end();
     return undefined;
   }
@@ -124,7 +124,9 @@ export class ErrorDelivery implements Delivery {
   }
 
   push(chunk: Buffer): Failure | undefined {
-    return this.#buffer.push(chunk) ? undefined : { outcome: { kind: "doubtful" }, cause: "a very long error" };
+    return this.#buffer.push(chunk)
+      ? undefined
+      : { outcome: { kind: "doubtful" }, cause: "its error response is too large" };
   }
 
   end(): Failure | undefined {

@@ -24,7 +24,7 @@ export interface Failure {
 export const noRetry = { "x-should-retry": "false" } as const;
 const retryAfter = { "retry-after": "2" };
 
-export const interruptedMessage = "the model server broke off its answer; ask again";
+export const interruptedMessage = "the model server's response was interrupted; try again";
 
 /** @param sent whether the request had been sent */
 export function connectionFailure(error: Error, sent: boolean): Failure {
@@ -37,7 +37,7 @@ export function connectionFailure(error: Error, sent: boolean): Failure {
 
 /** Classifies the error of a node that got no response from its backend (api/forward-route.ts). */
 export function nodeFailure(status: number, body: string): Failure {
-  const cause = `its node answered ${status}: ${body.slice(0, 2_000)}`;
+  const cause = `its node responded with ${status}: ${body.slice(0, 2_000)}`;
   if (body.includes('"backend-busy"')) return { outcome: { kind: "busy" }, retry: "busy", cause };
   const kind = body.includes('"backend-failed"') ? "dropped" : "unreachable";
   return { outcome: { kind }, retry: "unreachable", cause };
@@ -45,7 +45,7 @@ export function nodeFailure(status: number, body: string): Failure {
 
 /** Classifies a backend's error response. @returns undefined if the client should get it unchanged */
 export function responseFailure(status: number, body: string): Failure | undefined {
-  const cause = `answered ${status}: ${body.slice(0, 2_000)}`;
+  const cause = `responded with ${status}: ${body.slice(0, 2_000)}`;
   // Ollama returns 503 if its queue is full.
   if (status === 503) return { outcome: { kind: "overloaded" }, retry: "busy", cause };
   if (status === 404) {
@@ -62,13 +62,13 @@ export function responseFailure(status: number, body: string): Failure | undefin
 
 /** Client errors for which Ollama returns 500 (api/types.go, llm/server.go, server/routes.go), with our own messages. */
 const clientErrors: readonly (readonly [pattern: RegExp, message: string, code?: "unknown-model"])[] = [
-  [/pull model manifest: file does not exist/, "the registry has no model of that name", "unknown-model"],
-  [/"option .* must be of/, "body options: one of them has the wrong type"],
+  [/pull model manifest: file does not exist/, "the registry has no model with that name", "unknown-model"],
+  [/"option .* must be of/, "body options: an option has the wrong type"],
   [/"invalid format: |"invalid JSON schema in format/, 'body format: must be "json" or a valid JSON Schema'],
-  [/"template: /, "the template, of the request or of the model, can't be applied to this request"],
+  [/"template: /, "the request's or the model's template cannot be applied to this request"],
   [
     /image: unknown format|unable to make llava embedding|missing data required for image/,
-    "the model can't read an image of the request",
+    "the model cannot read an image in the request",
   ],
 ];
 const runnerFailurePattern =
@@ -89,14 +89,14 @@ export function classifyOllamaError(cause: string): Failure {
 export function finalProblem({ outcome, retry, problem }: Failure, { id }: Backend, executions: number): ApiProblem {
   if (problem !== undefined) return problem;
   if (retry === "busy") {
-    return inferenceProblem("backend-busy", "the model servers have as much as they can do", { headers: retryAfter });
+    return inferenceProblem("backend-busy", "the model servers are at capacity", { headers: retryAfter });
   }
   if (executions > 1) {
-    const detail = `the request failed twice, last at the model server ${id}; the log of the node has the causes`;
+    const detail = `the request failed twice, most recently on the model server ${id}; see the node's log for the causes`;
     return inferenceProblem("backend-failed", detail, { headers: noRetry });
   }
   if (outcome.kind === "unreachable" || outcome.kind === "dropped") {
-    return inferenceProblem("no-backend", `the model server ${id} can't be reached`, { headers: retryAfter });
+    return inferenceProblem("no-backend", `the model server ${id} is unreachable`, { headers: retryAfter });
   }
-  return inferenceProblem("backend-failed", `the model server ${id} failed; the log of the node has the cause`);
+  return inferenceProblem("backend-failed", `the model server ${id} failed; see the node's log for the cause`);
 }

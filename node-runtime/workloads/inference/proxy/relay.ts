@@ -98,12 +98,12 @@ export class Relay implements PlacementRequest, ResponseListener<PlacedAttempt>,
   checkTimeouts(now: number): void {
     const { requestTimeout, firstTokenTimeout } = this.#deps.settings();
     if (now - this.#request.receivedAt > requestTimeout) {
-      this.#timeOut(`the answer took longer than inference.request_timeout (${requestTimeout} ms)`, neutral);
+      this.#timeOut(`the response took longer than inference.request_timeout (${requestTimeout} ms)`, neutral);
       return;
     }
     if (this.#chosen !== undefined && !this.#meter.charge()) {
       this.#cancel(neutral);
-      this.#chosen.delivery?.interrupt("the API key has used up its tokens of the day (UTC)");
+      this.#chosen.delivery?.interrupt("the API key has exhausted its daily token quota (UTC)");
       this.#finish(this.#chosen.status);
       return;
     }
@@ -111,7 +111,7 @@ export class Relay implements PlacementRequest, ResponseListener<PlacedAttempt>,
     const waiting = this.#request.stream && this.#chosen === undefined && attempt !== undefined;
     if (!waiting || now - attempt.sentAt <= firstTokenTimeout) return;
     const detail =
-      `the model server ${attempt.placement.backend.id} didn't begin its answer within inference.first_token_timeout ` +
+      `the model server ${attempt.placement.backend.id} did not start responding within inference.first_token_timeout ` +
       `(${firstTokenTimeout} ms); it may still be loading the model`;
     this.#timeOut(detail, { kind: "unreachable" });
   }

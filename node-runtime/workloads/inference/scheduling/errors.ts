@@ -31,7 +31,7 @@ export class UnknownModelError extends SchedulingError {
   constructor(model: string, nearest: readonly SimilarModel[]) {
     const near = nearest.map(({ name, backends }) => `${name} (on ${backends.join(", ")})`).join(", ");
     super(
-      `no model server has the model "${model}"${near === "" ? "; pull it first" : `; the nearest are ${near}`}`,
+      `no model server has the model "${model}"${near === "" ? "; pull it first" : `; the closest matches are ${near}`}`,
       null,
     );
     this.model = model;
@@ -51,7 +51,7 @@ export class NoBackendError extends SchedulingError {
     const why = Object.entries(reasons)
       .map(([backend, reason]) => `${backend}: ${reason}`)
       .join("; ");
-    super(`no model server that has "${model}" can be asked now${why === "" ? "" : ` (${why})`}`, retryAfterSeconds);
+    super(`no model server that has "${model}" is available${why === "" ? "" : ` (${why})`}`, retryAfterSeconds);
     this.model = model;
     this.reasons = reasons;
   }
@@ -65,8 +65,8 @@ export class QueueFullError extends SchedulingError {
   constructor(limit: number, retryAfterSeconds: number) {
     super(
       limit === 0
-        ? "all model servers that have the model are busy, and requests don't wait (inference.queue.max_length is 0)"
-        : `${limit} requests wait for a model server already, which is as many as may`,
+        ? "all model servers that have the model are busy, and queueing is off (inference.queue.max_length is 0)"
+        : `the queue is full: ${limit} requests are already waiting for a model server`,
       retryAfterSeconds,
     );
     this.limit = limit;

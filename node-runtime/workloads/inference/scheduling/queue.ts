@@ -93,7 +93,7 @@ export class RequestQueue<Item extends QueueItem> {
 
   #getLane({ priority }: Item): Map<string, Set<QueueEntry<Item>>> {
     const lane = this.#lanes.get(priority);
-    if (lane === undefined) throw new RangeError(`there is no priority ${priority}`);
+    if (lane === undefined) throw new RangeError(`unknown priority ${priority}`);
     return lane;
   }
 }

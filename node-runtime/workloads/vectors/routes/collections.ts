@@ -35,7 +35,9 @@ const collectionResponse = z.object({
   documents: z.int(),
   vectors: z.int().describe("Documents that have a vector"),
   size_bytes: z.int().describe("The size of the documents in the store"),
-  status: z.enum(["ready", "indexing", "rebuilding"]).describe("Of this node's graph. Searches work in every status"),
+  status: z
+    .enum(["ready", "indexing", "rebuilding"])
+    .describe("The status of this node's graph. Searches work in every status"),
 });
 
 const params = z.object({ name: collectionName });

@@ -21,7 +21,7 @@ export function searchRoutes(parent: FastifyInstance, { searcher }: common.Vecto
     const response = z.object({
       collection: z.string(),
       mode: z.enum(["vector", "keyword", "hybrid"]),
-      results: z.array(common.documentResponses[metadataField].extend(scores)).describe("The best first"),
+      results: z.array(common.documentResponses[metadataField].extend(scores)).describe("Best match first"),
     });
     app.post(
       path,
