@@ -1,15 +1,15 @@
 name: quorumkit
-description: Clusters that must not lose data, from one typed spec.
+description: The quorumkit example stacks, each deployed from one typed spec.
 main: stacks/index.ts
 stackConfigDir: stacks
 runtime:
   name: nodejs
   options:
-    # Node 24 runs TypeScript itself.
+    # Node.js 24 runs TypeScript natively.
     typescript: false
     packagemanager: npm
 plugins:
   providers:
-    # The kit's own provider, from source. A project that uses the package needs no such line.
+    # Runs the quorumkit provider from source. A project that installs the package does not need this.
     - name: quorumkit
       path: components/provider

@@ -171,17 +171,17 @@ const scripts = { bash: bashScript, zsh: zshScript, fish: fishScript } as const;
 export function addCompletionCommand(program: Command, { print }: CliContext): void {
   program
     .command("completion")
-    .description("Print a script by which your shell completes commands, options and the names of stacks.")
-    .addArgument(new Argument("<shell>", "your shell").choices(Object.keys(scripts)))
+    .description("Print a shell completion script for commands, options and stack names.")
+    .addArgument(new Argument("<shell>", "the shell to generate the script for").choices(Object.keys(scripts)))
     .addHelpText(
       "after",
       `
-For good, in the file that your shell reads at its start:
+To enable completion permanently, add the line for your shell to its startup file:
   bash  eval "$(npx quorumkit completion bash)"
   zsh   eval "$(npx quorumkit completion zsh)"    # after compinit
   fish  npx quorumkit completion fish | source
 
-It completes \`quorumkit\`: put node_modules/.bin on your PATH, or alias quorumkit="npx quorumkit".
+The script completes the \`quorumkit\` command, so add node_modules/.bin to your PATH, or alias quorumkit="npx quorumkit".
 `,
     )
     .action((shell: keyof typeof scripts) => {

@@ -18,17 +18,17 @@ export function addHashCommand(program: Command, context: CliContext): void {
   program
     .command("hash-password")
     .description(
-      "Ask for a password and print its hash, for password_hash in security.users. From a pipe it takes one line.",
+      "Hash a password for password_hash in security.users. Prompts for the password, or reads one line from stdin.",
     )
-    .option("--api-key", "draw a new API key instead, and print it with its key_hash for security.api_keys", false)
-    .option("--json", "print one JSON document", false)
+    .option("--api-key", "generate an API key instead, and print it with its key_hash for security.api_keys", false)
+    .option("--json", "print the result as JSON", false)
     .addHelpText("after", examples(["hash-password", "hash-password --api-key"]))
     .action(async ({ apiKey, json }: HashOptions) => {
       const { print, printError } = context;
       if (apiKey) {
         const { key, keyHash } = generateKey();
         print(json ? `${JSON.stringify({ key, key_hash: keyHash })}\n` : `key: ${key}\nkey_hash: ${keyHash}\n`);
-        printError("hash-password: keep the key where the program that uses it finds it: it is not shown again\n");
+        printError("hash-password: save the key now: it cannot be shown again\n");
         return;
       }
       const hash = hashPassword(await readPassword(process.stdin, printError));
@@ -59,16 +59,16 @@ const maxPasswordLength = 1_024;
 export async function readPassword(input: PasswordInput, printError: (text: string) => void): Promise<string> {
   const [password, confirmation] =
     input.isTTY === true ? await promptTwice(input, printError) : [await readSingleLine(input)];
-  if (confirmation !== undefined && confirmation !== password)
-    throw new Error("these were two different passwords; try again");
-  if (password === "") throw new Error("there is no password: type one, or give it on standard input");
-  if (password.length > maxPasswordLength) throw new Error(`a password may have ${maxPasswordLength} characters`);
+  if (confirmation !== undefined && confirmation !== password) throw new Error("the passwords do not match; try again");
+  if (password === "") throw new Error("the password is empty: type one, or pass it on standard input");
+  if (password.length > maxPasswordLength)
+    throw new Error(`a password can have at most ${maxPasswordLength} characters`);
   return password;
 }
 
 async function readSingleLine(input: PasswordInput): Promise<string> {
   const line = (await text(input)).replace(/\r?\n$/, "");
-  if (/[\r\n]/.test(line)) throw new Error("standard input has several lines: give it the password alone");
+  if (/[\r\n]/.test(line)) throw new Error("standard input has more than one line: pass only the password");
   return line;
 }
 
@@ -85,11 +85,11 @@ async function promptTwice(input: PasswordInput, printError: (text: string) => v
     printError(question);
     const line = await typed.next();
     printError("\n");
-    if (line.done === true) throw new Error("no password was given");
+    if (line.done === true) throw new Error("no password was entered");
     return line.value;
   };
   try {
-    return [await prompt("Password: "), await prompt("Again: ")];
+    return [await prompt("Password: "), await prompt("Repeat password: ")];
   } finally {
     lines.close();
   }

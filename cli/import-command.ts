@@ -19,7 +19,7 @@ export function addImportCommand(program: Command, context: CliContext): void {
       try {
         return readTextFile(resolve(directory, file));
       } catch (error) {
-        throw new Error(`${file} can't be read: ${whyUnreadable(error)}`, { cause: error });
+        throw new Error(`cannot read ${file}: ${whyUnreadable(error)}`, { cause: error });
       }
     },
     note: (colour, word, text) => {
@@ -37,6 +37,6 @@ export function addImportCommand(program: Command, context: CliContext): void {
 }
 
 function parseWholeNumber(text: string): number {
-  if (!/^\d+$/.test(text)) throw new InvalidArgumentError("It must be a whole number.");
+  if (!/^\d+$/.test(text)) throw new InvalidArgumentError("It must be an integer.");
   return Number(text);
 }

@@ -61,13 +61,14 @@ export function ensureNameKey(directory: string): Promise<string> {
 async function ensureToken(path: string, name: string, notes: string[]): Promise<string> {
   const stored = await readIfExists(path);
   if (stored !== undefined) {
-    if (stored.trim().length < 8) throw new Error(`${path} holds no secret: restore it, or remove it for a new one`);
+    if (stored.trim().length < 8)
+      throw new Error(`${path} does not contain a secret: restore the file, or delete it to generate a new secret`);
     return stored.trim();
   }
   const { state } = await randomToken.create(context, { length: 48 });
   const token = state["token"] as string;
   await writeFileAtomically(path, `${token}\n`);
-  notes.push(`drew ${name}: it is in ${path}`);
+  notes.push(`generated ${name} in ${path}`);
   return token;
 }
 
@@ -84,7 +85,7 @@ async function ensureCertificates(
   if (before === undefined) {
     const { state } = await handler.create(context, inputs);
     await writeState(path, state);
-    notes.push(`made an authority with certificates for ${wanted.nodes.map(({ id }) => id).join(", ")}: ${path}`);
+    notes.push(`created a CA and certificates for ${wanted.nodes.map(({ id }) => id).join(", ")} in ${path}`);
     return state as unknown as CertificatesState;
   }
   const difference = await handler.diff(context, "", before, inputs);
@@ -104,7 +105,7 @@ function parseState(path: string, text: string | undefined): Properties | undefi
   try {
     return JSON.parse(text) as Properties;
   } catch {
-    throw new Error(`${path} can't be read: restore it. Without it every node needs new certificates at once`);
+    throw new Error(`cannot read ${path}: restore it. Without it, all nodes need new certificates at the same time`);
   }
 }
 

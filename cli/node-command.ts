@@ -9,14 +9,14 @@ const minNodeVersion = 24;
 
 export function addNodeCommand(program: Command, context: CliContext): void {
   forwardCommand(program.command("node"), [], context).description(
-    "Run a node, or look after one that runs: all commands of quorumkit-node. `node --help` lists them.",
+    "Run or administer a node. Accepts every quorumkit-node command; `node --help` lists them.",
   );
 }
 
 /** Adds `regions`. The node runtime implements it, so that it is also available in pods. */
 export function addRegionsCommand(program: Command, context: CliContext): void {
   forwardCommand(program.command("regions"), ["regions"], context).description(
-    "Look at the regions of a cluster with standbys, and move its primary: status, switch, fail-over, fail-back, drill.",
+    "Inspect a cluster with standby regions, or change its primary: status, switch, fail-over, fail-back, drill.",
   );
 }
 
@@ -38,8 +38,8 @@ function forwardCommand(command: Command, first: readonly string[], context: Cli
 export function requireNode(version: string): void {
   if (Number(version.split(".")[0]) >= minNodeVersion) return;
   throw new Error(
-    `a node needs Node.js ${minNodeVersion} or newer, this is ${version}.\n` +
-      `Fix: npm install --save-dev node@${minNodeVersion} (it goes into the project only, and npx uses it), or install Node.js ${minNodeVersion}.`,
+    `a node requires Node.js ${minNodeVersion} or later, but this is ${version}.\n` +
+      `Fix: npm install --save-dev node@${minNodeVersion} (installs it in this project only, where npx finds it), or install Node.js ${minNodeVersion}.`,
   );
 }
 

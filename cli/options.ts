@@ -3,17 +3,12 @@ import type { styleText } from "node:util";
 import { type Command, InvalidArgumentError } from "commander";
 
 export function parseStackName(text: string): string {
-  if (!/^\w[\w.-]*$/.test(text)) throw new InvalidArgumentError("It must be the name of a stack.");
+  if (!/^\w[\w.-]*$/.test(text)) throw new InvalidArgumentError("It must be a valid stack name.");
   return text;
 }
 
 export function withStack(command: Command): Command {
-  return command.option(
-    "--stack <stack>",
-    "the stack: the part of its file between Pulumi. and .yaml",
-    parseStackName,
-    "dev",
-  );
+  return command.option("--stack <stack>", "the stack name, as in Pulumi.<stack>.yaml", parseStackName, "dev");
 }
 
 export function parseDirectoryName(text: string): string {
@@ -27,7 +22,7 @@ export function examples(lines: readonly string[]): string {
 
 /** Adds `--no-color`, which every command accepts. It also applies to child processes. */
 export function addColourOption(command: Command): void {
-  command.option("--no-color", "print no colours, as with NO_COLOR=1");
+  command.option("--no-color", "disable coloured output (same as NO_COLOR=1)");
   command.on("option:no-color", () => {
     process.env["NO_COLOR"] = "1";
     delete process.env["FORCE_COLOR"];

@@ -18,7 +18,7 @@ const kubernetesMarkerName = ".quorumkit";
 const marker = z.object({
   cluster: z.string(),
   kind: z.enum(["compose", "swarm", "kubernetes"]),
-  files: z.array(z.string().regex(/^(?!\/)(?!(?:.*\/)?\.\.(?:\/|$))/, "a path below the directory")),
+  files: z.array(z.string().regex(/^(?!\/)(?!(?:.*\/)?\.\.(?:\/|$))/, "a path inside the directory")),
 });
 
 type DirectoryPurpose = Omit<z.output<typeof marker>, "files">;
@@ -59,13 +59,11 @@ async function inspectDirectory(path: string, purpose: DirectoryPurpose): Promis
   const name = names.includes(kubernetesMarkerName) ? kubernetesMarkerName : markerName;
   const known = parseMarker(await readIfExists(join(path, name)));
   if (known === undefined) {
-    throw new ForeignDirectory(
-      `${path} has files that aren't written by this command: name an empty directory, or none`,
-    );
+    throw new ForeignDirectory(`${path} contains files that this command did not write: use an empty or new directory`);
   }
   if (known.cluster !== purpose.cluster || known.kind !== purpose.kind) {
     const [holds, wanted] = [known, purpose].map(({ cluster, kind }) => `the ${kind} files of cluster ${cluster}`);
-    throw new ForeignDirectory(`${path} holds ${holds ?? ""}, not ${wanted ?? ""}: name another directory`);
+    throw new ForeignDirectory(`${path} contains ${holds ?? ""}, not ${wanted ?? ""}: use a different directory`);
   }
   return { path, purpose, before: known.files };
 }
@@ -141,7 +139,7 @@ async function listNames(path: string): Promise<string[]> {
   } catch (error) {
     const { code } = error as NodeJS.ErrnoException;
     if (code === "ENOENT") return [];
-    if (code === "ENOTDIR") throw new ForeignDirectory(`${path} is a file: name a directory`);
+    if (code === "ENOTDIR") throw new ForeignDirectory(`${path} is a file, not a directory`);
     throw error;
   }
 }

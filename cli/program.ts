@@ -32,24 +32,26 @@ function addDoctorCommand(program: Command, context: CliContext): void {
   program
     .command("doctor")
     .description(
-      "Check that this host has what the cluster in a stack file needs, and name the command that fixes what is missing. " +
-        "It changes nothing, and does not check clusters that are defined in code.",
+      "Check that this host meets the prerequisites of a stack, and print a fix for each problem. " +
+        "Changes nothing, and does not check clusters that are defined in code.",
     )
-    .option("--stack <stack>", "the stack; dev, or the only one, where none is named", parseStackName)
-    .option("--json", "print one JSON document", false)
+    .option("--stack <stack>", "the stack name (default: dev, or the only stack)", parseStackName)
+    .option("--json", "print the result as JSON", false)
     .addHelpText("after", examples(["doctor", "doctor --stack prod --json"]))
-    .addHelpText("after", "\nExit codes: 0 nothing is missing, 1 something is, 2 bad command line.\n")
+    .addHelpText("after", "\nExit codes: 0 nothing is missing, 1 a check failed, 2 usage error.\n")
     .action(async (options: DoctorOptions) => (await import("./doctor/doctor.ts")).doctorCommand(options, context));
 }
 
 function addInitCommand(program: Command, context: CliContext): void {
   program
     .command("init")
-    .description("Make a project with one stack that runs. It is named after its directory.")
-    .argument("[directory]", "where; it is made if it isn't there", ".")
+    .description("Create a Pulumi project with a ready-to-run dev stack. The project is named after its directory.")
+    .argument("[directory]", "the project directory, created if it does not exist", ".")
     .addOption(new Option("--target <kind>", "where the cluster runs").choices(targets).default("single-node"))
-    .addOption(new Option("--system <name>", "what it does").choices(Object.keys(systems)).default("coordinator"))
-    .option("--json", "print one JSON document", false)
+    .addOption(
+      new Option("--system <name>", "the system to deploy").choices(Object.keys(systems)).default("coordinator"),
+    )
+    .option("--json", "print the result as JSON", false)
     .addHelpText(
       "after",
       formatChoices("Targets", Object.fromEntries(targets.map((target) => [target, getTargetTitle(target)]))),
@@ -70,20 +72,19 @@ function formatChoices(title: string, meanings: Readonly<Record<string, string>>
 function addOutputCommands(program: Command, context: CliContext): void {
   const render = program.command("render");
   withStack(render)
-    .description("Write plain manifests of a stack (target.kind: kubernetes): the objects that `pulumi up` makes.")
+    .description(
+      "Generate plain Kubernetes manifests for a stack (target.kind: kubernetes): the objects that `pulumi up` would create.",
+    )
     .requiredOption(
       "--output <directory>",
-      "an empty directory, none yet, or that of an earlier run",
+      "a new or empty directory, or the output of an earlier run",
       parseDirectoryName,
     )
-    .option("--discover", "ask the Kubernetes cluster for what decides options that are auto", false)
-    .option("--json", "print one JSON document", false)
+    .option("--discover", "query the Kubernetes cluster to resolve options that are set to auto", false)
+    .option("--json", "print the result as JSON", false)
     .addHelpText(
       "after",
-      examples([
-        "render --stack prod-us-west --output manifests",
-        "render --stack prod-us-west --output manifests --discover",
-      ]),
+      examples(["render --stack prod --output manifests", "render --stack prod --output manifests --discover"]),
     )
     .action(async (options: RenderOptions) => (await import("./render.ts")).renderCommand(options, context))
     // The option's name in earlier releases.
@@ -92,17 +93,17 @@ function addOutputCommands(program: Command, context: CliContext): void {
 
   withStack(program.command("compose-file"))
     .description(
-      "Write a stack (target.kind: compose) as DIRECTORY/compose.yaml, with all files that it mounts. Tokens and " +
-        `certificates are made once and kept there. See ${docsPath("compose-file.md")}`,
+      "Generate DIRECTORY/compose.yaml and the files that it mounts for a stack (target.kind: compose). Tokens and " +
+        `certificates are generated once and kept in the directory. See ${docsPath("compose-file.md")}`,
     )
     .requiredOption(
       "--output <directory>",
-      "an empty directory, none yet, or that of an earlier run",
+      "a new or empty directory, or the output of an earlier run",
       parseDirectoryName,
     )
-    .option("--swarm", "write DIRECTORY/stack.yaml, for docker stack deploy, instead", false)
-    .option("--json", "print one JSON document", false)
-    .addHelpText("after", examples(["compose-file --stack coordinator-compose --output /srv/orders"]))
+    .option("--swarm", "write DIRECTORY/stack.yaml for Docker Swarm (docker stack deploy) instead", false)
+    .option("--json", "print the result as JSON", false)
+    .addHelpText("after", examples(["compose-file --stack prod --output /srv/orders"]))
     .action(async (options: ComposeFileOptions) =>
       (await import("./compose-file.ts")).composeFileCommand(options, context),
     );
@@ -112,14 +113,14 @@ function addValidateCommand(program: Command, context: CliContext): void {
   program
     .command("validate")
     .description(
-      "Say everything that is wrong with stack files and config files of nodes, with its place. Without a name: every " +
-        "stack file of the project.",
+      "Validate stack files and node config files, and report each error with its location. Checks every " +
+        "stack file of the project by default.",
     )
-    .argument("[file...]", "stack files, and config files of nodes")
-    .option("--stack <stack>", "the stack file: the part between Pulumi. and .yaml", parseStackName)
-    .option("--json", "print one JSON document", false)
+    .argument("[file...]", "stack files or node config files")
+    .option("--stack <stack>", "the stack name, as in Pulumi.<stack>.yaml", parseStackName)
+    .option("--json", "print the result as JSON", false)
     .addHelpText("after", examples(["validate", "validate --stack dev", "validate node.yaml --json"]))
-    .addHelpText("after", "\nExit codes: 0 all is well, 1 there are mistakes, 2 bad command line.\n")
+    .addHelpText("after", "\nExit codes: 0 valid, 1 errors found, 2 usage error.\n")
     .action(async (files: string[], options: ValidateOptions) =>
       (await import("./validate.ts")).validateCommand(files, options, context),
     );
@@ -159,7 +160,7 @@ export async function run(args: readonly string[], terminal: Terminal): Promise<
 /** Builds the CLI. A command's implementation is loaded only when it runs. */
 export function buildProgram(context: CliContext, colours: Terminal["colours"]): Command {
   const program = new Command("quorumkit")
-    .description("Clusters that must not lose data: starts a project for one, checks it, and runs its nodes.")
+    .description("Create, deploy, check and repair quorumkit clusters.")
     .version(version, "-V, --version", "print the version")
     .helpOption("-h, --help", "print this help")
     .exitOverride()
@@ -171,9 +172,9 @@ export function buildProgram(context: CliContext, colours: Terminal["colours"]):
       getOutHasColors: () => colours?.output() === true,
       getErrHasColors: () => colours?.error() === true,
     })
-    .showHelpAfterError("(--help says more)");
+    .showHelpAfterError("(run with --help for usage)");
 
-  program.commandsGroup("Start a cluster:");
+  program.commandsGroup("Deploy a cluster:");
   addInitCommand(program, context);
   addDoctorCommand(program, context);
   addToolCommands(program, context);
@@ -185,14 +186,14 @@ export function buildProgram(context: CliContext, colours: Terminal["colours"]):
   addHashCommand(program, context);
   program.commandsGroup("Repair a cluster:");
   addRecoverCommand(program, context);
-  program.commandsGroup("Write a cluster for other tools:");
+  program.commandsGroup("Export for other tools:");
   addOutputCommands(program, context);
-  program.commandsGroup("Run a node by itself:");
+  program.commandsGroup("Run a node directly:");
   addNodeCommand(program, context);
 
-  program.commandsGroup("This program:");
+  program.commandsGroup("Other commands:");
   addCompletionCommand(program, context);
-  program.helpCommand("help [command]", "print the help of a command");
+  program.helpCommand("help [command]", "print the help for a command");
   program.addHelpText("after", `\nDocumentation: ${docsPath()}`);
 
   for (const command of [program, ...program.commands]) addColourOption(command);

@@ -9,8 +9,8 @@ const source = existsSync(main);
 const minVersion = source ? 24 : 22;
 if (Number(process.versions.node.split(".")[0]) < minVersion) {
   process.stderr.write(
-    `quorumkit: needs Node.js 24 or newer, this is ${process.versions.node}.\n` +
-      "Fix: npm install --save-dev node@24 (it goes into the project only), or install Node.js 24.\n",
+    `quorumkit: requires Node.js 24 or later, but this is ${process.versions.node}.\n` +
+      "Fix: npm install --save-dev node@24 (installs it in this project only), or install Node.js 24.\n",
   );
   process.exit(1);
 }

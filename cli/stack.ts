@@ -43,7 +43,7 @@ export function openStack(stack: string, { directory }: Pick<CliContext, "direct
     return { path, ...loadStackSource(path, readTextFile(file), directory) };
   } catch (error) {
     if ((error as NodeJS.ErrnoException).code !== "ENOENT") throw error;
-    throw new Error(`there is no ${path}: ${describeStacks(listStacks(directory))}`, { cause: error });
+    throw new Error(`${path} does not exist: ${describeStacks(listStacks(directory))}`, { cause: error });
   }
 }
 
@@ -54,8 +54,8 @@ export function loadStackSource(path: string, text: string, directory: string): 
 }
 
 function describeStacks(stacks: readonly string[]): string {
-  const rule = "--stack names the part between Pulumi. and .yaml";
-  return stacks.length === 0 ? rule : `${rule}. Here are: ${stacks.join(", ")}`;
+  const rule = "--stack takes the name in Pulumi.<stack>.yaml";
+  return stacks.length === 0 ? rule : `${rule}. Available stacks: ${stacks.join(", ")}`;
 }
 
 /**
@@ -143,8 +143,8 @@ async function planWire(wire: unknown, overrides: unknown, directory: string): P
 const secretMissing: Problem = {
   severity: "warning",
   path: "regions.secret",
-  message: "regions.secret is not set, and an update is refused without it",
-  want: `the same in the stack of each region: pulumi config set --secret --path '${clusterKey}.regions.secret'`,
+  message: "regions.secret is not set, and pulumi up fails without it",
+  want: `the same value in every region's stack: pulumi config set --secret --path '${clusterKey}.regions.secret'`,
   rule: "regions-share-a-secret",
 };
 
@@ -159,7 +159,7 @@ function checkMisspelledKey(key: string, file: ParsedStack): StackFileProblem[] 
   const known = [clusterKey, overridesKey];
   const near = [...known, specKey].includes(key) || !key.startsWith("quorumkit:") ? undefined : nearest(key, known);
   if (near === undefined) return [];
-  const message = `${key} is read by nothing; did you mean ${near}?`;
+  const message = `${key} is not a known config key; did you mean ${near}?`;
   return [{ severity: "error", path: key, message, want: near, rule: "unknown-key", ...file.locate(key) }];
 }
 
@@ -226,7 +226,7 @@ async function withOverrides(
 /** For example `coordinator, local-cluster, 3 nodes`. */
 export function describePlan({ system, spec, nodes }: TargetPlan): string {
   const { here, list, mode } = spec.regions;
-  if (isGlobal(spec)) return `${system}, what joins ${count(list.length, "region")}`;
+  if (isGlobal(spec)) return `${system}, global resources for ${count(list.length, "region")}`;
   return `${system}, ${spec.target.kind}, ${count(nodes.length, "node")}${mode === undefined ? "" : ` in ${here ?? ""}`}`;
 }
 

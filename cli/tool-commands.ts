@@ -22,10 +22,10 @@ export function addToolCommands(program: Command, { directory, print, warn }: Cl
 
   withConfirmation(withStack(program.command("start")))
     .description(
-      "Get what is missing (Pulumi, its plugins, etcd, images), then run `pulumi up` for a stack. Run it again at any " +
-        "time: it changes only what differs, and starts a node that has died.",
+      "Install missing tools (Pulumi, its plugins, etcd, images), then run `pulumi up` for a stack. Safe to run " +
+        "again: it applies only the differences and restarts any node that has died.",
     )
-    .option("--json", "print the outputs of the stack as JSON, and everything else on stderr", false)
+    .option("--json", "print the stack outputs as JSON on stdout, and everything else on stderr", false)
     .action(({ stack, json, yes }: ConfirmOptions & { json: boolean }) =>
       printResult(async () => {
         const { startStack } = await script("stack.mjs");
@@ -37,7 +37,7 @@ export function addToolCommands(program: Command, { directory, print, warn }: Cl
 
   withConfirmation(withStack(program.command("stop")))
     .description(
-      "Run `pulumi destroy` for a stack. The data of its nodes is kept unless it was deployed with keep_data: false.",
+      "Run `pulumi destroy` for a stack. Node data is kept unless the stack was deployed with keep_data: false.",
     )
     .action(({ stack, yes }: ConfirmOptions) =>
       printResult(async () => {
@@ -50,8 +50,8 @@ export function addToolCommands(program: Command, { directory, print, warn }: Cl
 
   withConfirmation(withStack(program.command("replace-keys")))
     .description(
-      "Replace what every node knows, while the cluster serves: certificates with their authority, join token, admin " +
-        "token and the password of backups. For a node that was stolen, or a file of one that got out.",
+      "Rotate the CA, node certificates, join token, admin token and backup password while the cluster keeps " +
+        "serving. Use it if a node or one of its files was compromised.",
     )
     .action(({ stack, yes }: ConfirmOptions) =>
       printResult(async () => {
@@ -61,7 +61,9 @@ export function addToolCommands(program: Command, { directory, print, warn }: Cl
     );
 
   withStack(program.command("tools"))
-    .description("Get what a stack needs, and say where it is. A plain `pulumi up` works afterwards.")
+    .description(
+      "Install the tools that a stack needs and print their paths, so that you can run `pulumi up` directly.",
+    )
     .action(({ stack }: StackOptions) =>
       printResult(async () => {
         const { installTools } = await script("stack.mjs");
@@ -74,11 +76,11 @@ export function addToolCommands(program: Command, { directory, print, warn }: Cl
   program
     .command("images")
     .description(
-      "Build the container images of the node, with etcd inside, and of the load balancer, by docker. Each says what it " +
-        "is made of (CycloneDX).",
+      "Build the node image (which includes etcd) and the load balancer image with Docker. Linux only. Each image " +
+        "contains a CycloneDX SBOM.",
     )
-    .addOption(new Option("--target <target>", "build one of them").choices(imageTargets))
-    .option("--no-cache", "build every step again; without it unchanged steps are taken over")
+    .addOption(new Option("--target <target>", "build only this image").choices(imageTargets))
+    .option("--no-cache", "do not use the Docker build cache")
     .action(({ target, cache }: { target?: ImageTarget; cache: boolean }) =>
       printResult(async () => {
         const { buildImages } = await import("@quorumkit/toolchain/image/images.ts");
@@ -90,11 +92,11 @@ export function addToolCommands(program: Command, { directory, print, warn }: Cl
 /** Adds `--yes` to a command that can delete data. */
 function withConfirmation(command: Command): Command {
   return command
-    .option("--yes", "do not ask before deleting", false)
+    .option("--yes", "do not ask for confirmation before deleting", false)
     .addHelpText(
       "after",
-      "\nBefore it deletes data, or resources that quorumkit does not own, it lists them and asks.\n" +
-        "Without a terminal it lists them and proceeds.",
+      "\nBefore it deletes data, or resources that quorumkit does not own, the command lists them and asks for confirmation.\n" +
+        "Without a terminal, it lists them and proceeds.",
     );
 }
 
@@ -107,7 +109,7 @@ async function requireProject(directory: string): Promise<string> {
   const project = findProject(directory);
   if (project !== undefined) return project;
   throw new Error(
-    `there is no Pulumi project here: no Pulumi.yaml in ${directory}, nor above it.\nFix: go to the directory of one, or make it: npx quorumkit init`,
+    `no Pulumi project found: there is no Pulumi.yaml in ${directory} or its parent directories.\nFix: change to a project directory, or create a project: npx quorumkit init`,
   );
 }
 

@@ -42,7 +42,7 @@ export async function validateCommand(
     named.length > 0 ? named : listStacks(directory).map((each) => relative(directory, stackFile(each, directory)));
   if (paths.length === 0) {
     throw new Error(
-      "there is no stack file here: name a file, or go to the directory of Pulumi.yaml. `npx quorumkit init` makes a project",
+      "no stack file found: pass a file, or change to the directory that contains Pulumi.yaml. `npx quorumkit init` creates a project",
     );
   }
   const checked: CheckedFile[] = [];
@@ -61,7 +61,7 @@ async function checkFile(directory: string, file: string, explicit: boolean): Pr
   try {
     text = readTextFile(path);
   } catch (error) {
-    const problems = fileError(`the file can't be read: ${whyUnreadable(error)}`, "a readable file");
+    const problems = fileError(`cannot read the file: ${whyUnreadable(error)}`, "a readable file");
     return { file, kind: "unreadable", problems, encrypted: [] };
   }
   try {
@@ -70,7 +70,12 @@ async function checkFile(directory: string, file: string, explicit: boolean): Pr
       : checkNode(file, text);
   } catch (error) {
     const { message } = error as Error;
-    return { file, kind: "unreadable", problems: fileError(message, "a stack file or a node's config"), encrypted: [] };
+    return {
+      file,
+      kind: "unreadable",
+      problems: fileError(message, "a stack file or a node config file"),
+      encrypted: [],
+    };
   }
 }
 
@@ -78,7 +83,7 @@ async function checkFile(directory: string, file: string, explicit: boolean): Pr
 function isStackFile(path: string, text: string): boolean {
   if (/^Pulumi\..+\.\w+$/.test(basename(path))) return true;
   if (/^Pulumi\.\w+$/.test(basename(path))) {
-    throw new Error("this is the file of the project, not of a stack; those are named Pulumi.<stack>.yaml");
+    throw new Error("this is the project file, not a stack file; stack files are named Pulumi.<stack>.yaml");
   }
   return /^["']?(?:config|encryptionsalt|secretsprovider)["']?:/m.test(text);
 }
@@ -89,7 +94,7 @@ async function checkStack(file: string, texts: StackSource, explicit: boolean): 
     severity: explicit ? "error" : "warning",
     path: "",
     message: `${clusterKey} is missing, so there is no cluster to check`,
-    want: "name and system at least, for example {name: orders, system: coordinator}",
+    want: "at least name and system, for example {name: orders, system: coordinator}",
     rule: "required",
     ...readLocated(texts.text).locate("config"),
   };
@@ -144,8 +149,7 @@ function toJsonReport(checked: readonly CheckedFile[]) {
 function formatReport(checked: readonly CheckedFile[], { style }: CliContext): string {
   const lines = checked.flatMap((each) => {
     const { file, kind, problems, encrypted, describes } = each;
-    const unknown =
-      encrypted.length === 0 ? "" : `; not checked, for only Pulumi can read them: ${encrypted.join(", ")}`;
+    const unknown = encrypted.length === 0 ? "" : `; encrypted values not checked: ${encrypted.join(", ")}`;
     const summary = hasErrors(each)
       ? []
       : [`${style("green", "ok")} ${file}${describes === undefined ? "" : ` (${describes})`}${style("dim", unknown)}`];
@@ -165,6 +169,6 @@ function formatReport(checked: readonly CheckedFile[], { style }: CliContext): s
   );
   const errorCount = new Set(errors.map((error) => JSON.stringify(error))).size;
   const files = new Set(errors.map(({ file }) => file)).size;
-  const totals = errorCount === 0 ? [] : ["", `${count(errorCount, "mistake")} in ${count(files, "file")}.`];
+  const totals = errorCount === 0 ? [] : ["", `${count(errorCount, "error")} in ${count(files, "file")}.`];
   return `${[...new Set(lines), ...totals].join("\n")}\n`;
 }

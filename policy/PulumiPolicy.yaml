@@ -1,4 +1,4 @@
-description: The rules of quorumkit's schema, and what has to surround nodes.
-# Not nodejs: its language host compiles TypeScript its own way, and older hosts run no policy packs. Pulumi starts the
-# program pulumi-analyzer-policy-quorumkit of this package instead, which has to be on PATH (node_modules/.bin).
+description: Enforces quorumkit's schema rules and the safety requirements for a cluster's resources.
+# The nodejs runtime does not work here: it compiles TypeScript differently, and older versions cannot run policy packs.
+# Pulumi starts this package's pulumi-analyzer-policy-quorumkit instead, which must be on PATH (node_modules/.bin).
 runtime: quorumkit

@@ -10,19 +10,20 @@ function isKitResource({ type, props }: Resource, expectedType: string): boolean
 /** A policy sees neither the state nor the planned steps, but it sees `protect`, with which Pulumi rejects a replacement. */
 const eksClusterProtected: Policy = {
   name: "eks-cluster-is-never-replaced",
-  description: "A cluster of EKS is protected in Pulumi and at AWS, so that no update replaces or deletes it.",
+  description:
+    "An EKS cluster must have deletion protection in both Pulumi and AWS, so that an update cannot replace or delete it.",
   severity: "error",
   each: (resource) => {
     if (!isKitResource(resource, "aws:eks/cluster:Cluster")) return [];
     if (resource.protect === true && (resource.props["deletionProtection"] ?? false) !== false) return [];
-    const message = `an update could replace ${resource.name} with all that runs in it; leave deletionProtection on, and the option protect`;
+    const message = `an update could replace ${resource.name} and everything that runs in it; enable deletionProtection and the protect resource option`;
     return [{ urn: resource.urn, message }];
   },
 };
 
 const backupBucketProtected: Policy = {
   name: "backup-bucket-is-never-emptied",
-  description: "A bucket of backups has no forceDestroy, which deletes locked versions, too.",
+  description: "A backup bucket must not set forceDestroy, which deletes even locked object versions.",
   severity: "error",
   each: (resource) =>
     isKitResource(resource, "aws:s3/bucket:Bucket") && resource.props["forceDestroy"] === true

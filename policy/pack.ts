@@ -3,6 +3,6 @@ import { PolicyPack } from "@pulumi/policy";
 import { quorumkitPolicies } from "./pulumi.ts";
 
 new PolicyPack("quorumkit", {
-  description: "The rules of quorumkit's schema, and what has to surround nodes.",
+  description: "Enforces quorumkit's schema rules and the safety requirements for a cluster's resources.",
   policies: quorumkitPolicies(),
 });

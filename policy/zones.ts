@@ -17,13 +17,15 @@ const targets: Readonly<Record<string, ClusterSpec["target"]["kind"]>> = {
 export const zonePolicies: readonly Policy[] = [
   {
     name: "production-regions-bear-a-zone",
-    description: "With preset production and regions.mode, the loss of any zone stops no writes and loses none.",
+    description:
+      "A cluster with preset production and regions.mode must survive the loss of any zone without interrupting or losing writes.",
     severity: "error",
     each: (resource) => (at(resource.props, "regions", "mode") === undefined ? [] : checkZoneLoss(resource)),
   },
   {
     name: "production-bears-a-zone",
-    description: "The same for preset production without regions.mode.",
+    description:
+      "A cluster with preset production and no regions.mode should survive the loss of any zone without interrupting or losing writes.",
     severity: "warning",
     each: (resource) => (at(resource.props, "regions", "mode") === undefined ? checkZoneLoss(resource) : []),
   },
@@ -38,7 +40,7 @@ function checkZoneLoss({ type, urn, props }: Resource): Finding[] {
   if (first === undefined) return [];
   const option = spec?.regions.mode === undefined ? "placement.zones" : "regions.list[].zones of each region";
   const fix = `at least three members${kind === "kubernetes" ? "" : " on Kubernetes"}, and three zones in ${option}`;
-  const message = `preset production doesn't bear the loss of ${describeLossSubject(first.kind, intolerable)} (writes: ${first.writes}; data: ${first.data}); want ${fix}`;
+  const message = `this production cluster does not tolerate the loss of ${describeLossSubject(first.kind, intolerable)} (writes: ${first.writes}; data: ${first.data}); use ${fix}`;
   return [{ urn, message }];
 }
 

@@ -1,5 +1,5 @@
 # yaml-language-server: $schema=../schema/generated/stack.schema.json
-# Coordinator as one node on this machine, with the development settings.
+# Coordinator as a single node on this host, with the development settings.
 config:
   quorumkit:cluster:
     name: coordinator-development

@@ -1,5 +1,5 @@
 # yaml-language-server: $schema=../schema/generated/stack.schema.json
-# Coordinator as one node on this machine, with the high-availability settings.
+# Coordinator as a single node on this host, with the high-availability settings.
 config:
   quorumkit:cluster:
     name: coordinator-high-availability

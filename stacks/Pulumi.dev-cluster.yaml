@@ -1,6 +1,6 @@
 # yaml-language-server: $schema=../schema/generated/stack.schema.json
-# Three coordinators as processes of this machine, on ports 8080, 8090 and 8100. `members: 5` adds two, `members: 3` lets
-# them go again. Their data is kept in ~/.local/state/quorumkit/dev-cluster.
+# Three Coordinator members as local processes, on ports 8080, 8090 and 8100. Set `members: 5` to add two, and `members: 3`
+# to remove them again. Their data is kept in ~/.local/state/quorumkit/dev-cluster.
 config:
   quorumkit:cluster:
     name: dev-cluster

@@ -1,5 +1,5 @@
 # yaml-language-server: $schema=../schema/generated/stack.schema.json
-# The stack of `npm start`: a coordinator as a process of this machine. Its data is kept in ~/.local/state/quorumkit/dev.
+# The default stack of `npm start`: one Coordinator node as a local process. Its data is kept in ~/.local/state/quorumkit/dev.
 config:
   quorumkit:cluster:
     name: dev

@@ -13,7 +13,7 @@ config:
       requests: { cpu: 250m, memory: 512Mi }
       limits: { cpu: "2", memory: 2Gi }
     backup:
-      # Into a local volume. In production, use storage: { type: s3, bucket: … }, and keep a copy of the output backupPassword.
+      # Backups go to a local volume. In production, use storage: { type: s3, bucket: … }, and keep a copy of the output backupPassword.
       enabled: true
     load_balancer:
       http_port: 8000

@@ -1,5 +1,5 @@
 # yaml-language-server: $schema=../schema/generated/stack.schema.json
-# Grape Vector Database as one node on this machine, with the development settings.
+# Grape Vector Database as a single node on this host, with the development settings.
 config:
   quorumkit:cluster:
     name: grape-development

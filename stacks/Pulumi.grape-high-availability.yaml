@@ -1,5 +1,5 @@
 # yaml-language-server: $schema=../schema/generated/stack.schema.json
-# Grape Vector Database as one node on this machine, with the high-availability settings.
+# Grape Vector Database as a single node on this host, with the high-availability settings.
 config:
   quorumkit:cluster:
     name: grape-high-availability

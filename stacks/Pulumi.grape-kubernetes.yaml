@@ -15,6 +15,6 @@ config:
       limits: { cpu: "1", memory: 2Gi }
     storage:
       max_size: 8GB
-    # Backups of several members on Kubernetes need a bucket; see docs/kubernetes.md, Backups.
+    # Backups of several members on Kubernetes need a bucket; see docs/backups.md.
     target:
       kind: kubernetes

@@ -1,5 +1,5 @@
 # yaml-language-server: $schema=../schema/generated/stack.schema.json
-# MAIF as one node on this machine, with the development settings.
+# MAIF as a single node on this host, with the development settings.
 config:
   quorumkit:cluster:
     name: maif-development

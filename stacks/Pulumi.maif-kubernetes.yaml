@@ -15,11 +15,11 @@ config:
       requests: { cpu: 100m, memory: 256Mi, storage: 20Gi }
       limits: { cpu: "1", memory: 1Gi }
     storage:
-      # The store has only the names, and shares each member's volume with the blocks.
+      # The store contains only artifact names, and shares each member's volume with the blocks.
       max_size: 2GB
     artifacts:
       # Kubernetes evicts a gateway that writes more than resources.requests.storage.
       cache_size: 5Gi
-    # Backups of several members on Kubernetes need a bucket; see docs/kubernetes.md, Backups.
+    # Backups of several members on Kubernetes need a bucket; see docs/backups.md.
     target:
       kind: kubernetes

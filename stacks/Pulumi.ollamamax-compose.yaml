@@ -1,6 +1,6 @@
 # yaml-language-server: $schema=../schema/generated/stack.schema.json
-# OllamaMax on the Docker host of this machine: three nodes with an Ollama beside each, a load balancer in front, and
-# Prometheus, Alertmanager, Grafana and exporters around them. `npm run images` builds the two images that are ours.
+# OllamaMax on the local Docker host: three nodes, each with its own Ollama, plus a load balancer, Prometheus,
+# Alertmanager, Grafana and exporters. `npm run images` builds the node and load balancer images.
 #
 #   OLLAMA_HOST=127.0.0.1:8000 ollama pull llama3.2:1b
 config:
@@ -9,23 +9,23 @@ config:
     system: ollamamax
     members: 3
     consensus:
-      # Containers share disks and processors with each other, and with models: calmer than the guide's 300ms for a LAN.
+      # The containers share disks and CPUs with each other and with the models, so elections wait longer than on a LAN.
       election_timeout: 1s
       heartbeat_interval: 100ms
     resources:
       requests: { cpu: 250m, memory: 256Mi }
       limits: { cpu: "2", memory: 1Gi }
     model_servers:
-      # Enough for models of a few billion parameters on a laptop. A GPU for each: gpus: { count: 1 }.
+      # Enough for models of a few billion parameters on a laptop. To give each Ollama a GPU, set gpus: { count: 1 }.
       requests: { cpu: 500m, memory: 1Gi }
       limits: { cpu: "4", memory: 4Gi }
     backup:
-      # Every night, with all changes in between, into a volume of this machine, and a restore drill every Sunday. For more
-      # than trying it out: storage: { type: s3, bucket: … }, and keep a copy of the output backupPassword.
+      # Nightly full backups and incremental backups to a local volume, and a restore drill every Sunday. In
+      # production, use storage: { type: s3, bucket: … }, and keep a copy of the output backupPassword.
       enabled: true
     load_balancer:
       http_port: 8000
-      # The nodes are on this machine: one that doesn't take a connection in a second is gone.
+      # The nodes are on this host, so a node that does not accept a connection within a second is down.
       timeouts: { connect: 1s }
     target:
       kind: compose

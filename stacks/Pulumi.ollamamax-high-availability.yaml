@@ -1,5 +1,5 @@
 # yaml-language-server: $schema=../schema/generated/stack.schema.json
-# OllamaMax as one node on this machine, with the high-availability settings.
+# OllamaMax as a single node on this host, with the high-availability settings.
 config:
   quorumkit:cluster:
     name: ollamamax-high-availability

@@ -1,14 +1,14 @@
 # yaml-language-server: $schema=../schema/generated/stack.schema.json
-# OllamaMax on Kubernetes: three members with an Ollama beside the node in each pod, and a volume for its models. Made for a
-# cluster on a laptop (kind, k3d, minikube). `pulumi up --stack ollamamax-kubernetes` uses the current context of your
-# kubeconfig; name yours under target.kubernetes.context before anybody else runs it.
+# OllamaMax on Kubernetes: three members, each with an Ollama sidecar and a volume for its models. Sized for a
+# local cluster (kind, k3d, minikube). `pulumi up --stack ollamamax-kubernetes` uses the current context of your
+# kubeconfig. Set target.kubernetes.context before you share this stack.
 config:
   quorumkit:cluster:
     name: ollamamax
     system: ollamamax
     members: 3
     consensus:
-      # The members may share a disk, and share processors with models: calmer than the guide's 300ms for a LAN.
+      # The members may share a disk, and they share CPUs with the models, so elections wait longer than on a LAN.
       election_timeout: 2s
       heartbeat_interval: 200ms
     resources:
@@ -19,12 +19,12 @@ config:
     model_servers:
       requests: { cpu: 250m, memory: 512Mi, storage: 20Gi }
       limits: { cpu: "4", memory: 4Gi }
-      # On machines with GPUs: gpus: { count: 1, runtime_class: nvidia }, and tolerations under
-      # target.kubernetes.scheduling where the machines are tainted.
-    # Backups of several members on Kubernetes need a bucket: docs/kubernetes.md, Backups.
+      # For GPUs, set gpus: { count: 1, runtime_class: nvidia }. If the GPU nodes are tainted, add tolerations under
+      # target.kubernetes.scheduling.
+    # Backups of several members on Kubernetes need a bucket; see docs/backups.md.
     target:
       kind: kubernetes
       kubernetes:
         network_policies:
-          # Models are pulled from registries of the internet, which members reach only where their networks are named.
+          # Models are pulled from registries on the internet. Members can reach only the networks that are listed here.
           egress_networks: [0.0.0.0/0]

@@ -1,6 +1,6 @@
 # yaml-language-server: $schema=../schema/generated/stack.schema.json
-# What joins the regions of prod.yaml. It names no region of its own, and has nothing inside any of their clusters.
+# The global resources that the regions of prod.yaml share. This stack belongs to no region and deploys nothing into their clusters.
 config:
-  # Where the provider starts. Each bucket names its own region, and records have none.
+  # The AWS provider's default region. Each bucket sets its own region, and DNS records are global.
   aws:region: us-west-2
   quorumkit:spec: prod.yaml

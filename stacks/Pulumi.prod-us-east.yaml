@@ -1,6 +1,6 @@
 # yaml-language-server: $schema=../schema/generated/stack.schema.json
-# The region us-east of prod.yaml. It uses the current context of your kubeconfig: name yours under
-# target.kubernetes.context before anybody else runs it. Before the first update it needs regions.secret; a preview says how.
+# The region us-east of prod.yaml. It uses the current context of your kubeconfig, so set
+# target.kubernetes.context before you share this stack. Set regions.secret before the first update; a preview prints the command.
 config:
   quorumkit:spec: prod.yaml
   quorumkit:cluster:

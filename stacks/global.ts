@@ -7,7 +7,7 @@ export async function createGlobalStack(name: string, args: StackArgs): Promise<
   // Only this stack loads @pulumi/aws or needs it installed.
   const { joinRegions } = await import("@quorumkit/components/aws").catch((error: unknown) => {
     if (!(error instanceof Error && error.message.includes("Cannot find package '@pulumi/aws'"))) throw error;
-    throw new pulumi.RunError("the global stack needs the package @pulumi/aws, which isn't installed: run npm ci");
+    throw new pulumi.RunError("the global stack requires the package @pulumi/aws, which is not installed: run npm ci");
   });
   return { ...(await joinRegions(name, args)) };
 }

@@ -1,32 +1,33 @@
 # yaml-language-server: $schema=../schema/generated/cluster-spec.schema.json
-# What the stacks prod-us-west, prod-us-east, prod-eu-west and prod-global share: three coordinators on Kubernetes in each
-# region, with the production settings. One region takes writes, the others keep a copy. Put your names for example.com.
+# The spec that the stacks prod-us-west, prod-us-east, prod-eu-west and prod-global share: three Coordinator members on
+# Kubernetes in each region, with the production preset. The primary region accepts writes, and the standby regions
+# replicate it. Replace example.com with your domain.
 name: coordinator
 system: coordinator
 preset: production
 members: 3
 consensus:
-  # Volumes of a cloud answer within milliseconds, most of the time: calmer than the guide's 300ms for a LAN.
+  # Cloud volumes have occasional latency spikes, so the election timeout is longer than the 300ms that suits a LAN.
   election_timeout: 2s
   heartbeat_interval: 200ms
 resources:
   requests: { cpu: 500m, memory: 512Mi, storage: 10Gi }
   limits: { cpu: "2", memory: 1Gi }
 storage:
-  # Below the size of the volume.
+  # Keep this below the size of the volume.
   max_size: 8GB
 backup:
-  # The preset turns backups and restore drills on. Each region has a bucket of its own, below; keys are those of the pods'
-  # service account unless access_key_id and secret_access_key are given.
+  # The preset enables backups and restore drills. Each region has its own bucket (see below). The pods use their service
+  # account's credentials unless you set access_key_id and secret_access_key.
   storage: { type: s3 }
 target:
   kind: kubernetes
   kubernetes:
-    # Where pods on EKS get the keys of their role.
+    # The EKS Pod Identity Agent, which provides the credentials for the pods' IAM role.
     network_policies: { egress_networks: [169.254.170.23/32] }
 regions:
   mode: standby
-  # Checks of Route 53 come from the internet, so each load balancer is public; it asks for TLS and a credential.
+  # Route 53 health checks come from the internet, so each load balancer is public. It requires TLS and authentication.
   dns: { host: coordinator.example.com }
   list:
     - name: us-west

@@ -14,10 +14,11 @@ export function getRegions({ regions = {} }: StackArgs): { mode?: string; here?:
 export function withRegionsSecret(args: StackArgs): StackArgs {
   if (getRegions(args).secret !== undefined) return args;
   const fix =
-    "Fix: draw one for all regions (openssl rand -hex 32), keep it, and give it to the stack of each: " +
+    "Fix: generate one secret for all regions (openssl rand -hex 32), save it, and set it in each region's stack: " +
     `pulumi config set --stack ${pulumi.getStack()} --secret --path 'quorumkit:cluster.regions.secret'`;
-  if (!pulumi.runtime.isDryRun()) throw new pulumi.RunError(`regions.secret is not set, so nothing was made. ${fix}`);
-  void pulumi.log.warn(`regions.secret is not set: this preview has a stand-in, and an update is refused. ${fix}`);
+  if (!pulumi.runtime.isDryRun())
+    throw new pulumi.RunError(`regions.secret is not set, so nothing was created. ${fix}`);
+  void pulumi.log.warn(`regions.secret is not set: this preview uses a placeholder, and pulumi up will fail. ${fix}`);
   return {
     ...args,
     regions: { ...(args.regions as object), secret: pulumi.secret("a-stand-in-that-only-previews-have") },

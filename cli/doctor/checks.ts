@@ -31,7 +31,7 @@ export function checkProgram(
   fix: string,
 ): Finding {
   if (found !== undefined) return { name, state: "ok", found };
-  return { name, state: "missing", found: rejected.length === 0 ? "there is none" : rejected.join("; "), fix };
+  return { name, state: "missing", found: rejected.length === 0 ? "not found" : rejected.join("; "), fix };
 }
 
 /** Pulumi's state backend and how it encrypts secrets. */
@@ -46,14 +46,14 @@ export interface PulumiLogin {
 export function checkLogin({ backend, keepsKeys, passphrase }: PulumiLogin, start: string): Finding[] {
   const login: Finding = { name: "Pulumi login", state: "ok", found: backend ?? "" };
   if (backend === undefined) {
-    const fix = `pulumi login --local, or ${start}, which does so`;
-    return [{ ...login, state: "missing", found: "no backend was chosen for the state", fix }];
+    const fix = `run pulumi login --local, or ${start}, which logs in for you`;
+    return [{ ...login, state: "missing", found: "no state backend is configured", fix }];
   }
   if (keepsKeys) return [login];
   const name = "Passphrase";
   if (passphrase !== undefined) return [login, { name, state: "ok", found: passphrase }];
-  const fix = `export PULUMI_CONFIG_PASSPHRASE_FILE=<file>, or ${start}, which draws one and keeps it`;
-  return [login, { name, state: "missing", found: "nothing says what secrets are encrypted with", fix }];
+  const fix = `export PULUMI_CONFIG_PASSPHRASE_FILE=<file>, or run ${start}, which generates and saves a passphrase`;
+  return [login, { name, state: "missing", found: "no passphrase is set for encrypting secrets", fix }];
 }
 
 export interface ProbedPort extends RequiredPort {
@@ -71,24 +71,24 @@ export function checkPorts(ports: readonly ProbedPort[]): Finding[] {
   if (problems.length > 0) return problems;
   const own = ports.filter((port) => port.own === true).length;
   const numbers = ports.map(({ port }) => port).join(", ");
-  const state = own === 0 ? "free" : own === ports.length ? "this stack has them" : "free, or this stack's own";
+  const state = own === 0 ? "free" : own === ports.length ? "in use by this stack" : "free or in use by this stack";
   return ports.length === 0 ? [] : [{ name, state: "ok", found: `${numbers}: ${state}` }];
 }
 
 function checkPort({ address, port, option, code, holder, own }: ProbedPort): Finding | undefined {
   if (code === undefined || own === true) return undefined;
   const name = `Port ${port}`;
-  const another = `set ${option} to another port`;
+  const another = `set ${option} to a different port`;
   if (code === "EADDRINUSE") {
     const by = holder === undefined ? "" : ` by ${holder}`;
-    return { name, state: "missing", found: `taken${by}`, fix: `stop what listens there, or ${another}` };
+    return { name, state: "missing", found: `in use${by}`, fix: `stop the process that uses the port, or ${another}` };
   }
-  if (code === "EACCES") return { name, state: "missing", found: "only root may listen there", fix: another };
+  if (code === "EACCES") return { name, state: "missing", found: "only root can bind this port", fix: another };
   if (code === "EADDRNOTAVAIL" || code === "ENOTFOUND") {
-    const fix = "name one that it has, for example 127.0.0.1";
-    return { name, state: "missing", found: `this machine has no address ${address}`, fix };
+    const fix = "use an address of this host, for example 127.0.0.1";
+    return { name, state: "missing", found: `${address} is not an address of this host`, fix };
   }
-  return { name, state: "missing", found: `nothing can listen there (${code})`, fix: another };
+  return { name, state: "missing", found: `cannot bind the port (${code})`, fix: another };
 }
 
 /** CPU cores, and memory in bytes. */
@@ -99,17 +99,17 @@ export interface Capacity {
 
 /** Too little capacity is only a warning: requests are not limits, so the nodes still run, but slowly. */
 export function checkCapacity(available: Capacity, requested: Capacity): Finding {
-  const name = "Cores and memory";
+  const name = "CPU and memory";
   const describe = ({ cores, memory }: Capacity) => `${count(cores, "core")}, ${(memory / gibibyte).toFixed(1)} GiB`;
   // An 8 GiB host reports slightly less.
   if (available.cores >= requested.cores && available.memory >= requested.memory * 0.95) {
-    return { name, state: "ok", found: `${describe(available)}; the stack asks for ${describe(requested)}` };
+    return { name, state: "ok", found: `${describe(available)}; the stack requests ${describe(requested)}` };
   }
-  const fix = "set resources.requests to what the nodes need, or use a larger machine";
+  const fix = "lower resources.requests, or use a larger host";
   return {
     name,
     state: "warning",
-    found: `${describe(available)}, and the stack asks for ${describe(requested)}`,
+    found: `${describe(available)}, but the stack requests ${describe(requested)}`,
     fix,
   };
 }
@@ -125,16 +125,16 @@ export interface Certificate {
 export function checkCertificates(certificates: readonly Certificate[], now: number, start: string): Finding[] {
   const name = "Certificates";
   const expiring = certificates.flatMap(({ file, ends, renewed }): Finding[] => {
-    const fix = renewed ? `${start}: it renews the certificate` : `put a new certificate in ${file}`;
-    if (ends === undefined) return [{ name, state: "missing", found: `${file} holds no certificate`, fix }];
+    const fix = renewed ? `run ${start} to renew the certificate` : `put a new certificate in ${file}`;
+    if (ends === undefined) return [{ name, state: "missing", found: `${file} does not contain a certificate`, fix }];
     const left = Math.floor((ends - now) / day);
     if (left >= 30) return [];
-    if (ends <= now) return [{ name, state: "missing", found: `${file} ended on ${formatDate(ends)}`, fix }];
-    return [{ name, state: "warning", found: `${file} ends on ${formatDate(ends)}`, fix }];
+    if (ends <= now) return [{ name, state: "missing", found: `${file} expired on ${formatDate(ends)}`, fix }];
+    return [{ name, state: "warning", found: `${file} expires on ${formatDate(ends)}`, fix }];
   });
   if (expiring.length > 0 || certificates.length === 0) return expiring;
   const first = Math.min(...certificates.map(({ ends }) => ends ?? 0));
-  return [{ name, state: "ok", found: `${certificates.length}, the first ends on ${formatDate(first)}` }];
+  return [{ name, state: "ok", found: `${certificates.length} found, the first expires on ${formatDate(first)}` }];
 }
 
 function formatDate(time: number): string {
@@ -148,7 +148,7 @@ export function checkDisk(directory: string, free: number): Finding {
   const name = "Disk";
   const found = `${(free / gibibyte).toFixed(1)} GiB free at ${directory}`;
   if (free >= minFreeDisk) return { name, state: "ok", found };
-  return { name, state: "missing", found, fix: "make room there, or set storage.data_dir to another disk" };
+  return { name, state: "missing", found, fix: "free up disk space, or move storage.data_dir to a different disk" };
 }
 
 /** `missing` lists the images that are not on the Docker host. */
@@ -157,6 +157,6 @@ export function checkImages(missing: readonly string[], count: number): Finding 
   const own = missing.filter((image) => image.startsWith("quorumkit/"));
   if (own.length > 0)
     return { name, state: "missing", found: `${own.join(", ")}: not built`, fix: "npx quorumkit images" };
-  const pulled = missing.length === 0 ? "" : `; pulled at the start: ${missing.join(", ")}`;
-  return { name, state: "ok", found: `${count - missing.length} of ${count} are there${pulled}` };
+  const pulled = missing.length === 0 ? "" : `; will be pulled on start: ${missing.join(", ")}`;
+  return { name, state: "ok", found: `${count - missing.length} of ${count} present${pulled}` };
 }

@@ -38,7 +38,7 @@ export async function doctorCommand(options: DoctorOptions, context: CliContext)
     return;
   }
   print(
-    `\nChecked: ${scope.checked}. ${missing === 0 ? "Nothing is missing." : `${count(missing, "thing")} missing.`}\n`,
+    `\nChecked: ${scope.checked}. ${missing === 0 ? "Nothing is missing." : `${count(missing, "check")} failed.`}\n`,
   );
   print(`Not checked: ${scope.notChecked}.\n`);
 }
@@ -49,10 +49,10 @@ function describeScope(file: string | undefined, stack = defaultStack): { checke
   return file === undefined
     ? {
         checked: "the tools that every stack needs",
-        notChecked: `the programs, ports and disks of any cluster, because none could be read from a stack file and ${reason}`,
+        notChecked: `cluster binaries, ports and disks, because no cluster could be read from a stack file and ${reason}`,
       }
     : {
-        checked: `what the cluster in ${file} needs`,
+        checked: `the prerequisites of the cluster in ${file}`,
         notChecked: `clusters that are defined or changed in code, because ${reason}`,
       };
 }
@@ -61,7 +61,7 @@ function chooseStack(stacks: readonly string[]): string | undefined {
   if (stacks.includes(defaultStack) || stacks.length === 0) return stacks.length === 0 ? undefined : defaultStack;
   const [only, ...others] = stacks;
   if (others.length === 0) return only;
-  throw new Error(`there are several stacks: choose one by --stack (${stacks.join(", ")})`);
+  throw new Error(`the project has several stacks: choose one with --stack (${stacks.join(", ")})`);
 }
 
 async function loadStack(stack: string | undefined, context: CliContext) {
@@ -81,7 +81,7 @@ async function loadStack(stack: string | undefined, context: CliContext) {
   if (stack === undefined)
     return {
       examined,
-      title: "There is no stack file here: this is what every stack needs.",
+      title: "No stack file found. Checking only the common prerequisites.",
       mistakes: undefined,
       file: undefined,
     };
@@ -92,7 +92,7 @@ async function loadStack(stack: string | undefined, context: CliContext) {
   const mistakes: Finding = {
     name: "Stack file",
     state: "missing",
-    found: errors === 0 ? "it has no cluster that can be read" : `it has ${count(errors, "mistake")}`,
+    found: errors === 0 ? "its cluster spec cannot be read" : `it has ${count(errors, "error")}`,
     fix: `npx quorumkit validate --stack ${stack}`,
   };
   return {

@@ -77,7 +77,7 @@ async function* examineTools(stack: ExaminedStack, env: NodeJS.ProcessEnv): Asyn
     yield checkProgram(
       "Pulumi for Node.js",
       undefined,
-      ["pulumi-language-nodejs is not beside it, nor on PATH"],
+      ["pulumi-language-nodejs is neither next to the Pulumi CLI nor on PATH"],
       tools,
     );
   }
@@ -108,7 +108,7 @@ async function* examinePrograms(
     yield checkProgram(name, locatePlugin(tool.name, tool.version, env), [], tools);
   }
   if (needs.ssh !== undefined) {
-    yield checkProgram("ssh", findOnPath("ssh", env)[0], [], `install it; the node is on ${needs.ssh}`);
+    yield checkProgram("ssh", findOnPath("ssh", env)[0], [], `install an SSH client; the node runs on ${needs.ssh}`);
   }
 }
 
@@ -166,9 +166,9 @@ async function examineKubernetes(connection: NonNullable<HostRequirements["kuber
   try {
     const { context, get } = await connectKubernetes(connection);
     const { gitVersion } = (await get("/version")) as { gitVersion?: string };
-    return { name, state: "ok", found: `${gitVersion ?? "of no version"}, context ${context}` };
+    return { name, state: "ok", found: `${gitVersion ?? "unknown version"}, context ${context}` };
   } catch (error) {
-    const [found = "", fix = "name a context that works in target.kubernetes.context"] = (error as Error).message.split(
+    const [found = "", fix = "set target.kubernetes.context to a working context"] = (error as Error).message.split(
       /\s*Fix: /,
     );
     return { name, state: "missing", found, fix };

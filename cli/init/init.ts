@@ -163,12 +163,12 @@ function init(directory: string, { target, system }: InitOptions, from: string):
 /** Throws if the directory already contains a stack, or is not a directory. */
 function requireNoStack(directory: string, names: readonly string[]): void {
   const found = statSync(directory, { throwIfNoEntry: false });
-  if (found !== undefined && !found.isDirectory()) throw new Error(`${directory} is a file: name a directory`);
+  if (found !== undefined && !found.isDirectory()) throw new Error(`${directory} is a file, not a directory`);
   const existing = names.filter((name) => existsSync(join(directory, name)));
   if (existing.length === 0) return;
   throw new Error(
-    `${directory} has ${existing.join(" and ")} already, and nothing was written.\n` +
-      `Fix: name another directory (npx quorumkit init DIRECTORY), or add a cluster to the program that is there: see ${docsPath("components.md")}`,
+    `${directory} already contains ${existing.join(" and ")}. Nothing was written.\n` +
+      `Fix: use a different directory (npx quorumkit init DIRECTORY), or add a cluster to the existing program: see ${docsPath("components.md")}`,
   );
 }
 
@@ -192,7 +192,7 @@ function parseManifest(path: string, text: string | undefined): Manifest | undef
   if (text === undefined) return undefined;
   const manifest = parseJson(text);
   if (isMap(manifest)) return manifest;
-  throw new Error(`${path} is no package.json that npm could read: mend it, or remove it. Nothing was written`);
+  throw new Error(`${path} is not a valid package.json: fix or remove it. Nothing was written`);
 }
 
 function planGitignoreUpdate(directory: string): FileUpdate {
@@ -214,15 +214,15 @@ function nextCommands(directory: string): string[] {
 function formatReport(report: InitReport, { style }: CliContext): string {
   const { directory, name, system, target, written, completed, kept, next } = report;
   return [
-    `Made the project ${style("bold", name)} in ${directory}: ${system}, ${getTargetTitle(target)}.`,
+    `Created project ${style("bold", name)} in ${directory}: ${system}, ${getTargetTitle(target)}.`,
     ...written.map((file) => `  ${file}`),
-    ...completed.map((file) => `  ${file} (was there, and got what it lacked)`),
-    ...kept.map((file) => `  ${file} (was there, and is as it was)`),
+    ...completed.map((file) => `  ${file} (already existed, missing entries added)`),
+    ...kept.map((file) => `  ${file} (already existed, unchanged)`),
     ...block(
       "Next:",
       next.map((line) => style("cyan", line)),
     ),
-    ...block("Instead of the last one, with a Pulumi of your own:", ["pulumi stack init dev", "pulumi up"]),
+    ...block("To use your own Pulumi CLI, replace the last command with:", ["pulumi stack init dev", "pulumi up"]),
     "",
   ].join("\n");
 }

@@ -22,19 +22,19 @@ interface Template {
 
 const templates: Readonly<Record<Target, Template>> = {
   "single-node": {
-    title: "one node on this machine",
+    title: "one node on this host",
     component: "SingleNode",
     outputs: ["address", "statusPage", "dataDirectory", "tryIt"],
     options: ["preset: development"],
   },
   "local-cluster": {
-    title: "three nodes on this machine",
+    title: "three nodes on this host",
     component: "LocalCluster",
     outputs: ["addresses", "statusPages", "tryIt"],
     options: ["preset: development", "members: 3", "target: { kind: local-cluster }"],
   },
   compose: {
-    title: "three nodes as containers of this machine, with a load balancer, alerts and dashboards",
+    title: "three nodes in Docker containers, with a load balancer, alerts and dashboards",
     component: "ComposeCluster",
     outputs: ["address", "grafanaAddress", "grafanaPassword", "tryIt"],
     options: ["preset: development", "members: 3", "target: { kind: compose }"],
@@ -79,7 +79,7 @@ ${options}`;
 
 function program({ name, target }: ProjectPlan): string {
   const { component, outputs } = templates[target];
-  return `/** What \`pulumi up\` makes: the cluster that the stack's file describes, for example Pulumi.dev.yaml. */
+  return `/** Deploys the cluster that the stack file defines, for example Pulumi.dev.yaml. */
 import { ${["loadStack", component].sort((a, b) => a.localeCompare(b)).join(", ")} } from "quorumkit";
 
 export const { ${outputs.join(", ")} } = new ${component}("${name}", loadStack());
@@ -103,17 +103,17 @@ export const compilerOptions = `{
 export function readme({ name, system, target }: ProjectPlan): string {
   return `# ${name}
 
-A ${system} cluster: ${getTargetTitle(target)}. [Pulumi.dev.yaml](Pulumi.dev.yaml) describes it, [index.ts](index.ts) makes it.
+A ${system} cluster: ${getTargetTitle(target)}. [Pulumi.dev.yaml](Pulumi.dev.yaml) defines the cluster, and [index.ts](index.ts) deploys it.
 
 \`\`\`sh
 npm install
-npx quorumkit doctor --stack dev   # what this machine still needs
-npx quorumkit start --stack dev    # gets it, and runs \`pulumi up\`
-npx quorumkit stop --stack dev     # takes the cluster down; keeps its data unless keep_data is false
+npx quorumkit doctor --stack dev   # check the prerequisites
+npx quorumkit start --stack dev    # install missing tools and run \`pulumi up\`
+npx quorumkit stop --stack dev     # destroy the cluster; its data is kept unless keep_data is false
 \`\`\`
 
-After a change of Pulumi.dev.yaml: \`npx quorumkit validate\`, then start again.
+After you edit Pulumi.dev.yaml, run \`npx quorumkit validate\`, then run \`start\` again to apply the change.
 
-The documentation is in [node_modules/quorumkit](node_modules/quorumkit/README.md).
+The documentation is in [node_modules/quorumkit/docs](node_modules/quorumkit/docs/README.md).
 `;
 }

@@ -82,7 +82,7 @@ export async function readStackAtCommit(git: Git, commit: string, file: string):
   return {
     text,
     project,
-    shared: shared === undefined ? { path, unreadable: "it isn't in the commit" } : { path, text: shared },
+    shared: shared === undefined ? { path, unreadable: "it does not exist in that commit" } : { path, text: shared },
   };
 }
 

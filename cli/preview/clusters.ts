@@ -48,7 +48,9 @@ export function evaluateClusters(clusters: readonly ClusterChange[]): ClusterEva
     options,
     order: clusters.flatMap(describeOrder),
     warnings:
-      moved.length === 0 ? [] : [`Clients that connect to nodes themselves have to follow: ${formatList(moved)}.`],
+      moved.length === 0
+        ? []
+        : [`Update any clients that connect directly to nodes, because of the change to ${formatList(moved)}.`],
   };
 }
 
@@ -71,7 +73,7 @@ function evaluateNodes(cluster: ClusterChange): Finding[] {
     }));
   }
   if (leaving.length === before.length) {
-    const how = joining.length === 0 ? "is taken down" : "loses all of its nodes, and gets new ones";
+    const how = joining.length === 0 ? "will be destroyed" : "will have all of its nodes replaced with new ones";
     return [{ verdict: joining.length === 0 ? "interrupts-writes" : "unknown", reason: `Cluster ${name} ${how}.` }];
   }
   const changed = [...new Set(reloading.flatMap(({ options }) => options.map(({ option }) => option)))];
@@ -79,7 +81,7 @@ function evaluateNodes(cluster: ClusterChange): Finding[] {
   const unknown = Map.groupBy(withFate("unknown"), ({ cause }) => cause);
   return [
     ...unknownFindings(
-      [...unknown].map(([cause, some]) => `The effect on ${formatIds(some)} is not known: ${cause ?? ""}.`),
+      [...unknown].map(([cause, some]) => `The effect on ${formatIds(some)} is unknown: ${cause ?? ""}.`),
     ),
     ...(restarting.length > 0 ? [evaluateRestarts(restarting, before, cluster)] : []),
     ...hot(joining, "joins", "join"),
@@ -105,38 +107,42 @@ function evaluateRestarts(
     ...(names.length === 0 ? [] : [`${formatList(names)} ${names.length === 1 ? "changes" : "change"}`]),
     ...new Set(restarting.flatMap((node) => node.cause ?? [])),
   ];
-  const cause = causes.length === 0 ? "not all is as declared" : causes.join(", and ");
+  const cause =
+    causes.length === 0 ? "the running nodes differ from the declared configuration" : causes.join(", and ");
   const voting = restarting.filter(({ member }) => member);
   if (voting.length > 0 && members.length === 1) {
     return {
       verdict: "interrupts-writes",
-      reason: `${formatIds(voting)} is the only member, and takes nothing while it restarts: ${cause}.`,
+      reason: `${formatIds(voting)} is the only member, so the cluster is unavailable while it restarts. Cause: ${cause}.`,
     };
   }
   if (voting.length > 0 && members.length - 1 < quorumSize(members.length)) {
     return {
       verdict: "refused",
-      reason: `None of ${members.length} members can be spared for a restart, and one would have to be: ${cause}.`,
+      reason: `The change requires a restart, but restarting one of ${members.length} members would lose the quorum. Cause: ${cause}.`,
     };
   }
   if (simultaneous) {
-    return { verdict: "interrupts-writes", reason: `${formatIds(voting)} are stopped at the same time: ${cause}.` };
+    return {
+      verdict: "interrupts-writes",
+      reason: `${formatIds(voting)} are stopped at the same time. Cause: ${cause}.`,
+    };
   }
   const ports = kubernetes ? names.filter((option) => routedOptions.includes(option)) : [];
   if (ports.length > 0) {
-    const reason = `Services and network policies apply ${formatList(ports)} before the pods have restarted, and requests fail until then.`;
+    const reason = `Services and network policies switch to the new ${formatList(ports)} first, so requests fail until the pods have restarted.`;
     return { verdict: "interrupts-writes", reason };
   }
   const together = options.filter(({ apply }) => apply === "restart").map(({ option }) => option);
   if (together.length > 0) {
     return {
       verdict: "restarts-nodes",
-      reason: `Nodes have to agree on ${formatList([...new Set(together)])}: until the last has restarted, requests may fail.`,
+      reason: `All nodes must agree on ${formatList([...new Set(together)])}, so requests may fail until the last node has restarted.`,
     };
   }
   return {
     verdict: "rolls-nodes",
-    reason: `${formatIds(restarting)} ${verb(restarting, "restarts", "restart one at a time")}, and the others serve on: ${cause}.`,
+    reason: `${formatIds(restarting)} ${verb(restarting, "restarts", "restart one at a time")} while the other nodes keep serving. Cause: ${cause}.`,
   };
 }
 
@@ -168,11 +174,13 @@ function describeOrder(cluster: ClusterChange): string[] {
     reloads: "reloads its config",
     restarts: "restarts",
     starts: "starts",
-    leaves: "leaves, and stops",
+    leaves: "leaves the cluster and stops",
   };
   const steps = [...nodes.filter(({ fate }) => fate !== "leaves"), ...nodes.filter(({ fate }) => fate === "leaves")]
     .filter(({ fate }) => words[fate] !== undefined)
-    .map((node) => `${node.id}${several && node === last ? ", which leads by then," : ""} ${words[node.fate] ?? ""}`);
+    .map(
+      (node) => `${node.id}${several && node === last ? " (the leader at that point)" : ""} ${words[node.fate] ?? ""}`,
+    );
   return steps.length > 1 ? steps : [];
 }
 
@@ -181,10 +189,10 @@ function kubernetesOrder(nodes: readonly NodeChange[]): string[] {
   const withFate = (fate: NodeChange["fate"]) => nodes.filter((node) => node.fate === fate && node.member);
   const [leaving, joining, restarting] = [withFate("leaves"), withFate("starts"), withFate("restarts")];
   const steps = [
-    ...leaving.toReversed().map(({ id }) => `${id} leaves, and stops`),
+    ...leaving.toReversed().map(({ id }) => `${id} leaves the cluster and stops`),
     ...joining.map(({ id }) => `${id} starts`),
     ...(restarting.length > 1
-      ? [`the followers among ${formatIds(restarting.toReversed())} restart in this order`, "the leader restarts"]
+      ? [`the followers among ${formatIds(restarting.toReversed())} restart, in that order`, "the leader restarts"]
       : []),
   ];
   return steps.length > 1 ? steps : [];

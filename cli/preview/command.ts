@@ -62,7 +62,8 @@ async function previewAll(run: PreviewRun): Promise<Preview> {
 /** Nodes cannot start without the files that their options reference. */
 function rejectIfFilesMissing(missing: readonly string[], preview: StackPreview): StackPreview {
   if (missing.length === 0 || preview.verdict === "failed") return preview;
-  const reason = `Its file names ${formatList(missing)}, which this change deletes. ${preview.reason}`.trimEnd();
+  const reason =
+    `The stack file refers to ${formatList(missing)}, which this change deletes. ${preview.reason}`.trimEnd();
   return { ...preview, verdict: "refused", reason };
 }
 
@@ -122,5 +123,5 @@ async function publish(preview: Preview, { options, forge, surroundings: context
   const ok = !reaches(preview, failingVerdict) && !reaches(preview, options.failOn);
   const written = await forge.finish({ text: markdown(forge.limit), title: headline(preview), ok });
   await writeSummary(markdown(Infinity), process.env);
-  if (!written.written) warn(`there is no comment: ${written.reason}`);
+  if (!written.written) warn(`could not post the comment: ${written.reason}`);
 }

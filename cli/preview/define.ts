@@ -8,29 +8,32 @@ export function addPreviewCommand(program: Command, context: CliContext): void {
   program
     .command("preview")
     .description(
-      "Say what a change will do to running clusters, the worst stack first. It changes nothing, and doesn't look at nodes " +
-        "unless it is told to. Without a name: every stack file of the project.",
+      "Show how a change will affect running clusters, most disruptive stack first. Changes nothing, and contacts nodes " +
+        "only with --look or --drift. Previews every stack of the project by default.",
     )
-    .addOption(
-      new Option("--stack <stack...>", "stacks: the part of their files between Pulumi. and .yaml").argParser(collect),
-    )
-    .option("--since <commit>", "only the stacks that the files changed since then touch")
-    .option("--ignore <glob...>", "with --since: files that no program reads, relative to the project")
-    .option("--policy-pack <path...>", "check the change against these policy packs, as pulumi up will")
+    .addOption(new Option("--stack <stack...>", "the stack names, as in Pulumi.<stack>.yaml").argParser(collect))
+    .option("--since <commit>", "preview only the stacks affected by files changed since this commit")
+    .option("--ignore <glob...>", "with --since: ignore changes to these files (relative to the project)")
+    .option("--policy-pack <path...>", "check the change against these policy packs, as pulumi up does")
     .option("--policy-pack-config <path...>", "one config file for each policy pack")
     .addOption(
-      new Option("--format <format>", "how it is printed").choices(["text", "markdown", "json"]).default("text"),
+      new Option("--format <format>", "the output format").choices(["text", "markdown", "json"]).default("text"),
     )
-    .option("--look", "look at the nodes, too: the program that is previewed gets to reach them", false)
+    .option("--look", "also check the live nodes (gives the previewed program access to them)", false)
     .addOption(
-      new Option("--comment <forge>", "write it into the pull request of this job").choices(["github", "gitlab"]),
+      new Option("--comment <forge>", "post the result as a comment on this CI job's pull request").choices([
+        "github",
+        "gitlab",
+      ]),
     )
     .option("--key <name>", "with --comment: distinguishes matrix jobs that preview the same project and stacks")
-    .addOption(new Option("--fail-on <verdict>", "exit with 1 from this verdict on").choices(verdicts))
+    .addOption(new Option("--fail-on <verdict>", "exit with 1 on this verdict or a worse one").choices(verdicts))
     .addOption(
-      new Option("--drift", "say instead whether nodes and resources are still as declared").conflicts("failOn"),
+      new Option("--drift", "report drift instead: nodes and resources that differ from their declaration").conflicts(
+        "failOn",
+      ),
     )
-    .addHelpText("after", `\nVerdicts, the worst first:\n  ${verdicts.join(", ")}\n`)
+    .addHelpText("after", `\nVerdicts, worst first:\n  ${verdicts.join(", ")}\n`)
     .addHelpText(
       "after",
       examples([
@@ -42,8 +45,8 @@ export function addPreviewCommand(program: Command, context: CliContext): void {
     )
     .addHelpText(
       "after",
-      "\nExit codes: 0 whatever the verdict, 1 it failed or --fail-on was reached, 2 bad command line.\n" +
-        "With --drift: 0 all is as declared, 3 something differs, 4 nobody could look at a stack.\n",
+      "\nExit codes: 0 the preview completed, 1 it failed or reached --fail-on, 2 usage error.\n" +
+        "With --drift: 0 no drift, 3 drift detected, 4 a stack could not be checked.\n",
     )
     .action(async ({ drift, ...options }: PreviewOptions & { drift?: true }) =>
       drift === true

@@ -34,7 +34,7 @@ export async function driftCommand(options: PreviewOptions, context: CliContext)
   if (options.format === "json") print(`${JSON.stringify(drift, null, 2)}\n`);
   else print(options.format === "markdown" ? `${markdown(Infinity)}\n` : driftText(drift, style));
   const written = await report(forge, drift, markdown);
-  if (written?.written === false) warn(`there is no issue: ${written.reason}`);
+  if (written?.written === false) warn(`could not update the drift issue: ${written.reason}`);
   const is = (status: StackDrift["answer"]) => results.some((stack) => stack.answer === status);
   if (is("unseen")) exitWith(4);
   else if (is("differs")) exitWith(3);

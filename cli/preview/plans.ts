@@ -34,7 +34,7 @@ export interface Baseline {
   inputs: readonly string[];
 }
 
-/** Evaluates the changes to node options and node counts. Every other change is "not known". */
+/** Evaluates the changes to node options and node counts. Every other change has the verdict `unknown`. */
 export async function compareFiles(
   stack: string,
   { before, inputs }: Baseline,
@@ -49,13 +49,14 @@ export async function compareFiles(
   const unknown = (reason: string): StackPreview => ({ ...result, verdict: "unknown", reason });
   const errors = describeErrors(now.problems);
   if (errors !== "") return { ...result, verdict: "refused", reason: errors };
-  if (before === undefined) return unknown("It has no file in the commit before. What runs there isn't known.");
+  if (before === undefined)
+    return unknown("The stack file does not exist in the base commit, so the current deployment is unknown.");
   const opaque = unknownEffects([...inputs, ...findOpaqueChanges(before, after)]);
   if (!now.hasCluster && !old.hasCluster) return { ...result, ...summarize(opaque) };
-  if (!now.hasCluster) return unknown("Its file has no cluster: the program says what it is.");
-  if (now.plan === undefined) return unknown("What decides is encrypted.");
+  if (!now.hasCluster) return unknown("The stack file defines no cluster, so the effect depends on the program.");
+  if (now.plan === undefined) return unknown("The options that determine the cluster's layout are encrypted.");
   if (old.plan === undefined)
-    return unknown("Its file could not be read in the commit before. What runs there isn't known.");
+    return unknown("The stack file in the base commit could not be read, so the current deployment is unknown.");
   const { findings, options, order, warnings } = comparePlans(old.plan, now.plan);
   return {
     ...result,
@@ -70,7 +71,7 @@ function unknownEffects(names: readonly string[]): Finding[] {
   return unknownFindings(
     names.length === 0
       ? []
-      : [`Only a preview with the state can tell the effect of the change to ${formatList(names)}.`],
+      : [`The effect of the change to ${formatList(names)} cannot be determined without the Pulumi state.`],
   );
 }
 
@@ -119,7 +120,7 @@ function comparePlans(before: TargetPlan, after: TargetPlan): ClusterEvaluation 
     return old === undefined ? [] : rejectMigrations(old.config, node.config).map(({ path }) => path);
   });
   if (rejections.length > 0) {
-    const reason = `${[...new Set(rejections)].join(", ")} can't change in place: the data of the nodes belongs to the old value.`;
+    const reason = `${[...new Set(rejections)].join(", ")} cannot be changed in place, because the nodes' data depends on the old value.`;
     return only({ verdict: "refused", reason }, evaluation.options);
   }
   const changed = listChanges(clusterSpecSchema, before.spec, after.spec).map(({ path }) => path);
@@ -145,7 +146,7 @@ function findDataLoss(
   if (leaving.length === 0 || target.kind === "kubernetes") return volumes;
   return [
     ...volumes,
-    { verdict: "deletes-data", reason: `The data of ${formatList(leaving.map(({ id }) => id))} is deleted.` },
+    { verdict: "deletes-data", reason: `The data of ${formatList(leaving.map(({ id }) => id))} will be deleted.` },
   ];
 }
 

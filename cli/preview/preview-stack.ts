@@ -61,7 +61,7 @@ export async function previewStackFile(
       ...summarize([preview, ...unknownFindings([...unsettled, ...unreadable])]),
       unchecked: [
         ...preview.unchecked,
-        ...(context.look && elsewhere ? ["Its nodes: they run on another machine than this one"] : []),
+        ...(context.look && elsewhere ? ["The nodes, because they run on a different host"] : []),
       ],
     },
     secrets,
@@ -85,7 +85,7 @@ async function describeFailure(
   const { unreachable, ...failure } = explainFailure(run, stack);
   if (unreachable !== true) return minimalPreview(stack, { basis: getBasis(look), ...failure });
   if (baseline.before === undefined) {
-    const reason = `${failure.reason} \`--since COMMIT\` compares at least the stack files.`;
+    const reason = `${failure.reason} Pass \`--since COMMIT\` to compare the stack files instead.`;
     return minimalPreview(stack, { verdict: "unknown", reason, basis: "files" });
   }
   const compared = await compareFiles(stack, baseline, file);
@@ -97,8 +97,8 @@ const noSuchStack = 6;
 
 /** Does not create the stack: if it was renamed, a second, empty cluster would start next to the first. */
 function describeNew(stack: string, plan: TargetPlan | undefined): StackPreview {
-  const what = plan === undefined ? "what its program makes" : `a new cluster (${describePlan(plan)})`;
-  const reason = `Pulumi has no stack ${stack} yet: after \`pulumi stack init ${stack}\` an update would start ${what}.`;
+  const what = plan === undefined ? "the resources of its program" : `a new cluster (${describePlan(plan)})`;
+  const reason = `Stack ${stack} does not exist in the Pulumi backend yet. After \`pulumi stack init ${stack}\`, an update would create ${what}.`;
   return minimalPreview(stack, { verdict: "unknown", reason, basis: "files" });
 }
 
@@ -114,7 +114,7 @@ export async function detectDrift(
   };
   const [lock] = findLocks(backend, project, stack);
   if (lock !== undefined) return result("unseen", lock);
-  if (elsewhere) return result("unseen", "Its nodes run on another machine than this one.");
+  if (elsewhere) return result("unseen", "The nodes run on a different host.");
   const run = await previewStack(pulumi, stack, { look: true, refresh: true });
   if (!run.complete || ranWithoutKubernetes(run)) return result("unseen", explainFailure(run, stack).reason);
   const differences = findDifferences(run.events, stack, await findApplied(pulumi, stack, git));
@@ -136,13 +136,13 @@ export function describeDeleted(stack: string, path: string, project: string, ba
   return {
     ...minimalPreview(stack, {
       verdict: "unknown",
-      reason: `${file} is gone: the stack is no longer managed, and runs on.`,
+      reason: `${file} was deleted. The stack keeps running, but is no longer managed.`,
       basis: "files",
     }),
     warnings: [
-      `Take it down before you merge: \`pulumi destroy --stack ${stack}\`. ` +
-        `Or bring its file back: \`git checkout ${base.slice(0, 12)} -- ${shellQuote(file)}\`. ` +
-        `Under another name it is another stack: \`pulumi stack rename --stack ${stack} NAME\`.`,
+      `Before you merge, either destroy the stack (\`pulumi destroy --stack ${stack}\`) ` +
+        `or restore its file (\`git checkout ${base.slice(0, 12)} -- ${shellQuote(file)}\`). ` +
+        `If you renamed the file, rename the stack too: \`pulumi stack rename --stack ${stack} NAME\`.`,
     ],
   };
 }

@@ -16,15 +16,15 @@ export type Verdict = (typeof verdicts)[number];
 
 /** Verdicts as they appear in the headline. */
 export const verdictTitles: Readonly<Record<Verdict, string>> = {
-  failed: "the preview failed",
-  refused: "pulumi up will refuse it",
-  unknown: "not known",
+  failed: "preview failed",
+  refused: "pulumi up will reject this change",
+  unknown: "impact unknown",
   "deletes-data": "deletes data",
   "interrupts-writes": "interrupts writes",
-  "restarts-nodes": "restarts nodes",
-  "rolls-nodes": "rolls nodes",
-  hot: "hot",
-  nothing: "nothing changes",
+  "restarts-nodes": "disruptive restart",
+  "rolls-nodes": "rolling restart",
+  hot: "no restart",
+  nothing: "no changes",
 };
 
 /** The source of a verdict: probed nodes, the recorded state only, or the stack files only. */

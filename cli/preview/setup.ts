@@ -13,7 +13,7 @@ import type { StackPreview } from "./report.ts";
 export function openProject(directory: string): Project {
   const project = findProject(directory);
   if (project !== undefined) return project;
-  throw new Error(`there is no Pulumi project here: no Pulumi.yaml in ${directory}, nor above it`);
+  throw new Error(`no Pulumi project found: there is no Pulumi.yaml in ${directory} or its parent directories`);
 }
 
 /** Identifies a preview by the project, its directory in the repository, and the given stacks and key. */
@@ -54,7 +54,7 @@ export async function selectStacks({ stack, since, ignore }: Selection, project:
   const all = readStackFiles(stack ?? listStacks(project.directory), project.directory);
   const base = since === undefined ? "" : await git.commit(since);
   if (base === "" && since !== undefined) {
-    throw new Error(`--since ${since}: git knows no such commit (in CI: fetch the whole history)`);
+    throw new Error(`--since ${since}: commit not found (in CI, fetch the full history)`);
   }
   const changed = base === "" ? [] : await git.changedSince(base);
   const { inputs, program, ...byFiles } = findAffectedStacks(

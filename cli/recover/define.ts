@@ -18,7 +18,7 @@ export function addRecoverCommand(program: Command, surroundings: CliContext): v
     )
     .addHelpText(
       "after",
-      "\nExit codes: 0 the cluster is healthy (stop: it is stopped), 1 it is not or the action was refused, 2 bad command line.\n" +
+      "\nExit codes: 0 the cluster is healthy (stop: it is stopped), 1 it is not or the action was rejected, 2 usage error.\n" +
         "exec exits with the code of its command.\n",
     );
 
@@ -28,7 +28,7 @@ export function addRecoverCommand(program: Command, surroundings: CliContext): v
       .description(description)
       .requiredOption("--stack <stack>", "the Pulumi stack")
       .option("--cluster <name>", "the cluster, if the stack has several")
-      .option("--timeout <duration>", "the limit for each wait", duration, "5m");
+      .option("--timeout <duration>", "the timeout for each wait", duration, "5m");
     addColourOption(command);
     return command;
   };
@@ -43,7 +43,7 @@ export function addRecoverCommand(program: Command, surroundings: CliContext): v
 
   addProcedure("quorum", "Recover from a permanently lost quorum: rebuild the cluster from one surviving member.")
     .option("--member <id>", "the member whose data to keep (default: the one with the newest data)")
-    .option("--force", "continue although a majority of the members still has its data", false)
+    .option("--force", "continue even if a majority of the members still has its data", false)
     .action(({ member, force, ...options }: RecoverOptions & { member?: string; force: boolean }) =>
       run({ name: "quorum", member, force }, options),
     );

@@ -69,7 +69,7 @@ export async function kubernetesPlatform(cluster: KubernetesCluster, options: Wa
     const reason =
       (await readLatestWarning(api, namespace, { kind: "Pod", name }, signal)) ?? seen?.status.phase ?? "deleted";
     throw new Error(
-      `the one-off pod for ${member} did not start (${reason}). If the volume is permanently lost, delete the claim ` +
+      `the one-off pod for ${member} did not start (${reason}). If the volume is permanently lost, delete the PVC ` +
         `data-${member} and the pod ${member}, then run this command again.`,
     );
   };

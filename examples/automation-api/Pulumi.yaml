@@ -1,4 +1,4 @@
 name: automation-api
-description: A cluster for the time of one program
+description: A temporary node, managed through the Automation API
 main: main.ts
 runtime: nodejs

@@ -1,5 +1,5 @@
 name: single-node
-description: A coordinator on this machine
+description: One Coordinator node on this host
 runtime:
   name: nodejs
   options:

@@ -183,7 +183,7 @@ function mergeConfigFiles(
     const title = describeObject(object);
     const values = readConfigText(getKeyContent(object, key) ?? "");
     if (values === undefined) {
-      const message = `${title}, ${key} is no map in YAML, and no node starts with it; write options as KEY: VALUE`;
+      const message = `${title}, ${key} is not a YAML map, so a node cannot start with it; write options as KEY: VALUE`;
       bad.set(`${object.resource.urn} ${key}`, { urn: object.resource.urn, message });
       return undefined;
     }

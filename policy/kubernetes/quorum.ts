@@ -17,8 +17,7 @@ import {
 
 const disruptionBudget: Policy = {
   name: "disruption-budget-keeps-the-quorum",
-  description:
-    "A PodDisruptionBudget lets no more members go at once than the quorum can spare: a majority has to stay.",
+  description: "A PodDisruptionBudget must keep a majority of the members available.",
   severity: "error",
   all: (resources) => {
     const objects = listKubernetesObjects(resources);
@@ -45,9 +44,9 @@ function checkDisruptionBudgets(
       (containsUnknown(at(manifest, "spec", "selector")) ||
         matchesSelector(mapAt(manifest, "spec", "selector"), labels)),
   );
-  const fix = `minAvailable: ${quorum}, which is the quorum of ${members}`;
+  const fix = `minAvailable: ${quorum} (the quorum of ${members} members)`;
   if (budgets.length === 0) {
-    const message = `no PodDisruptionBudget selects the pods of ${describeObject(set)}: a drained machine could take the quorum along; add one with ${fix}`;
+    const message = `no PodDisruptionBudget selects the pods of ${describeObject(set)}, so draining a Kubernetes node could break the quorum; add one with ${fix}`;
     return [{ urn: set.resource.urn, message }];
   }
   return budgets
@@ -57,7 +56,7 @@ function checkDisruptionBudgets(
     )
     .map((budget) => ({
       urn: budget.resource.urn,
-      message: `${describeObject(budget)} lets ${members - countMinAvailable(mapAt(budget.manifest, "spec"), members)} of ${members} members go at once; set ${fix}`,
+      message: `${describeObject(budget)} allows ${members - countMinAvailable(mapAt(budget.manifest, "spec"), members)} of ${members} members to be evicted at once; set ${fix}`,
     }));
 }
 
@@ -79,13 +78,13 @@ function resolvePodCount(value: unknown, members: number): number {
 const rollingUpdate: Policy = {
   name: "members-roll-one-at-a-time",
   description:
-    "Members are a StatefulSet that is updated one pod at a time, by RollingUpdate or by KubernetesCluster, and never by a second pod beside the first: two processes on one volume, or a lost quorum, lose data.",
+    "Members must run in a StatefulSet that is updated one pod at a time, by RollingUpdate or by KubernetesCluster. A new pod must never run next to the old one: two processes on one volume, or a lost quorum, can lose data.",
   severity: "error",
   each: (resource) => {
     const object = toKubernetesObject(resource);
     if (object === undefined) return [];
     if (object.kind === "Deployment" && isMemberSet({ ...object, kind: "StatefulSet" })) {
-      const message = `${describeObject(object)} runs members: a Deployment starts the new pod beside the old one; make it a StatefulSet`;
+      const message = `${describeObject(object)} runs members, but a Deployment starts the new pod before it stops the old one; use a StatefulSet`;
       return [{ urn: resource.urn, message }];
     }
     if (!isMemberSet(object)) return [];
@@ -96,11 +95,11 @@ const rollingUpdate: Policy = {
     const managed = type === "OnDelete" && (rollout === managedRollout.value || rollout === unknownValue);
     const findings: Finding[] = [];
     if (type !== "RollingUpdate" && type !== unknownValue && !managed) {
-      const message = `spec.updateStrategy.type of ${describeObject(object)} is ${show(type)}: no controller would update its pods; set RollingUpdate`;
+      const message = `spec.updateStrategy.type of ${describeObject(object)} is ${show(type)}, so no controller would update its pods; set RollingUpdate`;
       findings.push({ urn: resource.urn, message });
     }
     if (unavailable !== 1 && unavailable !== unknownValue) {
-      const message = `spec.updateStrategy.rollingUpdate.maxUnavailable of ${describeObject(object)} is ${show(unavailable)}: several members would be away at once; set 1, or leave it out`;
+      const message = `spec.updateStrategy.rollingUpdate.maxUnavailable of ${describeObject(object)} is ${show(unavailable)}, so several members would be down at once; set it to 1 or omit it`;
       findings.push({ urn: resource.urn, message });
     }
     return findings;
@@ -112,14 +111,14 @@ const disposableClustersOption = "clusters_that_may_lose_their_data";
 const retainedVolumes: Policy = {
   name: "members-keep-their-volumes",
   description:
-    "Members write to volumes of their own, which are deleted neither with the StatefulSet nor when it gets smaller. A cluster whose spec says keep_data: false has to be named in this policy's options.",
+    "Each member must have its own PVC, which is retained when the StatefulSet is deleted or scaled down. A cluster with keep_data: false must be listed in this policy's configuration.",
   severity: "error",
   options: {
     [disposableClustersOption]: {
       type: "array",
       items: { type: "string" },
       default: [],
-      description: "Names of clusters whose data may go with them.",
+      description: "Names of the clusters whose data may be deleted with them.",
     },
   },
   each: (resource, options) => {
@@ -139,16 +138,16 @@ function checkVolumes(set: KubernetesObject, options: PolicyOptions): Finding[] 
   const messages = [
     ...(retention["whenDeleted"] === "Delete" && !isDisposable
       ? [
-          `${field}.whenDeleted ${suffix}: its data would go with it; set Retain (target.kubernetes.keep_data: true), or name ${cluster} in ${disposableClustersOption} of this policy`,
+          `${field}.whenDeleted ${suffix}, so its data would be deleted with it; set Retain (target.kubernetes.keep_data: true), or list ${cluster} in this policy's ${disposableClustersOption}`,
         ]
       : []),
     ...(retention["whenScaled"] === "Delete"
-      ? [`${field}.whenScaled ${suffix}: a member that left couldn't say that it was removed; set Retain`]
+      ? [`${field}.whenScaled ${suffix}, so a removed member would lose the record of its removal; set Retain`]
       : []),
     ...(claims === unknownValue || (Array.isArray(claims) && claims.length > 0) || hasClaim(set)
       ? []
       : [
-          `${describeObject(set)} has no volumeClaimTemplates: its members' data would be lost with their pods; add one for the data directory`,
+          `${describeObject(set)} has no volumeClaimTemplates, so its members would lose their data with their pods; add one for the data directory`,
         ]),
   ];
   return messages.map((message) => ({ urn: resource.urn, message }));

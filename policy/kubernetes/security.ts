@@ -31,7 +31,7 @@ const allowedVolumeTypes = [
 export const restrictedPods: Policy = {
   name: "pods-are-restricted",
   description:
-    "Every pod of a cluster meets restricted pod security and has a read-only root: no root, no privileges, no capabilities, nothing of the machine.",
+    "Every pod of a cluster must meet the restricted Pod Security Standard and have a read-only root filesystem: no root user, privileges, capabilities or host access.",
   severity: "error",
   each: (resource) => {
     const object = toKubernetesObject(resource);
@@ -52,13 +52,13 @@ function checkPod(template: Values): string[] {
     isMap(volume)
       ? Object.keys(volume)
           .filter((key) => key !== "name" && !allowedVolumeTypes.includes(key) && volume[key] !== null)
-          .map((key) => `volume ${String(volume["name"])} is a ${key}; use one of ${allowedVolumeTypes.join(", ")}`)
+          .map((key) => `volume ${String(volume["name"])} has type ${key}; use one of ${allowedVolumeTypes.join(", ")}`)
       : [],
   );
   const containers = ["initContainers", "containers", "ephemeralContainers"].flatMap((list) =>
     listAt(pod, list).flatMap((container) => checkContainer(container, security)),
   );
-  return [...shared.map((name) => `spec.${name} is true; leave it out`), ...volumes, ...containers];
+  return [...shared.map((name) => `spec.${name} is true; remove it`), ...volumes, ...containers];
 }
 
 function checkContainer(container: unknown, pod: unknown): string[] {
@@ -75,32 +75,32 @@ function checkContainer(container: unknown, pod: unknown): string[] {
   const checks: [boolean, string][] = [
     [
       equalsOrUnknown(getEffective("runAsNonRoot"), true),
-      "securityContext.runAsNonRoot isn't true; set it on the pod or the container",
+      "securityContext.runAsNonRoot is not true; set it to true on the pod or the container",
     ],
-    [getEffective("runAsUser") !== 0, "securityContext.runAsUser is 0; name an account that isn't root"],
+    [getEffective("runAsUser") !== 0, "securityContext.runAsUser is 0; use a non-root UID"],
     [
       equalsOrUnknown(at(containerSecurity, "allowPrivilegeEscalation"), false),
-      "securityContext.allowPrivilegeEscalation isn't false; set it",
+      "securityContext.allowPrivilegeEscalation is not false; set it to false",
     ],
-    [at(containerSecurity, "privileged") !== true, "securityContext.privileged is true; leave it out"],
+    [at(containerSecurity, "privileged") !== true, "securityContext.privileged is true; remove it"],
     [
       equalsOrUnknown(at(containerSecurity, "readOnlyRootFilesystem"), true),
-      "securityContext.readOnlyRootFilesystem isn't true; set it, and mount an emptyDir where it writes",
+      "securityContext.readOnlyRootFilesystem is not true; set it to true, and mount an emptyDir for each writable path",
     ],
     [
       dropped.includes("ALL") ||
         dropped.includes(unknownValue) ||
         at(containerSecurity, "capabilities", "drop") === unknownValue,
-      "securityContext.capabilities.drop hasn't ALL; add it",
+      "securityContext.capabilities.drop does not include ALL; add it",
     ],
-    [added.length === 0, `securityContext.capabilities.add has ${added.join(", ")}; leave it out`],
+    [added.length === 0, `securityContext.capabilities.add includes ${added.join(", ")}; remove it`],
     [
       seccomp === "RuntimeDefault" || seccomp === "Localhost" || seccomp === unknownValue,
       "securityContext.seccompProfile.type is neither RuntimeDefault nor Localhost; set RuntimeDefault",
     ],
     [
       [undefined, "Default"].includes(stringAt(containerSecurity, "procMount")),
-      "securityContext.procMount isn't Default; leave it out",
+      "securityContext.procMount is not Default; remove it",
     ],
     [!hostPorts, "a port has a hostPort; use a Service"],
   ];
@@ -118,7 +118,8 @@ const minSecretLength = 8;
 
 export const noSecretsInConfigMaps: Policy = {
   name: "no-secrets-in-config-maps",
-  description: "No ConfigMap of a cluster has a secret option, a private key, or what a Secret of the stack has.",
+  description:
+    "A cluster's ConfigMaps must not contain a secret option, a private key, or a value from one of the stack's Secrets.",
   severity: "error",
   each: (resource) => {
     const object = toKubernetesObject(resource);
@@ -137,7 +138,7 @@ export const noSecretsInConfigMaps: Policy = {
           .filter(({ value }) => text.includes(value))
           .map(({ secret, key: from }) => ({
             urn: object.resource.urn,
-            message: `${describeObject(object)}, ${key} has the content of ${describeObject(secret)}, ${from}; take it out and mount the Secret`,
+            message: `${describeObject(object)}, ${key} contains the value of ${describeObject(secret)}, ${from}; remove it and mount the Secret`,
           })),
       ),
     );
@@ -152,16 +153,19 @@ function isKitConfigMap(object: KubernetesObject): boolean {
 function findExposedSecrets(object: KubernetesObject, key: string): Finding[] {
   const text = getKeyContent(object, key) ?? "";
   const location = `${describeObject(object)}, ${key}`;
-  const fix = "put it into a Secret that the pod mounts";
+  const fix = "move it to a Secret that the pod mounts";
   const { urn } = object.resource;
   const values = readConfigFile(key, text);
   return [
     ...(/-----BEGIN [A-Z ]*PRIVATE KEY-----/.test(text)
-      ? [{ urn, message: `${location} has a private key; ${fix}` }]
+      ? [{ urn, message: `${location} contains a private key; ${fix}` }]
       : []),
     ...secretPaths
       .filter((path) => collectValuesAt(values, path).length > 0)
-      .map((path) => ({ urn, message: `${location} has ${path.map(snakeCase).join(".")}, which is secret; ${fix}` })),
+      .map((path) => ({
+        urn,
+        message: `${location} contains the secret option ${path.map(snakeCase).join(".")}; ${fix}`,
+      })),
   ];
 }
 
@@ -192,7 +196,7 @@ function listSecretValues(secret: KubernetesObject): { key: string; value: strin
 export const deniedByDefault: Policy = {
   name: "network-denied-by-default",
   description:
-    "Where a cluster has network policies, one denies every pod of it all traffic in both directions that no other allows.",
+    "If a cluster has network policies, one of them must deny all ingress and egress for all of its pods by default.",
   severity: "error",
   all: (resources) => {
     const objects = listKubernetesObjects(resources).filter(isKitObject);
@@ -204,7 +208,7 @@ export const deniedByDefault: Policy = {
       .filter((object) => !policies.some((policy) => isDefaultDenyFor(policy, object)))
       .map((object) => ({
         urn: object.resource.urn,
-        message: `no NetworkPolicy of ${getClusterName(object) ?? "the cluster"} denies the pods of ${describeObject(object)} what isn't allowed; add one that selects them, with policyTypes Ingress and Egress and no rules`,
+        message: `no default-deny NetworkPolicy of ${getClusterName(object) ?? "the cluster"} selects the pods of ${describeObject(object)}; add one that selects them, with policyTypes Ingress and Egress and no rules`,
       }));
   },
 };

@@ -26,7 +26,8 @@ export function createRulePolicies(): Policy[] {
   return [
     {
       name: fieldPolicyName,
-      description: "Every option of a node config is known, has its type and is in its range (the schema).",
+      description:
+        "Every option in a node config must exist in the schema, have the right type and be within its range.",
       severity: "error",
       each: (resource) => checkResource(resource, isFieldError),
       all: (resources) => [...findKubernetesConfigs(resources).bad, ...checkKubernetesConfigs(resources, isFieldError)],

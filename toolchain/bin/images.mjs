@@ -7,14 +7,14 @@ import { ensurePackages } from "./packages.mjs";
 import { Problem } from "../installer/problem.mjs";
 import { runInForeground } from "../installer/process.mjs";
 
-const help = `npm run images [-- options]: builds the container images of this project by docker, with etcd of the
-toolchain inside, and writes what they are made of to dist/*.cdx.json (CycloneDX).
+const help = `npm run images [-- options]: builds this project's container images with Docker, including the toolchain's
+etcd, and writes their SBOMs to dist/*.cdx.json (CycloneDX).
 
-  --target NAME  builds one of them: node or load-balancer
-  --no-cache     builds every step again; without it unchanged steps are taken over
-  --help         print this
+  --target NAME  build only this image: node or load-balancer
+  --no-cache     do not use the Docker build cache
+  --help         print this help
 
-BASE and SNAPSHOT of node-runtime/Dockerfile pin what Debian has; SOURCE_DATE_EPOCH sets the time of files.`;
+BASE and SNAPSHOT in node-runtime/Dockerfile pin the Debian packages. SOURCE_DATE_EPOCH sets the file timestamps.`;
 
 const targets = ["node", "load-balancer"];
 
@@ -22,7 +22,7 @@ const options = /** @type {const} */ ({ target: { type: "string" }, "no-cache": 
 
 await runCommand({ name: "npm run images", help, options }, async ({ target, "no-cache": fresh }) => {
   if (target !== undefined && !targets.includes(target)) {
-    throw new Problem("Reading the options of npm run images", `--target: there is no image ${target}`, [
+    throw new Problem("Parsing the options of npm run images", `--target: unknown image ${target}`, [
       `choose from: ${targets.join(", ")}`,
     ]);
   }

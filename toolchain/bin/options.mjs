@@ -24,17 +24,17 @@ export function runCommand(command, work) {
 
 /** @param {Command} command @returns {{ values: Values, positionals: string[] }} */
 function readOptions({ name, options, positionals: allowPositionals = false }) {
-  const step = `Reading the options of ${name}`;
+  const step = `Parsing the options of ${name}`;
   /** @type {{ values: Values, positionals: string[] }} */
   let parsed;
   try {
     parsed = parseArgs({ options: { help: { type: "boolean" }, ...options }, allowPositionals });
   } catch (error) {
-    throw new Problem(step, /** @type {Error} */ (error).message, [`see the options: ${name} -- --help`]);
+    throw new Problem(step, /** @type {Error} */ (error).message, [`list the options: ${name} -- --help`]);
   }
   const { stack } = parsed.values;
   if (stack !== undefined && !/^\w[\w.-]*(\/\w[\w.-]*){0,2}$/.test(stack)) {
-    throw new Problem(step, `"${stack}" can't be the name of a stack`, ["use letters, digits, '-', '_' and '.'"]);
+    throw new Problem(step, `"${stack}" is not a valid stack name`, ["use letters, digits, '-', '_' and '.'"]);
   }
   return parsed;
 }

@@ -32,10 +32,10 @@ export async function ensurePackages() {
   });
   if (result.code !== 0) {
     progress.clear();
-    const reason = result.stderr.trim().split("\n").slice(-12).join("\n") || `npm ci ended with ${result.code}`;
+    const reason = result.stderr.trim().split("\n").slice(-12).join("\n") || `npm ci exited with code ${result.code}`;
     throw new Problem("Installing the npm packages (npm ci)", reason, [
-      "if the registry could not be reached: check the network and `npm config get registry`, then run this again",
-      "if npm isn't installed: install it with Node.js, https://nodejs.org",
+      "if the registry was unreachable: check the network and `npm config get registry`, then run this again",
+      "if npm is not installed: install it with Node.js, https://nodejs.org",
     ]);
   }
   writeFileSync(hashFile, `${lockHash()}\n`);

@@ -5,14 +5,14 @@ import { ensurePackages } from "./packages.mjs";
 import { checkStackFile } from "../installer/project.mjs";
 import { startStack } from "../installer/stack.mjs";
 
-const help = `npm start [-- options]: installs what is missing, then runs \`pulumi up\` for one stack.
+const help = `npm start [-- options]: installs missing tools, then runs \`pulumi up\` for one stack.
 
-  --stack NAME   the stack to bring up, stacks/Pulumi.NAME.yaml (default: dev)
-  --json         print the stack's outputs as JSON on stdout, and everything else on stderr
+  --stack NAME   the stack to deploy, stacks/Pulumi.NAME.yaml (default: dev)
+  --json         print the stack outputs as JSON on stdout, and everything else on stderr
   --yes          do not ask before the update deletes data, or resources that quorumkit does not own
-  --help         print this
+  --help         print this help
 
-Run it again at any time: it changes only what differs, and starts a node that has died. Stop: npm run stop`;
+Safe to run again: it applies only the differences and restarts any node that has died. To stop: npm run stop`;
 
 const options = /** @type {const} */ ({
   stack: { type: "string", default: "dev" },

@@ -6,12 +6,12 @@ import { stopStack } from "../installer/stack.mjs";
 
 const help = `npm run stop [-- options]: runs \`pulumi destroy\` for one stack.
 
-The data of its nodes is kept unless the stack was deployed with keep_data: false. Before it deletes data, or resources
-that quorumkit does not own, it lists them and asks. Without a terminal it lists them and proceeds.
+Node data is kept unless the stack was deployed with keep_data: false. Before it deletes data, or resources that quorumkit
+does not own, the command lists them and asks for confirmation. Without a terminal, it lists them and proceeds.
 
-  --stack NAME   the stack to take down (default: dev)
-  --yes          do not ask
-  --help         print this`;
+  --stack NAME   the stack to destroy (default: dev)
+  --yes          do not ask for confirmation
+  --help         print this help`;
 
 const options = /** @type {const} */ ({
   stack: { type: "string", default: "dev" },

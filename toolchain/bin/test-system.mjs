@@ -11,14 +11,14 @@ import { startProgress } from "../installer/terminal.mjs";
 import { listParts, findPart, findAffectedParts } from "../testing/parts.mjs";
 import { printTotals, runPhase } from "../testing/run-phase.mjs";
 
-const help = `npm run test:system [-- PART…|FILE…]: runs the long tests, on real engines: all parts one after the other,
-those named, or single files. A part installs or builds only the tools that it needs, and prints its time and its notes.
+const help = `npm run test:system [-- PART…|FILE…]: runs the system tests against real engines: all parts in sequence, the
+named parts, or single files. Each part installs or builds only the tools that it needs, and prints its duration and notes.
 
-  --changed   run the parts for what differs from the main branch, committed or not
-  --list      print the parts
-  --help      print this
+  --changed   run the parts affected by changes since the main branch, committed or not
+  --list      list the parts
+  --help      print this help
 
-TEST_SEED repeats the choices of a run; it prints its seed. With CI=true a skipped test counts as failed.`;
+Each run prints its random seed; set TEST_SEED to reproduce it. With CI=true, a skipped test counts as a failure.`;
 
 /** @typedef {import("../testing/run-phase.mjs").Phase} Phase */
 
@@ -26,7 +26,7 @@ TEST_SEED repeats the choices of a run; it prints its seed. With CI=true a skipp
 async function git(...args) {
   const result = await capture("git", args, { cwd: root });
   if (result.code === 0) return result.stdout.split("\n").filter(Boolean);
-  throw new Problem("Looking for what has changed", result.stderr.trim(), ["name the parts instead"]);
+  throw new Problem("Detecting changed files", result.stderr.trim(), ["name the parts instead"]);
 }
 
 /** Lists the files changed since the merge base with main. On main itself, it compares with origin/main. */
@@ -47,7 +47,7 @@ function selectParts(parts, names) {
   const files = names.filter((name) => existsSync(name) && name.endsWith(".ts"));
   const unknown = names.filter((name) => !files.includes(name) && !parts.some((part) => part.name === name));
   if (unknown.length > 0) {
-    throw new Problem("Choosing the parts", `there is no part or test file ${unknown.join(", ")}`, [
+    throw new Problem("Selecting the parts", `unknown part or test file: ${unknown.join(", ")}`, [
       `choose from: ${parts.map(({ name }) => name).join(", ")}`,
     ]);
   }
@@ -68,7 +68,7 @@ await runCommand({ name: "npm run test:system", help, options, positionals: true
   }
   const named = [...requested, ...(values.changed ? findAffectedParts(await listChangedFiles()) : [])];
   const parts = named.length > 0 || values.changed ? selectParts(all, named) : all;
-  if (parts.length === 0) console.log("no part is for what has changed");
+  if (parts.length === 0) console.log("no part is affected by the changes");
   await ensurePackages();
   const env = { TEST_SEED: process.env.TEST_SEED ?? String(randomInt(2 ** 31)) };
   console.log(`TEST_SEED=${env.TEST_SEED}`);

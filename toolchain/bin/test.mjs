@@ -9,13 +9,13 @@ import { printTotals, runPhase } from "../testing/run-phase.mjs";
 import { runWithRetry } from "../testing/run-phase.mjs";
 import { listSteps } from "../testing/parts.mjs";
 
-const help = `npm test [-- STEP…]: installs what is missing, then checks types, format, lint and unused code (knip), runs the unit
-tests, and founds a cluster by a real \`pulumi up\` (smoke). Name steps to run only those.
+const help = `npm test [-- STEP…]: installs missing tools, checks types, formatting, lint and unused code (knip), runs the unit
+tests, and bootstraps a cluster with a real \`pulumi up\` (smoke). Name steps to run only those.
 
-  --help   print this
+  --help   print this help
 
-With CI=true a skipped test counts as failed.
-The long tests, on real engines: npm run test:system -- --help`;
+With CI=true, a skipped test counts as a failure.
+For the system tests, which use real engines: npm run test:system -- --help`;
 
 /** @typedef {import("../testing/run-phase.mjs").Phase} Phase @typedef {import("../testing/run-phase.mjs").Outcome} Outcome */
 
@@ -27,9 +27,9 @@ await runCommand({ name: "npm test", help, positionals: true }, async (_values, 
   const names = [...beside.flat(), smoke].map(({ name }) => name);
   const unknown = requested.filter((name) => !names.includes(name));
   if (unknown.length > 0) {
-    throw new Problem("Choosing the steps", `there is no step ${unknown.join(", ")}`, [
+    throw new Problem("Selecting the steps", `unknown step: ${unknown.join(", ")}`, [
       `choose from: ${names.join(", ")}`,
-      "the long tests are parts of: npm run test:system",
+      "for the system tests, use: npm run test:system",
     ]);
   }
   const isRequested = (/** @type {Phase} */ { name }) => requested.length === 0 || requested.includes(name);

@@ -65,9 +65,9 @@ export async function hasImage(name: string, host?: string): Promise<boolean | u
 
 export async function inspectImage(name: string, host?: string): Promise<BuiltImage> {
   const { code, stdout, stderr } = await docker(["image", "inspect", name], host);
-  if (code !== 0) throw new Problem(`Looking at ${name}`, stderr.trim(), ["build it: npx quorumkit images"]);
+  if (code !== 0) throw new Problem(`Inspecting ${name}`, stderr.trim(), ["build it: npx quorumkit images"]);
   const [image] = JSON.parse(stdout) as { Id: string; Size: number; RootFS: { Layers: string[] } }[];
-  if (image === undefined) throw new Error(`docker knows ${name}, but says nothing of it`);
+  if (image === undefined) throw new Error(`docker returned no details for ${name}`);
   return { name, id: image.Id, size: image.Size, layers: image.RootFS.Layers };
 }
 
@@ -85,17 +85,17 @@ export async function checkDockerEngine(host?: string): Promise<void> {
   const { code, stderr } = await docker(["version", "--format", "{{.Server.Version}}"], host);
   if (code === 0) return;
   const missing = code === 127;
-  throw new Problem(step, missing ? "there is no docker command on the PATH" : stderr.trim(), [
+  throw new Problem(step, missing ? "the docker command is not on PATH" : stderr.trim(), [
     missing
       ? "install Docker: https://docs.docker.com/engine/install, or apt-get install docker.io"
       : "start Docker: systemctl start docker, or Docker Desktop",
-    "if the engine is elsewhere: name it in DOCKER_HOST, or choose it by docker context use",
+    "if Docker runs on a different host: set DOCKER_HOST, or select it with docker context use",
   ]);
 }
 
 async function dockerOrThrow(args: readonly string[], host?: string): Promise<{ stdout: string }> {
   const { code, stdout, stderr } = await docker(args, host);
-  if (code !== 0) throw new Error(`docker ${args.join(" ")} ended with ${code}: ${stderr.trim()}`);
+  if (code !== 0) throw new Error(`docker ${args.join(" ")} exited with code ${code}: ${stderr.trim()}`);
   return { stdout };
 }
 
@@ -135,14 +135,14 @@ function toBuildProblem(name: string, output: string): Error {
   const reason = lines.slice(-12).join("\n");
   if (/pull access denied|registry-1\.docker\.io|failed to resolve source metadata|manifest unknown/.test(output)) {
     return new Problem(`Building ${name}`, reason, [
-      "if the registry can't be reached: bring its base debian:bookworm-slim to the engine, by docker load",
-      "check the network and the proxy of the engine, then run this again",
+      "if the registry is unreachable: import the base image debian:bookworm-slim with docker load",
+      "check the Docker daemon's network and proxy settings, then run this again",
     ]);
   }
   return new Problem(`Building ${name}`, reason, [
     ...(/deb\.debian\.org|snapshot\.debian\.org/.test(output)
-      ? ["nginx comes from Debian's archive: check that containers reach it, then run this again"]
+      ? ["nginx is installed from the Debian archive: check that containers can reach it, then run this again"]
       : []),
-    "run this again with --no-cache, if an earlier step is out of date",
+    "if a cached step is out of date: run this again with --no-cache",
   ]);
 }

@@ -37,17 +37,19 @@ export interface ImageParts {
 const packagedPartsDirectory = join(toolchainDirectory, "image");
 
 const etcdPrograms = {
-  etcd: "keeps the data of a cluster and agrees on it",
-  etcdctl: "asks and changes an etcd that runs",
-  etcdutl: "works on the data of an etcd that doesn't run",
+  etcd: "the replicated key-value store of a cluster",
+  etcdctl: "the command-line client for etcd",
+  etcdutl: "the offline administration tool for etcd data",
 } as const;
 
 /** Creates the build context in a folder, which is emptied first. */
 export async function createBuildContext(folder: string, parts: string = packagedPartsDirectory): Promise<void> {
   if (process.platform !== "linux") {
-    throw new Problem("Making the images", `their programs are those of this machine, which is ${process.platform}`, [
-      "build them on Linux, or in a container or virtual machine with it",
-    ]);
+    throw new Problem(
+      "Building the images",
+      `the images use this host's binaries, so they cannot be built on ${process.platform}`,
+      ["build them on Linux, or in a Linux container or virtual machine"],
+    );
   }
   rmSync(folder, { recursive: true, force: true });
   mkdirSync(join(folder, "bin"), { recursive: true });
@@ -91,9 +93,9 @@ async function findEtcdPrograms(): Promise<{ name: string; file: string; version
   return Object.entries(etcdPrograms).map(([name, description]) => {
     const file = join(dirname(etcd), name);
     if (existsSync(file)) return { name, file, version, description };
-    throw new Problem("Making the images", `there is no ${name} beside ${etcd}`, [
-      "put it there: https://github.com/etcd-io/etcd/releases has the three programs together",
-      "unset QUORUMKIT_ETCD: etcd is then looked for, downloaded or built, with its tools",
+    throw new Problem("Building the images", `${name} is not in the same directory as ${etcd}`, [
+      "add it: the archives at https://github.com/etcd-io/etcd/releases contain all three binaries",
+      "unset QUORUMKIT_ETCD, so that etcd and its tools are located, downloaded or built automatically",
     ]);
   });
 }

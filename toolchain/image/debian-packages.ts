@@ -21,7 +21,7 @@ export function parsePackages(text: string): DebianPackage[] {
       const field = (name: string) => new RegExp(`^${name}: (.*)$`, "m").exec(stanza)?.[1]?.trim();
       const [name, version, architecture] = [field("Package"), field("Version"), field("Architecture")];
       if (name === undefined || version === undefined || architecture === undefined) {
-        throw new Error(`a package of the database has no name, version or architecture:\n${stanza}`);
+        throw new Error(`a package in the dpkg database has no name, version or architecture:\n${stanza}`);
       }
       // For example `glibc`, or `util-linux (2.38.1-5)` if the versions differ.
       const source = /^(\S+)(?: \((.+)\))?$/.exec(field("Source") ?? name);

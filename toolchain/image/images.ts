@@ -24,7 +24,7 @@ export async function buildImages({ targets = imageTargets, host, fresh = false,
   const folder = output ?? mkdtempSync(join(tmpdir(), "quorumkit-images-"));
   try {
     const context = join(folder, "image");
-    await withProgress("getting ready what the images are made of", () => createBuildContext(context));
+    await withProgress("preparing the build context", () => createBuildContext(context));
     const summaries: string[] = [];
     for (const target of targets) {
       const image: BuiltImage = await withProgress(`building ${imageNames()[target]}`, (onProgress) =>

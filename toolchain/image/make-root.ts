@@ -112,7 +112,7 @@ class RootFileSystem {
     if (!isElf(path)) return;
     for (const library of listSharedLibraries(path)) {
       const owner = this.#database.findOwner(library) ?? this.#database.findOwner(realpathSync(library));
-      if (owner === undefined) throw new Error(`${path} needs ${library}, which no package has`);
+      if (owner === undefined) throw new Error(`${path} needs ${library}, which no package provides`);
       this.addPackage(owner);
     }
   }
@@ -140,7 +140,7 @@ function listSharedLibraries(path: string): string[] {
     return [];
   }
   const missing = /^\s*(\S+) => not found/m.exec(text)?.[1];
-  if (missing !== undefined) throw new Error(`${path} needs ${missing}, which isn't there`);
+  if (missing !== undefined) throw new Error(`${path} needs ${missing}, which is missing`);
   return [...text.matchAll(/(\/\S+) \(0x/g)].map(([, library = ""]) => library);
 }
 
@@ -151,7 +151,7 @@ const { values } = parseArgs({
     program: { type: "string", multiple: true, default: [] },
   },
 });
-if (values.into === undefined) throw new Error("--into says where to");
+if (values.into === undefined) throw new Error("--into is required");
 const root = new RootFileSystem(values.into, readDatabase());
 for (const name of values.package) root.addPackage(name);
 for (const path of values.program) root.addProgram(path);

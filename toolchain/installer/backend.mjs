@@ -20,7 +20,7 @@ export function getConfiguredBackend(env = process.env) {
   try {
     if (existsSync(file)) ({ current } = JSON.parse(readFileSync(file, "utf8")));
   } catch {
-    throw new Problem("Reading Pulumi's login", `${file} isn't valid JSON`, ["log in again: pulumi login --local"]);
+    throw new Problem("Reading the Pulumi login", `${file} is not valid JSON`, ["log in again: pulumi login --local"]);
   }
   return current || (env.PULUMI_ACCESS_TOKEN ? pulumiCloudUrl : undefined);
 }
@@ -75,7 +75,7 @@ export async function prepareBackend(cli, log, env = process.env) {
       ]);
     }
     log(
-      `logged in to a local Pulumi backend: the state is in ${join(userInfo().homedir, ".pulumi")} (choose another: pulumi login <url>)`,
+      `logged in to a local Pulumi backend: the state is in ${join(userInfo().homedir, ".pulumi")} (to change it: pulumi login <url>)`,
     );
     backend = "file://~";
   }
@@ -83,6 +83,6 @@ export async function prepareBackend(cli, log, env = process.env) {
     return {};
   const file = passphraseFile(env);
   if (ensurePassphrase(file))
-    log(`made a passphrase for the secrets of your stacks: ${file} (keep it: the state can't be read without it)`);
+    log(`generated a passphrase for your stacks' secrets: ${file} (back it up: the state cannot be read without it)`);
   return { PULUMI_CONFIG_PASSPHRASE_FILE: file };
 }

@@ -49,12 +49,12 @@ export async function ensureDebianPackages(packages) {
   const step = `Installing ${missing.join(", ")}`;
   const command = `apt-get update && apt-get install --no-install-recommends ${missing.join(" ")}`;
   if ((await capture("apt-get", ["--version"])).code !== 0) {
-    throw new Problem(step, "this isn't a Debian system, so they can't be installed from here", [
-      `install what these Debian packages hold: ${missing.join(", ")}`,
+    throw new Problem(step, "this is not a Debian system, so the packages cannot be installed automatically", [
+      `install the equivalents of these Debian packages: ${missing.join(", ")}`,
     ]);
   }
   if (process.getuid?.() !== 0)
-    throw new Problem(step, "only root may install packages", [`run: sudo sh -c '${command}'`]);
+    throw new Problem(step, "installing packages requires root", [`run: sudo sh -c '${command}'`]);
   const progress = startProgress(`installing ${missing.join(", ")} (apt-get)`);
   try {
     await install(missing);

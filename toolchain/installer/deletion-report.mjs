@@ -12,7 +12,7 @@ import { style } from "./terminal.mjs";
  * @param {readonly import("./deletion.mjs").StateResource[]} resources @returns {string} empty if there is nothing to say
  */
 export function describeStop(resources, exists = existsSync) {
-  if (resources.some(({ protect }) => protect)) return "refused while resources are protected";
+  if (resources.some(({ protect }) => protect)) return "blocked while resources are protected";
   const impact = assessDeletion(resources, exists);
   const { deleted, kept, unmanaged } = impact;
   if (deleted.length > 0) return `DELETES the data in ${abbreviate(deleted.map(({ location }) => location))}`;
@@ -60,7 +60,7 @@ export function describeImpact({ deleted, kept, foreign, unknown, unmanaged }, s
   return [
     ...section(`This data ${stage === "planned" ? "will be" : "was"} deleted permanently:`, locations),
     ...section(`These resources do not belong to quorumkit and ${are} deleted, with any data in them:`, foreign),
-    ...section("The outcome of these is not known:", unknown),
+    ...section("The outcome for these resources is unknown:", unknown),
     ...section(`These ${are} only removed from the state (retainOnDelete), and keep running unmanaged:`, unmanaged),
     ...section(isCertain ? "Not deleted:" : "Not deleted, unless it depends on one of the above:", kept),
   ];

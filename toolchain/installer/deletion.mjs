@@ -49,7 +49,9 @@ export function assessDeletion(resources, exists = existsSync) {
     unknown: [
       ...all
         .filter((data) => isMissing(data) && data.backups === undefined)
-        .map(({ location }) => `${location} is not on this host. If a different host has it, its node is not stopped.`),
+        .map(
+          ({ location }) => `${location} is not on this host. If it is on a different host, its node is not stopped.`,
+        ),
       ...removed.filter(isOwned).flatMap(describeUncertainty),
     ],
     unmanaged: retained.filter((each) => workloadTypes.test(each.type) || !isOwned(each)).map(describeResource),

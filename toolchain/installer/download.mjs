@@ -20,7 +20,7 @@ function describeFetchError(error) {
  */
 async function get(url, read) {
   const controller = new AbortController();
-  const onTimeout = () => controller.abort(new Error(`no answer for ${idleTimeoutMs / 1000} s`));
+  const onTimeout = () => controller.abort(new Error(`no response for ${idleTimeoutMs / 1000} s`));
   let timer = setTimeout(onTimeout, idleTimeoutMs);
   const resetTimeout = () => {
     clearTimeout(timer);
@@ -28,7 +28,7 @@ async function get(url, read) {
   };
   try {
     const response = await fetch(url, { signal: controller.signal });
-    if (!response.ok) throw new Error(`the server answered ${response.status} ${response.statusText}`);
+    if (!response.ok) throw new Error(`the server returned ${response.status} ${response.statusText}`);
     await read(response, resetTimeout);
   } catch (error) {
     const reason = describeFetchError(controller.signal.aborted ? controller.signal.reason : error);
@@ -62,12 +62,12 @@ export async function downloadRelease(release, folder, onProgress) {
     checksums = await response.text();
   });
   const expected = findChecksum(checksums, release.archive);
-  if (!expected) throw new Error(`${release.checksumsUrl}: it has no SHA-256 of ${release.archive}`);
+  if (!expected) throw new Error(`${release.checksumsUrl}: no SHA-256 checksum for ${release.archive}`);
 
   const file = join(folder, release.archive);
   const hash = createHash("sha256");
   await get(release.url, async (response, resetTimeout) => {
-    if (!response.body) throw new Error("the answer is empty");
+    if (!response.body) throw new Error("the response is empty");
     const total = Number(response.headers.get("content-length"));
     let received = 0;
     const meter = new Transform({
@@ -85,7 +85,7 @@ export async function downloadRelease(release, folder, onProgress) {
   const actual = hash.digest("hex");
   if (actual !== expected) {
     rmSync(file);
-    throw new Error(`${release.url}: its SHA-256 is ${actual}, but ${expected} is published for it`);
+    throw new Error(`${release.url}: its SHA-256 is ${actual}, but the published checksum is ${expected}`);
   }
   if (release.program) {
     chmodSync(file, 0o755);
@@ -105,7 +105,7 @@ async function unpack(file, folder) {
   const unpacked = join(folder, "unpacked");
   mkdirSync(unpacked);
   const result = await capture("tar", ["-xf", file, "-C", unpacked]);
-  if (result.code !== 0) throw new Error(`tar can't unpack ${file}: ${result.stderr.trim()}`);
+  if (result.code !== 0) throw new Error(`tar cannot unpack ${file}: ${result.stderr.trim()}`);
   const names = readdirSync(unpacked, { withFileTypes: true });
   const only = names.length === 1 && names[0]?.isDirectory() ? join(unpacked, names[0].name) : unpacked;
   const programs = existsSync(join(only, "bin")) ? join(only, "bin") : only;

@@ -41,7 +41,7 @@ export function buildFlags(build) {
  */
 export async function findGo(env = process.env) {
   const result = await capture("go", ["env", "GOVERSION"], { env: { ...env, GOTOOLCHAIN: "local" }, timeout: 20_000 });
-  if (result.code !== 0) return { missing: "Go isn't installed (no `go` on PATH)" };
+  if (result.code !== 0) return { missing: "Go is not installed (no `go` on PATH)" };
   const version = result.stdout.trim();
   if (!isAtLeast(version, minimumGoVersion)) return { missing: `Go is ${version}, older than ${minimumGoVersion}` };
   return { version };
@@ -108,5 +108,5 @@ export async function goBuild(build, folder, onProgress) {
       reportProgress();
     },
   });
-  if (result.code !== 0) throw new Error(`go build ended with ${result.code}: ${errorLines(result.stderr)}`);
+  if (result.code !== 0) throw new Error(`go build exited with code ${result.code}: ${errorLines(result.stderr)}`);
 }

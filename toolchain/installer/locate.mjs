@@ -59,7 +59,7 @@ export async function locatePulumi({ env = process.env, minimumVersion, onReject
   for (const home of new Set(installed)) {
     const path = join(home, "bin", executableName("pulumi"));
     if (isExecutable(path) && !candidates.some((candidate) => candidate.path === path)) {
-      candidates.push({ path, where: "in Pulumi's folder" });
+      candidates.push({ path, where: "in the Pulumi home directory" });
     }
   }
   for (const { path, where } of candidates) {
@@ -69,7 +69,7 @@ export async function locatePulumi({ env = process.env, minimumVersion, onReject
     });
     const version = result.stdout.trim();
     if (result.code === 0 && isAtLeast(version, minimumVersion)) return { path, version, where };
-    const reason = result.code === 0 ? `it is ${version}, older than ${minimumVersion}` : "it doesn't run";
+    const reason = result.code === 0 ? `it is ${version}, older than ${minimumVersion}` : "it fails to run";
     onRejected?.(`${path} is not used: ${reason}`);
   }
   return undefined;
@@ -123,7 +123,7 @@ export async function locateEtcd({
     if (!reason) return resolve(override);
     throw new Problem("Finding etcd", `QUORUMKIT_ETCD is ${override}, but ${reason}`, [
       `set it to the path of an etcd ${minorVersion}`,
-      "unset it: etcd is then looked for, downloaded or built",
+      "unset it, so that etcd is located, downloaded or built automatically",
     ]);
   }
   // A cached etcd needs no fallback: it is found again, or replaced by a newer one.
@@ -139,8 +139,8 @@ export async function locateEtcd({
 /** @param {string} path @param {string} minorVersion @param {NodeJS.ProcessEnv} env @returns {Promise<string | undefined>} */
 async function checkEtcdVersion(path, minorVersion, env) {
   const result = await capture(path, ["--version"], { env, timeout: 20_000 });
-  if (result.code !== 0) return `it doesn't run: ${result.stderr.trim().split("\n")[0]}`;
-  const version = parseVersion(result.stdout)?.join(".") ?? "of no version";
+  if (result.code !== 0) return `it fails to run: ${result.stderr.trim().split("\n")[0]}`;
+  const version = parseVersion(result.stdout)?.join(".") ?? "an unknown version";
   return version.startsWith(`${minorVersion}.`) ? undefined : `it is ${version}, not ${minorVersion}`;
 }
 
@@ -165,17 +165,17 @@ export function locateEngine({ name, variable, minimumVersion, versionCommand },
 export async function locateByVersion({ variable, candidates, args, env, minimumVersion, onRejected }) {
   const checkVersion = async (/** @type {string} */ path) => {
     const result = await capture(path, args, { env, timeout: 20_000 });
-    if (result.code !== 0) return `it doesn't run: ${result.stderr.trim().split("\n")[0]}`;
+    if (result.code !== 0) return `it fails to run: ${result.stderr.trim().split("\n")[0]}`;
     if (isAtLeast(result.stdout, minimumVersion)) return undefined;
-    return `it is ${parseVersion(result.stdout)?.join(".") ?? "of no version"}, older than ${minimumVersion}`;
+    return `it is ${parseVersion(result.stdout)?.join(".") ?? "an unknown version"}, older than ${minimumVersion}`;
   };
   const override = env[variable];
   if (override) {
     const reason = await checkVersion(override);
     if (!reason) return resolve(override);
-    throw new Problem(`Finding the program of ${variable}`, `${variable} is ${override}, but ${reason}`, [
+    throw new Problem(`Finding the binary in ${variable}`, `${variable} is ${override}, but ${reason}`, [
       `set it to the path of version ${minimumVersion} or later`,
-      "unset it: the program is then looked for, or built",
+      "unset it, so that the binary is located or built automatically",
     ]);
   }
   for (const path of candidates) {
@@ -189,5 +189,5 @@ export async function locateByVersion({ variable, candidates, args, env, minimum
 /** @param {string} path @param {string[]} names @returns {string | undefined} */
 export function checkSiblings(path, names) {
   const missing = names.filter((name) => !isExecutable(join(dirname(realpathSync(path)), executableName(name))));
-  return missing.length > 0 ? `it has no ${missing.join(" and no ")} beside it` : undefined;
+  return missing.length > 0 ? `its directory has no ${missing.join(" and no ")}` : undefined;
 }

@@ -21,7 +21,7 @@ export class Problem extends Error {
     const indent = (/** @type {string} */ text) => text.trimEnd().split("\n").join("\n  ");
     const remedies = this.remedies.map((remedy) => `  - ${indent(remedy).replaceAll("\n", "\n  ")}`);
     const lines = [style("red", `${this.step} failed`), `  ${indent(this.reason)}`];
-    if (remedies.length > 0) lines.push(remedies.length > 1 ? "What to do, either of:" : "What to do:", ...remedies);
+    if (remedies.length > 0) lines.push(remedies.length > 1 ? "Do one of the following:" : "What to do:", ...remedies);
     return lines.join("\n");
   }
 }
@@ -35,8 +35,7 @@ export async function runMain(main) {
     process.exitCode = await main();
   } catch (error) {
     if (error instanceof Problem) console.error(`\n${error.describe()}`);
-    else
-      console.error(`\n${style("red", "this failed unexpectedly:")} ${error instanceof Error ? error.message : error}`);
+    else console.error(`\n${style("red", "unexpected error:")} ${error instanceof Error ? error.message : error}`);
     if (process.env.QUORUMKIT_DEBUG && error instanceof Error) console.error(error.stack);
     process.exitCode = 1;
   }

@@ -43,7 +43,7 @@ export function capture(command, args, options = {}) {
       child.stderr.destroy();
     });
     child.on("close", (code, signal) => {
-      if (signal) output.stderr += `${command} was ended by ${signal}\n`;
+      if (signal) output.stderr += `${command} was terminated by ${signal}\n`;
       resolve({ code: code ?? 1, ...output });
     });
   });

@@ -40,9 +40,9 @@ export function checkStackFile(stack, project) {
     : [];
   // A program that defines everything in code has no stack files.
   if (names.length === 0) return;
-  throw new Problem(`Choosing the stack "${stack}"`, `there is no file ${file}`, [
-    `choose one of these by --stack: ${names.join(", ")}`,
-    "write that file: the others in the same folder are examples",
+  throw new Problem(`Selecting stack "${stack}"`, `${file} does not exist`, [
+    `choose one of these with --stack: ${names.join(", ")}`,
+    "create that file, using the others in its directory as examples",
   ]);
 }
 

@@ -71,7 +71,7 @@ export async function ensureFromConda(tool, env = process.env) {
   if (!folder) return {};
   if (existsSync(folder)) return { folder };
   const [micromamba] = findOnPath("micromamba", env);
-  if (!micromamba) return { reason: "conda-forge: there is no micromamba on PATH" };
+  if (!micromamba) return { reason: "conda-forge: micromamba is not on PATH" };
   const label = `${tool.name} from conda-forge`;
   return tryInstall("conda-forge", `installing ${label}`, `installed ${label}`, folder, () =>
     publishDirectory(dirname(dirname(folder)), async (temporary) => {
@@ -112,9 +112,9 @@ export async function ensureBuilt(tool, failures) {
   if (built) return built;
   const go = await findGo();
   if (!go.version) {
-    throw new Problem(`Getting ${tool.name} ${tool.version}`, [...failures, `build: ${go.missing}`].join("\n"), [
+    throw new Problem(`Installing ${tool.name} ${tool.version}`, [...failures, `build: ${go.missing}`].join("\n"), [
       `install it yourself: ${tool.install}`,
-      `install Go ${minimumGoVersion} or later (https://go.dev/dl, or your package manager), then run this again: it will be built`,
+      `install Go ${minimumGoVersion} or later (https://go.dev/dl, or your package manager), then run this again to build it from source`,
     ]);
   }
   const directory = buildDirectory(tool, go.version);

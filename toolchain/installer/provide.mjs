@@ -106,7 +106,7 @@ export async function installPlugin(cli, name) {
     const file = join(folder, executableName(plugin.name));
     const { code, stderr } = await runPluginInstall(cli, [name, plugin.version, "--file", file]);
     if (code !== 0) {
-      throw new Problem(`Installing ${plugin.name}`, stderr.trim(), [`put the folder of ${file} on your PATH`]);
+      throw new Problem(`Installing ${plugin.name}`, stderr.trim(), [`add the directory of ${file} to your PATH`]);
     }
   }
   return locatePlugin(plugin.name, plugin.version) ?? join(pulumiHome(), "plugins");
@@ -174,9 +174,9 @@ export async function ensureNode(version) {
     await withProgress(`downloading Node.js ${version}`, install, `downloaded Node.js ${version}`);
     return program;
   } catch (error) {
-    throw new Problem(`Getting Node.js ${version}`, /** @type {Error} */ (error).message, [
+    throw new Problem(`Installing Node.js ${version}`, /** @type {Error} */ (error).message, [
       `install it in the project: npm install --save-dev node@${version}`,
-      "if the registry could not be reached: check the network and `npm config get registry`, then run this again",
+      "if the registry was unreachable: check the network and `npm config get registry`, then run this again",
     ]);
   }
 }

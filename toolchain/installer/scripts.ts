@@ -43,6 +43,6 @@ export function withRemedies(error: unknown): unknown {
 function findToolchain(from: string): string {
   const directory = join(from, "toolchain");
   if (existsSync(join(directory, "installer", "tools.mjs"))) return directory;
-  if (dirname(from) === from) throw new Error("the scripts of the toolchain are missing: install quorumkit again");
+  if (dirname(from) === from) throw new Error("the toolchain scripts are missing: reinstall quorumkit");
   return findToolchain(dirname(from));
 }

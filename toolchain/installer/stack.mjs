@@ -35,9 +35,14 @@ export async function startStack({ project, stack, stop, json = false, yes = fal
   checkStackFile(stack, project);
   const pulumi = await openStack(stack, project);
   const select = await selectStack(pulumi, stack, ["--create"]);
-  if (select.code !== 0) throw toStackProblem(`Creating the stack "${stack}"`, select.stderr);
+  if (select.code !== 0) throw toStackProblem(`Creating stack "${stack}"`, select.stderr);
   await confirmUpdate(pulumi, stack, await readState(pulumi, stack), yes);
-  await update(pulumi, stack, "put right what it names, then run this again: what is up already stays up", json);
+  await update(
+    pulumi,
+    stack,
+    "fix the error above, then run this again; resources that are already running stay up",
+    json,
+  );
   const outputs = await readOutputs(pulumi, stack);
   if (json) return JSON.stringify(outputs, null, 2);
   const { resources } = await readState(pulumi, stack);
@@ -53,9 +58,9 @@ export async function stopStack({ project, stack, start, yes = false }) {
   const pulumi = await openStack(stack, project);
   const select = await selectStack(pulumi, stack);
   if (select.code !== 0 && /no stack named/.test(select.stderr)) {
-    return `There is no stack ${stack}: nothing to stop.`;
+    return `Stack ${stack} does not exist: nothing to stop.`;
   }
-  if (select.code !== 0) throw new Problem(`Choosing the stack "${stack}"`, select.stderr.trim(), []);
+  if (select.code !== 0) throw new Problem(`Selecting stack "${stack}"`, select.stderr.trim(), []);
   const step = `Stopping stack "${stack}"`;
   const state = await readState(pulumi, stack);
   const { resources, pending } = state;
@@ -84,7 +89,7 @@ export async function stopStack({ project, stack, start, yes = false }) {
     `\`pulumi destroy\` exited with code ${code}. Data that was to be deleted may be gone already.`,
     ...section("These resources remain:", remaining.filter(isManaged).map(describeResource)),
   ];
-  throw new Problem(step, reason.join("\n"), ["fix the cause that Pulumi's output names, then run this again"]);
+  throw new Problem(step, reason.join("\n"), ["fix the error in Pulumi's output, then run this again"]);
 }
 
 /**
@@ -97,7 +102,7 @@ async function confirmUpdate(pulumi, stack, state, yes) {
   if (!isDestructive(assessDeletion(state.resources))) return;
   const deletions = await previewDeletions(pulumi, stack, state);
   if (deletions === undefined) {
-    const lines = [`\`pulumi preview --stack ${stack}\` fails, so it is not known whether this update deletes data.`];
+    const lines = [`\`pulumi preview --stack ${stack}\` failed, so it is unknown whether this update deletes data.`];
     return confirmOrAbort(pulumi, stack, state, lines, yes);
   }
   const impact = assessDeletion(deletions);
@@ -107,7 +112,7 @@ async function confirmUpdate(pulumi, stack, state, yes) {
 /** @param {PulumiContext} pulumi @param {string} stack @param {State} state @param {string[]} lines @param {boolean} yes */
 async function confirmOrAbort(pulumi, stack, state, lines, yes) {
   const step = `Changing stack "${stack}"`;
-  if (!(await confirm(lines, yes))) throw new Problem(step, "It was not confirmed. Nothing was changed.", []);
+  if (!(await confirm(lines, yes))) throw new Problem(step, "Not confirmed. Nothing was changed.", []);
   // The stack is not locked while the question is open.
   if (!isDeepStrictEqual(await readState(pulumi, stack), state)) {
     throw new Problem(step, "A different update has changed the stack since the list was printed.", ["run this again"]);
@@ -126,8 +131,8 @@ export async function replaceKeys({ project, stack, yes = false }) {
   const state = await readState(pulumi, stack);
   const urns = findCredentialUrns({ deployment: state });
   if (urns.length === 0) {
-    throw new Problem(`Replacing the keys of stack "${stack}"`, "it has no cluster of quorumkit", [
-      "name another one by --stack",
+    throw new Problem(`Rotating the keys of stack "${stack}"`, "the stack has no quorumkit cluster", [
+      "choose a different stack with --stack",
     ]);
   }
   // Such a resource has the same key after its replacement.
@@ -135,13 +140,13 @@ export async function replaceKeys({ project, stack, yes = false }) {
     ({ urn, inputs }) => urns.includes(urn) && (inputs?.given ?? inputs?.authorityKey),
   );
   if (derived.length > 0) {
-    const title = "Nothing was changed. These keys are not generated, so they would stay the same:";
+    const title = "Nothing was changed. quorumkit did not generate these keys, so it cannot rotate them:";
     throw new Problem(
-      `Replacing the keys of stack "${stack}"`,
+      `Rotating the keys of stack "${stack}"`,
       section(title, derived.map(describeResource)).join("\n"),
       [
-        "change their source: the override that sets them, or regions.secret (read docs/security.md first)",
-        "replace the other keys one by one: pulumi up --replace URN",
+        "change them at their source: the override that sets them, or regions.secret (read docs/key-rotation.md first)",
+        "rotate the other keys individually: pulumi up --replace URN",
       ],
     );
   }
@@ -150,14 +155,14 @@ export async function replaceKeys({ project, stack, yes = false }) {
   await update(
     pulumi,
     stack,
-    "put right what it names, then `pulumi up` goes on: the old keys are good until then",
+    "fix the error above, then run `pulumi up` to continue; the old keys remain valid until then",
     false,
     replaced,
   );
   const names = urns.map((urn) => parseUrn(urn).name).join(", ");
-  return `\n${style("green", "The old keys are refused from now on.", process.stdout)} Replaced: ${names}.
-The admin token of now: pulumi stack output adminToken --show-secrets --stack ${stack}
-What the stack file itself holds (API keys, passwords, keys of a bucket) is changed there.`;
+  return `\n${style("green", "The old keys are no longer accepted.", process.stdout)} Replaced: ${names}.
+Get the new admin token: pulumi stack output adminToken --show-secrets --stack ${stack}
+Secrets in the stack file (API keys, passwords, bucket credentials) were not rotated. Change them in that file.`;
 }
 
 /**
@@ -193,7 +198,9 @@ export async function installTools({ project, stack }) {
   ];
   return [
     ...lines.map(([name = "", location]) => `${name.padEnd(19)}${location}`),
-    ...(exports.length === 0 ? [] : ["", "For `pulumi` in your shell:", ...exports.map((text) => `  export ${text}`)]),
+    ...(exports.length === 0
+      ? []
+      : ["", "To run `pulumi` from your shell:", ...exports.map((text) => `  export ${text}`)]),
   ].join("\n");
 }
 
@@ -225,8 +232,8 @@ function selectStack({ cli, env, project }, stack, options = []) {
 async function update(pulumi, stack, remedy, json, extraArgs = []) {
   const code = await runPulumi(pulumi, "up", stack, json, extraArgs);
   if (code === 0) return;
-  const reason = `it ended with ${code}; its own output above says why`;
-  throw new Problem(`\`pulumi up\` of stack "${stack}"`, reason, [remedy]);
+  const reason = `Pulumi exited with code ${code}; see its output above`;
+  throw new Problem(`\`pulumi up\` for stack "${stack}"`, reason, [remedy]);
 }
 
 /**
@@ -279,10 +286,10 @@ async function readOutputs({ cli, env, project }, stack) {
 function toStackProblem(step, stderr) {
   const remedies = /incorrect passphrase/.test(stderr)
     ? [
-        "the stack file's `encryptionsalt` belongs to another passphrase: set PULUMI_CONFIG_PASSPHRASE(_FILE) to that one",
-        "or, if it has no secrets yet, delete its `encryptionsalt` line and run this again",
+        "the stack file's `encryptionsalt` belongs to a different passphrase: set PULUMI_CONFIG_PASSPHRASE(_FILE) to that one",
+        "if the stack file has no secrets yet: delete its `encryptionsalt` line and run this again",
       ]
-    : ["put right what it names, then run this again"];
+    : ["fix the error above, then run this again"];
   return new Problem(step, stderr.trim(), remedies);
 }
 

@@ -26,7 +26,7 @@ export function findDifferences(events: readonly EngineEvent[], stack: string, a
           ...identity,
           what: describeDifference(step, notes),
           right: "hand",
-          remedy: `\`pulumi up --refresh --stack ${stack}\` reverts it; to keep it, write it into the stack file.`,
+          remedy: `Run \`pulumi up --refresh --stack ${stack}\` to revert the change, or add it to the stack file to keep it.`,
         };
       }
       if (applied.before || step.changes.some(({ input }) => !input)) {
@@ -34,14 +34,14 @@ export function findDifferences(events: readonly EngineEvent[], stack: string, a
           ...identity,
           what: describeDifference(step, notes),
           right: "program",
-          remedy: `\`pulumi up --stack ${stack}\` brings it about.`,
+          remedy: `Run \`pulumi up --stack ${stack}\` to apply the program.`,
         };
       }
       return {
         ...identity,
         what: describeDifference(step, notes),
         right: "state",
-        remedy: `It was applied from commit ${applied.commit.slice(0, 10)}, which isn't in this branch: merge that.`,
+        remedy: `Merge commit ${applied.commit.slice(0, 10)}: the stack was deployed from it, but it is not in this branch.`,
       };
     });
 }
@@ -76,12 +76,12 @@ function sameInputs(before: unknown, after: unknown): boolean {
 
 /** Describes a step by option and property names, because values may be secret. */
 function describeDifference(step: Step, notes: readonly string[]): string {
-  if (step.becomes === "create") return "it isn't there";
-  if (step.becomes === "delete") return "the program has it no more";
+  if (step.becomes === "create") return "the resource is missing";
+  if (step.becomes === "delete") return "the program no longer declares the resource";
   const options = getChangedOptions(step).map(
-    ({ option, before, after }) => `${option} is ${before}, and should be ${after}`,
+    ({ option, before, after }) => `${option} is ${before}, expected ${after}`,
   );
   if (options.length > 0) return options.join("; ");
   if (notes.length > 0) return notes.join("; ");
-  return `${formatList([...new Set(step.changes.map(({ path }) => path))])} should be otherwise`;
+  return `unexpected value in ${formatList([...new Set(step.changes.map(({ path }) => path))])}`;
 }

@@ -38,7 +38,7 @@ function findDataLoss(changing: readonly Step[]): Finding[] {
   });
   const { deleted, unknown } = assessDeletion(removed, () => true);
   const locations = [...deleted.map(({ location }) => location), ...changing.filter(deletesClaims).map(describeClaims)];
-  const loss: Finding = { verdict: "deletes-data", reason: `This data is deleted: ${formatList(locations)}.` };
+  const loss: Finding = { verdict: "deletes-data", reason: `This data will be deleted: ${formatList(locations)}.` };
   return [...(locations.length > 0 ? [loss] : []), ...unknownFindings(unknown)];
 }
 
@@ -64,11 +64,11 @@ function hookEffect({ recorded }: Step): Effect | undefined {
   return hooks.length > 0 ? ["unknown", "These resources have hooks, which can run any code"] : undefined;
 }
 
-const unpredictable: Effect = ["unknown", "The effect of the change to these resources is not known"];
+const unpredictable: Effect = ["unknown", "The effect of the change to these resources is unknown"];
 
 function getEffect(step: Step): Effect | undefined {
   const { becomes, retained, recorded } = step;
-  if (becomes === "other") return ["unknown", "This release does not know the operation that Pulumi plans for"];
+  if (becomes === "other") return ["unknown", "This release does not recognize the operation that Pulumi plans for"];
   if (becomes === "import") return ["hot", "These resources are imported into the state"];
   const holdsData = recorded !== undefined && storedData(recorded)?.length !== 0;
   if (becomes === "delete" && retained) {
@@ -77,10 +77,10 @@ function getEffect(step: Step): Effect | undefined {
       : ["hot", "These resources are only removed from the state, and remain unmanaged"];
   }
   if (!isOwned(step))
-    return ["unknown", "These resources are not the kit's, so the effect of their change is not known"];
+    return ["unknown", "These resources are not managed by quorumkit, so the effect of changing them is unknown"];
   if (becomes === "create") return undefined;
   if (becomes === "replace" && retained && holdsData) {
-    return ["unknown", "These resources are replaced with empty ones, and their data stays behind"];
+    return ["unknown", "These resources are replaced with empty ones, and their data is left behind"];
   }
   const rule = rules.find(
     ({ kinds, names }) => kinds.includes(typeToKind(step.type)) && names?.test(step.name) !== false,

@@ -19,36 +19,37 @@ const startupErrors: readonly [RegExp, Verdict, (stack: string) => string][] = [
     /no stack named/,
     "unknown",
     (stack) =>
-      `Pulumi has no stack ${stack} yet, so nothing is known of it. Make it with \`pulumi stack init ${stack}\`.`,
+      `Stack ${stack} does not exist in the Pulumi backend yet. Create it with \`pulumi stack init ${stack}\`.`,
   ],
   [
     /incorrect passphrase|passphrase must be set/,
     "failed",
-    () => "The passphrase is missing or wrong: set PULUMI_CONFIG_PASSPHRASE to the one that the stack was made with.",
+    () =>
+      "The passphrase is missing or incorrect. Set PULUMI_CONFIG_PASSPHRASE to the one that the stack was created with.",
   ],
   [
     /validating stack config|message authentication failed|illegal base64/,
     "failed",
     (stack) =>
-      `A secret in the file of stack ${stack} can't be decrypted: it is damaged, or was encrypted for another stack. ` +
-      "Write it anew with `pulumi config set --secret`.",
+      `A secret in the stack file of ${stack} cannot be decrypted: it is corrupted, or was encrypted for a different stack. ` +
+      "Set it again with `pulumi config set --secret`.",
   ],
   [
     /PULUMI_ACCESS_TOKEN|not logged in|problem logging in|could not determine current .*user/i,
     "failed",
-    () => "Pulumi isn't logged in: set PULUMI_BACKEND_URL, and what that backend needs.",
+    () => "Pulumi is not logged in. Set PULUMI_BACKEND_URL and the credentials for that backend.",
   ],
   [
     /no Pulumi.* plugin|could not (?:find|load) plugin|failed to load language plugin/i,
     "failed",
-    () => "A plugin of Pulumi is missing: `pulumi preview` says which one.",
+    () => "A Pulumi plugin is missing. Run `pulumi preview` to see which one.",
   ],
 ];
 
-const noKubernetes = "The Kubernetes cluster can't be reached from here.";
+const noKubernetes = "The Kubernetes cluster is unreachable from this host.";
 
 const unreachable: readonly [RegExp, string][] = [
-  [/Error pinging Docker server|Cannot connect to the Docker daemon/, "Docker can't be reached from here."],
+  [/Error pinging Docker server|Cannot connect to the Docker daemon/, "Docker is unreachable from this host."],
   [/^target\.kubernetes\.\w+: .*Fix: |Kubernetes cluster is unreachable/s, noKubernetes],
 ];
 
@@ -66,7 +67,7 @@ export function explainFailure({ events, complaint, code }: EngineRun, stack: st
   const policies = events.flatMap(({ policyEvent }) =>
     policyEvent?.enforcementLevel === "mandatory"
       ? [
-          `${policyEvent.policyPackName} forbids it: ${policyEvent.policyName} of ${parseUrn(policyEvent.resourceUrn ?? "").name}`,
+          `Policy pack ${policyEvent.policyPackName}: ${parseUrn(policyEvent.resourceUrn ?? "").name} violates ${policyEvent.policyName}`,
         ]
       : [],
   );
@@ -81,7 +82,7 @@ export function explainFailure({ events, complaint, code }: EngineRun, stack: st
   const where = sources.length === 0 ? "Pulumi" : sources.join(", ");
   return {
     verdict: "failed",
-    reason: `${where} ended with an error (${code}): \`pulumi preview --stack ${stack}\` shows it.`,
+    reason: `${where} failed (exit code ${code}). Run \`pulumi preview --stack ${stack}\` to see the error.`,
   };
 }
 

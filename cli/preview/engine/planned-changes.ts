@@ -32,7 +32,7 @@ export function evaluateEvents(
   const findings: Finding[] = [
     ...notes.refusals.map((reason): Finding => ({
       verdict: "refused",
-      reason: `As it is now: ${reason.replace(/\.$/, "")}.`,
+      reason: `In the cluster's current state: ${reason.replace(/\.$/, "")}.`,
     })),
     ...unknownFindings(unknown.length === 0 ? [] : [describeUnknown(unknown)]),
     ...nodes.findings,
@@ -68,7 +68,7 @@ export function collectNotes(events: readonly EngineEvent[]) {
   return {
     infos,
     unchecked: infos.flatMap(({ text }) =>
-      text.endsWith(pullNoteSuffix) ? [`Whether there is such an image: ${text}`] : [],
+      text.endsWith(pullNoteSuffix) ? [`Whether the image exists: ${text}`] : [],
     ),
     refusals: infos.flatMap(({ text }) =>
       text.startsWith(rejectionNotePrefix) ? [text.slice(rejectionNotePrefix.length)] : [],
@@ -84,8 +84,8 @@ export function collectNotes(events: readonly EngineEvent[]) {
 
 function describeForeign(urn: string): string {
   if (urn === "" || parseUrn(urn).type === "pulumi:pulumi:Stack")
-    return "The program warns of something: `pulumi preview` shows it.";
-  return `${describeStep(parseUrn(urn))} warns of something: \`pulumi preview\` shows it.`;
+    return "The program logged a warning. Run `pulumi preview` to see it.";
+  return `${describeStep(parseUrn(urn))} logged a warning. Run \`pulumi preview\` to see it.`;
 }
 
 /** Returns the notes on resources that change only because they have drifted from the state. */
@@ -120,7 +120,7 @@ function findUnknownOptions(steps: readonly Step[]): OptionChange[] {
         option: wirePath(path),
         before: "(not compared)",
         after: "(known only during the update)",
-        effect: `${worst}, at worst`,
+        effect: `${worst} in the worst case`,
         nodes: [step.name],
       };
     }),
@@ -135,7 +135,7 @@ function unknownPaths(value: unknown, path: readonly string[] = []): string[][] 
 
 function describeUnknown(options: readonly OptionChange[]): string {
   const names = [...new Set(options.map(({ option }) => option))];
-  return `${formatList(names)} ${names.length === 1 ? "is" : "are"} known only during the update: look at the worst that can come of it.`;
+  return `${formatList(names)} ${names.length === 1 ? "is" : "are"} known only during the update. Review the worst-case effect.`;
 }
 
 function listUnchecked(steps: readonly Step[]): string[] {
@@ -145,7 +145,7 @@ function listUnchecked(steps: readonly Step[]): string[] {
       (type === containerType && ["create", "replace"].includes(becomes)),
   );
   return [
-    "Whether nodes run as recorded, and enough of them for a quorum",
-    ...(starts ? ["Whether ports, directories and images of what starts are free and there"] : []),
+    "Whether the nodes are running as recorded in the state, and have a quorum",
+    ...(starts ? ["Whether the ports, directories and images for new nodes and containers are available"] : []),
   ];
 }

@@ -57,7 +57,7 @@ function describePendingOperations(deployment: Readonly<Record<string, unknown>>
   const operations = Array.isArray(pending) ? pending.filter(isMap) : [];
   return operations.map(({ type, resource }) => {
     const { type: token, name } = parseUrn(isMap(resource) ? String(resource["urn"]) : "");
-    return `An update ended in the middle of ${String(type)} ${typeToKind(token)} ${name}: look at it, then run \`pulumi up\`.`;
+    return `An update was interrupted while ${String(type)} ${typeToKind(token)} ${name}. Check that resource, then run \`pulumi up\`.`;
   });
 }
 
@@ -117,11 +117,11 @@ function describeLock(file: string, stack: string): string {
   const lock = readLock(file);
   const holder =
     lock === undefined
-      ? "somebody"
+      ? "an unknown user"
       : `${lock.username}@${lock.hostname} (process ${lock.pid}), since ${new Date(lock.timestamp).toUTCString()}`;
   return (
-    `The stack is locked by ${holder}: it is being updated, or its update was killed. ` +
-    `Until that is over every update fails. If nobody is at it any more: \`pulumi cancel --stack ${stack}\`.`
+    `The stack is locked by ${holder}: an update is running or was killed. ` +
+    `Other updates fail until the lock is released. If no update is running, run \`pulumi cancel --stack ${stack}\`.`
   );
 }
 

@@ -48,7 +48,7 @@ export function connect(
   async function backOff(reason: string, milliseconds = 1000 * 2 ** failures++): Promise<void> {
     if (milliseconds > remainingWait) {
       throw new ForgeApiError(
-        `${reason}. It would take another ${Math.ceil(milliseconds / 1000)} s, which is too long to wait`,
+        `${reason}. Giving up, because the next retry would be in ${Math.ceil(milliseconds / 1000)} s`,
       );
     }
     remainingWait -= milliseconds;
@@ -76,15 +76,17 @@ export function connect(
       text = await response.text();
     } catch (error) {
       const { name: kind, cause } = error as Error;
-      await backOff(`${name} doesn't answer ${call}: ${(cause as NodeJS.ErrnoException | undefined)?.code ?? kind}`);
+      await backOff(
+        `${name} did not respond to ${call}: ${(cause as NodeJS.ErrnoException | undefined)?.code ?? kind}`,
+      );
       return undefined;
     }
     const parsed = parseJson(text);
     if (response.ok && (parsed !== undefined || text === "")) {
       return { body: parsed, more: /rel="?next/.test(response.headers.get("link") ?? "") };
     }
-    const detail = describeApiError(parsed, token) || response.statusText || "no reason";
-    const reason = `${name} answered ${response.status} to ${call}: ${detail}`;
+    const detail = describeApiError(parsed, token) || response.statusText || "no reason given";
+    const reason = `${name} returned ${response.status} for ${call}: ${detail}`;
     const retryDelay = getRetryDelay(response, detail, now());
     if (retryDelay !== undefined) await backOff(reason, retryDelay);
     else if (response.status >= 500 || (response.status === 404 && /^(?:PUT|PATCH)$/.test(method)))
@@ -109,7 +111,7 @@ export function connect(
       for (let page = 1; ; page++) {
         const rest = `${path.includes("?") ? "&" : "?"}per_page=100&page=${page}`;
         const { body, more } = await sendWithRetry("GET", `${path}${rest}`);
-        if (!Array.isArray(body)) throw new ForgeApiError(`${name} answered GET ${path} without a list`);
+        if (!Array.isArray(body)) throw new ForgeApiError(`${name} did not return a list for GET ${path}`);
         all.push(...(body as unknown[]));
         if (!more) return all;
       }

@@ -88,13 +88,13 @@ export function readVariable(env: NodeJS.ProcessEnv, name: string, hint: string)
 
 export function readNumber(env: NodeJS.ProcessEnv, name: string, hint: string): number {
   const value = readVariable(env, name, hint);
-  if (!/^\d{1,15}$/.test(value)) throw new Error(`${name} is no number: ${hint}`);
+  if (!/^\d{1,15}$/.test(value)) throw new Error(`${name} is not a number: ${hint}`);
   return Number(value);
 }
 
 export function readUrl(env: NodeJS.ProcessEnv, name: string, hint: string): string {
   const value = readVariable(env, name, hint);
-  if (!/^https?:/.test(value) || !URL.canParse(value)) throw new Error(`${name} is no address: ${hint}`);
+  if (!/^https?:/.test(value) || !URL.canParse(value)) throw new Error(`${name} is not a valid URL: ${hint}`);
   return value;
 }
 
@@ -102,6 +102,6 @@ export function readUrl(env: NodeJS.ProcessEnv, name: string, hint: string): str
 export function readToken(env: NodeJS.ProcessEnv, name: string, hint: string): string {
   const value = readVariable(env, name, hint);
   if (!/^[\x21-\x7e]+$/.test(value))
-    throw new Error(`${name} has spaces or other characters that no token has: ${hint}`);
+    throw new Error(`${name} contains spaces or other characters that are invalid in a token: ${hint}`);
   return value;
 }

@@ -39,9 +39,9 @@ interface StatusItem {
   target_url: string | null;
 }
 
-const ciHint = "GitHub sets it in each step of a workflow; elsewhere leave `--comment github` away";
+const ciHint = "GitHub Actions sets it in every workflow step; outside GitHub Actions, omit `--comment github`";
 const permissionsHint =
-  "The job needs `permissions` with `pull-requests: write` and `statuses: write`, for drift `issues: write`; forks and " +
+  "The job needs `permissions` with `pull-requests: write` and `statuses: write` (`issues: write` for drift); forks and " +
   "Dependabot never get them";
 
 export function openGithub(context: ForgeContext): Platform {
@@ -53,7 +53,7 @@ export function openGithub(context: ForgeContext): Platform {
   const trusted =
     event.sender?.login !== "dependabot[bot]" && (pull === undefined || pull.head.repo?.full_name === repository);
   const token = trusted
-    ? readToken(env, "GITHUB_TOKEN", "add `GITHUB_TOKEN: ${{ github.token }}` to `env` of the step")
+    ? readToken(env, "GITHUB_TOKEN", "add `GITHUB_TOKEN: ${{ github.token }}` to the step's `env`")
     : "none";
   const api = connect(
     {
@@ -84,7 +84,7 @@ export function openGithub(context: ForgeContext): Platform {
     job: getJobId(env),
     comments:
       pull === undefined
-        ? "this run is of no pull request: start the workflow by `on: pull_request`"
+        ? "this run does not belong to a pull request: trigger the workflow with `on: pull_request`"
         : openComments(api, repoPath, pull.number),
     issues: openIssues(api, repoPath),
     setStatus: async ({ name, state, description, url }) => {
@@ -117,7 +117,7 @@ function readEvent(path: string): Event {
   try {
     return JSON.parse(readFileSync(path, "utf8")) as Event;
   } catch {
-    throw new Error(`GITHUB_EVENT_PATH names no JSON file that can be read: ${ciHint}`);
+    throw new Error(`GITHUB_EVENT_PATH does not point to a readable JSON file: ${ciHint}`);
   }
 }
 
@@ -158,7 +158,7 @@ function authorFilter(api: Api): (path: string) => Promise<Item[]> {
 async function findLogin(api: Api): Promise<string> {
   const response = await api.request("POST", "../graphql", { query: "{ viewer { login } }" });
   const { data } = response as { data?: { viewer: { login: string } } | null };
-  if (!data) throw new ForgeApiError(`GitHub doesn't say whose token it is. ${permissionsHint}`);
+  if (!data) throw new ForgeApiError(`GitHub did not identify the token's owner. ${permissionsHint}`);
   return data.viewer.login;
 }
 

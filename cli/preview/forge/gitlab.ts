@@ -21,9 +21,9 @@ interface Item {
   author: { id: number };
 }
 
-const ciHint = "GitLab sets it in each job; elsewhere leave `--comment gitlab` away";
+const ciHint = "GitLab CI sets it in every job; outside GitLab CI, omit `--comment gitlab`";
 const permissionsHint =
-  "QUORUMKIT_GITLAB_TOKEN has to be a project access token with the scope `api` and the role Developer";
+  "QUORUMKIT_GITLAB_TOKEN must be a project access token with the `api` scope and the Developer role";
 
 export function openGitlab(context: ForgeContext): Platform {
   const { env } = context;
@@ -37,8 +37,8 @@ export function openGitlab(context: ForgeContext): Platform {
     ? readToken(
         env,
         "QUORUMKIT_GITLAB_TOKEN",
-        "make a project access token (scope `api`, role Developer), and add it to the CI/CD variables, masked and not " +
-          "protected, as branches of merge requests get no protected ones",
+        "create a project access token (scope `api`, role Developer) and add it as a CI/CD variable that is masked but not " +
+          "protected, because merge request pipelines do not receive protected variables",
       )
     : "none";
   const api = connect(

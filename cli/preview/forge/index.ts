@@ -29,7 +29,7 @@ export function openForge(name: keyof typeof platforms, scope: string, context: 
     begin: () => {
       const text =
         `**Previewing ${commits.head.slice(0, 12)}**\n\n` +
-        `The verdict comes here. If none does, [the run](${run.url}) has ended early, and nothing is known of this commit.`;
+        `This comment will be updated with the verdict. If it is not, [the run](${run.url}) ended early and this commit was not checked.`;
       return publish(platform, { key, text: withFooter(text), title: "previewing", state: "pending" }, now);
     },
     finish: ({ text, title, ok }) =>
@@ -48,7 +48,7 @@ async function publish(
   now: ForgeContext["now"],
 ): Promise<WriteResult> {
   const { comments, trusted, run } = platform;
-  if (!trusted) return { written: false, reason: "pull requests of forks and of Dependabot may not write here" };
+  if (!trusted) return { written: false, reason: "pull requests from forks and Dependabot have no write access" };
   const comment: WriteResult =
     typeof comments === "string"
       ? { written: false, reason: comments }
@@ -60,7 +60,7 @@ async function publish(
     return { written: true, url };
   });
   return comment.written && !status.written
-    ? { written: false, reason: `the comment is there, but not the commit status: ${status.reason}` }
+    ? { written: false, reason: `the comment was posted, but setting the commit status failed: ${status.reason}` }
     : comment;
 }
 

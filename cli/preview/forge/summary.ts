@@ -3,7 +3,7 @@ import { appendFile, stat } from "node:fs/promises";
 
 /** In bytes. GitHub drops a larger summary entirely, and the job still passes. */
 const limit = 1024 * 1024;
-const notice = "**This is not all of it: a summary has 1 MiB at most. The end is left out.**\n\n";
+const notice = "**This summary is truncated, because it exceeds the 1 MiB limit.**\n\n";
 
 /** Returns false if there is no step summary, for example outside GitHub Actions. */
 export async function writeSummary(text: string, env: NodeJS.ProcessEnv): Promise<boolean> {

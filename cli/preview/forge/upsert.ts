@@ -6,7 +6,7 @@ import { compareRuns, shortDigest, type Marker, type Purpose, parseMarker, forma
 const maxListAge = 5000;
 
 /** The result for a run that a newer run has superseded. */
-export const superseded: WriteResult = { written: false, reason: "a newer run has written there already" };
+export const superseded: WriteResult = { written: false, reason: "a newer run has already posted its result" };
 
 /** Creates or updates the entry. Removes it if `text` is undefined. */
 export async function upsertEntry(

@@ -49,7 +49,7 @@ export function previewMarkdown(preview: Preview, { limit }: { limit: number }):
 
 /** Returns the text for a failure of the command itself. The error may be untrusted, so only the log shows it. */
 export function abortedPreview(commits: Commits): { title: string; text: string } {
-  const why = "It ended before any stack had a verdict: the log of the job says why.";
+  const why = "The command exited before it reached a verdict for any stack. See the job log for the cause.";
   const text = ["**The preview failed**.", ...paragraph(why), ...paragraph(describeCommits(commits, formatName))].join(
     "",
   );
@@ -60,16 +60,16 @@ export function driftMarkdown(drift: Drift, { limit, at }: { limit: number; at: 
   const withStatus = (status: StackDrift["answer"]) => drift.stacks.filter((stack) => stack.answer === status);
   const unchecked = withStatus("unseen").map(({ stack, reason }) => `${codeName(stack)}: ${prose(reason)}`);
   const same = withStatus("same").map(({ stack }) => stack);
-  const top = `**${driftHeadline(drift, plainName)}**.\n\nLast look: ${at.toISOString().slice(0, 16).replace("T", " ")} UTC.`;
+  const top = `**${driftHeadline(drift, plainName)}**.\n\nLast checked: ${at.toISOString().slice(0, 16).replace("T", " ")} UTC.`;
   const sections = [
     ...withStatus("differs").map((stack) => ({
-      name: `differences of ${codeName(stack.stack)}`,
+      name: `drift of ${codeName(stack.stack)}`,
       pieces: renderDifferences(stack),
     })),
-    { name: "stacks that nobody could look at", pieces: list("Nobody could look at:", unchecked) },
+    { name: "unchecked stacks", pieces: list("Could not be checked:", unchecked) },
   ];
   const end = [
-    ...paragraph(same.length === 0 ? "" : `As recorded: ${listNames(same, maxNamesPerLine, codeName)}.`),
+    ...paragraph(same.length === 0 ? "" : `No drift: ${listNames(same, maxNamesPerLine, codeName)}.`),
     ...paragraph(describeCommits(drift.commits, formatName)),
   ].join("");
   return compose({ top, sections, end }, limit, (names) => describeOmitted(names, "--drift --stack NAME"));
@@ -89,15 +89,15 @@ function renderFooter({ stacks, untouched, skipped, commits }: Preview): string 
     return `${listNames(names, 10 * maxNamesPerLine, codeName)}: ${verdict}.`;
   });
   const others = listNames(untouched, maxMinorNames, codeName);
-  if (others !== "") parts.push(`${others}: not touched by the changed files.`);
+  if (others !== "") parts.push(`${others}: not affected by the changed files.`);
   if (skipped.length > 0)
-    parts.push(`${listNames(skipped, maxMinorNames, codeName)}: not in the backend, so not previewed.`);
+    parts.push(`${listNames(skipped, maxMinorNames, codeName)}: skipped, not found in the backend.`);
   return [...paragraph(parts.join(" ")), ...paragraph(describeCommits(commits, formatName))].join("");
 }
 
 function describeOmitted(names: readonly string[], options: string): string {
   const what = listNames(names, 3, (name) => name);
-  return `Left out from here on, for want of room: ${what}. It is all in the step summary of the job, and \`npx quorumkit preview ${options}\` prints it.`;
+  return `Truncated to fit the size limit. Omitted: ${what}. For the full report, see the job summary or run \`npx quorumkit preview ${options}\`.`;
 }
 
 function singleStackSection(stack: StackPreview): Section {
@@ -135,7 +135,7 @@ function multiStackSections(stacks: readonly StackPreview[], limit: number): Sec
   ];
 }
 
-/** Returns a formatter for `**prod: rolls nodes**.` */
+/** Returns a formatter for `**prod: rolling restart**.` */
 function verdictFormatter(stacks: readonly StackPreview[]): (stack: StackPreview) => string {
   const common = commonBasis(stacks);
   return (stack) => `**${plainName(stack.stack)}: ${verdictTitles[stack.verdict]}**${formatBasis(stack, common)}.`;
@@ -152,10 +152,10 @@ function renderDetails(stack: StackPreview): string[] {
   ].filter(([, text]) => text !== "");
   return [
     ...paragraph(rest.length === 0 ? "" : codeBlock(rest.join("\n"), maxLengths.block)),
-    ...table(["Option", "Before", "After", "What it does", "Nodes"], options.map(optionRow)),
-    ...list("What happens, one after the other:", order.map(prose), { numbered: true }),
+    ...table(["Option", "Before", "After", "Effect", "Nodes"], options.map(optionRow)),
+    ...list("Rollout order:", order.map(prose), { numbered: true }),
     ...changes.flatMap((change) => paragraph(`${change.join(": ")}.`)),
-    ...list("What could not be checked:", unchecked.map(prose)),
+    ...list("Not checked:", unchecked.map(prose)),
   ];
 }
 
@@ -183,6 +183,6 @@ function renderDifferences({ stack, reason, differences }: StackDrift): string[]
   ]);
   return [
     ...paragraph([`**${plainName(stack)}**`, ...(reason === "" ? [] : [prose(reason)])].join(": ")),
-    ...table(["Resource", "What differs", "Who is right", "What to do"], rows),
+    ...table(["Resource", "Difference", "Source of truth", "Fix"], rows),
   ];
 }

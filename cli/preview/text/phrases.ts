@@ -18,16 +18,16 @@ export type TextFormatter = (text: string) => string;
 const short: TextFormatter = (name) => sanitize(name, 40);
 
 const basisLabels: Readonly<Record<Basis, string>> = {
-  nodes: "nodes were looked at",
-  state: "by the state alone: nodes were not looked at",
-  files: "by the stack files alone: neither the state nor nodes were looked at",
+  nodes: "based on live node checks",
+  state: "based on the Pulumi state (nodes not checked)",
+  files: "based on the stack files only (state and nodes not checked)",
 };
 
 /** Labels for the side that is current in a drift. */
 export const sourceOfTruthLabels: Readonly<Record<Difference["right"], string>> = {
   program: "the program",
-  state: "the recorded state",
-  hand: "nobody: it was changed by hand",
+  state: "the Pulumi state",
+  hand: "none (changed manually)",
 };
 
 /** Formats the worst verdict: `prod: interrupts writes`. */
@@ -35,19 +35,19 @@ export function headline({ stacks }: { stacks: readonly StackPreview[] }, show: 
   const worst = worstVerdict(stacks);
   const names = stacks.filter(({ verdict }) => verdict === worst).map(({ stack }) => stack);
   if (stacks.length === 0) return "no stack was previewed";
-  if (worst === "nothing" && names.length !== 1) return "nothing changes";
+  if (worst === "nothing" && names.length !== 1) return "no changes";
   return `${listNames(names, 1, show)}: ${verdictTitles[worst]}`;
 }
 
-/** `prod differs from what is recorded`. */
+/** `prod has drifted`. */
 export function driftHeadline({ stacks }: Pick<Drift, "stacks">, show: TextFormatter = short): string {
   const [differing, unchecked] = (["differs", "unseen"] as const).map((status) =>
     stacks.filter((stack) => stack.answer === status).map(({ stack }) => stack),
   ) as [string[], string[]];
   if (differing.length > 0) {
-    return `${listNames(differing, 1, show)} ${differing.length === 1 ? "differs" : "differ"} from what is recorded`;
+    return `${listNames(differing, 1, show)} ${differing.length === 1 ? "has" : "have"} drifted`;
   }
-  return unchecked.length > 0 ? `nobody could look at ${listNames(unchecked, 1, show)}` : "all is as recorded";
+  return unchecked.length > 0 ? `${listNames(unchecked, 1, show)} could not be checked` : "no drift";
 }
 
 /** Returns the basis that all verdicts share. Undefined if they differ or there is none. */
@@ -61,7 +61,7 @@ export function formatVerdict(stack: StackPreview, common: string | undefined): 
   return `${verdictTitles[stack.verdict]}${formatBasis(stack, common)}`;
 }
 
-/** For example `, nodes were looked at`. Empty if all stacks share the basis. */
+/** For example `, based on live node checks`. Empty if all stacks share the basis. */
 export function formatBasis(stack: StackPreview, common: string | undefined): string {
   return common === undefined && isKnown(stack) ? `, ${basisLabels[stack.basis]}` : "";
 }

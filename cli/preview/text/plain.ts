@@ -36,12 +36,12 @@ const colours: Readonly<Record<Verdict, Colour>> = {
 };
 
 const statusLabels: Readonly<Record<StackDrift["answer"], [Colour, string]>> = {
-  differs: ["yellow", "differs from what is recorded"],
-  unseen: ["red", "nobody could look"],
-  same: ["green", "as recorded"],
+  differs: ["yellow", "drift detected"],
+  unseen: ["red", "could not be checked"],
+  same: ["green", "no drift"],
 };
 
-const noStack = "There is no stack: `pulumi stack init NAME` makes one.";
+const noStack = "No stacks found. Create one with `pulumi stack init NAME`.";
 
 const show: TextFormatter = (text) => sanitize(text);
 
@@ -54,10 +54,8 @@ export function previewText({ stacks, untouched, skipped }: Preview, style: Styl
     ...ordered.filter(isQuiet).map(title),
     ...(untouched.length === 0
       ? []
-      : [`Not touched by the changed files: ${listNames(untouched, maxMinorNames, show)}`]),
-    ...(skipped.length === 0
-      ? []
-      : [`Not in the backend, so not previewed: ${listNames(skipped, maxMinorNames, show)}`]),
+      : [`Not affected by the changed files: ${listNames(untouched, maxMinorNames, show)}`]),
+    ...(skipped.length === 0 ? [] : [`Skipped, not found in the backend: ${listNames(skipped, maxMinorNames, show)}`]),
   ];
   return join([
     ...ordered.filter((stack) => !isQuiet(stack)).map((stack) => [title(stack), ...renderDetails(stack, style)]),
@@ -74,7 +72,7 @@ export function driftText({ stacks }: Drift, style: Style): string {
       ...(answer === "same" ? [] : indent(getReasonLines({ reason }))),
       ...differences.flatMap(({ resource, kind, what, right, remedy }) =>
         block(`  ${show(resource)} (${show(kind)}): ${show(what)}`, [
-          `  who is right: ${sourceOfTruthLabels[right]}`,
+          `  source of truth: ${sourceOfTruthLabels[right]}`,
           `  ${style("cyan", show(remedy))}`,
         ]),
       ),
@@ -106,11 +104,11 @@ function renderDetails(stack: StackPreview, style: Style): string[] {
       ]),
     ),
     ...block(
-      "What happens, one after the other:",
+      "Rollout order:",
       order.map((step, index) => `${index + 1}. ${show(step)}`),
     ),
-    ...block("What changes in the stack:", changes),
-    ...block("What could not be checked:", unchecked.map(show)),
+    ...block("Resource changes:", changes),
+    ...block("Not checked:", unchecked.map(show)),
   ];
   return indent(lines);
 }

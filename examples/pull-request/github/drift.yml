@@ -1,4 +1,4 @@
-# .github/workflows/drift.yml: an issue says each night what isn't as it was declared, and is closed when all is.
+# .github/workflows/drift.yml: checks for drift every night, reports it in an issue, and closes the issue once it is fixed.
 name: Drift
 
 on:
@@ -28,7 +28,7 @@ jobs:
           pulumi-version: 3.259.0
       - run: npm ci
       - name: Look for drift
-        # 3 is drift, of which the issue tells. Whatever else isn't 0 fails the job: then nobody could look.
+        # Exit code 3 means drift, which the issue reports. Any other non-zero code means that the check failed.
         run: npx quorumkit preview --drift --comment github || test $? -eq 3
         env:
           GITHUB_TOKEN: ${{ github.token }}

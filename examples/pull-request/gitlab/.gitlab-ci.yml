@@ -1,4 +1,4 @@
-# A comment in each merge request says what it does to running clusters; each night an issue says what has drifted.
+# Comments on each merge request with its effect on running clusters, and reports drift in an issue every night.
 workflow:
   auto_cancel:
     on_new_commit: interruptible
@@ -11,16 +11,16 @@ workflow:
 
 preview:
   extends: .pulumi
-  # No `changes:`: the kit itself chooses the stacks from the changed files.
+  # Do not add `changes:`, because quorumkit selects the stacks from the changed files.
   rules:
     - if: $CI_PIPELINE_SOURCE == "merge_request_event"
-  # Previews change nothing, so one that is out of date may be cancelled. Never do that to `pulumi up`.
+  # Previews change nothing, so an outdated one is safe to cancel. Never cancel `pulumi up`.
   interruptible: true
   resource_group: preview-$CI_MERGE_REQUEST_IID
   variables:
     GIT_DEPTH: "0"
   script:
-    # GitLab checks out the branch alone; what will run is what it gives merged.
+    # GitLab checks out only the source branch. Merge it, to preview the code that will be deployed.
     - git fetch origin "$CI_MERGE_REQUEST_TARGET_BRANCH_NAME"
     - BASE=$(git rev-parse FETCH_HEAD)
     - git -c user.name=preview -c user.email=preview@localhost merge --no-edit "$BASE"
@@ -35,6 +35,6 @@ drift:
   script:
     - npm ci
     - npx quorumkit preview --drift --comment gitlab
-  # That is drift, of which the issue tells. With any other code nobody could look.
+  # Exit code 3 means drift, which the issue reports. Any other non-zero code means that the check failed.
   allow_failure:
     exit_codes: 3

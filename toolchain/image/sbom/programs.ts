@@ -48,7 +48,7 @@ function workspaceComponent(root: string, folder: string, type: "application" | 
 function npmComponent(lock: LockFile, folder: string): Component {
   const entry = lock.packages[folder];
   const name = entry?.name ?? folder.slice(folder.lastIndexOf("node_modules/") + "node_modules/".length);
-  if (entry?.version === undefined) throw new Error(`package-lock.json doesn't say the version of ${folder}`);
+  if (entry?.version === undefined) throw new Error(`package-lock.json has no version for ${folder}`);
   const { version, license, integrity } = entry;
   const purl = packageUrl("npm", name, version);
   const hash = /^sha512-(\S+)$/.exec(integrity ?? "")?.[1];

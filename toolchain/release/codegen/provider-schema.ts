@@ -87,7 +87,7 @@ class SchemaReader {
   }
 
   #object(node: ts.Node | undefined, name: string): ObjectSpec {
-    if (node === undefined) throw new Error(`${name}: its type is in none of the files that are read`);
+    if (node === undefined) throw new Error(`${name}: its type is not declared in any of the source files`);
     if (ts.isTypeReferenceNode(node)) return this.#object(this.#declarations.get(node.typeName.getText()), name);
     if (ts.isIntersectionTypeNode(node)) {
       const parts = node.types.map((part) => this.#object(part, name));
@@ -98,7 +98,7 @@ class SchemaReader {
       };
     }
     if (!ts.isInterfaceDeclaration(node) && !ts.isTypeLiteralNode(node)) {
-      throw new Error(`${name}: ${node.getText()} is no object`);
+      throw new Error(`${name}: ${node.getText()} is not an object`);
     }
     return { ...readDescription(node), ...this.#properties(node.members.filter(ts.isPropertySignature), name) };
   }
@@ -194,7 +194,7 @@ export function generateProviderSchema(): string {
   const schema = {
     name: "quorumkit",
     version,
-    description: "Clusters that must not lose data",
+    description: "Resources for deploying and operating quorumkit clusters",
     // The classes are exported at the top level, regardless of the module in their tokens.
     meta: { moduleFormat: "^()" },
     language: { nodejs: { packageName: "@quorumkit/components" } },

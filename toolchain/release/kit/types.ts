@@ -59,7 +59,7 @@ function listRelativeImports(file: string, text: string): string[] {
       (path) => /\.c?ts$/.test(path) && existsSync(path),
     );
     if (found === undefined)
-      throw new Error(`${relative(root, file).split(sep).join("/")}: there are no types of ${name}`);
+      throw new Error(`${relative(root, file).split(sep).join("/")}: no type declarations found for ${name}`);
     return found;
   });
 }
