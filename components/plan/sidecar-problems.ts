@@ -23,11 +23,11 @@ function placementProblems(spec: ClusterSpec, engine: Engine): Problem[] {
   const problems: Problem[] = [];
   if (runOn !== undefined && runOn !== "process" && findSidecar(spec) !== undefined) {
     const want = `external, with the ${title} in ${options.url}, or target.single_node.run_on: process`;
-    const reason = `${title} is not deployed if run_on is ${runOn}`;
+    const reason = `no ${title} is deployed if run_on is ${runOn}`;
     problems.push(engineProblem(engine, `${options.deployment}.placement`, "beside", want, reason));
   }
   if ((kind === "compose" || kind === "kubernetes" || runOn === "container") && engine.settings(spec).managed) {
-    const [want, reason] = ["false if nodes run in containers", `the node image does not include ${title}`];
+    const [want, reason] = ["false if nodes run in containers", `the node image does not include a ${title}`];
     problems.push(engineProblem(engine, `${options.settings}.managed`, true, want, reason));
   }
   return problems;

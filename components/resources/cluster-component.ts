@@ -11,13 +11,19 @@ import type { AccessOutputs } from "./access.ts";
 
 /** A cluster. Its outputs and its children's inputs are secret if they contain a fragment of such a secret. */
 export abstract class ClusterComponent extends pulumi.ComponentResource {
-  /** The generated admin token, if the spec sets none. Secret. */
+  /** The generated admin token. Secret. Undefined if the spec sets `security.adminToken` or `security.adminTokenFile`. */
   declare readonly adminToken: pulumi.Output<string | undefined>;
-  /** The kit's CA certificate in PEM format, for TLS clients. */
+  /**
+   * The certificate of the generated CA in PEM format, for TLS clients. Undefined if clients use no TLS or you provide the
+   * certificate.
+   */
   declare readonly caCertificate: pulumi.Output<string | undefined>;
-  /** The exposed ports, their required authentication, and how to get the admin token. */
+  /** One line for each exposed port with the authentication that it requires, and the command that prints the admin token. */
   declare readonly access: pulumi.Output<string[]>;
-  /** The generated password of encrypted backups. Secret. Keep a copy: backups cannot be restored without it. */
+  /**
+   * The generated password that encrypts backups. Secret. Keep a copy outside the Pulumi state: a restore requires it.
+   * Undefined if backups are disabled or unencrypted, or if `backup.storage.passwordFile` is set.
+   */
   declare readonly backupPassword: pulumi.Output<string | undefined>;
 
   protected constructor(

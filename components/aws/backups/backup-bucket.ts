@@ -37,11 +37,16 @@ const type = "quorumkit:aws:BackupBucket";
 export class BackupBucket extends pulumi.ComponentResource {
   static override readonly isInstance = createInstanceCheck<BackupBucket>(type);
 
-  /** For `backup.storage.bucket`. A cluster that uses it is created after the lock, replication and its permissions. */
+  /**
+   * The bucket name, for `backup.storage.bucket`. It resolves only after Object Lock, replication and permissions are set
+   * up.
+   */
   readonly bucket: pulumi.Output<string>;
+  /** The name of the replica bucket. Undefined if `copy` is not set. */
   readonly copyBucket: pulumi.Output<string | undefined>;
-  /** The nodes' role, which can write to the bucket and read both buckets. */
+  /** The ARN of the nodes' IAM role, which can write to the bucket and read both buckets. */
   readonly roleArn: pulumi.Output<string>;
+  /** The name of the nodes' IAM role. */
   readonly roleName: pulumi.Output<string>;
 
   readonly #parent: Parent<ChildName>;

@@ -30,7 +30,10 @@ export interface BackupBucketArgs {
   kmsKeyArn?: pulumi.Input<string>;
   /** A bucket in another region to which all writes are replicated. It needs a KMS key if the source has one. */
   copy?: { bucket: string; region: string; kmsKeyArn?: pulumi.Input<string> };
-  /** The nodes' pods. If `clusterName` names their EKS cluster (in the bucket's region), they are given the role. */
+  /**
+   * The namespace and ServiceAccount of the nodes' pods. If `clusterName` names their EKS cluster (in the bucket's region),
+   * a Pod Identity association gives them the IAM role.
+   */
   writer: { namespace: pulumi.Input<string>; serviceAccount: pulumi.Input<string>; clusterName?: pulumi.Input<string> };
   /** Overrides for the arguments of child resources. An override of a bucket setting also applies to the replica. */
   overrides?: Partial<Record<ChildName, Override>>;

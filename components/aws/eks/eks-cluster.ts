@@ -45,13 +45,18 @@ export class EksCluster extends pulumi.ComponentResource {
   static override readonly isInstance = createInstanceCheck<EksCluster>(type);
 
   /**
-   * Resolves once pods can run. Its consumers are created after access entries, node groups and add-ons, and deleted before
-   * them.
+   * The name of the EKS cluster. It resolves once pods can run, so resources that use it are created after the access
+   * entries, node groups and add-ons, and deleted before them.
    */
   readonly clusterName: pulumi.Output<string>;
-  /** For a Kubernetes provider; resolves at the same time. Contains no secret: the `aws` CLI fetches tokens. */
+  /**
+   * A kubeconfig for a Kubernetes provider. It resolves with `clusterName` and contains no secret: the `aws` CLI fetches
+   * tokens.
+   */
   readonly kubeconfig: pulumi.Output<string>;
+  /** The ID of the VPC. */
   readonly vpcId: pulumi.Output<string>;
+  /** The IDs of the private subnets, one in each zone. */
   readonly privateSubnetIds: pulumi.Output<string[]>;
 
   /** Throws a single `pulumi.InputPropertiesError` that lists every problem in the args. */

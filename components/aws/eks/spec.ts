@@ -29,7 +29,7 @@ export interface EksClusterArgs {
   publicAccessCidrs?: pulumi.Input<string>[];
   /** An x86 instance type. Changing it replaces the instances of each zone one at a time. Default: `m6i.large`. */
   machineType?: pulumi.Input<string>;
-  /** Default: 1. */
+  /** The number of Kubernetes nodes in each zone. Default: 1. */
   machinesPerZone?: number;
   /** Prevents Pulumi and AWS from deleting or replacing the cluster. Default: true. */
   deletionProtection?: boolean;

@@ -37,8 +37,9 @@ const type = "quorumkit:aws:RegionRecords";
 export class RegionRecords extends pulumi.ComponentResource {
   static override readonly isInstance = createInstanceCheck<RegionRecords>(type);
 
-  /** The cluster's client address. */
+  /** The URL that clients use for all regions. */
   readonly address: pulumi.Output<string>;
+  /** The ID of the hosted zone. */
   readonly zoneId: pulumi.Output<string>;
   /** The name servers to delegate the domain to if this component creates the zone; otherwise empty. */
   readonly nameServers: pulumi.Output<string[]>;

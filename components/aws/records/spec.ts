@@ -12,8 +12,9 @@ export type ChildName = (typeof childNames)[number];
 
 /** A region that clients can be routed to. */
 export interface RecordedRegion {
+  /** The region's name in `regions.list`. */
   name: string;
-  /** The region's load balancer, under its own public host name. */
+  /** The URL of the region's load balancer, with a public host name of its own. */
   endpoint: string;
   /** The AWS region that it is in or nearest to. */
   region: string;
@@ -21,18 +22,19 @@ export interface RecordedRegion {
 
 /** A single DNS name for all regions. Except for `mode` and `regions`, these are the options of `regions.dns`. */
 export interface RegionRecordsArgs {
-  /** The name that clients use. */
+  /** The host name that clients use. */
   host: string;
-  /** A public hosted zone. Default: a new one for the domain above `host`. */
+  /** The ID of a public hosted zone. Default: a new zone for the parent domain of `host`. */
   zoneId?: pulumi.Input<string> | undefined;
   /** Selects what the health checks test: that a region is the primary (standby) or can serve reads (stretched). */
   mode: NonNullable<ClusterSpec["regions"]["mode"]>;
+  /** The regions that clients can be routed to. */
   regions: RecordedRegion[];
-  /** 60s at most. Default: `30s`. */
+  /** The TTL of the records, at most `60s`. Default: `30s`. */
   ttl?: string;
-  /** Default: `10s`. */
+  /** The interval between health checks. Default: `10s`. */
   checkInterval?: "10s" | "30s";
-  /** Default: 3. */
+  /** The number of consecutive health checks that must fail or pass to change a region's status. Default: 3. */
   failureThreshold?: number;
   /** Overrides for the arguments of child resources. An override of `check` or `record` applies to every region. */
   overrides?: Partial<Record<ChildName, Override>>;

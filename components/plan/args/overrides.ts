@@ -6,12 +6,13 @@ import { reveal, stringifyRedacted } from "./secrets.ts";
 
 /** One operation of a JSON patch (RFC 6902). */
 export interface PatchOperation {
+  /** The operation. */
   op: "add" | "remove" | "replace" | "move" | "copy" | "test";
   /** JSON pointer, for example `/labels/0/value`. */
   path: string;
-  /** For `move` and `copy`. */
+  /** The JSON pointer of the source, for `move` and `copy`. */
   from?: string;
-  /** For `add`, `replace` and `test`. */
+  /** The value, for `add`, `replace` and `test`. */
   value?: unknown;
 }
 
@@ -19,6 +20,7 @@ export interface PatchOperation {
 export interface Override {
   /** Merged into the args. Maps are merged by key, other values are replaced, and null removes a key. */
   merge?: Record<string, unknown>;
+  /** JSON Patch operations, applied in order after `merge`. */
   patch?: PatchOperation[];
 }
 

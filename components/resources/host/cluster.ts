@@ -24,7 +24,7 @@ export class ClusterMembers extends KitResource {
   static readonly get: Get<ClusterMembers, ClusterMembersArgs> = createGetter(ClusterMembers);
   static override readonly isInstance = createInstanceCheck<ClusterMembers>(ClusterMembers.__pulumiType);
 
-  /** Id of the cluster. Empty for a single node. */
+  /** The cluster ID. Empty for a single node. */
   declare readonly clusterId: pulumi.Output<string>;
 
   constructor(name: string, args: ClusterMembersArgs, opts?: pulumi.CustomResourceOptions) {
@@ -53,8 +53,9 @@ export class ClusterPlace extends KitResource {
   static readonly get: Get<ClusterPlace, ClusterPlaceArgs> = createGetter(ClusterPlace);
   static override readonly isInstance = createInstanceCheck<ClusterPlace>(ClusterPlace.__pulumiType);
 
+  /** The name of the cluster. */
   declare readonly cluster: pulumi.Output<string>;
-  /** Absolute path on this host. */
+  /** The absolute path of the cluster's directory on this host. */
   declare readonly directory: pulumi.Output<string>;
   /** `<project>/<stack>` at creation, with a numeric suffix if another cluster still uses those names. */
   declare readonly origin: pulumi.Output<string>;

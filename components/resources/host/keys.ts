@@ -21,12 +21,15 @@ export interface ClusterCertificatesArgs {
 
 /** A certificate with its private key, both in PEM. */
 export interface NodeCertificate {
+  /** The certificate. */
   certificate: string;
+  /** The private key. */
   key: string;
 }
 
 /** The non-secret details of a certificate. */
 export interface IssuedCertificate {
+  /** The host names and IP addresses that the certificate is valid for. */
   hosts: string[];
   /** Expiry time in ISO 8601. */
   ends: string;
@@ -43,11 +46,11 @@ export class ClusterCertificates extends KitResource {
   static readonly get: Get<ClusterCertificates, ClusterCertificatesArgs> = createGetter(ClusterCertificates);
   static override readonly isInstance = createInstanceCheck<ClusterCertificates>(ClusterCertificates.__pulumiType);
 
-  /** In PEM. */
+  /** The CA certificate in PEM format. */
   declare readonly caCertificate: pulumi.Output<string>;
-  /** By node id; secret. */
+  /** The certificate and private key of each node, by node ID. Secret. */
   declare readonly certificates: pulumi.Output<Record<string, NodeCertificate>>;
-  /** By node id. */
+  /** The host names, expiry and fingerprint of each node's certificate, by node ID. */
   declare readonly issued: pulumi.Output<Record<string, IssuedCertificate>>;
 
   constructor(name: string, args: ClusterCertificatesArgs, opts?: pulumi.CustomResourceOptions) {
@@ -62,7 +65,7 @@ export interface RandomTokenArgs {
   length?: pulumi.Input<number>;
   /** Change this number to generate a new token. Default: none. */
   generation?: pulumi.Input<number>;
-  /** A token to use instead of generating one, if it must match another's. Secret. Default: none. */
+  /** A token to use instead of generating one, for example to share it between stacks. Secret. Default: none. */
   given?: pulumi.Input<string>;
 }
 
@@ -72,7 +75,7 @@ export class RandomToken extends KitResource {
   static readonly get: Get<RandomToken, RandomTokenArgs> = createGetter(RandomToken);
   static override readonly isInstance = createInstanceCheck<RandomToken>(RandomToken.__pulumiType);
 
-  /** Secret. */
+  /** The token. Secret. */
   declare readonly token: pulumi.Output<string>;
 
   constructor(name: string, args: RandomTokenArgs = {}, opts?: pulumi.CustomResourceOptions) {

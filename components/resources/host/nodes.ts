@@ -35,17 +35,25 @@ export class NodeProcess extends KitResource {
   static readonly get: Get<NodeProcess, NodeProcessArgs> = createGetter(NodeProcess);
   static override readonly isInstance = createInstanceCheck<NodeProcess>(NodeProcess.__pulumiType);
 
+  /** The path of the config file. */
   declare readonly configFile: pulumi.Output<string>;
+  /** The node ID. */
   declare readonly nodeId: pulumi.Output<string>;
   /** `running`, or `stopped` if a refresh found no process. */
   declare readonly status: pulumi.Output<"running" | "stopped">;
+  /** The process ID. */
   declare readonly pid: pulumi.Output<number>;
   /** Boot id and start time. With the pid, they identify the process uniquely. */
   declare readonly processStartTime: pulumi.Output<string>;
+  /** The URL of the node's API. */
   declare readonly address: pulumi.Output<string>;
+  /** The node's data directory. */
   declare readonly dataDirectory: pulumi.Output<string>;
+  /** The checksum of the node's config. */
   declare readonly configChecksum: pulumi.Output<string>;
+  /** The path of the node's log file. */
   declare readonly logFile: pulumi.Output<string>;
+  /** The version of the node runtime. */
   declare readonly runtimeVersion: pulumi.Output<string>;
   /** Ownership token. Deleting any other resource leaves the node running. */
   declare readonly owner: pulumi.Output<string>;
@@ -71,9 +79,9 @@ export class NodeProcess extends KitResource {
 export interface NodeUnitArgs {
   /** The host. Together with the node id it identifies the unit. */
   host: pulumi.Input<string>;
-  /** Default: 22. */
+  /** The SSH port. Default: 22. */
   sshPort?: pulumi.Input<number>;
-  /** root, or a user with passwordless sudo. Default: `root`. */
+  /** The SSH user: root, or a user with passwordless sudo. Default: `root`. */
   sshUser?: pulumi.Input<string>;
   /** Private key file. Default: ssh's default. */
   identityFile?: pulumi.Input<string | undefined>;
@@ -91,13 +99,13 @@ export interface NodeUnitArgs {
   installDirectory?: pulumi.Input<string>;
   /** Path of Node.js 24 on the host. Default: a copy of the Node.js that runs Pulumi. */
   nodeBinary?: pulumi.Input<string | undefined>;
-  /** RestartSec. Default: `5s`. */
+  /** The delay before systemd restarts a failed node (`RestartSec`). Default: `5s`. */
   restartDelay?: pulumi.Input<string>;
-  /** MemoryMax. Default: `infinity`. */
+  /** The unit's memory limit (`MemoryMax`). Default: `infinity`. */
   memoryMax?: pulumi.Input<string>;
   /** How long to wait until the node is ready. Default: `60s`. */
   startTimeout?: pulumi.Input<string>;
-  /** TimeoutStopSec. Default: `30s`. */
+  /** Grace period before the node is killed (`TimeoutStopSec`). Default: `30s`. */
   stopTimeout?: pulumi.Input<string>;
   /** Keeps the data directory on destroy. Default: true. */
   keepData?: pulumi.Input<boolean>;
@@ -115,14 +123,19 @@ export class NodeUnit extends KitResource {
   static readonly get: Get<NodeUnit, NodeUnitArgs> = createGetter(NodeUnit);
   static override readonly isInstance = createInstanceCheck<NodeUnit>(NodeUnit.__pulumiType);
 
+  /** The node ID. */
   declare readonly nodeId: pulumi.Output<string>;
   /** Name of the unit, for systemctl and journalctl. */
   declare readonly unit: pulumi.Output<string>;
   /** The config file on the host. */
   declare readonly configFile: pulumi.Output<string>;
+  /** Whether the unit is `running` or `stopped`. */
   declare readonly status: pulumi.Output<"running" | "stopped">;
+  /** The checksum of the installed node runtime. */
   declare readonly runtimeChecksum: pulumi.Output<string>;
+  /** The checksum of the unit file. */
   declare readonly unitChecksum: pulumi.Output<string>;
+  /** The checksum of the node's config. */
   declare readonly configChecksum: pulumi.Output<string>;
   /** Ownership token. Deleting any other resource leaves the unit running. */
   declare readonly owner: pulumi.Output<string>;
@@ -183,7 +196,9 @@ export class NodeConfigFile extends KitResource {
   static readonly get: Get<NodeConfigFile, NodeConfigFileArgs> = createGetter(NodeConfigFile);
   static override readonly isInstance = createInstanceCheck<NodeConfigFile>(NodeConfigFile.__pulumiType);
 
+  /** The path of the config file on the host. */
   declare readonly path: pulumi.Output<string>;
+  /** The checksum of the node's config. */
   declare readonly configChecksum: pulumi.Output<string>;
 
   constructor(name: string, args: NodeConfigFileArgs, opts?: pulumi.CustomResourceOptions) {
@@ -201,6 +216,7 @@ export interface NodeReadyArgs {
   dockerHost: pulumi.Input<string>;
   /** Address of the node's API from this host. */
   address: pulumi.Input<string>;
+  /** The ID that the node must report. */
   nodeId: pulumi.Input<string>;
   /** Checksum of the config that the node must run. */
   configChecksum: pulumi.Input<string>;

@@ -43,9 +43,9 @@ const type = "quorumkit:compose:ComposeCluster";
 export class ComposeCluster extends ClusterComponent {
   static override readonly isInstance = createInstanceCheck<ComposeCluster>(type);
 
-  /** The client address: the load balancer, or the first node if there is none. */
+  /** The URL for clients: the load balancer, or the first node if the load balancer is disabled. */
   readonly address: pulumi.Output<string>;
-  /** The nodes' API addresses from the Docker host, in node order. */
+  /** The URLs of the nodes' APIs as published on the Docker host, in node order. */
   readonly addresses: pulumi.Output<string[]>;
   /** URL of the Prometheus UI, if deployed. */
   readonly prometheusAddress: pulumi.Output<string | undefined>;
@@ -53,14 +53,15 @@ export class ComposeCluster extends ClusterComponent {
   readonly alertmanagerAddress: pulumi.Output<string | undefined>;
   /** URL of Grafana, if deployed. */
   readonly grafanaAddress: pulumi.Output<string | undefined>;
-  /** Grafana's generated admin password, if the spec sets none. Secret. */
+  /** The generated password of Grafana's admin user. Secret. Undefined if the spec sets one or Grafana is not deployed. */
   readonly grafanaPassword: pulumi.Output<string | undefined>;
   /** URLs of the status pages. Empty if they are disabled. */
   readonly statusPages: pulumi.Output<string[]>;
   /** A ready-to-run shell command that checks the cluster's health. */
   readonly tryIt: pulumi.Output<string>;
+  /** The node IDs, for example `orders-1`. Known in the first preview. */
   readonly nodeIds: pulumi.Output<string[]>;
-  /** Id of the cluster, known once it has formed. Empty for a single member. */
+  /** The cluster ID, known once the cluster has formed. Empty for a single member. */
   readonly clusterId: pulumi.Output<string>;
   /** Checksums of the running configs, as reported by the nodes. */
   readonly configChecksums: pulumi.Output<string[]>;

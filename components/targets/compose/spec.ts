@@ -40,7 +40,7 @@ export type ChildName = (typeof childNames)[number];
 
 /** The spec of a cluster on a Docker host, and overrides for its resources. */
 export interface ComposeClusterArgs extends ClusterArgs {
-  /** Overrides for the args of child resources, by child name. They are plain data, so stack files can contain them. */
+  /** Overrides for the arguments of child resources, by child name. In a stack file, use `quorumkit:overrides`. */
   overrides?: Partial<Record<ChildName, Override>>;
 }
 

@@ -29,12 +29,12 @@ import { type Discovered, planKubernetes, type KubernetesPlan } from "./plan.ts"
 export interface KubernetesClusterArgs extends ClusterArgs {
   /**
    * The result of {@link discoverKubernetes}, which resolves options that are set to `auto`. Default: neither the Prometheus
-   * operator nor cert-manager.
+   * Operator nor cert-manager.
    */
   discovered?: Discovered;
   /**
-   * Overrides for objects by key (`nodes`, `config`, `public`, …) and for the args of the other children. The error for an
-   * unknown key lists all keys. They are plain data, so stack files can contain them.
+   * Overrides for Kubernetes objects by key (`nodes`, `config`, `public`, …) and for the arguments of the other child
+   * resources. The error for an unknown key lists all keys.
    */
   overrides?: Record<string, Override>;
 }
@@ -43,7 +43,7 @@ const type = "quorumkit:kubernetes:KubernetesCluster";
 
 /**
  * A cluster of 1, 3, 5 or 7 members on Kubernetes 1.31 or later. It includes gateways, a load balancer, network policies,
- * and either monitors for the Prometheus operator or its own Prometheus, Alertmanager and Grafana.
+ * and either monitors for the Prometheus Operator or its own Prometheus, Alertmanager and Grafana.
  *
  * ```typescript
  * const orders = new KubernetesCluster("orders", {
@@ -58,23 +58,25 @@ const type = "quorumkit:kubernetes:KubernetesCluster";
  * A provider that you pass must point to the same Kubernetes cluster as `target.kubernetes.kubeconfig` and `context`, which
  * quorumkit uses to reach the nodes. If you pass none, one is created from these options.
  *
- * Cost: what the pods request (`resources.requests` for each node), a volume for each member, and the address of the
- * LoadBalancer service.
+ * Cost: the pods' resource requests (`resources.requests` for each node), a PVC for each member, and the LoadBalancer
+ * Service.
  */
 export class KubernetesCluster extends ClusterComponent {
   static override readonly isInstance = createInstanceCheck<KubernetesCluster>(type);
 
-  /** The external client address, or the in-cluster address if the Service has none (ClusterIP). */
+  /** The URL for external clients. Equal to `clusterAddress` if the Service has no external address (ClusterIP). */
   readonly address: pulumi.Output<string>;
-  /** The in-cluster address for pods. */
+  /** The URL for clients inside the Kubernetes cluster. */
   readonly clusterAddress: pulumi.Output<string>;
+  /** The namespace of the cluster's objects. Known in the first preview. */
   readonly namespace: pulumi.Output<string>;
-  /** Grafana's generated admin password, if the spec sets none. Secret. */
+  /** The generated password of Grafana's admin user. Secret. Undefined if the spec sets one or Grafana is not deployed. */
   readonly grafanaPassword: pulumi.Output<string | undefined>;
   /** A shell command that checks the cluster's health. */
   readonly tryIt: pulumi.Output<string>;
+  /** The node IDs, for example `orders-1`. Known in the first preview. */
   readonly nodeIds: pulumi.Output<string[]>;
-  /** Id of the cluster, known once it has formed. Empty for a single member. */
+  /** The cluster ID, known once the cluster has formed. Empty for a single member. */
   readonly clusterId: pulumi.Output<string>;
   /** Checksums of the running configs, as reported by the members. */
   readonly configChecksums: pulumi.Output<string[]>;

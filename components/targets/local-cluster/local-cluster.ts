@@ -21,7 +21,7 @@ import { createChildren, type Children } from "./children.ts";
 const type = "quorumkit:local-cluster:LocalCluster";
 
 /**
- * A cluster of 1, 3, 5 or 7 members, for development and tests.
+ * A cluster of 1, 3, 5 or 7 members that run as local processes, for development and tests.
  *
  * ```typescript
  * const orders = new LocalCluster("orders", {
@@ -38,9 +38,9 @@ const type = "quorumkit:local-cluster:LocalCluster";
 export class LocalCluster extends ClusterComponent {
   static override readonly isInstance = createInstanceCheck<LocalCluster>(type);
 
-  /** The API addresses, in node order. */
+  /** The URLs of the nodes' APIs, in node order. Known once the cluster has formed. */
   readonly addresses: pulumi.Output<string[]>;
-  /** The first node's API address, for example `http://127.0.0.1:8080`. */
+  /** The URL of the first node's API, for example `http://127.0.0.1:8080`. */
   readonly address: pulumi.Output<string>;
   /** The metrics URLs for Prometheus. Empty if monitoring is disabled. */
   readonly metricsAddresses: pulumi.Output<string[]>;
@@ -48,8 +48,9 @@ export class LocalCluster extends ClusterComponent {
   readonly statusPages: pulumi.Output<string[]>;
   /** A ready-to-run shell command that checks the cluster's health. */
   readonly tryIt: pulumi.Output<string>;
+  /** The node IDs, for example `orders-1`. Known in the first preview. */
   readonly nodeIds: pulumi.Output<string[]>;
-  /** Id of the cluster, known once it has formed. Empty for a single member. */
+  /** The cluster ID, known once the cluster has formed. Empty for a single member. */
   readonly clusterId: pulumi.Output<string>;
   /** Checksums of the running configs, as reported by the nodes. */
   readonly configChecksums: pulumi.Output<string[]>;

@@ -35,9 +35,9 @@ export type ChildName = (typeof childNames)[number];
 
 /** The spec of a cluster of local processes, and overrides for its resources. */
 export interface LocalClusterArgs extends ClusterArgs {
-  /** Overrides for the args of child resources, by child name. They are plain data, so stack files can contain them. */
+  /** Overrides for the arguments of child resources, by child name. In a stack file, use `quorumkit:overrides`. */
   overrides?: Partial<Record<ChildName, Override>>;
-  /** Directory of the package @quorumkit/node-runtime. Default: the one that the project has installed. */
+  /** The directory of the node runtime package. Default: the runtime that is installed in the project. */
   runtime?: pulumi.Input<string>;
 }
 

@@ -28,7 +28,7 @@ import { createChildren, type Children } from "./children.ts";
 const type = "quorumkit:single-node:SingleNode";
 
 /**
- * A single-node cluster.
+ * A single node that runs as a local process, a Docker container, or a systemd unit on a host that is reachable over SSH.
  *
  * ```typescript
  * const orders = new SingleNode("orders", {
@@ -44,7 +44,7 @@ const type = "quorumkit:single-node:SingleNode";
 export class SingleNode extends ClusterComponent {
   static override readonly isInstance = createInstanceCheck<SingleNode>(type);
 
-  /** The API address, for example `http://127.0.0.1:8080`. */
+  /** The URL of the API, for example `http://127.0.0.1:8080`. Known once the node is ready. */
   readonly address: pulumi.Output<string>;
   /** The metrics URL for Prometheus. Undefined if monitoring is disabled. */
   readonly metricsAddress: pulumi.Output<string | undefined>;
@@ -52,7 +52,9 @@ export class SingleNode extends ClusterComponent {
   readonly statusPage: pulumi.Output<string | undefined>;
   /** A ready-to-run shell command that checks the node's health. */
   readonly tryIt: pulumi.Output<string>;
+  /** The node ID, for example `orders-1`. Known in the first preview. */
   readonly nodeId: pulumi.Output<string>;
+  /** The node's data directory, as the node sees it: on its host, or inside its container. Known in the first preview. */
   readonly dataDirectory: pulumi.Output<string>;
   /** Checksum of the running config, as reported by the node. */
   readonly configChecksum: pulumi.Output<string>;
