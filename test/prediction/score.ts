@@ -1,6 +1,7 @@
 /**
- * Replays the recordings through the detectors and scores them. `node test/prediction/score.ts` prints the scores; `--write`
- * updates docs/prediction.md, `--alarms` lists every alarm, `--half tune` selects the tuning set.
+ * Replays the recordings through the detectors and scores them. `node test/prediction/score.ts` prints the scores of the
+ * held-out recordings by signal; `--half tune` selects the tuning set instead, `--alarms` lists every alarm, and `--write` updates the
+ * summary in docs/benchmarks.md.
  */
 import { readFile, writeFile } from "node:fs/promises";
 import { parseArgs } from "node:util";
@@ -145,64 +146,64 @@ function computeScore(events: readonly AlarmEvent[], faults: readonly ScoredFaul
 
 const begin = "<!-- scores: begin (node test/prediction/score.ts --write) -->";
 const end = "<!-- scores: end -->";
-const document = new URL("../../docs/prediction.md", import.meta.url);
+const document = new URL("../../docs/benchmarks.md", import.meta.url);
 
-/** Formats the tables as they appear in the document. */
-export function formatTables(recordings: readonly Recording[]): string {
-  const half = (name: string) => recordings.filter(({ head }) => head.half === name);
-  const parts = (["score", "tune"] as const).map((name) => {
-    const title = name === "score" ? "Scored on" : "Tuned on, for comparison";
-    const faultFree = half(name).filter(({ head }) => head.faults.length === 0).length;
-    const heading = `### ${title}: ${half(name).length} recordings, ${faultFree} of them without a fault\n`;
-    return [heading, ...sensitivities.map((sensitivity) => formatTable(half(name), sensitivity))].join("\n");
-  });
-  return parts.join("\n");
+/** Formats the table of the benchmarks page: one row per sensitivity, on the held-out recordings only. */
+export function formatSummary(recordings: readonly Recording[]): string {
+  const heldOut = recordings.filter(({ head }) => head.half === "score");
+  const rows = sensitivities.flatMap((sensitivity) =>
+    scoreBySignal(heldOut, sensitivity)
+      .filter(([signal]) => signal === "all")
+      .map(([, score]) => {
+        const { name, confidenceThreshold, threshold, interval, window } = sensitivity;
+        return [
+          `${name} (${confidenceThreshold}, ${threshold}, ${interval} s, ${window / 60} min)`,
+          ...formatScore(score),
+        ];
+      }),
+  );
+  return formatTable("Sensitivity", rows);
 }
 
-function formatTable(recordings: readonly Recording[], sensitivity: Sensitivity): string {
-  const { name, confidenceThreshold, threshold, interval, window } = sensitivity;
-  const rows = scoreBySignal(recordings, sensitivity).map(([signal, score]) => [
-    signal === "all" ? "**all**" : `\`${signal}\``,
-    `${score.alarms}`,
-    `${score.confirmed}`,
-    `${score.undecided}`,
-    `${score.faults}`,
-    `${score.predicted}`,
-    formatNumber(score.precision, 2),
-    formatNumber(score.recall, 2),
+/** Formats one table per sensitivity, with a row for each signal. */
+function formatDetails(recordings: readonly Recording[]): string {
+  const tables = sensitivities.map((sensitivity) => {
+    const rows = scoreBySignal(recordings, sensitivity).map(([signal, score]) => [signal, ...formatScore(score)]);
+    return formatTable(`Signal (${sensitivity.name})`, rows);
+  });
+  return tables.join("\n\n");
+}
+
+const scoreColumns = ["Precision", "Recall", "Median lead (s)", "Worst lead (s)", "Undecided", "Other breaches"];
+
+function formatScore(score: Score): string[] {
+  return [
+    `${formatNumber(score.precision, 2)} (${score.confirmed}/${score.alarms})`,
+    `${formatNumber(score.recall, 2)} (${score.predicted}/${score.faults})`,
     formatNumber(score.medianLead, 0),
     formatNumber(score.worstLead, 0),
+    `${score.undecided}`,
     `${score.further}`,
-  ]);
-  const head = [
-    "Signal",
-    "Alarms",
-    "True",
-    "Undecided",
-    "Faults",
-    "Foreseen",
-    "Precision",
-    "Recall",
-    "Median lead (s)",
-    "Worst lead (s)",
-    "Further",
   ];
+}
+
+function formatTable(firstColumn: string, rows: readonly (readonly string[])[]): string {
+  const head = [firstColumn, ...scoreColumns];
   const widths = head.map((text, column) => Math.max(text.length, ...rows.map((row) => (row[column] ?? "").length)));
   const line = (cells: readonly string[]): string =>
     `| ${cells.map((cell, column) => (column === 0 ? cell.padEnd(widths[column] ?? 0) : cell.padStart(widths[column] ?? 0))).join(" | ")} |`;
   const rule = `| ${widths.map((width, column) => (column === 0 ? "-".repeat(width) : `${"-".repeat(width - 1)}:`)).join(" | ")} |`;
-  const about = `**${name}** (confidence_threshold ${confidenceThreshold}, threshold ${threshold}, prediction_interval ${interval} s, window_size ${window / 60} min):`;
-  return [about, "", line(head), rule, ...rows.map(line), ""].join("\n");
+  return [line(head), rule, ...rows.map(line)].join("\n");
 }
 
 function formatNumber(value: number | null, digits: number): string {
   return value === null ? "-" : value.toFixed(digits);
 }
 
-/** Extracts the tables from the document. @throws if its markers are missing */
-export function extractTables(text: string): string {
+/** Extracts the summary from the document. @throws if its markers are missing */
+export function extractSummary(text: string): string {
   const [from, to] = [text.indexOf(begin), text.indexOf(end)];
-  if (from === -1 || to < from) throw new Error(`docs/prediction.md has to hold the lines ${begin} and ${end}`);
+  if (from === -1 || to < from) throw new Error(`docs/benchmarks.md must contain the lines ${begin} and ${end}`);
   return text.slice(from + begin.length, to).trim();
 }
 
@@ -210,19 +211,19 @@ export function readDocument(): Promise<string> {
   return readFile(document, "utf8");
 }
 
-async function writeTables(text: string): Promise<void> {
+async function writeSummary(text: string): Promise<void> {
   const before = await readDocument();
-  extractTables(before);
+  extractSummary(before);
   const head = before.slice(0, before.indexOf(begin) + begin.length);
   await writeFile(document, `${head}\n\n${text.trim()}\n\n${before.slice(before.indexOf(end))}`);
 }
 
 if (import.meta.main) {
   const { values } = parseArgs({
-    options: { write: { type: "boolean" }, alarms: { type: "boolean" }, half: { type: "string" } },
+    options: { write: { type: "boolean" }, alarms: { type: "boolean" }, half: { type: "string", default: "score" } },
   });
   const recordings = await readRecordings();
-  const wanted = recordings.filter(({ head }) => values.half === undefined || head.half === values.half);
+  const wanted = recordings.filter(({ head }) => head.half === values.half);
   if (values.alarms === true) {
     for (const sensitivity of sensitivities) {
       for (const { run, signal, detector, raised, trouble, undecided } of wanted.flatMap((one) =>
@@ -232,7 +233,7 @@ if (import.meta.main) {
           sensitivity.name,
           run,
           signal,
-          detector ?? "nobody",
+          detector ?? "none",
           formatNumber(raised, 0),
           undecided ? "undecided" : formatNumber(trouble, 0),
         ];
@@ -240,6 +241,6 @@ if (import.meta.main) {
       }
     }
   }
-  process.stdout.write(formatTables(wanted));
-  if (values.write === true) await writeTables(formatTables(recordings));
+  process.stdout.write(`${formatDetails(wanted)}\n`);
+  if (values.write === true) await writeSummary(formatSummary(recordings));
 }

@@ -1,18 +1,18 @@
-/** The prediction scores in docs/prediction.md must match the recordings and must not regress. */
+/** The prediction scores in docs/benchmarks.md must match the recordings and must not regress. */
 import assert from "node:assert/strict";
 import { stat } from "node:fs/promises";
 import { test } from "node:test";
 import { signalNames } from "../../node-runtime/fault-tolerance/types.ts";
 import { readRecordings, findBreachTime } from "./recording.ts";
 import { runs } from "./runs.ts";
-import { readDocument, replay, scoreBySignal, sensitivities, formatTables, extractTables } from "./score.ts";
+import { readDocument, replay, scoreBySignal, sensitivities, formatSummary, extractSummary } from "./score.ts";
 
 const recordings = await readRecordings();
 const scored = recordings.filter(({ head }) => head.half === "score");
 
-test("the document's tables match the recordings", async () => {
+test("the benchmarks page's summary matches the recordings", async () => {
   const message = "node test/prediction/score.ts --write";
-  assert.equal(extractTables(await readDocument()), formatTables(recordings).trim(), message);
+  assert.equal(extractSummary(await readDocument()), formatSummary(recordings), message);
 });
 
 test("every run has a recording that matches its definition", async () => {
@@ -57,6 +57,34 @@ for (const sensitivity of sensitivities) {
     assert.ok((all?.precision ?? 0) >= precision, `precision ${all?.precision}`);
     assert.ok((all?.recall ?? 0) >= recall, `recall ${all?.recall}`);
     assert.ok((all?.medianLead ?? 0) >= medianLead, `median lead ${all?.medianLead}`);
+  });
+}
+
+/** The signals with a fault that is not predicted. An overall score would hide a loss on one signal behind a gain on another. */
+const knownMisses = {
+  score: {
+    high: ["event_loop_delay_ms", "latency_p95_ms"],
+    default: ["event_loop_delay_ms", "latency_p95_ms"],
+    balanced: ["event_loop_delay_ms", "latency_p95_ms"],
+    conservative: ["error_share", "event_loop_delay_ms", "latency_p95_ms", "restarts"],
+  },
+  tune: {
+    high: ["error_share", "event_loop_delay_ms"],
+    default: ["error_share", "event_loop_delay_ms"],
+    balanced: ["error_share", "event_loop_delay_ms"],
+    conservative: ["error_share", "event_loop_delay_ms", "restarts"],
+  },
+} as const;
+
+for (const half of ["score", "tune"] as const) {
+  test(`the ${half} half: only the known faults are missed`, () => {
+    const own = recordings.filter(({ head }) => head.half === half);
+    for (const sensitivity of sensitivities) {
+      const missed = scoreBySignal(own, sensitivity).flatMap(([signal, { faults, predicted }]) =>
+        signal === "all" ? [] : Array.from({ length: faults - predicted }, () => signal),
+      );
+      assert.deepEqual(missed, knownMisses[half][sensitivity.name], sensitivity.name);
+    }
   });
 }
 
