@@ -25,13 +25,13 @@ const statsResponse = z.object({
 
 const slowQueriesResponse = z.object({
   node_id: z.string(),
-  threshold_ms: z.number().describe("Shortest time that counts as slow: monitoring.slow_request_time"),
+  threshold_ms: z.number().describe("Latency from which a request counts as slow (monitoring.slow_request_time)"),
   queries: z
     .array(
       z.object({
         at: timestamp,
         method: z.string(),
-        route: z.string().describe("The pattern of the route; no keys"),
+        route: z.string().describe("Route pattern, without key names"),
         status: z.int(),
         milliseconds: z.number(),
       }),
@@ -49,7 +49,7 @@ export function adminNodeRoutes(parent: FastifyInstance, deps: AppDeps): void {
     {
       schema: {
         tags,
-        summary: "Figures of this node",
+        summary: "Get this node's statistics",
         response: { 200: statsResponse, ...problemResponses(401, 403, 503) },
       },
     },
@@ -75,8 +75,8 @@ export function adminNodeRoutes(parent: FastifyInstance, deps: AppDeps): void {
     {
       schema: {
         tags,
-        summary: "The latest 200 slow requests of this node",
-        description: "From memory: it begins anew with the process.",
+        summary: "List this node's latest 200 slow requests",
+        description: "The list is kept in memory and is lost when the node restarts.",
         querystring: z.strictObject({ limit: wholeNumber(1, 200).default(200) }),
         response: { 200: slowQueriesResponse, ...problemResponses(400, 401, 403) },
       },

@@ -19,53 +19,53 @@ export const backupResponse = z.object({
   kind: z.enum(["full", "delta"]),
   cluster: z.string(),
   system: z.string(),
-  timeline: z.string().describe("The history that it belongs to; every restore starts a new one"),
-  parent: z.string().nullable().describe("Id of the backup that it follows; null for the first backup of a cluster"),
-  node_id: z.string().describe("Node that made it"),
+  timeline: z.string().describe("Timeline that the backup belongs to. Every restore starts a new timeline"),
+  parent: z.string().nullable().describe("ID of the preceding backup. Null for a cluster's first backup"),
+  node_id: z.string().describe("Node that created the backup"),
   version: z.string(),
-  from_revision: z.int().describe("First revision of its changes; that of the state for a full one"),
+  from_revision: z.int().describe("First revision in an incremental backup, or the snapshot revision of a full backup"),
   to_revision: z.int(),
   from_time: timestamp,
-  to_time: timestamp.describe("The state of this time can be restored with it"),
-  items: z.int().describe("Keys of a full one, changed revisions or keys of a delta"),
-  digest: z.string().describe("SHA-256 over the state of a full one, over the content of a delta"),
-  size_bytes: z.int().describe("As stored"),
-  stored_digest: z.string().describe("SHA-256 of what is stored"),
+  to_time: timestamp.describe("Latest point in time that this backup can restore"),
+  items: z.int().describe("Number of keys in a full backup, or of changed revisions or keys in an incremental backup"),
+  digest: z.string().describe("SHA-256 of the state (full backup) or of the content (incremental backup)"),
+  size_bytes: z.int().describe("Size in the backup storage"),
+  stored_digest: z.string().describe("SHA-256 of the stored bytes"),
   took_ms: z.number(),
 });
 
 const latestResponse = z.object({
-  last_success: timestamp.nullable().describe("When the latest full backup began; null before the first"),
-  last_full: z.string().nullable().describe("Id of that backup"),
-  last_verified: timestamp.nullable().describe("When a backup was last restored to check it; null before the first"),
-  verified: z.string().nullable().describe("Id of the backup that was"),
+  last_success: timestamp.nullable().describe("Start time of the latest full backup. Null if there is none"),
+  last_full: z.string().nullable().describe("ID of the latest full backup"),
+  last_verified: timestamp
+    .nullable()
+    .describe("Time of the latest verification by a test restore. Null if there is none"),
+  verified: z.string().nullable().describe("ID of the latest verified backup"),
   covered_until: timestamp
     .nullable()
-    .describe("All changes up to then are in the storage; null before the first backup"),
+    .describe("All changes up to this time are backed up. Null before the first backup"),
   place: z.string().nullable(),
   size_bytes: byKind,
   took_ms: byKind,
   stored: byKind,
-  drill: drillResult.nullable().describe("The latest restore drill; null before the first"),
+  drill: drillResult.nullable().describe("The latest restore drill. Null if there is none"),
 });
 
 export const backupsResponse = z.object({
-  place: z.string().describe("Where they are: a folder, or s3://bucket/prefix"),
+  place: z.string().describe("Backup location: a directory or s3://bucket/prefix"),
   encrypted: z.boolean(),
-  timeline: z.string().describe("The timeline that the cluster writes"),
-  made_by: z.string().describe("Node that makes the backups of the cluster, and sees this"),
-  total: z.int().describe("Backups in the storage, also those that limit leaves out"),
+  timeline: z.string().describe("The cluster's current timeline"),
+  made_by: z.string().describe("Node that writes the cluster's backups and produced this response"),
+  total: z.int().describe("Number of stored backups, regardless of limit"),
   backups: z.array(backupResponse).describe("Newest first"),
-  problems: z
-    .array(z.object({ id: z.string(), code: z.string(), reason: z.string() }))
-    .describe("Backups that can't be used"),
+  problems: z.array(z.object({ id: z.string(), code: z.string(), reason: z.string() })).describe("Unusable backups"),
   latest: latestResponse,
-  next_at: timestamp.nullable().describe("When the next full backup is due"),
+  next_at: timestamp.nullable().describe("Time of the next scheduled full backup"),
   running: z
-    .object({ since: timestamp, entries: z.int().describe("Keys that have been read") })
+    .object({ since: timestamp, entries: z.int().describe("Number of keys read so far") })
     .nullable()
-    .describe("The full backup that is being made; null where none is"),
-  failure: z.string().nullable().describe("Why full backups fail now; null where they don't"),
+    .describe("The full backup in progress. Null if none is running"),
+  failure: z.string().nullable().describe("Why full backups are failing. Null if they are not"),
 });
 
 const drillResponse = z.object({ latest: latestResponse });
@@ -73,11 +73,11 @@ const drillResponse = z.object({ latest: latestResponse });
 const forwardedQuery = z
   .literal("true")
   .optional()
-  .describe("Said by a node that passes the request on: it is not passed on again");
+  .describe("Set by a node that forwards the request, so that it is not forwarded again");
 
 const backupsQuery = z.object({
-  limit: z.coerce.number().int().min(1).max(400).default(100).describe("Backups, the newest"),
-  kind: z.enum(["full", "delta"]).optional().describe("Only those of this kind"),
+  limit: z.coerce.number().int().min(1).max(400).default(100).describe("Maximum number of backups to return"),
+  kind: z.enum(["full", "delta"]).optional().describe("Return only backups of this kind (delta means incremental)"),
   passed_on: forwardedQuery,
 });
 
@@ -102,8 +102,8 @@ export function backupRoutes(parent: FastifyInstance, deps: AppDeps): void {
       config,
       schema: {
         tags,
-        summary: "The backups of the cluster, newest first",
-        description: "As the node sees them that makes them; another node asks that one.",
+        summary: "List the cluster's backups, newest first",
+        description: "Other nodes forward the request to the node that writes the backups.",
         querystring: backupsQuery,
         response: { 200: backupsResponse, ...problemResponses(400), ...errorResponses },
       },
@@ -143,9 +143,9 @@ export function backupRoutes(parent: FastifyInstance, deps: AppDeps): void {
       config,
       schema: {
         tags,
-        summary: "Make a full backup now",
+        summary: "Create a full backup",
         description:
-          "Answers when it is stored. One that is being made is shared. A node that doesn't make the backups passes the request on to the one that does.",
+          "Responds when the backup is stored. If a backup is already running, the request waits for that one. Other nodes forward the request to the node that writes the backups.",
         querystring: createQuery,
         response: { 200: backupResponse, ...problemResponses(400), ...errorResponses },
       },
@@ -167,8 +167,8 @@ export function backupRoutes(parent: FastifyInstance, deps: AppDeps): void {
       config: { access: "admin" },
       schema: {
         tags,
-        summary: "Write down what a restore drill found",
-        description: "`quorumkit-node drill` says it. The same result said again changes nothing.",
+        summary: "Record the result of a restore drill",
+        description: "Called by `quorumkit-node drill`. Idempotent.",
         body: drillResult,
         response: { 200: drillResponse, ...problemResponses(400, 401, 403, 503) },
       },
@@ -185,13 +185,13 @@ async function runBackupOperation<Result>(
   work: () => Promise<Result>,
 ): Promise<Result> {
   if (!live.current.backup.enabled) {
-    throw new ApiProblem("backups-off", "backup.enabled is false: set it to true, and name a place in backup.storage");
+    throw new ApiProblem("backups-off", "backup.enabled is false: set it to true and configure backup.storage");
   }
   try {
     return await work();
   } catch (error) {
     if (!(error instanceof BackupError)) throw error;
-    if (state.phase === "draining") throw new ApiProblem("not-ready", "the node stops", { cause: error });
+    if (state.phase === "draining") throw new ApiProblem("not-ready", "the node is shutting down", { cause: error });
     const members = { backup_code: error.code, ...(error instanceof TimelineConflictError && conflictMembers) };
     throw new ApiProblem("backup-failed", error.message, { members, cause: error });
   }
@@ -207,7 +207,7 @@ async function forwardToWriter<Body>(
   const { backupNode } = backups;
   if (backupNode === null || backupNode === identity.nodeId) {
     const detail =
-      "the leader makes the backups, and the cluster has none now; ask again in a moment, or look with quorumkit-node recover";
+      "the leader writes the backups, but the cluster has no leader; retry shortly, or diagnose with quorumkit-node recover";
     throw new ApiProblem("not-ready", detail, { headers: { "retry-after": "1" } });
   }
   const address = getCluster(deps)
@@ -216,7 +216,7 @@ async function forwardToWriter<Body>(
   const peers = await backups.peers();
   // If the request was already forwarded, a leader change is in progress.
   if (address === undefined || peers === undefined || wasForwarded !== undefined) {
-    const detail = `${backupNode} makes the backups of this cluster: ask that node`;
+    const detail = `${backupNode} writes this cluster's backups: send the request to that node`;
     throw new ApiProblem("not-leader", detail, { members: { leader: backupNode } });
   }
   try {
@@ -234,7 +234,7 @@ function toForwardingProblem(maker: string, error: unknown, extra: object): unkn
     return new ApiProblem(error.code, `${maker}: ${error.message}`, { members, cause: error });
   }
   if (error instanceof PeerRefusedError || error instanceof PeerUnreachableError) {
-    const detail = `${maker}, which makes the backups, did not answer: ${error.message}`;
+    const detail = `${maker}, which writes the backups, did not respond: ${error.message}`;
     return new ApiProblem("peer-unreachable", detail, { members, cause: error });
   }
   return error;

@@ -11,21 +11,21 @@ import { memberResponse, toMemberResponses, timestamp } from "./shared.ts";
 
 const nodeId = z
   .string()
-  .regex(/^[a-z0-9](?:[a-z0-9-]{0,61}[a-z0-9])?$/, "must be a node id: 1 to 63 lowercase letters, digits and hyphens");
+  .regex(/^[a-z0-9](?:[a-z0-9-]{0,61}[a-z0-9])?$/, "must be a node ID: 1 to 63 lowercase letters, digits and hyphens");
 const address = z
   .string()
   .max(320)
   .regex(hostAndPortPattern, "must be host:port")
-  .describe("host:port where the other members reach its etcd");
+  .describe("The node's etcd peer address, as host:port");
 const role = z
   .enum(["member", "follower", "gateway"], "must be member, follower or gateway")
   .default("member")
-  .describe("follower is another word for a member; which member leads is elected");
+  .describe("follower is an alias of member. The leader is always elected");
 
 const changeResponse = z.object({
   changed: z.boolean(),
   detail: z.string(),
-  warnings: z.array(z.string()).describe("What the cluster is worse at now"),
+  warnings: z.array(z.string()).describe("Risks that result from the change, such as reduced fault tolerance"),
   leader: z.string().nullable(),
   members: z.array(memberResponse),
 });
@@ -45,9 +45,9 @@ export function clusterChangeRoutes(parent: FastifyInstance, deps: AppDeps): voi
       config,
       schema: {
         tags,
-        summary: "Let a node join",
+        summary: "Add a node",
         description:
-          "The node then joins by itself: start it with cluster.join_address and the join token. It follows without a vote until it has caught up.",
+          "Allows the node to join. Start it with cluster.join_address and the join token. It is a non-voting learner until it has caught up.",
         body: z.strictObject({ node_id: nodeId, address, role }),
         response,
       },
@@ -58,7 +58,7 @@ export function clusterChangeRoutes(parent: FastifyInstance, deps: AppDeps): voi
         ...{ nodeId: body.node_id, address: body.address },
         role: body.role === "gateway" ? "gateway" : "member",
       });
-      const detail = `${body.node_id} may join now; start it with cluster.join_address and the join token of this cluster`;
+      const detail = `${body.node_id} can join now; start it with cluster.join_address and this cluster's join token`;
       return toChangeResponse(cluster, members.members, detail, warnings);
     },
   );
@@ -68,12 +68,12 @@ export function clusterChangeRoutes(parent: FastifyInstance, deps: AppDeps): voi
       config,
       schema: {
         tags,
-        summary: "Replace a member by a new node",
+        summary: "Replace a member with a new node",
         description:
-          "The new node joins; the old one leaves as soon as the new one votes. A member that is not healthy leaves at once, since etcd lets nobody in while one is gone.",
+          "The old member is removed once the new node is a voter. An unhealthy member is removed immediately, because etcd does not add members while one is down.",
         body: z.strictObject({
-          node_id: nodeId.describe("The member that leaves"),
-          new_node_id: nodeId.describe("The node that takes its place"),
+          node_id: nodeId.describe("The member to remove"),
+          new_node_id: nodeId.describe("The node that replaces it"),
           address,
         }),
         response,
@@ -83,8 +83,8 @@ export function clusterChangeRoutes(parent: FastifyInstance, deps: AppDeps): voi
       const cluster = getCluster(deps);
       const successor = { nodeId: body.new_node_id, address: body.address, role: "member" } as const;
       const { members, warnings, admission } = await cluster.membership.replaceNode(body.node_id, successor);
-      const when = admission.replaces === null ? "has been removed" : "leaves when it votes";
-      const detail = `${body.new_node_id} may join now, and ${body.node_id} ${when}`;
+      const when = admission.replaces === null ? "has been removed" : "will be removed once the new node is a voter";
+      const detail = `${body.new_node_id} can join now, and ${body.node_id} ${when}`;
       return toChangeResponse(cluster, members.members, detail, warnings);
     },
   );
@@ -96,7 +96,7 @@ export function clusterChangeRoutes(parent: FastifyInstance, deps: AppDeps): voi
         tags,
         summary: "Remove a node",
         description:
-          "Any node can be asked. A leader hands the leadership over first. Refused where the quorum would be lost; with force only etcd judges that. The last member stays. If the member has shards, the response is 409 member-draining until they have moved; force skips that.",
+          "Any node accepts this request. If the member is the leader, it transfers leadership first. The request is rejected if the cluster would lose its quorum; with force, only etcd's own check applies. The last member cannot be removed. If the member has shards, the response is 409 member-draining until they have moved; force skips that.",
         body: z.strictObject({ node_id: nodeId, force: z.boolean().default(false) }),
         response,
       },
@@ -106,8 +106,8 @@ export function clusterChangeRoutes(parent: FastifyInstance, deps: AppDeps): voi
       const result = await cluster.membership.removeNode(body.node_id, { force: body.force });
       const detail =
         result.removed === null
-          ? `${body.node_id} was no member; it may not join any more`
-          : `${body.node_id} is no member any more; stop it. Its data is of no use to the cluster now`;
+          ? `${body.node_id} was not a member; it is no longer allowed to join`
+          : `${body.node_id} is no longer a member; stop it. The cluster no longer needs its data`;
       return toChangeResponse(cluster, result.members.members, detail, result.warnings);
     },
   );
@@ -117,9 +117,9 @@ export function clusterChangeRoutes(parent: FastifyInstance, deps: AppDeps): voi
       config,
       schema: {
         tags,
-        summary: "Take this node out of the cluster",
+        summary: "Remove this node from the cluster",
         description:
-          "A leader transfers the leadership first. If the node has shards, the response is 409 member-draining until they have moved.",
+          "If the node is the leader, it transfers leadership first. If the node has shards, the response is 409 member-draining until they have moved.",
         response,
       },
     },
@@ -129,7 +129,7 @@ export function clusterChangeRoutes(parent: FastifyInstance, deps: AppDeps): voi
       return toChangeResponse(
         cluster,
         members.members,
-        `${deps.identity.nodeId} is no member any more; stop it`,
+        `${deps.identity.nodeId} is no longer a member; stop it`,
         warnings,
       );
     },
@@ -140,8 +140,8 @@ export function clusterChangeRoutes(parent: FastifyInstance, deps: AppDeps): voi
       config: { ...config, peers: true },
       schema: {
         tags,
-        summary: "Move the leadership",
-        description: "Without target_node, to the healthy voter that has the most of the log.",
+        summary: "Transfer leadership",
+        description: "Without target_node, the healthy voter with the most up-to-date log becomes the leader.",
         body: z.strictObject({ target_node: nodeId.optional() }).nullish(),
         response,
       },
@@ -151,8 +151,8 @@ export function clusterChangeRoutes(parent: FastifyInstance, deps: AppDeps): voi
       const { moved, leader, previous } = await cluster.membership.transferLeadership(body?.target_node);
       const { reports } = await cluster.pollMembers();
       const detail = moved
-        ? `${leader.nodeId ?? leader.id} leads now, ${previous.nodeId ?? previous.id} did before`
-        : `${leader.nodeId ?? leader.id} leads already`;
+        ? `leadership was transferred from ${previous.nodeId ?? previous.id} to ${leader.nodeId ?? leader.id}`
+        : `${leader.nodeId ?? leader.id} is already the leader`;
       const members = reports.map(({ member }) => member);
       return { ...toChangeResponse(cluster, members, detail, []), changed: moved, leader: leader.nodeId };
     },
@@ -163,11 +163,11 @@ export function clusterChangeRoutes(parent: FastifyInstance, deps: AppDeps): voi
       config: { ...config, peers: true },
       schema: {
         tags,
-        summary: "Tell the others that this node will be stopped soon",
+        summary: "Announce that this node is about to stop",
         description:
-          "Nothing else changes. `quorumkit-node pre-stop` says it, so that nodes which are all stopped don't wait for each other.",
+          "Has no other effect. `quorumkit-node pre-stop` calls it, so that nodes that stop at the same time do not wait for each other.",
         response: {
-          200: z.object({ until: timestamp.describe("When the word is over, unless it is said again") }),
+          200: z.object({ until: timestamp.describe("When the announcement expires unless it is renewed") }),
           ...problemResponses(401, 403, 503),
         },
       },

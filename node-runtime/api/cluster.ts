@@ -12,32 +12,36 @@ const statusResponse = z.object({
   cluster_id: z.string(),
   cluster_name: z.string(),
   engine: z.enum(["embedded", "etcd"]),
-  leader: z.string().nullable().describe("Null where the node that is asked knows of none"),
+  leader: z.string().nullable().describe("Null if the responding node knows of no leader"),
   term: z.int(),
   nodes: z.array(
     z.object({
       id: z.string(),
       status: z
         .enum(["healthy", "degraded", "unreachable", "joining", "learner", "removed"])
-        .describe("healthy and degraded: it is up, and ready or not"),
+        .describe("healthy: running and ready; degraded: running but not ready"),
       role: consensusRole,
     }),
   ),
   fault_tolerance: z.object({
     enabled: z.boolean(),
-    predictive_detection: z.enum(["active", "inactive"]).describe("Whether it runs on the node that is asked"),
-    self_healing: z.enum(["active", "inactive"]).describe("Whether it runs on the node that is asked"),
-    redundancy_factor: z.int().describe("Copies of the state: the voters"),
-    failures_tolerated: z.int().describe("Voters that may fail and leave the rest able to decide"),
+    predictive_detection: z.enum(["active", "inactive"]).describe("Whether it is running on the responding node"),
+    self_healing: z.enum(["active", "inactive"]).describe("Whether it is running on the responding node"),
+    redundancy_factor: z.int().describe("Number of copies of the state, which is the number of voters"),
+    failures_tolerated: z.int().describe("Number of voters that can fail without loss of quorum"),
   }),
 });
 
 const leaderResponse = z.object({
-  leader: z.string().nullable().describe("Null where the node that is asked knows of none"),
+  leader: z.string().nullable().describe("Null if the responding node knows of no leader"),
   term: z.int(),
-  address: z.string().nullable().describe("Of its API"),
+  address: z.string().nullable().describe("The leader's API address"),
   is_self: z.boolean(),
-  answered_by: z.string().describe("Ask every node: two leaders of one term can't be; an older term is a stale view"),
+  answered_by: z
+    .string()
+    .describe(
+      "The responding node. When you compare nodes, a term has at most one leader, and an older term indicates a stale view",
+    ),
 });
 
 const healthResponse = z.object({
@@ -52,7 +56,7 @@ const healthResponse = z.object({
       healthy: z.boolean(),
       voter: z.boolean(),
       round_trip_ms: z.number().nullable(),
-      complaints: z.array(z.string()).describe("What etcd says of itself: alarms, no leader"),
+      complaints: z.array(z.string()).describe("Errors that etcd reports, such as alarms or a missing leader"),
       error: z.string().nullable(),
     }),
   ),
@@ -78,7 +82,7 @@ export function clusterRoutes(parent: FastifyInstance, deps: AppDeps): void {
     {
       schema: {
         tags,
-        summary: "The cluster and its nodes",
+        summary: "Get the status of the cluster and its nodes",
         response: { 200: statusResponse, ...problemResponses(503) },
       },
     },
@@ -113,7 +117,7 @@ export function clusterRoutes(parent: FastifyInstance, deps: AppDeps): void {
     {
       schema: {
         tags,
-        summary: "The leader, as this node sees it",
+        summary: "Get the leader as seen by this node",
         response: { 200: leaderResponse, ...problemResponses(503) },
       },
     },
@@ -129,7 +133,7 @@ export function clusterRoutes(parent: FastifyInstance, deps: AppDeps): void {
     {
       schema: {
         tags,
-        summary: "Health of all members, asked now",
+        summary: "Check the health of all members",
         response: { 200: healthResponse, ...problemResponses(503) },
       },
     },
@@ -156,7 +160,7 @@ export function clusterRoutes(parent: FastifyInstance, deps: AppDeps): void {
       config: { peers: true },
       schema: {
         tags,
-        summary: "Members of the consensus: voters and learners",
+        summary: "List the members (voters and learners)",
         response: { 200: membersResponse, ...problemResponses(503) },
       },
     },

@@ -18,17 +18,17 @@ const reloadResponse = z.object({
   changes: z.array(change),
   generation: z.int(),
   checksum: z.string(),
-  file: files.describe("The file that was read; a list of them, in their order, where there are several"),
+  file: files.describe("The config file that was read, or an ordered list if there are several"),
 });
 const configResponse = z.object({
   config: z
     .record(z.string(), z.unknown())
-    .describe("The effective config; secrets are (hidden), and `security` is for cluster:admin alone"),
+    .describe("The effective config. Secrets appear as (hidden), and the `security` section requires cluster:admin"),
   checksum: z.string(),
   generation: z.int(),
   file: files.nullable(),
   last_reload: z
-    .object({ ok: z.boolean(), at: timestamp, error: z.string().optional().describe("Why it was refused") })
+    .object({ ok: z.boolean(), at: timestamp, error: z.string().optional().describe("Why the reload was rejected") })
     .nullable(),
 });
 
@@ -41,7 +41,7 @@ export function configRoutes(parent: FastifyInstance, deps: AppDeps): void {
     {
       schema: {
         tags,
-        summary: "The effective config",
+        summary: "Get the effective config",
         response: { 200: configResponse, ...problemResponses(401, 403) },
       },
     },
@@ -62,8 +62,9 @@ export function configRoutes(parent: FastifyInstance, deps: AppDeps): void {
       config: { access: "admin" },
       schema: {
         tags,
-        summary: "Read the config file again",
-        description: "All or nothing: only hot options may differ. SIGHUP does the same.",
+        summary: "Reload the config file",
+        description:
+          "The reload is atomic, and is rejected if an option that is not hot-reloadable has changed. SIGHUP has the same effect.",
         response: { 200: reloadResponse, ...problemResponses(401, 403, 409, 422) },
       },
     },
@@ -75,10 +76,12 @@ export function configRoutes(parent: FastifyInstance, deps: AppDeps): void {
       config: { access: "admin" },
       schema: {
         tags,
-        summary: "Write a section's defaults into the config file and read it again",
+        summary: "Reset a section of the config file to its defaults and reload",
         description:
-          "Refused, with nothing written, where that would need a restart or give a config that isn't valid.",
-        body: z.strictObject({ component: z.string().min(1).max(64).describe("For example fault-tolerance") }),
+          "If the reset would require a restart or make the config invalid, it is rejected and nothing is written.",
+        body: z.strictObject({
+          component: z.string().min(1).max(64).describe("The section to reset, for example fault-tolerance"),
+        }),
         response: { 200: reloadResponse, ...problemResponses(400, 401, 403, 409, 422) },
       },
     },
@@ -117,14 +120,14 @@ function lastReload({ config }: AppDeps, isAdmin: boolean): z.input<typeof confi
 
 function requireFile({ configFile }: AppDeps): string | string[] {
   if (configFile !== undefined) return toFileOrList(configFile);
-  throw new ApiProblem("conflict", "this node was started without a config file, so there is nothing to read again");
+  throw new ApiProblem("conflict", "this node was started without a config file, so there is nothing to reload");
 }
 
 /** With several files, any of them may define the section, and files on a Kubernetes volume are read-only. */
 function requireOneFile(deps: AppDeps): string {
   const file = requireFile(deps);
   if (typeof file === "string") return file;
-  const detail = `the config of this node comes from ${file.join(", ")}; change the section in the one that sets it, and reload`;
+  const detail = `this node's config comes from several files (${file.join(", ")}); edit the section in the file that sets it, then reload`;
   throw new ApiProblem("conflict", detail);
 }
 

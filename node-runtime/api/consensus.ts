@@ -24,11 +24,11 @@ const consensusResponse = z.object({
       node_id: z.string(),
       member_id: z.string(),
       role: consensusRole,
-      leader_seen: z.string().nullable().describe("Whom it takes for the leader"),
+      leader_seen: z.string().nullable().describe("The leader as seen by this member"),
       term: z.int().nullable(),
       raft_index: z.int().nullable(),
       applied_index: z.int().nullable(),
-      version: z.string().nullable().describe("Of etcd"),
+      version: z.string().nullable().describe("etcd version"),
       complaints: z.array(z.string()),
       error: z.string().nullable(),
     }),
@@ -38,7 +38,7 @@ const consensusResponse = z.object({
 const replicationResponse = z.object({
   leader: z.string().nullable(),
   term: z.int(),
-  in_sync: z.boolean().describe("Every member has everything that the leader has, up to what is on its way"),
+  in_sync: z.boolean().describe("True if every member has caught up with the leader, apart from entries in flight"),
   members: z.array(
     z.object({
       node_id: z.string(),
@@ -46,7 +46,7 @@ const replicationResponse = z.object({
       state: z.enum(["in-sync", "catching-up", "unreachable", "joining"]),
       raft_index: z.int().nullable(),
       applied_index: z.int().nullable(),
-      lag_entries: z.int().nullable().describe("Log entries that it lacks"),
+      lag_entries: z.int().nullable().describe("Number of log entries that the member lags behind"),
       revision: z.int().nullable(),
       size_bytes: z.int().nullable(),
     }),
@@ -74,7 +74,7 @@ export function consensusRoutes(parent: FastifyInstance, deps: AppDeps): void {
     {
       schema: {
         tags: ["cluster"],
-        summary: "State of the consensus, asked of all members",
+        summary: "Get the Raft state of all members",
         response: { 200: consensusResponse, ...problemResponses(503) },
       },
     },
@@ -106,7 +106,7 @@ export function consensusRoutes(parent: FastifyInstance, deps: AppDeps): void {
     {
       schema: {
         tags: ["cluster"],
-        summary: "How far each member has got, for example a replaced one",
+        summary: "Get the replication progress of each member",
         response: { 200: replicationResponse, ...problemResponses(503) },
       },
     },
@@ -132,7 +132,7 @@ export function consensusRoutes(parent: FastifyInstance, deps: AppDeps): void {
     {
       schema: {
         tags: ["admin"],
-        summary: "Data that is being copied or moved between members",
+        summary: "Get the status of data transfers between members",
         description:
           "`migrations` lists the joining members. The state is also `running` while replicas of shards move.",
         response: { 200: migrationResponse, ...problemResponses(401, 403, 503) },
@@ -157,10 +157,13 @@ export function consensusRoutes(parent: FastifyInstance, deps: AppDeps): void {
       const pendingMoves = (await readShardLayout(deps))?.pending_moves ?? 0;
       const [state, detail] =
         migrations.length > 0
-          ? (["running", "joining nodes take the state from the leader, and vote when they have it"] as const)
+          ? ([
+              "running",
+              "joining nodes are copying the state from the leader, and become voters when they have caught up",
+            ] as const)
           : pendingMoves > 0
-            ? (["running", `${pendingMoves} replicas of shards still have to be copied, moved or removed`] as const)
-            : (["idle", "nothing is being moved"] as const);
+            ? (["running", `${pendingMoves} shard replicas still have to be copied, moved or removed`] as const)
+            : (["idle", "no data is being moved"] as const);
       return { state, detail, migrations };
     },
   );

@@ -21,7 +21,7 @@ const logEntriesResponse = z.object({
       term: z.int(),
       leader: z.string().nullable(),
     })
-    .describe("Raft's own indexes; null on a lone node, which has no raft. The entries are revisions"),
+    .describe("Raft indexes. Null on a single node, which does not use Raft. The entries are store revisions"),
   entries: z.array(
     z.object({
       index: z.int(),
@@ -39,8 +39,8 @@ export function debugRoutes(parent: FastifyInstance, deps: AppDeps): void {
       config: { access: "admin" },
       schema: {
         tags: ["debug"],
-        summary: "The latest entries of the log",
-        description: "Keys and sizes, never values. Without from_index, the latest ones.",
+        summary: "List recent log entries",
+        description: "Returns keys and sizes, never values. Without from_index, returns the latest entries.",
         querystring: z.strictObject({
           limit: wholeNumber(1, 1000).default(100),
           from_index: wholeNumber(1, Number.MAX_SAFE_INTEGER).optional(),

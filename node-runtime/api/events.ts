@@ -11,14 +11,14 @@ import { type AppDeps, getCluster } from "./deps.ts";
 import { timestamp, wholeNumber } from "./shared.ts";
 
 const eventsQuery = z.strictObject({
-  limit: wholeNumber(1, 1000).default(100).describe("Events of a page"),
-  type: z.enum(eventTypes).optional().describe("Only events of this type"),
-  before: wholeNumber(1, Number.MAX_SAFE_INTEGER).optional().describe("next_before of the page before"),
+  limit: wholeNumber(1, 1000).default(100).describe("Maximum number of events per page"),
+  type: z.enum(eventTypes).optional().describe("Return only events of this type"),
+  before: wholeNumber(1, Number.MAX_SAFE_INTEGER).optional().describe("The next_before value of the previous page"),
 });
 
 const eventsResponse = z.object({
   events: z.array(z.intersection(z.object({ sequence: z.int() }), clusterEvent)).describe("Newest first"),
-  next_before: z.int().nullable().describe("For the next page; null where there are no more"),
+  next_before: z.int().nullable().describe("Pass as before to get the next page. Null on the last page"),
 });
 
 const electionsResponse = z.object({
@@ -29,11 +29,13 @@ const electionsResponse = z.object({
 });
 
 const findingsResponse = z.object({
-  answered_by: z.string().describe("The leader sees more than the others, which only say where there is none"),
+  answered_by: z
+    .string()
+    .describe("The responding node. The leader runs all checks; other nodes report only a missing leader"),
   findings: z.array(
     z.object({
       condition: z.enum(conditionNames),
-      node: z.string().nullable().describe("Null where it is the cluster's"),
+      node: z.string().nullable().describe("Null if the condition affects the whole cluster"),
       confidence: z.number().min(0).max(1),
       evidence: z.array(z.string()),
       since: timestamp,
@@ -46,7 +48,7 @@ const findingsResponse = z.object({
       last_verified: timestamp.nullable(),
     })
     .nullable()
-    .describe("What the cluster knows of its backups; null where none are made"),
+    .describe("The cluster's backup status. Null if it has no backups"),
 });
 
 export function eventRoutes(parent: FastifyInstance, deps: AppDeps): void {
@@ -57,8 +59,8 @@ export function eventRoutes(parent: FastifyInstance, deps: AppDeps): void {
     {
       schema: {
         tags: ["cluster"],
-        summary: "Elections and changes of the cluster, newest first",
-        description: "The latest 1000 are kept. Each election, join, promotion and removal is there once.",
+        summary: "List cluster events, newest first",
+        description: "The latest 1000 events are kept. Each election, join, promotion and removal is recorded once.",
         querystring: eventsQuery,
         response: { 200: eventsResponse, ...problemResponses(400, 503) },
       },
@@ -70,7 +72,7 @@ export function eventRoutes(parent: FastifyInstance, deps: AppDeps): void {
     {
       schema: {
         tags: ["admin"],
-        summary: "Past elections with terms, times and causes, newest first",
+        summary: "List elections with their terms, times and causes, newest first",
         querystring: eventsQuery.omit({ type: true }),
         response: { 200: electionsResponse, ...problemResponses(400, 401, 403, 503) },
       },
@@ -86,8 +88,9 @@ export function eventRoutes(parent: FastifyInstance, deps: AppDeps): void {
     {
       schema: {
         tags: ["cluster"],
-        summary: "What this node finds wrong with the cluster",
-        description: "From memory: a look every 10 s on the leader. quorumkit-node recover asks every node.",
+        summary: "List the cluster problems that this node has detected",
+        description:
+          "Returns the cached result of a check that the leader runs every 10 s. `quorumkit-node recover` queries every node instead.",
         response: { 200: findingsResponse, ...problemResponses(503) },
       },
     },
@@ -107,9 +110,9 @@ export function eventRoutes(parent: FastifyInstance, deps: AppDeps): void {
       config: { access: "admin", peers: true },
       schema: {
         tags: ["cluster"],
-        summary: "Write down what recovery found and did",
+        summary: "Record recovery findings and actions",
         description:
-          "For `quorumkit-node recover`. The events are in GET /api/v1/cluster/events with the type recovery when this is answered, each id once; while no majority is there, they are refused, and the command keeps them.",
+          "Called by `quorumkit-node recover`. After a successful response, the events appear in GET /api/v1/cluster/events with type recovery, deduplicated by ID. Without a quorum the request is rejected, and the command keeps the events.",
         body: z.strictObject({ events: z.array(recoveryEvent).min(1).max(200) }),
         response: { 200: z.object({ accepted: z.int() }), ...problemResponses(400, 401, 403, 415, 503) },
       },

@@ -15,23 +15,25 @@ const faultToleranceResponse = z.object({
   enabled: z.boolean(),
   overridden: z
     .boolean()
-    .describe("The switch differs from the config file until the next reload, since the file could not be written"),
+    .describe(
+      "True if the config file could not be written, so the setting differs from the file until the next reload",
+    ),
   features: z.record(z.string(), z.boolean()),
   health: z
     .object({
       at: timestamp,
       score: z.number(),
-      threshold: z.number().describe("Below it the node is healed"),
+      threshold: z.number().describe("Self-healing acts if the score falls below this value"),
       checks: z.array(
         z.object({ name: z.string(), score: z.number(), over_limit: z.boolean(), reason: z.string().nullable() }),
       ),
     })
     .nullable()
-    .describe("Null before the first look, and while self-healing is off"),
+    .describe("Null before the first check, and while self-healing is disabled"),
   healing: z.object({
-    attempts: z.int().describe("Of the performance tracking window"),
+    attempts: z.int().describe("Attempts within the performance tracking window"),
     successes: z.int(),
-    success_rate: z.number().nullable().describe("0 to 1; null where nothing was measured"),
+    success_rate: z.number().nullable().describe("From 0 to 1. Null if there are no measurements"),
     running: z.object({ action: z.string(), reason: z.string(), since: timestamp }).nullable(),
     latest: z
       .array(
@@ -41,20 +43,20 @@ const faultToleranceResponse = z.object({
           target: z.string(),
           strategy: z.string(),
           outcome: z.enum(["succeeded", "failed", "refused"]),
-          reason: z.string().describe("Why it was made"),
-          detail: z.string().describe("What came of it"),
+          reason: z.string().describe("What triggered the attempt"),
+          detail: z.string().describe("Result of the attempt"),
           took_ms: z.number(),
         }),
       )
-      .describe("The newest first"),
-    refused: z.record(z.string(), z.int()).describe("Attempts that were due and not made, by reason"),
+      .describe("Newest first"),
+    refused: z.record(z.string(), z.int()).describe("Number of skipped attempts, by reason"),
     learned: z.record(z.string(), z.object({ attempts: z.number(), successes: z.number(), rate: z.number() })),
     budget: z
       .object({ state: z.enum(["held", "resting"]), node: z.string(), target: z.string(), since: timestamp })
       .nullable()
-      .describe("Who disrupts the cluster now, or did a moment ago; null: nobody, or it can't be read"),
+      .describe("Current or most recent holder of the disruption budget. Null if it is free or cannot be read"),
   }),
-  retries: z.record(z.string(), z.object({ calls: z.int(), retries: z.int() })).describe("Of the last 10 s"),
+  retries: z.record(z.string(), z.object({ calls: z.int(), retries: z.int() })).describe("Counts for the last 10 s"),
   redundancy: z.array(z.object({ component: z.string(), copies: z.int(), wanted: z.int(), detail: z.string() })),
   wanted_gateways: z.int(),
   adaptation: z.object({
@@ -84,7 +86,7 @@ const switchResponse = z.object({
   enabled: z.boolean(),
   outcome: z.enum(["written", "memory", "unchanged"]),
   detail: z.string(),
-  file: z.string().nullable().describe("That was written"),
+  file: z.string().nullable().describe("The config file that was written"),
   checksum: z.string(),
   generation: z.int(),
 });
@@ -101,7 +103,7 @@ export function faultToleranceRoutes(parent: FastifyInstance, deps: AppDeps): vo
     {
       schema: {
         tags,
-        summary: "Healing, budget, retries, redundancy and adaptation of this node",
+        summary: "Get this node's self-healing, disruption budget, retry, redundancy and adaptation status",
         response: { 200: faultToleranceResponse, ...problemResponses(401, 403) },
       },
     },
@@ -115,7 +117,7 @@ export function faultToleranceRoutes(parent: FastifyInstance, deps: AppDeps): vo
     {
       schema: {
         tags,
-        summary: "Health as self-healing sees it",
+        summary: "Get the health score that self-healing uses",
         response: { 200: healthResponse, ...problemResponses(401, 403) },
       },
     },
@@ -134,9 +136,9 @@ function switchRoute(parent: FastifyInstance, deps: AppDeps, name: "disable" | "
       config: { access: "admin" },
       schema: {
         tags,
-        summary: enabled ? "Switch fault tolerance on" : "Switch fault tolerance off",
+        summary: enabled ? "Enable fault tolerance" : "Disable fault tolerance",
         description:
-          "Written into the config file (of several, the last), comments kept, and read again. Where the file can't be written, the switch holds until the next reload, and the answer says so.",
+          "Writes the setting to the config file (the last one, if there are several), preserves comments, and reloads. If the file cannot be written, the setting applies until the next reload, and the response says so.",
         response: { 200: switchResponse, ...problemResponses(401, 403, 422) },
       },
     },
@@ -149,11 +151,11 @@ function switchRoute(parent: FastifyInstance, deps: AppDeps, name: "disable" | "
         case "written":
           return { ...now, outcome: result.outcome, file: result.file, detail: `fault tolerance is ${state}` };
         case "memory": {
-          const detail = `fault tolerance is ${state} until the next reload: ${result.detail}. Set fault_tolerance.enabled: ${String(enabled)} there to keep it so`;
+          const detail = `fault tolerance is ${state} until the next reload: ${result.detail}. To make this permanent, set fault_tolerance.enabled: ${String(enabled)} in the config file`;
           return { ...now, outcome: result.outcome, file: null, detail };
         }
         case "unchanged":
-          return { ...now, outcome: result.outcome, file: null, detail: `fault tolerance was ${state} already` };
+          return { ...now, outcome: result.outcome, file: null, detail: `fault tolerance was already ${state}` };
       }
     },
   );
@@ -227,7 +229,7 @@ function healthBody({ settings, healing }: FaultTolerance): z.input<typeof healt
   const { health } = healing;
   const { threshold } = settings.healing;
   if (!settings.features.self_healing || health === null) {
-    const reason = settings.features.self_healing ? "health was not looked at yet" : "self-healing is off";
+    const reason = settings.features.self_healing ? "no health check has run yet" : "self-healing is disabled";
     return { status: settings.features.self_healing ? "healthy" : "off", score: null, threshold, reasons: [reason] };
   }
   const reasons = health.checks.flatMap(({ reason }) => (reason === null ? [] : [reason]));

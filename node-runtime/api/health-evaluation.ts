@@ -65,7 +65,7 @@ const sharedFailures: ReadonlySet<string> = new Set(["no_space", "corrupt_alarm"
 
 function unhealthyReason(status: StoreStatus): string | undefined {
   if (status.healthy) return undefined;
-  return `the store takes no writes: ${status.lastError?.message ?? "the cause is not known"}`;
+  return `the store is not accepting writes: ${status.lastError?.message ?? "unknown cause"}`;
 }
 
 /** Evaluates whether the node should receive requests. For a ready node, `reasons` lists its limitations. */
@@ -76,7 +76,7 @@ export async function evaluateReadiness(sources: HealthSources): Promise<{ ready
   if (state.phase === "ready") {
     const probe = await probeStore(sources);
     if (probe.state === "not-open") blocking.push("the store is not open");
-    else if (probe.state === "failed") blocking.push(`the store does not answer: ${probe.reason}`);
+    else if (probe.state === "failed") blocking.push(`the store is not responding: ${probe.reason}`);
     else {
       const reason = unhealthyReason(probe.status);
       const { engine, lastError } = probe.status;
@@ -99,13 +99,14 @@ export async function evaluateLiveness(
   const fatal: string[] = [];
   if (loop.stuck) {
     fatal.push(
-      `the event loop is stuck: ${Math.round(loop.delay.meanMilliseconds)} ms late on average, ${stuckMilliseconds} ms is the limit`,
+      `the event loop is stuck: the mean delay is ${Math.round(loop.delay.meanMilliseconds)} ms (limit: ${stuckMilliseconds} ms)`,
     );
   }
   const warnings: string[] = [];
   if (state.phase === "ready") {
     const probe = await probeStore(sources);
-    if (probe.state === "failed") (probe.closed ? fatal : warnings).push(`the store does not answer: ${probe.reason}`);
+    if (probe.state === "failed")
+      (probe.closed ? fatal : warnings).push(`the store is not responding: ${probe.reason}`);
     if (probe.state === "open") {
       const reason = unhealthyReason(probe.status);
       const closed = probe.status.lastError?.code === "store_closed";
@@ -137,7 +138,7 @@ export async function runAllChecks(sources: HealthSources): Promise<HealthCheck[
   ];
   const rejection = getRedactedReloadError(config);
   if (rejection !== undefined) {
-    checks.push({ name: "config", status: "degraded", reason: `the latest reload was refused: ${rejection}` });
+    checks.push({ name: "config", status: "degraded", reason: `the latest reload was rejected: ${rejection}` });
   } else {
     checks.push({ name: "config", status: "healthy", details: { generation: config.generation } });
   }
@@ -150,14 +151,14 @@ export async function runAllChecks(sources: HealthSources): Promise<HealthCheck[
   try {
     return [...checks, ...(await withTimeout(slot.workload.health(), checkTimeoutMs))];
   } catch (error) {
-    const reason = `its check failed: ${error instanceof Error ? error.message : String(error)}`;
+    const reason = `the health check failed: ${error instanceof Error ? error.message : String(error)}`;
     return [...checks, { name: slot.workload.name, status: "unhealthy", reason }];
   }
 }
 
 async function storeCheck(sources: HealthSources): Promise<HealthCheck> {
   const probe = await probeStore(sources);
-  if (probe.state === "not-open") return { name: "store", status: "unhealthy", reason: "it is not open yet" };
+  if (probe.state === "not-open") return { name: "store", status: "unhealthy", reason: "the store is not open yet" };
   if (probe.state === "failed") return { name: "store", status: "unhealthy", reason: probe.reason };
   const { engine, revision, keys, commitLatency } = probe.status;
   const details = { engine, revision, keys, commit_p99_ms: commitLatency.p99Milliseconds };

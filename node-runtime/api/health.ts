@@ -73,7 +73,10 @@ export function healthRoutes(parent: FastifyInstance, deps: AppDeps): void {
   const { identity, state, store } = deps;
   app.get(
     "/api/v1/health/detailed",
-    { config: { always: true }, schema: { tags, summary: "Every check", response: { 200: detailedResponse } } },
+    {
+      config: { always: true },
+      schema: { tags, summary: "Get the results of all health checks", response: { 200: detailedResponse } },
+    },
     async () => {
       const [{ status, reasons }, checks] = await Promise.all([evaluateLiveness(deps), runAllChecks(deps)]);
       const summary = worstStatus(checks);
@@ -92,7 +95,7 @@ export function healthRoutes(parent: FastifyInstance, deps: AppDeps): void {
   );
   app.get(
     "/api/health/db",
-    { schema: { tags, summary: "The database", response: { 200: dbResponse, ...problemResponses(503) } } },
+    { schema: { tags, summary: "Get database health", response: { 200: dbResponse, ...problemResponses(503) } } },
     async () => {
       const { healthy, lastError, commitLatency: latency, ...status } = await store.status();
       return {
@@ -116,7 +119,7 @@ export function healthRoutes(parent: FastifyInstance, deps: AppDeps): void {
   );
   app.get(
     "/api/health/log",
-    { schema: { tags, summary: "The log of revisions", response: { 200: logResponse, ...problemResponses(503) } } },
+    { schema: { tags, summary: "Get revision log health", response: { 200: logResponse, ...problemResponses(503) } } },
     async () => {
       const status = await store.status();
       const first = Math.max(status.compactRevision, 1);
@@ -132,7 +135,7 @@ export function healthRoutes(parent: FastifyInstance, deps: AppDeps): void {
   );
   app.get(
     "/api/health/resources",
-    { schema: { tags, summary: "Resources in use", response: { 200: resourcesResponse } } },
+    { schema: { tags, summary: "Get resource usage", response: { 200: resourcesResponse } } },
     () => readResourceUsage(deps),
   );
 }

@@ -9,24 +9,24 @@ const series = z.array(z.number());
 const nullableSeries = z.array(z.number().nullable());
 
 const loadResponse = z.object({
-  interval_seconds: z.number().describe("Time between two samples"),
-  window_seconds: z.number().describe("How far the samples reach back at most"),
-  times: z.array(z.iso.datetime()).describe("End of each sample, oldest first"),
-  requests_per_second: series.describe("Answers sent, those to the status page among them"),
-  error_share: nullableSeries.describe("Answers of status 500 and above among all, 0 to 1; null without an answer"),
-  latency_p50_ms: nullableSeries.describe(
-    "Half of the answers took at most this long; streams and long polls left out",
+  interval_seconds: z.number().describe("Time between samples"),
+  window_seconds: z.number().describe("Maximum age of a sample"),
+  times: z.array(z.iso.datetime()).describe("End time of each sample, oldest first"),
+  requests_per_second: series.describe("Responses per second, including those to the status page"),
+  error_share: nullableSeries.describe(
+    "Fraction of responses with a 5xx status, from 0 to 1. Null if there were no responses",
   ),
-  latency_p95_ms: nullableSeries.describe("95 % of the answers took at most this long"),
-  commits_per_second: nullableSeries.describe("Durable commits of the store; null while it is not open"),
-  cpu_share: series.describe("CPU time of the process per time; 1 is one core used in full"),
-  rss_bytes: series.describe("Memory of the process"),
+  latency_p50_ms: nullableSeries.describe("Median request latency, excluding streams and long polls"),
+  latency_p95_ms: nullableSeries.describe("95th percentile of request latency"),
+  commits_per_second: nullableSeries.describe("Durable store commits per second. Null while the store is not open"),
+  cpu_share: series.describe("CPU usage of the process. 1 means one full core"),
+  rss_bytes: series.describe("Resident memory of the process"),
   event_loop_mean_delay_ms: series,
   event_loop_maximum_delay_ms: series,
   tasks: z
     .record(z.string(), nullableSeries)
     .nullable()
-    .describe("Tasks by state at the end of each sample; null where the workload has none"),
+    .describe("Tasks by state at the end of each sample. Null if the workload has no tasks"),
 });
 
 /** Also responds while the node starts or drains, which is when operators need it. */
@@ -37,8 +37,9 @@ export function loadRoutes(parent: FastifyInstance, { load }: { load: Pick<LoadS
       config: { always: true },
       schema: {
         tags: ["status"],
-        summary: "Load of the last 15 minutes",
-        description: "From memory: it begins anew with the process. The metrics port has the figures for keeping.",
+        summary: "Get this node's load over the last 15 minutes",
+        description:
+          "Samples are kept in memory and are lost when the node restarts. For long-term data, scrape the metrics port.",
         response: { 200: loadResponse, ...problemResponses(401, 403) },
       },
     },

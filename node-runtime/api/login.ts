@@ -21,7 +21,7 @@ export function loginRoutes(parent: FastifyInstance, { login, audit }: AppDeps):
         tags: ["auth"],
         summary: "Log in with a password",
         description:
-          "The token is good until it expires or the user has another password, with the roles that the user has at the time. Failures are limited by address and by user name.",
+          "The token is valid until it expires or the user's password changes. It always grants the user's current roles. Failed logins are rate-limited by IP address and by user name.",
         body: z.strictObject({ username: z.string().min(1).max(128), password: z.string().min(1).max(1_024) }),
         response: { 200: loginResponse, ...problemResponses(400, 401, 404, 429) },
       },

@@ -52,7 +52,7 @@ export async function registerOpenApi(
         title: "quorumkit node",
         version: identity.version,
         description:
-          "The API of one node. Errors are problem documents (RFC 9457) with a stable `code`. Every answer carries x-request-id.",
+          "The HTTP API of a quorumkit node. Errors are problem documents (RFC 9457) with a stable `code`. Every response has an x-request-id header.",
         license: { name: "Apache-2.0", identifier: "Apache-2.0" },
       },
       components: {
@@ -61,28 +61,28 @@ export async function registerOpenApi(
             type: "http",
             scheme: "bearer",
             description:
-              "Admin token, API key, or token of a provider in security.auth. An operation that also goes without one needs it where security.auth.enabled is on.",
+              "The admin token, an API key, or a token from a provider in security.auth. Operations that list it as optional require it if security.auth.enabled is true.",
           },
           apiKey: { type: "apiKey", in: "header", name: "X-API-Key" },
           node: {
             type: "http",
             scheme: "bearer",
             bearerFormat: "JWT",
-            description: "Made by nodes for each of their requests, with the join token",
+            description: "Per-request signature that a node creates with the join token",
           },
         },
       },
       tags: [
-        { name: "probes", description: "For orchestrators and load balancers" },
-        { name: "status", description: "What this node is" },
-        { name: "health", description: "Health in detail" },
+        { name: "probes", description: "Probes for orchestrators and load balancers" },
+        { name: "status", description: "Node identity and status" },
+        { name: "health", description: "Detailed health checks" },
         { name: "cluster", description: "Members, leadership, replication, events and integrity" },
-        { name: "admin", description: "The cluster and this node for their operators" },
-        { name: "key-value", description: "JSON values with compare-and-set and watch" },
+        { name: "admin", description: "Cluster and node administration" },
+        { name: "key-value", description: "JSON key-value store with compare-and-swap and watch" },
         ...workloadTags,
-        { name: "auth", description: "Logging in" },
-        { name: "config", description: "The node's config" },
-        { name: "debug", description: "For troubleshooting" },
+        { name: "auth", description: "Password login" },
+        { name: "config", description: "Node configuration" },
+        { name: "debug", description: "Troubleshooting" },
       ],
     },
     transform: (document) => {
@@ -92,7 +92,7 @@ export async function registerOpenApi(
     transformObject: jsonSchemaTransformObject,
   });
   app.get(openApiPath, { schema: { hide: true } }, (_request, reply) => {
-    if (!config.current.api.docs) throw new ApiProblem("not-found", "api.docs is off");
+    if (!config.current.api.docs) throw new ApiProblem("not-found", "api.docs is disabled");
     return reply.type("application/json; charset=utf-8").send(JSON.stringify(app.swagger()));
   });
 }

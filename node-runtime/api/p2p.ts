@@ -7,17 +7,19 @@ import type { P2pView } from "../p2p/view.ts";
 
 const tags = ["p2p"];
 const timestamp = z.iso.datetime();
-const nodeId = z.string().nullable().describe("Null where it is not known whose peer id this is");
+const nodeId = z.string().nullable().describe("Null if the peer ID belongs to no known node");
 
 export const p2pPeersResponse = z.object({
   peers: z.array(
     z.object({
       peer_id: z.string(),
       node_id: nodeId,
-      address: z.string().describe("Multiaddr of the other end"),
+      address: z.string().describe("Multiaddr of the remote peer"),
       direction: z.enum(["inbound", "outbound"]),
-      trusted: z.boolean().describe("A node of the cluster, an allowed peer, or one that has proven the join token"),
-      latency_ms: z.number().nullable().describe("Round trip; null until it was measured"),
+      trusted: z
+        .boolean()
+        .describe("True for cluster nodes, allowed peers, and peers that have proved that they have the join token"),
+      latency_ms: z.number().nullable().describe("Round-trip time. Null until it has been measured"),
       connected_at: timestamp,
     }),
   ),
@@ -26,10 +28,13 @@ export const p2pPeersResponse = z.object({
 export const p2pBootstrapResponse = z.object({
   targets: z.array(
     z.object({
-      source: z.enum(["bootstrap", "cluster-peers", "members", "discovery"]).describe("Who named it"),
+      source: z.enum(["bootstrap", "cluster-peers", "members", "discovery"]).describe("Where the address came from"),
       addresses: z.array(z.string()),
       node_id: nodeId,
-      peer_id: z.string().nullable().describe("Null until it was reached, where its address doesn't say"),
+      peer_id: z
+        .string()
+        .nullable()
+        .describe("Null until the peer has been reached, unless its address includes the peer ID"),
       state: z.enum(["connecting", "connected", "waiting", "self"]),
       attempts: z.int(),
       last_error: z.string().nullable(),
@@ -42,7 +47,7 @@ export const p2pStatusResponse = z.object({
   enabled: z.boolean(),
   peer_id: z.string().nullable(),
   listening: z.array(z.string()),
-  announced: z.array(z.string()).describe("What other nodes are told"),
+  announced: z.array(z.string()).describe("Addresses advertised to other nodes"),
   worker: z
     .object({
       state: z.enum(["starting", "running", "waiting", "stopped"]),
@@ -52,12 +57,12 @@ export const p2pStatusResponse = z.object({
     })
     .nullable(),
   connections: z.object({ inbound: z.int(), outbound: z.int(), trusted: z.int() }),
-  membership_known: z.boolean().describe("False: peers must prove the join token"),
+  membership_known: z.boolean().describe("If false, peers must prove that they have the join token"),
   gossip: z.object({ peers: z.int(), sent: z.int(), received: z.int(), dropped: z.int() }),
   block_bytes: z.object({ sent: z.int(), received: z.int() }),
   dial_failures: z.int(),
   refused_peers: z.int(),
-  load: z.array(loadRecord).describe("Latest of each node that was heard lately"),
+  load: z.array(loadRecord).describe("Latest load report of each recently seen node"),
 });
 
 export function p2pRoutes(parent: FastifyInstance, { p2p }: { p2p: P2pView }): void {
@@ -65,7 +70,7 @@ export function p2pRoutes(parent: FastifyInstance, { p2p }: { p2p: P2pView }): v
   const config = { always: true } as const;
   app.get(
     "/api/v1/p2p/peers",
-    { config, schema: { tags, summary: "Connected peers", response: { 200: p2pPeersResponse } } },
+    { config, schema: { tags, summary: "List connected peers", response: { 200: p2pPeersResponse } } },
     async () => ({
       peers: (await p2p.peers()).map((peer) => ({
         peer_id: peer.peerId,
@@ -82,7 +87,11 @@ export function p2pRoutes(parent: FastifyInstance, { p2p }: { p2p: P2pView }): v
     "/api/v1/p2p/bootstrap",
     {
       config,
-      schema: { tags, summary: "Peers that are called, and how that went", response: { 200: p2pBootstrapResponse } },
+      schema: {
+        tags,
+        summary: "List dial targets and their connection state",
+        response: { 200: p2pBootstrapResponse },
+      },
     },
     async () => ({
       targets: (await p2p.targets()).map((target) => ({
@@ -99,7 +108,7 @@ export function p2pRoutes(parent: FastifyInstance, { p2p }: { p2p: P2pView }): v
   );
   app.get(
     "/api/v1/p2p/status",
-    { config, schema: { tags, summary: "The libp2p host", response: { 200: p2pStatusResponse } } },
+    { config, schema: { tags, summary: "Get the status of the libp2p host", response: { 200: p2pStatusResponse } } },
     async () => {
       const { worker, totals, ...status } = await p2p.status();
       return {

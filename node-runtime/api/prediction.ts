@@ -7,7 +7,7 @@ import { problemResponses } from "../http/problem.ts";
 import type { AppDeps } from "./deps.ts";
 import { timestamp } from "./shared.ts";
 
-const ratio = z.number().nullable().describe("0 to 1; null where nothing was measured");
+const ratio = z.number().nullable().describe("From 0 to 1. Null if there are no measurements");
 const measurement = z.number().nullable();
 
 const predictionResponse = z.object({
@@ -24,13 +24,15 @@ const predictionResponse = z.object({
       detector: z.enum(["statistical", "trend", "pattern"]),
       confidence: z.number(),
       at: timestamp,
-      expected_at: timestamp.nullable().describe("Null: it is there"),
+      expected_at: timestamp.nullable().describe("Null if the problem is already present"),
       reason: z.string(),
     }),
   ),
   suspicions: z.array(z.object({ node_id: z.string(), phi: z.number(), suspected: z.boolean() })),
-  signals: z.record(z.string(), measurement).describe("The latest sample; null where there was nothing to measure"),
-  limits: z.record(z.string(), measurement).describe("Where trouble begins"),
+  signals: z
+    .record(z.string(), measurement)
+    .describe("Latest sample of each signal. Null if there was nothing to measure"),
+  limits: z.record(z.string(), measurement).describe("Value at which each signal indicates a problem"),
 });
 
 const performanceResponse = z.object({
@@ -64,7 +66,7 @@ export function predictionRoutes(parent: FastifyInstance, { faultTolerance, iden
     {
       schema: {
         tags,
-        summary: "Predictive detection on this node",
+        summary: "Get this node's predictive detection status",
         response: { 200: predictionResponse, ...problemResponses(401, 403) },
       },
     },
@@ -94,7 +96,7 @@ export function predictionRoutes(parent: FastifyInstance, { faultTolerance, iden
     {
       schema: {
         tags,
-        summary: "Figures of the performance tracking window of this node",
+        summary: "Get this node's statistics for the performance tracking window",
         response: { 200: performanceResponse, ...problemResponses(401, 403) },
       },
     },

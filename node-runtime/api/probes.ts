@@ -13,23 +13,25 @@ const readyResponse = z.object({
   ready: z.boolean(),
   node_id: z.string(),
   system: z.string(),
-  engine: z.enum(["embedded", "etcd"]).describe("The store. A node with the embedded store has no other members"),
-  reasons: z.array(z.string()).describe("Why it is not ready; also what a ready node can't do"),
+  engine: z.enum(["embedded", "etcd"]).describe("The store type. A node with the embedded store has no other members"),
+  reasons: z.array(z.string()).describe("Why the node is not ready, or the limitations of a ready node"),
   waiting_for_members: z
     .boolean()
-    .describe("True where the start goes on as soon as other members are there: nothing is wrong with this node"),
+    .describe("True if the node is healthy and will finish starting as soon as other members are available"),
   handing_over: z
     .array(z.string())
-    .describe("Keys that are being replaced, with what that waits for; the old ones are accepted meanwhile"),
-  leader: z.string().nullable().describe("Node that leads, as this node sees it; null where it knows of none"),
-  term: z.int().describe("The term of that leader; 0 until the node has joined its cluster"),
+    .describe(
+      "Credential rotations in progress, and what each is waiting for. The old credentials are accepted until they finish",
+    ),
+  leader: z.string().nullable().describe("The leader as seen by this node. Null if it knows of no leader"),
+  term: z.int().describe("The leader's term. 0 until the node has joined its cluster"),
   config: z.object({
     checksum: z.string().describe("SHA-256 of the whole config"),
-    generation: z.int().describe("1 at start, one more with each reload that changed something"),
+    generation: z.int().describe("Starts at 1 and increases with each reload that changes the config"),
     last_reload: z
       .object({ ok: z.boolean(), at: timestamp })
       .nullable()
-      .describe("Why it was refused is in the log, and in /api/v1/config"),
+      .describe("If the reload was rejected, the reason is in the log and in /api/v1/config"),
   }),
   started_at: timestamp,
   version: z.string(),
@@ -54,7 +56,7 @@ export function probeRoutes(parent: FastifyInstance, deps: AppDeps): void {
       config,
       schema: {
         tags,
-        summary: "Whether the start is complete",
+        summary: "Startup probe",
         response: { 200: startupResponse, 503: startupResponse },
       },
     },
@@ -69,9 +71,9 @@ export function probeRoutes(parent: FastifyInstance, deps: AppDeps): void {
       config,
       schema: {
         tags,
-        summary: "Whether requests should be sent here",
+        summary: "Readiness probe",
         description:
-          "503 while the node starts, drains, or can't write though others could. Served before the store is open, too.",
+          "Responds with 503 while the node is starting or draining, or if it cannot write but other nodes could. Available before the store is open.",
         response: { 200: readyResponse, 503: readyResponse },
       },
     },
@@ -106,8 +108,9 @@ export function probeRoutes(parent: FastifyInstance, deps: AppDeps): void {
       config,
       schema: {
         tags,
-        summary: "Whether the process should be left alive",
-        description: "503 where only a restart helps: the event loop is stuck, or the store has closed.",
+        summary: "Liveness probe",
+        description:
+          "Responds with 503 only if the node needs a restart: the event loop is stuck, or the store has closed.",
         response: { 200: healthResponse, 503: healthResponse },
       },
     },

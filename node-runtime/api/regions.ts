@@ -73,17 +73,21 @@ function dnsCheckRoutes(parent: FastifyInstance, deps: AppDeps): void {
   const checks = [
     [
       regionChecks.primary,
-      "Whether this region takes writes",
+      "Check whether this region accepts writes",
       () => !standing || standing.primaryRevision() !== undefined,
     ],
-    [regionChecks.readable, "Whether this region has all data", () => !standing || Boolean(standing.state?.position)],
+    [
+      regionChecks.readable,
+      "Check whether this region has a complete copy of the data",
+      () => !standing || Boolean(standing.state?.position),
+    ],
   ] as const;
   for (const [path, summary, passes] of checks) {
     parent.get(
       path,
       {
         config: { always: true, access: "public", saysNo: true },
-        schema: { tags, summary, description: "For health checks of DNS.", response: { 200: response, 503: response } },
+        schema: { tags, summary, description: "For DNS health checks.", response: { 200: response, 503: response } },
       },
       async (_request, reply) => {
         const ok = (await evaluateReadiness(deps)).ready && hasQuorum() && passes();
@@ -102,13 +106,13 @@ function inspectionRoutes(parent: FastifyInstance, deps: AppDeps): void {
     config: { access: "admin", untimed: true, audited: false } as const,
     schema: { tags, summary, response: { 200: response, ...errorResponses } },
   });
-  app.get(regionsPath, routeOptions("All regions, as this one sees them", overviewSchema), () =>
+  app.get(regionsPath, routeOptions("List all regions as seen by this region", overviewSchema), () =>
     requireRegions(deps).overview(),
   );
-  app.get(`${regionsPath}/status`, routeOptions("This region", regionStatusSchema), () =>
+  app.get(`${regionsPath}/status`, routeOptions("Get this region's status", regionStatusSchema), () =>
     requireRegions(deps).region.status(),
   );
-  app.get(`${regionsPath}/digest`, routeOptions("Digest of the keys and tasks of this region", digestSchema), () =>
+  app.get(`${regionsPath}/digest`, routeOptions("Get a digest of this region's keys and tasks", digestSchema), () =>
     digestReplicatedKeys(requireRegions(deps).region.parts.store),
   );
   app.get(
@@ -116,7 +120,7 @@ function inspectionRoutes(parent: FastifyInstance, deps: AppDeps): void {
     {
       config: { access: "admin" },
       schema: {
-        ...{ tags, summary: "Writes of this region that a failover left behind" },
+        ...{ tags, summary: "List this region's unreplicated writes after a failover" },
         querystring: z.strictObject({ cursor: z.string().max(100).optional() }),
         response: { 200: unreplicatedWritesSchema, ...problemResponses(400), ...errorResponses },
       },
@@ -128,8 +132,10 @@ function inspectionRoutes(parent: FastifyInstance, deps: AppDeps): void {
     {
       config: { access: "admin", untimed: true },
       schema: {
-        ...{ tags, summary: "Forget them" },
-        querystring: z.strictObject({ count: z.coerce.number().int().min(0).describe("How many the caller has seen") }),
+        ...{ tags, summary: "Discard this region's unreplicated writes" },
+        querystring: z.strictObject({
+          count: z.coerce.number().int().min(0).describe("Number of unreplicated writes that the caller has reviewed"),
+        }),
         response: { 200: z.object({ cleared: z.int() }), ...problemResponses(400), ...errorResponses },
       },
     },
@@ -137,7 +143,7 @@ function inspectionRoutes(parent: FastifyInstance, deps: AppDeps): void {
       if (await clearUnreplicated(requireRegions(deps).region.parts.store, count)) return { cleared: count };
       throw new ApiProblem(
         "conflict",
-        `there are not ${count} writes set aside, or more are being set aside; list them again`,
+        `the number of unreplicated writes is not ${count}, or more are still being collected; list them again`,
       );
     },
   );
@@ -149,10 +155,10 @@ function streamRoute(parent: FastifyInstance, deps: AppDeps): void {
     {
       config: { access: "admin", stream: true },
       schema: {
-        ...{ tags, summary: "Every change after a position, for a standby" },
+        ...{ tags, summary: "Stream all changes after a position to a standby" },
         body: z.strictObject({ epoch: z.int(), position: positionSchema.nullable() }),
         response: ndjsonResponses(
-          "Changes, a JSON document on each line. An interrupted stream ends with a line of type error",
+          "Changes as newline-delimited JSON. An interrupted stream ends with a line of type error",
         ),
       },
     },
@@ -175,7 +181,8 @@ function streamRoute(parent: FastifyInstance, deps: AppDeps): void {
         try {
           yield* streamReplication(store, { ...state, position }, body.position, signal);
         } catch (error) {
-          if (!signal.aborted) deps.log.warn({ reason: (error as Error).message }, "the stream to a standby has ended");
+          if (!signal.aborted)
+            deps.log.warn({ reason: (error as Error).message }, "the replication stream to a standby ended");
           const { message } = (signal.aborted ? signal.reason : error) as Error;
           yield { type: "error", error: deps.drain.aborted ? "the node is shutting down" : message };
         }
@@ -193,7 +200,7 @@ function procedureRoutes(parent: FastifyInstance, deps: AppDeps): void {
       tags,
       summary,
       body,
-      response: ndjsonResponses("A JSON document on each line: step, then outcome or error"),
+      response: ndjsonResponses("Newline-delimited JSON: step lines, then an outcome or an error"),
     },
   });
   const run = (
@@ -214,19 +221,25 @@ function procedureRoutes(parent: FastifyInstance, deps: AppDeps): void {
   app.post(
     `${regionsPath}/switch`,
     routeOptions(
-      "Make a standby the primary, with every write; asked of the primary",
+      "Switch over to a standby without losing writes (send to the primary)",
       z.strictObject({ to: z.string() }),
     ),
     async ({ body }, reply) => run(reply, (region, report) => switchOver(region, body.to, report)),
   );
   app.post(
     `${regionsPath}/fail-over`,
-    routeOptions("Take over from a primary that is gone", z.strictObject({ force: z.boolean().default(false) })),
+    routeOptions(
+      "Fail over to this region from an unavailable primary",
+      z.strictObject({ force: z.boolean().default(false) }),
+    ),
     async ({ body }, reply) => run(reply, (region, report) => failOver(region, body.force, report)),
   );
   app.post(
     `${regionsPath}/drill`,
-    routeOptions("Give the primary up, measure the failover, and take it back", z.strictObject({})),
+    routeOptions(
+      "Run a failover drill: give up the primary role, measure the failover, and switch back",
+      z.strictObject({}),
+    ),
     async (_request, reply) => run(reply, runFailoverDrill),
   );
 }
@@ -264,5 +277,5 @@ function sendNdjson(reply: FastifyReply, lines: AsyncIterable<object>): FastifyR
 
 function requireRegions({ regions }: AppDeps): Regions {
   if (regions !== undefined) return regions;
-  throw new ApiProblem("no-standbys", "this cluster has no standbys in other regions: regions.mode is not standby");
+  throw new ApiProblem("no-standbys", "this cluster has no standby regions: regions.mode is not standby");
 }

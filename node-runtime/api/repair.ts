@@ -17,24 +17,24 @@ import { quorumResponse, timestamp } from "./shared.ts";
 const checksumResponse = z.object({
   checksum: z
     .string()
-    .describe("etcd's HashKV, or a digest of all live keys; equal on members that have the same state"),
-  revision: z.int().describe("That it belongs to"),
+    .describe("etcd's HashKV, or a digest of all live keys. Members with the same state have the same checksum"),
+  revision: z.int().describe("Revision at which the checksum was computed"),
   node_id: z.string(),
-  engine: z.string().describe("Checksums of one engine can be compared"),
+  engine: z.string().describe("The store type. Only checksums of the same type are comparable"),
 });
 
 const integrityResponse = z.object({
   status: z.enum(["consistent", "divergent", "unknown"]),
   reason: z.string().nullable(),
   checked_at: timestamp,
-  revision: z.int().nullable().describe("At which the states were compared"),
-  differing: z.array(z.string()).describe("Nodes whose state is not that of the majority"),
+  revision: z.int().nullable().describe("Revision at which the members were compared"),
+  differing: z.array(z.string()).describe("Nodes whose state differs from the majority"),
   members: z.array(
     z.object({
       node_id: z.string(),
       state: z
         .enum(["equal", "different", "incomparable", "unreachable", "learner", "not-started"])
-        .describe("incomparable: it keeps other history; learner: etcd's learners tell no hash"),
+        .describe("incomparable: the member retains a different history; learner: etcd learners do not report a hash"),
       hash: z.string().nullable().describe("etcd's HashKV, hexadecimal"),
       compact_revision: z.int().nullable(),
       error: z.string().nullable(),
@@ -45,16 +45,16 @@ const integrityResponse = z.object({
 const repairResponse = z.object({
   state: z
     .enum(["idle", "needed", "unknown"])
-    .describe("needed: a member's state differs; unknown: nothing was compared"),
+    .describe("needed: a member's state differs; unknown: no members were compared"),
   detail: z.string(),
-  procedure: z.array(z.string()).describe("What to do, in this order; empty where nothing is"),
+  procedure: z.array(z.string()).describe("Repair steps, in order. Empty if no repair is needed"),
   integrity: integrityResponse.nullable(),
   index: z
     .object({
       node_id: z.string(),
       state: z.enum(["running", "completed", "failed"]),
-      checked: z.int().optional().describe("Documents compared with the store"),
-      repaired: z.int().optional().describe("Documents that differed"),
+      checked: z.int().optional().describe("Number of documents compared with the store"),
+      repaired: z.int().optional().describe("Number of documents that differed"),
       error: z.string().optional(),
     })
     .optional()
@@ -62,10 +62,10 @@ const repairResponse = z.object({
 });
 
 const recoveryResponse = z.object({
-  recovered: z.literal(false).describe("One HTTP call never makes one member the whole cluster"),
+  recovered: z.literal(false).describe("Always false: this request never forces a single-member cluster"),
   detail: z.string(),
   quorum: quorumResponse,
-  procedure: z.array(z.string()).describe("What to do, in this order"),
+  procedure: z.array(z.string()).describe("Recovery steps, in order"),
 });
 
 /** A check reads the entire state of every member, so a consistent result is cached for this long. */
@@ -92,7 +92,7 @@ export function repairRoutes(parent: FastifyInstance, deps: AppDeps): void {
     {
       schema: {
         tags: ["health"],
-        summary: "Checksum of this node's state, with its revision",
+        summary: "Get the checksum and revision of this node's state",
         description: "GET /api/v1/cluster/integrity compares all members at one revision.",
         response: { 200: checksumResponse, ...problemResponses(503) },
       },
@@ -109,9 +109,8 @@ export function repairRoutes(parent: FastifyInstance, deps: AppDeps): void {
     {
       schema: {
         tags: ["cluster"],
-        summary: "Whether all members hold the same state",
-        description:
-          "etcd's HashKV of every member at one revision. A check of the last 10 s that found all consistent is answered as it was.",
+        summary: "Check that all members have the same state",
+        description: "Compares etcd's HashKV of every member at one revision. A consistent result is cached for 10 s.",
         response: { 200: integrityResponse, ...problemResponses(503) },
       },
     },
@@ -128,9 +127,9 @@ export function repairRoutes(parent: FastifyInstance, deps: AppDeps): void {
     {
       schema: {
         tags: ["admin"],
-        summary: "Compare all members, and say how to mend one that differs",
+        summary: "Compare all members and get repair steps",
         description:
-          "Nothing is overwritten by this call: a member that differs is replaced, and takes the state of the others. On system grape, the node that receives the call also repairs its search index from the store.",
+          "This request overwrites nothing. To repair a member that differs, replace it, so that it copies the state from the others. On system grape, the node that receives the request also repairs its search index from the store.",
         body: z
           .strictObject({ repair_type: z.enum(["full_sync"], "must be full_sync").default("full_sync") })
           .nullish(),
@@ -147,7 +146,7 @@ export function repairRoutes(parent: FastifyInstance, deps: AppDeps): void {
     {
       schema: {
         tags: ["admin"],
-        summary: "What the latest comparison of the members found",
+        summary: "Get the result of the latest member comparison",
         response: { 200: repairResponse, ...problemResponses(401, 403, 503) },
       },
     },
@@ -158,9 +157,9 @@ export function repairRoutes(parent: FastifyInstance, deps: AppDeps): void {
     {
       schema: {
         tags: ["admin"],
-        summary: "How to recover a cluster that has lost its quorum",
+        summary: "Get the recovery procedure for a lost quorum",
         description:
-          "409 while there is a quorum. Else the procedure, and nothing is done: making one member the whole cluster loses what only the others have, and splits the cluster if they still run. That takes hands on the machines, not one HTTP call.",
+          "Responds with 409 if the cluster has a quorum. Otherwise it returns the procedure and changes nothing. Forcing a single-member cluster loses writes that only the other members have, and causes a split brain if they are still running, so an operator must do it on the hosts.",
         body: z
           .strictObject({ recovery_mode: z.enum(["single_node"], "must be single_node").default("single_node") })
           .nullish(),
@@ -191,21 +190,22 @@ function integrityBody(report: IntegrityReport): z.input<typeof integrityRespons
 /** @param report the latest report; null before the first check */
 function repairBody(report: IntegrityReport | null): z.input<typeof repairResponse> {
   if (report === null) {
-    const detail = "no comparison has been made since this node started; POST /admin/cluster/repair makes one";
+    const detail =
+      "the members have not been compared since this node started; POST /admin/cluster/repair compares them";
     return { state: "unknown", detail, procedure: [], integrity: null };
   }
   const integrity = integrityBody(report);
   if (report.status === "unknown") {
-    return { state: "unknown", detail: report.reason ?? "nothing could be compared", procedure: [], integrity };
+    return { state: "unknown", detail: report.reason ?? "no members could be compared", procedure: [], integrity };
   }
   if (report.status === "consistent") {
-    const detail = `the members that were compared hold the same state${report.reason === null ? "" : `; ${report.reason}`}`;
+    const detail = `the compared members have the same state${report.reason === null ? "" : `; ${report.reason}`}`;
     return { state: "idle", detail, procedure: [], integrity };
   }
   const agree = report.members.some(({ state }) => state === "equal");
   return {
     state: "needed",
-    detail: report.reason ?? "the members hold different states",
+    detail: report.reason ?? "the members have different states",
     procedure: agree ? report.differing.flatMap(replaceSteps) : noMajoritySteps,
     integrity,
   };
@@ -214,22 +214,22 @@ function repairBody(report: IntegrityReport | null): z.input<typeof repairRespon
 /** Returns the steps that remove the member, move its data aside and rejoin it empty. */
 function replaceSteps(name: string): string[] {
   return [
-    `on the host of ${name}: quorumkit-node recover corrupted --config node.yaml --node ${name} --yes (it leaves, its data is moved aside and kept, and it takes the state of the others)`,
-    "GET /admin/cluster/sync-status until in_sync is true, then GET /api/v1/cluster/integrity",
+    `on the host of ${name}, run quorumkit-node recover corrupted --config node.yaml --node ${name} --yes (removes the member, moves its data aside, and rejoins it with the state of the others)`,
+    "poll GET /admin/cluster/sync-status until in_sync is true, then check GET /api/v1/cluster/integrity",
   ];
 }
 
 const noMajoritySteps = [
-  "no majority agrees, so none of the members is known to be right: stop the writers, and take a copy of every member's data directory",
-  "find the member that is right by its contents, or restore the latest backup: quorumkit-node restore-data --config node.yaml --backup-id latest",
-  "on the host of each other member: quorumkit-node recover replace --config node.yaml --node <its id> --force --yes",
+  "no majority agrees, so no member is known to be correct: stop all writers, and copy every member's data directory",
+  "inspect the data to find the correct member, or restore the latest backup: quorumkit-node restore-data --config node.yaml --backup-id latest",
+  "on the host of each other member, run quorumkit-node recover replace --config node.yaml --node <its id> --force --yes",
 ];
 
 /** Returns the recovery procedure without running it. @throws ApiProblem `conflict` if there is a quorum */
 function recoveryBody(poll: MemberStatusPoll, dataDirectory: string): z.input<typeof recoveryResponse> {
   const { quorum, reports } = poll;
   if (quorum.ok) {
-    const detail = `${quorum.healthy} of ${quorum.voters} voters are healthy: the cluster has its quorum, and recovery would only lose data. Members that are gone are replaced with POST /admin/cluster/replace-node`;
+    const detail = `${quorum.healthy} of ${quorum.voters} voters are healthy: the cluster has a quorum, so recovery would only lose data. Replace lost members with POST /admin/cluster/replace-node`;
     throw new ApiProblem("conflict", detail, { members: { quorum } });
   }
   const voters = reports.filter(({ member }) => !member.learner);
@@ -240,15 +240,18 @@ function recoveryBody(poll: MemberStatusPoll, dataDirectory: string): z.input<ty
     (best, report) => ((report.raftIndex ?? -1) > (best?.raftIndex ?? -1) ? report : best),
     undefined,
   );
-  const survivor = newest === undefined ? "the member whose log is longest" : getMemberName(newest.member);
+  const survivor =
+    newest === undefined
+      ? "the one for which quorumkit-node recover inspect shows the highest term and index"
+      : getMemberName(newest.member);
   const procedure = [
-    `bring back ${count} of ${missing.join(", ")} with their data: the quorum comes back by itself and nothing is lost. The rest is only for members that are gone for good`,
-    "stop every node of the cluster, also those that can't be reached: one that comes back later with its old data must not",
-    `the member with the longest log is ${survivor}; on its host: quorumkit-node recover force-single --config node.yaml --yes (copies ${dataDirectory} first; refuses while others answer)`,
-    "on the host of every other node: quorumkit-node recover replace --config node.yaml --node <its id> --yes (moves its data aside; it joins empty)",
-    "where no member has its data: quorumkit-node restore-data --config node.yaml --backup-id latest on one host, and then the same on the others",
-    "GET /api/v1/cluster/integrity, and compare what clients were told with what is there: acknowledged writes that only lost members had are gone",
+    `bring back ${count} of ${missing.join(", ")} with their data: the quorum returns automatically and nothing is lost. Continue only if those members are permanently lost`,
+    "stop every node of the cluster, including the unreachable ones: none of them may come back later with its old data",
+    `the member with the longest log is ${survivor}; on its host, run quorumkit-node recover force-single --config node.yaml --yes (copies ${dataDirectory} first; fails if other members respond)`,
+    "on the host of every other node, run quorumkit-node recover replace --config node.yaml --node <its id> --yes (moves its data aside and rejoins it empty)",
+    "if no member has its data, run quorumkit-node restore-data --config node.yaml --backup-id latest on one host, then rejoin the others as in the previous step",
+    "check GET /api/v1/cluster/integrity, and compare the data with your clients' records: acknowledged writes that only the lost members had are gone",
   ];
-  const detail = `the quorum is lost: ${quorum.healthy} of ${quorum.voters} voters are healthy and ${quorum.needed} are needed (${missing.join(", ")} missing). Recovery to a single node is never done by one HTTP call: nothing has been changed, do what procedure says`;
+  const detail = `the quorum is lost: ${quorum.healthy} of ${quorum.voters} voters are healthy and ${quorum.needed} are needed (${missing.join(", ")} missing). This request never forces a single-member cluster, and nothing was changed. Follow the steps in procedure`;
   return { recovered: false, detail, quorum, procedure };
 }

@@ -67,8 +67,8 @@ export function shardRoutes(parent: FastifyInstance, deps: AppDeps): void {
       state: pending === 0 ? "balanced" : "rebalancing",
       detail:
         pending === 0
-          ? "every shard has its replicas, and there is nothing to move"
-          : `${pending} replicas still have to be copied, moved or removed, which happens automatically`,
+          ? "every shard has all its replicas; there is nothing to move"
+          : `${pending} replicas still have to be copied, moved or removed; this happens automatically`,
       pending_moves: pending,
       shard_distribution,
     };
@@ -76,7 +76,11 @@ export function shardRoutes(parent: FastifyInstance, deps: AppDeps): void {
   app.get(
     "/admin/stats/shards",
     {
-      schema: { tags, summary: "List the shards; 501 without vectors", response: { 200: layoutResponse, ...problems } },
+      schema: {
+        tags,
+        summary: "List the shards (501 without the vectors workload)",
+        response: { 200: layoutResponse, ...problems },
+      },
     },
     readLayout,
   );
@@ -85,7 +89,7 @@ export function shardRoutes(parent: FastifyInstance, deps: AppDeps): void {
     {
       schema: {
         tags,
-        summary: "Balance the shards; 501 without vectors",
+        summary: "Rebalance the shards (501 without the vectors workload)",
         body: z.object({ strategy: z.enum(["even_distribution"], "must be even_distribution").optional() }).nullish(),
         response: { 200: balanceResponse, ...problemResponses(400), ...problems },
       },
@@ -97,7 +101,7 @@ export function shardRoutes(parent: FastifyInstance, deps: AppDeps): void {
     {
       schema: {
         tags,
-        summary: "Whether the shards are balanced; 501 without vectors",
+        summary: "Check whether the shards are balanced (501 without the vectors workload)",
         response: { 200: balanceResponse, ...problems },
       },
     },

@@ -16,25 +16,27 @@ export const timestamp = z.iso.datetime();
 
 export const nodeStatus = z
   .enum(["ready", "not-ready", "unreachable", "joining", "learner", "removed"])
-  .describe("joining: let in and not started; learner: follows, votes when it has caught up; removed: up, no member");
+  .describe(
+    "joining: added but not started; learner: catching up without a vote; removed: running but no longer a member",
+  );
 
 export const consensusRole = z.enum(["leader", "follower", "learner", "gateway", "none"]);
 
 export const quorumResponse = z.object({
-  ok: z.boolean().describe("Enough voters are healthy to decide"),
+  ok: z.boolean().describe("True if the healthy voters form a quorum"),
   voters: z.int(),
   healthy: z.int(),
   needed: z.int(),
-  spare: z.int().describe("How many more may fail now"),
+  spare: z.int().describe("Number of additional voters that can fail without loss of quorum"),
 });
 
 export const memberResponse = z.object({
   node_id: z.string().nullable().describe("Null for a member that has not started"),
-  member_id: z.string().describe("As etcdctl shows it"),
+  member_id: z.string().describe("Member ID as shown by etcdctl"),
   status: nodeStatus,
   role: consensusRole,
   voter: z.boolean(),
-  stopping: z.boolean().describe("It has been told by announce-stop that it will be stopped"),
+  stopping: z.boolean().describe("True if the node has announced that it is about to stop (announce-stop)"),
   peer_urls: z.array(z.string()),
   client_urls: z.array(z.string()),
 });

@@ -24,7 +24,7 @@ export function statusPageRoutes(app: FastifyInstance, { config }: AppDeps): voi
     app.get(path, { config: { always: true, access: "public" }, schema: { hide: true } }, async (request, reply) => {
       // Some clients check with `HEAD /` that the server is up.
       if (!config.current.api.statusPage && request.method === "HEAD" && path === "/") return reply.send();
-      if (!config.current.api.statusPage) throw new ApiProblem("not-found", "api.status_page is off");
+      if (!config.current.api.statusPage) throw new ApiProblem("not-found", "api.status_page is disabled");
       const content = await readFile(join(directory, file));
       const etag = `"${hash("sha256", content, "base64url")}"`;
       void reply.headers({ "cache-control": "no-cache", etag });

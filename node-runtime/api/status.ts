@@ -19,12 +19,12 @@ const statusResponse = z.object({
   ready: z.boolean(),
   role: z
     .enum(["leader", "follower", "candidate", "learner", "gateway"])
-    .describe("candidate: it knows of no leader; learner: it follows without a vote; gateway: it takes no part"),
+    .describe("candidate: knows of no leader; learner: replicates without a vote; gateway: does not take part in Raft"),
   current_leader: z.string().nullable(),
-  term: z.int().describe("Raft's; on a lone node, the number of its starts on this data"),
-  commit_index: z.int().describe("Raft's index; on a lone node, the revision of the store"),
+  term: z.int().describe("Raft term. On a single node, the number of starts with this data directory"),
+  commit_index: z.int().describe("Raft commit index. On a single node, the store revision"),
   last_applied: z.int(),
-  revision: z.int().describe("Of the store"),
+  revision: z.int().describe("Store revision"),
   engine: z.string(),
   members: z
     .array(
@@ -56,11 +56,11 @@ const nodesResponse = z.object({
       rack: z.string().nullable(),
       labels: z.record(z.string(), z.string()),
       version: z.string(),
-      peer_id: z.string().nullable().describe("libp2p peer id; null where the p2p host is off, or the node is not up"),
+      peer_id: z.string().nullable().describe("libp2p peer ID. Null if libp2p is disabled or the node is down"),
       p2p_addresses: z.array(z.string()),
       status: nodeStatus,
       consensus_role: consensusRole,
-      member_id: z.string().nullable().describe("As etcdctl shows it; null without a member"),
+      member_id: z.string().nullable().describe("Member ID as shown by etcdctl. Null if the node is not a member"),
       started_at: timestamp.nullable(),
     }),
   ),
@@ -78,8 +78,8 @@ export function statusRoutes(parent: FastifyInstance, deps: AppDeps): void {
     {
       schema: {
         tags,
-        summary: "The node and its place in the cluster",
-        description: "A lone node leads itself. Its term counts its starts on this data.",
+        summary: "Get the node's status and its role in the cluster",
+        description: "A single node is always the leader. Its term is the number of starts with this data directory.",
         response: { 200: statusResponse, ...problemResponses(503) },
       },
     },
@@ -120,7 +120,7 @@ export function statusRoutes(parent: FastifyInstance, deps: AppDeps): void {
     {
       schema: {
         tags,
-        summary: "The nodes of the cluster, this one first",
+        summary: "List the cluster's nodes, this one first",
         response: { 200: nodesResponse, ...problemResponses(503) },
       },
     },
@@ -134,7 +134,7 @@ export function statusRoutes(parent: FastifyInstance, deps: AppDeps): void {
     "/api/v1/version",
     {
       config: { always: true, access: "public" },
-      schema: { tags, summary: "What runs here", response: { 200: versionResponse } },
+      schema: { tags, summary: "Get version information", response: { 200: versionResponse } },
     },
     () => ({ version: identity.version, node: process.versions.node, sqlite: process.versions["sqlite"] ?? "unknown" }),
   );

@@ -139,7 +139,10 @@ export class Balancer {
       onError: (error, failures) => {
         this.#meter.recordReload("refused");
         if (failures > 1) return;
-        this.#log.error({ reason: describeError(error) }, "nginx does not take the nodes; it goes on with what it has");
+        this.#log.error(
+          { reason: describeError(error) },
+          "nginx rejected the new upstreams; keeping the previous ones",
+        );
       },
     });
     this.#log.info({ nodes: config.nodes.length, ready: this.#monitor.routing.ready.length }, "ready");
@@ -174,7 +177,7 @@ export class Balancer {
     this.#meter.recordReload("done");
     this.#log.info(
       { ready: this.#monitor.routing.ready.length, leader: this.#monitor.routing.leader },
-      "nginx reloads",
+      "reloading nginx",
     );
   }
 
@@ -198,12 +201,12 @@ export class Balancer {
       // Applies changes that the new monitor observed during the reload.
       this.#applyLoop?.wake();
       this.#meter.recordReload("done");
-      this.#log.info("config taken over");
+      this.#log.info("config reloaded");
     } catch (error) {
       if (monitor !== this.#monitor) await monitor?.close();
       this.#meter.recordReload("refused");
       const reason = error instanceof ConfigError ? error.message : describeError(error);
-      this.#log.error({ reason }, "changed config refused; the old one is kept");
+      this.#log.error({ reason }, "config reload rejected; keeping the previous config");
     }
   }
 
@@ -215,7 +218,9 @@ export class Balancer {
       log: this.#log,
       now: () => Date.now(),
     }).catch((error: unknown) => {
-      throw new ConfigError([createFileProblem(this.#file, describeError(error), "a certificate and its key, in PEM")]);
+      throw new ConfigError([
+        createFileProblem(this.#file, describeError(error), "a certificate and its key in PEM format"),
+      ]);
     });
     this.#certificates = certificates;
     certificates.onChange(() => {
@@ -254,11 +259,15 @@ function assertReloadable(file: string, before: BalancerConfig, after: BalancerC
   const restartRequired = ["nginx", "requestsPort", "metrics", "certificate", "system"] as const;
   const changed = restartRequired.filter((key) => JSON.stringify(before[key]) !== JSON.stringify(after[key]));
   if (changed.length === 0) return;
-  throw new ConfigError([createFileProblem(file, `needs a restart: ${changed.join(", ")}`, "the values of before")]);
+  throw new ConfigError([createFileProblem(file, `needs a restart: ${changed.join(", ")}`, "the previous values")]);
 }
 
 function toConfigError({ nginx }: BalancerConfig, error: NginxRefusedError): ConfigError {
   return new ConfigError([
-    createFileProblem(nginx.configFile, `nginx refuses it: ${error.message}`, "a configuration that `nginx -t` takes"),
+    createFileProblem(
+      nginx.configFile,
+      `nginx rejected the config: ${error.message}`,
+      "a configuration that passes `nginx -t`",
+    ),
   ]);
 }

@@ -11,7 +11,7 @@ const port = z.int().min(1).max(65_535);
 const host = z.string().regex(/^[A-Za-z0-9.:_-]{1,253}$/, "a host name or an IP address");
 
 const node = z.strictObject({
-  id: z.string().regex(/^[A-Za-z0-9][A-Za-z0-9._-]{0,127}$/, "the id of a node"),
+  id: z.string().regex(/^[A-Za-z0-9][A-Za-z0-9._-]{0,127}$/, "a node ID"),
   host,
   port,
   secure: z.boolean(),
@@ -63,13 +63,13 @@ const model: Model<BalancerConfig> = {
     {
       id: "balanced-nodes-differ",
       severity: "error",
-      description: "Every node has an id of its own.",
+      description: "Node IDs are unique.",
       reads: ["nodes"],
       check: ({ nodes }) =>
         nodes.flatMap(({ id }, position) =>
           nodes.findIndex((other) => other.id === id) === position
             ? []
-            : [{ path: `nodes.${position}.id`, message: "two nodes have the same id", want: "an id of its own" }],
+            : [{ path: `nodes.${position}.id`, message: "two nodes have the same ID", want: "a unique ID" }],
         ),
       counterexample: {},
     },

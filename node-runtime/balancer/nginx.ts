@@ -90,7 +90,7 @@ export class Nginx {
     this.#exit = new Promise((resolve) => {
       child.once("exit", (code, signal) => {
         killProcessGroup(child);
-        resolve(code === null ? `by ${signal ?? "a signal"}` : `with code ${code}`);
+        resolve(code === null ? `on ${signal ?? "a signal"}` : `with code ${code}`);
       });
     });
     await once(child, "spawn");
@@ -148,7 +148,7 @@ export class Nginx {
     });
     const code = await new Promise((resolve, reject) => {
       child.once("error", (error) => {
-        reject(new Error(`${this.#options.program} can't be started: ${describeError(error)}`, { cause: error }));
+        reject(new Error(`cannot start ${this.#options.program}: ${describeError(error)}`, { cause: error }));
       });
       child.once("close", resolve);
     });

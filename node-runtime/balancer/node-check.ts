@@ -98,8 +98,9 @@ export class NodeChecker {
       const address = await withTimeout(this.#addresses.get(node.host), this.#timeout);
       const ready = await this.#getJson(node, address, "/api/v1/ready", signal);
       const parsed = readyResponse.safeParse(ready.body);
-      if (!parsed.success) return failed(`its readiness is not one: status ${ready.status}`);
-      if (parsed.data.node_id !== node.id) return failed(`${parsed.data.node_id} answers in its place`);
+      if (!parsed.success) return failed(`invalid readiness response: status ${ready.status}`);
+      if (parsed.data.node_id !== node.id)
+        return failed(`a different node (${parsed.data.node_id}) responds at this address`);
       if (ready.status !== 200 || !parsed.data.ready) {
         return { outcome: "not-ready", reason: parsed.data.reasons.join("; ") };
       }
@@ -107,7 +108,7 @@ export class NodeChecker {
       if (leader !== undefined && term !== undefined) return { outcome: "ready", address, leader, term };
       return { outcome: "ready", address, ...(await this.#fetchLeadership(node, address, signal)) };
     } catch (error) {
-      if (signal.aborted) return failed(`no answer within ${this.#timeout} ms`);
+      if (signal.aborted) return failed(`no response within ${this.#timeout} ms`);
       return failed(describeError(error), definitiveErrors.has((error as NodeJS.ErrnoException).code));
     }
   }
@@ -151,7 +152,7 @@ export class NodeChecker {
         response.on("error", reject);
         response.on("data", (chunk: Buffer) => {
           size += chunk.length;
-          if (size > maxResponseBytes) response.destroy(new Error("the answer is too large"));
+          if (size > maxResponseBytes) response.destroy(new Error("the response is too large"));
           else chunks.push(chunk);
         });
         response.on("end", () => {

@@ -66,7 +66,7 @@ export class NodeMonitor {
             return interval - (performance.now() - start);
           },
           onError: (error) => {
-            this.#options.log.error({ backend: node.id, err: error }, "a health check failed in itself");
+            this.#options.log.error({ backend: node.id, err: error }, "internal error in a health check");
           },
         }),
     );
@@ -90,13 +90,13 @@ export class NodeMonitor {
     const after = applyCheck(before, result, config.healthCheck);
     this.#states.set(node.id, after);
     if (after.up !== before.up || !before.asked) {
-      if (after.up) log.info({ backend: node.id }, "the node gets requests");
-      else log.warn({ backend: node.id, reason: after.reason }, "the node gets no requests");
+      if (after.up) log.info({ backend: node.id }, "node added to the rotation");
+      else log.warn({ backend: node.id, reason: after.reason }, "node removed from the rotation");
     }
     const routing = computeRouting(config.nodes, this.#states);
     const previous = this.#routing;
     this.#routing = routing;
-    if (routing.leader !== previous.leader) log.info({ leader: routing.leader }, "writes go to another node");
+    if (routing.leader !== previous.leader) log.info({ leader: routing.leader }, "leader changed; rerouting writes");
     if (!isSameRouting(routing, previous)) onChange();
   }
 }

@@ -34,7 +34,7 @@ export const initialNodeState: NodeState = {
   failures: 0,
   successes: 0,
   answer: undefined,
-  reason: "not asked yet",
+  reason: "not checked yet",
 };
 
 /**

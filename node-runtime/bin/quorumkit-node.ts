@@ -3,7 +3,7 @@
 const args = process.argv.slice(2);
 const major = Number(process.versions.node.split(".")[0]);
 if (major < 24) {
-  process.stderr.write(`quorumkit-node: needs Node.js 24 or later, this is ${process.version}\n`);
+  process.stderr.write(`quorumkit-node: requires Node.js 24 or later, found ${process.version}\n`);
   process.exitCode = 1;
 } else {
   const { reexecWithTuning, useCompileCache, keepTicksFast } = await import("../cli/tuned-process.ts");

@@ -18,8 +18,8 @@ export async function checkStorageCommand(files: readonly string[], output: Outp
     return checkLocation({ storage, defaults: storageDefaults(config), dataDirectory: config.storage.dataDir });
   });
   for (const warning of warnings) output.err(output.style("yellow", warning));
-  const parts = storage.type === "s3" ? ", also in parts" : "";
-  const text = `backups can go to ${place}: an object was written, listed, read back and removed${parts}`;
+  const parts = storage.type === "s3" ? ", including a multipart upload" : "";
+  const text = `${place} is usable for backups: a test object was written, listed, read back and deleted${parts}`;
   printResult(
     output,
     { ok: true, place, warnings, leftovers },

@@ -56,7 +56,7 @@ export async function backupsCommand(options: BackupsCommand, output: Output): P
     // An operator who restores a lost cluster still needs to see which backups exist.
     if (!(error instanceof CommandError) || !(isNodeUnavailable(error) || isConflict(error))) throw error;
     output.err(error.message);
-    output.err("this is what the storage itself has:");
+    output.err("listing the backup storage directly:");
     return fromStorage().catch((cause: unknown) => {
       throw cause instanceof CommandError && config.backup.enabled ? cause : error;
     });
@@ -77,7 +77,7 @@ export function isConflict({ document }: CommandError): boolean {
 function describeBackups(list: BackupList, now: number, output: Pick<Output, "style">): string {
   return [
     ...describeStored(list, now, output),
-    ...(list.failure === null ? [] : [output.style("red", `backups fail now: ${list.failure}`)]),
+    ...(list.failure === null ? [] : [output.style("red", `backups are failing: ${list.failure}`)]),
     formatSummary(list, now),
   ].join("\n");
 }
@@ -112,7 +112,7 @@ export function describeStored(
     table,
     ...(hidden > 0 ? [`and ${count(hidden, "older backup")}`] : []),
     "",
-    ...problems.map(({ id, reason }) => output.style("red", `can't be used: ${id}: ${reason}`)),
+    ...problems.map(({ id, reason }) => output.style("red", `unusable: ${id}: ${reason}`)),
   ];
 }
 
@@ -135,9 +135,9 @@ function formatSummary(
 ): string {
   const covered = latest.covered_until;
   return [
-    `${count(total, "backup")} in ${place}, ${encrypted ? "encrypted" : "not encrypted"}, made by ${writerId}`,
-    covered === null ? undefined : `changes of up to ${describeAge(new Date(covered), now)} are stored`,
-    latest.last_verified === null ? "none was restored to check it yet" : `last checked ${latest.last_verified}`,
+    `${count(total, "backup")} in ${place}, ${encrypted ? "encrypted" : "not encrypted"}, written by ${writerId}`,
+    covered === null ? undefined : `changes are backed up as of ${describeAge(new Date(covered), now)}`,
+    latest.last_verified === null ? "no backup has been verified yet" : `last verified ${latest.last_verified}`,
     next === null ? undefined : `next full backup ${next}`,
   ]
     .filter((part) => part !== undefined)

@@ -19,7 +19,7 @@ export async function balanceCommand({ config, watch }: { config: string; watch:
   const end = await Promise.race([stopRequested, balancer.exited]);
   await watcher?.close();
   await balancer.stop();
-  if (end !== undefined) throw new CommandError(`nginx ended ${end}`, exitCode.failure);
+  if (end !== undefined) throw new CommandError(`nginx exited ${end}`, exitCode.failure);
 }
 
 /** Starts with empty content: this costs one extra reload, but no change before the first poll is missed. */
@@ -29,7 +29,7 @@ function watchFiles(balancer: Balancer): ConfigWatcher {
     content: "",
     reload: (steady) => balancer.reload(steady),
     onError: (error) => {
-      balancer.log.error({ err: error }, "the config files can't be watched now");
+      balancer.log.error({ err: error }, "cannot watch the config files");
     },
   });
 }

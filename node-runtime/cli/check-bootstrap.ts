@@ -26,7 +26,7 @@ export async function checkBootstrapCommand(
   const { full, location, revision, at, warnings } = point;
   const summary =
     `restores ${describePoint(point)} from ${location}: cluster ${full.cluster}, timeline ${full.timeline}, ` +
-    `revision ${revision}, the state of ${at.toISOString()} (${describeAge(at, Date.now())})`;
+    `revision ${revision}, as of ${at.toISOString()} (${describeAge(at, Date.now())})`;
   const document = { ok: true, summary, warnings, backup: full.id, timeline: full.timeline, revision, at };
   printResult(output, document, [summary, ...warnings].join("\n"));
 }
@@ -37,6 +37,9 @@ async function checkEmptyLocation(config: NodeConfig): Promise<string> {
   const { location, fullBackups } = await surveyLocation({ storage, defaults: storageDefaults(config) });
   const newest = fullBackups.at(-1);
   if (newest === undefined) return `starts an empty cluster that writes backups to ${location}`;
-  const { message, code } = timelineConflict(location, `holds the backups of an earlier cluster (newest: ${newest})`);
+  const { message, code } = timelineConflict(
+    location,
+    `contains the backups of an earlier cluster (newest: ${newest})`,
+  );
   throw new CommandError(`the cluster starts empty. ${message}`, exitCode.failure, { code });
 }

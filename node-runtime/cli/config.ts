@@ -38,10 +38,10 @@ export async function validateCommand(
 }
 
 const effects: Readonly<Record<Apply, string>> = {
-  hot: "a reload applies it while the node runs",
+  hot: "a reload applies the changes without a restart",
   rolling: "nodes restart one at a time, the leader last",
-  restart: "every node has to be stopped first",
-  migrate: "data has to be moved first",
+  restart: "all nodes must be stopped first",
+  migrate: "data must be migrated first",
 };
 
 const applyColours: Readonly<Record<Apply, "green" | "yellow" | "red">> = {
@@ -62,7 +62,7 @@ export async function checkCommand(files: { current: string; new: string }, outp
 
 function describeChanges(changes: readonly Change[], output: Output): string {
   const strongest = strongestApply(changes);
-  if (strongest === undefined) return "nothing changes";
+  if (strongest === undefined) return "no changes";
   const width = Math.max(...changes.map(({ apply }) => apply.length));
   const lines = changes.map(
     ({ path, apply, before, after }) =>
@@ -138,11 +138,15 @@ export async function resetCommand(options: ResetOptions, output: Output): Promi
     case "invalid":
       throw new ConfigError(reset.problems);
     case "not-hot":
-      throw new CommandError(`${reset.message}; --allow-restart writes it all the same`, exitCode.failure, {
+      throw new CommandError(`${reset.message}; use --allow-restart to write it anyway`, exitCode.failure, {
         changes: reset.changes,
       });
     case "unchanged":
-      printResult(output, { ok: true, outcome: "unchanged", changes: [] }, `${component} has its defaults already`);
+      printResult(
+        output,
+        { ok: true, outcome: "unchanged", changes: [] },
+        `${component} already has its default values`,
+      );
       return;
     case "written": {
       const node = await reloadIfRunning(file);
@@ -157,8 +161,8 @@ async function reloadIfRunning(file: string): Promise<string> {
   try {
     const { config } = await checkConfig({ file, environment: process.env });
     const { generation } = await reloadNode(config, file);
-    return `the node has taken it over (generation ${generation})`;
+    return `the node has reloaded it (generation ${generation})`;
   } catch (error) {
-    return `the node has not taken it over: ${error instanceof Error ? error.message : String(error)}`;
+    return `the node has not reloaded it: ${error instanceof Error ? error.message : String(error)}`;
   }
 }

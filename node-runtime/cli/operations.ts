@@ -22,38 +22,34 @@ import type { DrillCommand, RestoreDataCommand } from "./restore.ts";
 
 const identity = [
   "--identity <file>",
-  "open backup.storage from here with a private key (backup.storage.recovery_recipients), without the password",
+  "read backup.storage directly with a private key (see backup.storage.recovery_recipients) instead of the password",
 ] as const;
 
 function withSource(command: Command): Command {
   return command
-    .option("--from <place>", "a folder or s3://bucket/prefix with backups, in place of backup.storage")
-    .option("--from-region <region>", "region of that bucket, if it is not backup.storage.region")
-    .option(
-      "--versions-at <time>",
-      "read a versioned bucket as it was at this time, before objects were deleted",
-      parseTime,
-    )
+    .option("--from <place>", "read backups from this directory or s3://bucket/prefix instead of backup.storage")
+    .option("--from-region <region>", "region of the --from bucket, if it differs from backup.storage.region")
+    .option("--versions-at <time>", "read a versioned bucket as of this time, to recover deleted objects", parseTime)
     .option(...identity);
 }
 
 export function addBackupCommands(program: Command, output: Output): void {
   addCommand(program, "backup-data", {
-    description: "Have the running cluster make a full backup now, and wait until it is stored.",
+    description: "Create a full backup of the running cluster and wait until it is stored.",
     config: anyNodeConfigHelp,
     lines: ["backup-data --config node.yaml", "backup-data --config node.yaml --check"],
   })
     .addOption(
       new Option(
         "--check",
-        "make none, and see whether backup.storage can be used: from here, also while no node runs. Nothing of it stays",
+        "only test access to backup.storage from this host; needs no running node and leaves nothing behind",
       )
         .default(false)
         .conflicts("url"),
     )
     .option(
       "--url <origin>",
-      "ask there instead: another node, or what stands before several, such as a Service",
+      "send the request to this URL instead: another node, a load balancer or a Kubernetes Service",
       parseHttpOrigin,
     )
     .action(async (options: { config: string[]; url?: string; check: boolean }) =>
@@ -61,18 +57,18 @@ export function addBackupCommands(program: Command, output: Output): void {
     );
 
   const backups = addCommand(program, "backups", {
-    description: "List the backups of the cluster, newest first, and those that can't be used.",
+    description: "List the cluster's backups, newest first, and report unusable ones.",
     config: anyNodeConfigHelp,
     lines: ["backups --config node.yaml", "backups --config node.yaml --from s3://backups/orders --full --json"],
   });
   withSource(backups)
-    .option("--full", "only full backups, without those of changes", false)
+    .option("--full", "list only full backups, not incremental ones", false)
     .action(async (options: BackupsCommand) => (await import("./backups.ts")).backupsCommand(options, output));
 
   addCommand(program, "check-bootstrap", {
     description:
-      "Check what a node without data would do: which backup its restore section selects, or whether its backup location is in use. Changes nothing.",
-    config: "the node's config file",
+      "Show how a node without data would start: which backup its restore section selects, or whether its backup location is already in use. Changes nothing.",
+    config: "config file of the node",
     lines: ["check-bootstrap --config node.yaml"],
   }).action(async (options: { config: string[] }) =>
     (await import("./check-bootstrap.ts")).checkBootstrapCommand(options, output),
@@ -81,23 +77,23 @@ export function addBackupCommands(program: Command, output: Output): void {
 
 const backupId = [
   "--backup-id <id>",
-  "id of a full backup, or latest: the newest one with all changes since",
+  "ID of a full backup, or latest for the newest one plus all later incremental backups",
   "latest",
 ] as const;
 const timeline = [
   "--timeline <id>",
-  "the timeline to use; by default the newest one that reaches back to the target",
+  "timeline to restore from (default: the newest one that covers the target)",
 ] as const;
 const copied = [
   "--copied",
-  "the place is a copy whose files arrive in any order: take the newest state that is whole, and name what is passed over",
+  "treat the location as a replica that may be incomplete: use the newest complete state and report skipped backups",
 ] as const;
 
 export function addRestoreCommands(program: Command, output: Output): void {
   const restore = addCommand(program, "restore-data", {
     description:
-      "Put a backup in the place of the node's data. The node must be stopped. All keys are read back and compared before anything is replaced; old data is moved aside.",
-    config: "the node's config file",
+      "Restore a stopped node from a backup, optionally to a point in time (PITR). All keys are verified before any data is replaced. Existing data is moved aside.",
+    config: "config file of the node",
     lines: [
       "restore-data --config node.yaml --backup-id latest",
       "restore-data --config node.yaml --at 2026-11-21T08:00:00Z --force",
@@ -107,55 +103,56 @@ export function addRestoreCommands(program: Command, output: Output): void {
   });
   withSource(restore)
     .option(...backupId)
-    .option("--at <time>", "the state of this time instead, for example 2026-11-21T08:00:00Z", parseTime)
-    .addOption(
-      new Option("--revision <number>", "the state of this revision instead").argParser(parseRevision).conflicts("at"),
-    )
+    .option("--at <time>", "restore to this point in time, for example 2026-11-21T08:00:00Z", parseTime)
+    .addOption(new Option("--revision <number>", "restore to this revision").argParser(parseRevision).conflicts("at"))
     .option(...timeline)
     .option(...copied)
-    .option("--force", "move data that is there aside, and take backups of other clusters", false)
+    .option("--force", "move existing data aside, and allow backups of other clusters", false)
     .action(async (options: RestoreDataCommand) => (await import("./restore.ts")).restoreDataCommand(options, output));
 
   const drill = addCommand(program, "drill", {
     description:
-      "Restore the newest backup into a throwaway node, compare all keys, and say how much would have been lost (RPO) and how long it took (RTO). Nothing of it stays.",
-    config: "the config file of a node of the cluster",
+      "Run a restore drill: restore the newest backup into a temporary node, verify all keys, and report the RPO and RTO. The temporary node is then deleted.",
+    config: "config file of any node of the cluster",
     lines: ["drill --config node.yaml", "drill --config node.yaml --dir /mnt/spare --json"],
   });
   withSource(drill)
     .option(...backupId)
     .option(...timeline)
     .option(...copied)
-    .option("--dir <folder>", "where the throwaway node's folder is made; the recovery directory where left out")
-    .option("--no-report", "don't tell the running cluster what came of it")
+    .option("--dir <folder>", "parent directory for the temporary node (default: the recovery directory)")
+    .option("--no-report", "do not report the result to the running cluster")
     .action(async (options: DrillCommand) => (await import("./restore.ts")).drillCommand(options, output));
 }
 
 function parseRevision(text: string): number {
   if (/^[1-9]\d{0,14}$/.test(text)) return Number(text);
-  throw new InvalidArgumentError("It must be a positive whole number.");
+  throw new InvalidArgumentError("It must be a positive integer.");
 }
 
 function parseTime(text: string): Date {
   const parsed = z.iso.datetime({ offset: true }).safeParse(text);
   if (parsed.success) return new Date(parsed.data);
-  throw new InvalidArgumentError("It must be a time in ISO 8601 with its zone, for example 2026-11-21T08:00:00Z.");
+  throw new InvalidArgumentError("It must be an ISO 8601 time with a time zone, for example 2026-11-21T08:00:00Z.");
 }
 
 export function addMonitorCommand(program: Command, output: Output): void {
   program
     .command("monitor")
     .description(
-      "Watch the cluster: roles, terms, leader, lag, checksums, load, disks, what is wrong and what happened. A full screen on a terminal, plain text elsewhere.",
+      "Monitor the cluster: roles, terms, leader, lag, checksums, load, disks, problems and events. Uses the full screen on a terminal, and plain text otherwise.",
     )
-    .option("-c, --config <file>", `the config file of a node of the cluster${layeredConfigHelp}`, collectValues)
-    .option("--nodes <addresses...>", "nodes instead of a config: host:port or URL, with blanks or commas between them")
+    .option("-c, --config <file>", `config file of any node of the cluster${layeredConfigHelp}`, collectValues)
+    .option(
+      "--nodes <addresses...>",
+      "nodes to monitor instead of --config: host:port or URL, separated by spaces or commas",
+    )
     .addOption(
-      new Option("--interval <duration>", "between two looks").argParser(parseDurationArg).default(1_000, "1s"),
+      new Option("--interval <duration>", "time between polls").argParser(parseDurationArg).default(1_000, "1s"),
     )
-    .option("--once", "look once and end", false)
-    .option("--output-dir <directory>", "write every look there as well, as JSON lines")
-    .option("--json", "print one JSON document a look", false)
+    .option("--once", "poll once and exit", false)
+    .option("--output-dir <directory>", "also write every poll to this directory as JSON lines")
+    .option("--json", "print one JSON document per poll", false)
     .addHelpText(
       "after",
       examples([
@@ -164,19 +161,16 @@ export function addMonitorCommand(program: Command, output: Output): void {
         "monitor --config node.yaml --once --json",
       ]),
     )
-    .addHelpText(
-      "after",
-      "\nWith --nodes the admin token, where nodes ask for one, is taken from QUORUMKIT_ADMIN_TOKEN.",
-    )
+    .addHelpText("after", "\nWith --nodes, set QUORUMKIT_ADMIN_TOKEN if the nodes require authentication.")
     .action(async (options: MonitorOptions) => (await import("./monitor/monitor.ts")).monitorCommand(options, output));
 }
 
-const localConfigHelp = "the config file of this host's node";
+const localConfigHelp = "config file of the node on this host";
 
 export function addSpaceCommand(program: Command, output: Output): void {
   addCommand(program, "free-space", {
     description:
-      "Make room in etcd's databases, so that the cluster takes writes again: drops old revisions, defragments one member after the other, and takes the alarm back.",
+      "Free space in etcd so that the cluster accepts writes again: compact old revisions, defragment one member at a time, and clear the NOSPACE alarm.",
     config: localConfigHelp,
     lines: ["free-space --config node.yaml"],
   }).action(async (options: CommonOptions) =>
@@ -190,20 +184,24 @@ export function addRecoveryCommands(program: Command, output: Output): void {
   const recover = program
     .command("recover")
     .description(
-      "Find out what is wrong with the cluster (crash, partition, corruption, split brain, divergence, deadlock, exhaustion, slow follower, lost quorum), and with --act do what is safe.",
+      "Diagnose the cluster (crash, partition, corruption, split brain, divergence, deadlock, resource exhaustion, slow follower, lost quorum). With --act, apply safe repairs.",
     )
     .enablePositionalOptions()
     // Optional, because the subcommands have their own.
     .addOption(configOption(localConfigHelp).makeOptionMandatory(false))
-    .option("--act", "do what is safe: at most one deed a look, within recovery.* of the config", false)
-    .option("--daemon", "look again and again until it is ended; with --act", false)
+    .option(
+      "--act",
+      "apply safe repairs: at most one action per check, within the recovery.* limits of the config",
+      false,
+    )
+    .option("--daemon", "check repeatedly until stopped; use with --act", false)
     .addOption(
-      new Option("--interval <duration>", "between two looks of --daemon")
+      new Option("--interval <duration>", "time between checks with --daemon")
         .argParser(parseDurationArg)
         .default(30_000, "30s"),
     )
-    .option("--supervised", "systemd, Docker or Kubernetes starts this host's node again: never start it from here")
-    .option("--json", "print one JSON document a look", false)
+    .option("--supervised", "never start the node on this host, because systemd, Docker or Kubernetes restarts it")
+    .option("--json", "print one JSON document per check", false)
     .addHelpText(
       "after",
       examples([
@@ -212,13 +210,10 @@ export function addRecoveryCommands(program: Command, output: Output): void {
         "recover --config node.yaml --act --daemon --interval 30s",
       ]),
     )
-    .addHelpText(
-      "after",
-      "\nExit codes: 0 nothing is wrong or it was mended, 1 something is left, 2 bad command line, 78 bad config file.",
-    )
+    .addHelpText("after", "\nExit codes: 0 healthy or repaired, 1 problems remain, 2 usage error, 78 invalid config.")
     .action(
       async ({ config, ...options }: Partial<Pick<RecoverOptions, "config">> & Omit<RecoverOptions, "config">) => {
-        if (config === undefined) throw new CommandError("recover: --config <file> is missing", exitCode.usage);
+        if (config === undefined) throw new CommandError("recover: --config <file> is required", exitCode.usage);
         const { recoverCommand } = await import("./recovery/recover.ts");
         await recoverCommand({ config, ...options }, output);
       },
@@ -227,16 +222,17 @@ export function addRecoveryCommands(program: Command, output: Output): void {
   const add = (name: string, description: string, lines: readonly string[]): Command =>
     addCommand(recover, name, { description, config: localConfigHelp, lines }).option(
       "--yes",
-      "do it without being asked",
+      "do not ask for confirmation",
       false,
     );
 
-  add("restart", "Emergency restart: stop and start this host's node; run it on every host.", [
-    "recover restart --config node.yaml --stop --yes",
-    "recover restart --config node.yaml --start --yes",
-  ])
-    .option("--stop", "only stop it")
-    .option("--start", "only start it")
+  add(
+    "restart",
+    "Stop and start the node on this host. For an emergency restart of the cluster, run it on every host.",
+    ["recover restart --config node.yaml --stop --yes", "recover restart --config node.yaml --start --yes"],
+  )
+    .option("--stop", "only stop the node")
+    .option("--start", "only start the node")
     .action(async (options: RestartOptions) =>
       (await import("./recovery/emergency.ts")).restartCommand(options, output),
     );
@@ -245,25 +241,31 @@ export function addRecoveryCommands(program: Command, output: Output): void {
     [
       "corrupted",
       "corrupted",
-      "A node whose data is damaged or differs: it leaves, its data is moved aside, and it joins empty.",
+      "Replace a member whose data is corrupted or divergent: remove it, move its data aside, and rejoin it empty.",
     ],
-    ["replace", "failed", "A node that failed: it leaves, and it or another in its place joins empty."],
+    [
+      "replace",
+      "failed",
+      "Replace a failed member: remove it, so that it or a new host can rejoin with an empty data directory.",
+    ],
   ] as const) {
     add(name, description, [`recover ${name} --config node.yaml --node orders-3 --yes`])
-      .requiredOption("--node <id>", "the node")
-      .option("--force", "also where it looks well", false)
-      .option("--no-start", "don't start this host's node afterwards")
+      .requiredOption("--node <id>", "ID of the node to replace")
+      .option("--force", "replace the node even if it appears healthy", false)
+      .option("--no-start", "do not start the node on this host afterwards")
       .action(async (options: ReplaceOptions) =>
         (await import("./recovery/replace.ts")).replaceCommand(why, options, output),
       );
   }
 
-  add("force-single", "Make this host's member the whole cluster, where a majority is gone for good.", [
-    "recover force-single --config node.yaml --yes",
-  ])
-    .option("--force", "although others answer; with the cluster's name", false)
-    .option("--cluster <name>", "the cluster's name, for --force")
-    .option("--no-start", "don't start the node afterwards")
+  add(
+    "force-single",
+    "Turn the member on this host into a single-member cluster after the quorum is permanently lost.",
+    ["recover force-single --config node.yaml --yes"],
+  )
+    .option("--force", "proceed even if other members respond; requires --cluster", false)
+    .option("--cluster <name>", "name of the cluster, to confirm --force")
+    .option("--no-start", "do not start the node afterwards")
     .action(async (options: ForceSingleOptions) =>
       (await import("./recovery/emergency.ts")).forceSingleCommand(options, output),
     );
@@ -282,7 +284,7 @@ export function addRecoveryCommands(program: Command, output: Output): void {
     ["recover reset --config node.yaml --yes"],
   ).action(async (options: CommonOptions) => (await import("./recovery/member-data.ts")).resetCommand(options, output));
 
-  add("split-brain", "Say which side of a split brain this host's node is on, and bring it to the majority.", [
+  add("split-brain", "Show which side of a split brain the node on this host is on, and rejoin it to the majority.", [
     "recover split-brain --config node.yaml",
     "recover split-brain --config node.yaml --yes",
   ]).action(async (options: CommonOptions) =>

@@ -15,7 +15,7 @@ export function parseDurationArg(text: string): number {
 }
 
 /** Help text suffix for a repeatable `--config`. */
-export const layeredConfigHelp = "; given again, each file is laid over those before it";
+export const layeredConfigHelp = "; repeat to merge several files (later files override earlier ones)";
 
 /** Extracts a node's config files from its process's command line. @param line in the format of /proc */
 export function parseConfigFiles(line: string): readonly string[] | undefined {
@@ -54,7 +54,7 @@ export function collectValues(file: string, before: readonly string[] | undefine
 export function parseHttpOrigin(text: string): string {
   const url = URL.canParse(text) ? new URL(text) : undefined;
   if (url === undefined || !/^https?:$/.test(url.protocol) || url.pathname !== "/" || url.search !== "") {
-    throw new InvalidArgumentError("It must be like http://host:8080.");
+    throw new InvalidArgumentError("It must be a URL without a path, for example http://host:8080.");
   }
   return url.origin;
 }
@@ -74,12 +74,12 @@ export function addCommand(
     .command(name)
     .description(description)
     .addOption(configOption(config))
-    .option("--json", "print one JSON document", false)
+    .option("--json", "print the result as JSON", false)
     .addHelpText("after", examples(lines));
 }
 
 /** Help text for `--config` if the config of any node works. */
-export const anyNodeConfigHelp = "the config file of a node of the cluster, which also says where it listens";
+export const anyNodeConfigHelp = "config file of any node of the cluster, used to find its API";
 
 export function examples(lines: readonly string[]): string {
   return `\nExamples:\n${lines.map((line) => `  $ ${programName} ${line}`).join("\n")}`;

@@ -40,31 +40,32 @@ export type PreStopStep =
 export function decidePreStop({ nodeId, leader, members }: PreStopView): PreStopStep {
   const voters = members.filter(({ voter }) => voter);
   if (!voters.some((voter) => voter.nodeId === nodeId)) {
-    return { kind: "done", reason: `${nodeId} has no vote: nothing hangs on it` };
+    return { kind: "done", reason: `${nodeId} is not a voter: the quorum does not depend on it` };
   }
   const others = voters.filter((voter) => voter.nodeId !== nodeId);
-  if (others.length === 0) return { kind: "done", reason: `${nodeId} is the only voter: nobody could take over` };
+  if (others.length === 0)
+    return { kind: "done", reason: `${nodeId} is the only voter: there is no other member to wait for` };
   const ready = others.flatMap((other) => (other.status === "ready" && other.nodeId !== null ? [other.nodeId] : []));
   // Two voters cannot tolerate a loss. Once the other voter is ready, waiting longer does not help.
   const needed = Math.min(quorumSize(voters.length), others.length);
   if (ready.length < needed) {
     const up = others.filter(({ status }) => status === "ready" || status === "not-ready");
     if (up.length + 1 < quorumSize(voters.length)) {
-      return { kind: "done", reason: "there is no majority any more that could be held together" };
+      return { kind: "done", reason: "the quorum is already lost: waiting would not help" };
     }
     if (up.every(({ stopping }) => stopping)) {
-      return { kind: "done", reason: "every voter that is up is about to be stopped: the cluster as a whole goes" };
+      return { kind: "done", reason: "all running voters are about to stop: the whole cluster is shutting down" };
     }
     const missing = others
       .filter(({ status }) => status !== "ready")
       .map((other) => `${other.nodeId ?? "a member that has not started"} is ${other.status}`);
-    const count = `${ready.length} of the ${others.length} other voters are ready, and ${needed} have to be`;
+    const count = `${ready.length} of the ${others.length} other voters are ready (${needed} required)`;
     return { kind: "wait", reason: `${count}: ${missing.sort(compareNatural).join(", ")}` };
   }
   const [lowest] = ready.sort(compareNatural);
   if (leader === null) return { kind: "wait", reason: "no leader is known" };
   if (leader === nodeId && lowest !== undefined) return { kind: "transfer", to: lowest };
-  return { kind: "done", reason: `${leader} leads, and ${ready.join(", ")} go on without ${nodeId}` };
+  return { kind: "done", reason: `${leader} is the leader, and ${ready.join(", ")} can continue without ${nodeId}` };
 }
 
 export interface PreStopOptions {
@@ -115,7 +116,7 @@ export function computeHookTimeout(gracePeriod: number, { api }: Pick<NodeConfig
 async function waitUntilSafeToStop(config: NodeConfig, timeout: number, output: Output): Promise<void> {
   const deadline = performance.now() + timeout;
   if (engineOfNode(config) !== "etcd" || config.node.role !== "member" || config.consensus.mode !== "managed") {
-    output.out(`${config.node.id} has no vote in a cluster of its own: nothing to wait for`);
+    output.out(`${config.node.id} is not a member of a managed etcd cluster: nothing to wait for`);
     return;
   }
   const client = await NodeApiClient.forNode(config);
@@ -128,7 +129,7 @@ async function waitUntilSafeToStop(config: NodeConfig, timeout: number, output: 
   const canStop = await delayStop(node, deadline, log).finally(() => client.close());
   if (canStop) return;
   throw new CommandError(
-    `${config.node.id} could not be spared within ${timeout / 1000} s; it ${lastMessage.replace(/^waits: /, "waited: ")}`,
+    `${config.node.id} was not safe to stop within ${timeout / 1000} s; last status: ${lastMessage}`,
     exitCode.failure,
   );
 }
@@ -137,7 +138,7 @@ async function waitUntilSafeToStop(config: NodeConfig, timeout: number, output: 
 async function delayStop(node: LocalNodeClient, deadline: number, log: (text: string) => void): Promise<boolean> {
   const skipReason = await node.getUnreadyReason();
   if (skipReason !== undefined) {
-    log(`nothing to hold: ${skipReason}`);
+    log(`not waiting: ${skipReason}`);
     return true;
   }
   let announced = -Infinity;
@@ -154,18 +155,18 @@ async function delayStop(node: LocalNodeClient, deadline: number, log: (text: st
       return true;
     }
     if (step.kind === "wait") {
-      log(`waits: ${step.reason}`);
+      log(`waiting: ${step.reason}`);
       const unready = await node.getUnreadyReason();
       if (unready === undefined) lastReady = performance.now();
       else if (performance.now() - lastReady > unreadyMilliseconds) {
-        log(`nothing to hold: ${unready}`);
+        log(`not waiting: ${unready}`);
         return true;
       }
     } else {
-      log(`hands the leadership to ${step.to}`);
+      log(`transferring leadership to ${step.to}`);
       const rejection = await node.transferLeadership(step.to);
       if (rejection === undefined) continue;
-      log(`waits: the leadership was not handed to ${step.to}: ${rejection}`);
+      log(`waiting: the leadership transfer to ${step.to} failed: ${rejection}`);
     }
     await delay(Math.min(pauseMilliseconds, Math.max(0, deadline - performance.now())));
   }
@@ -189,7 +190,7 @@ class LocalNodeClient {
     if (typeof response === "string") return response;
     const { status, body } = response;
     if (status === 200) return undefined;
-    const reasons = Array.isArray(body["reasons"]) ? body["reasons"].map(String).join("; ") : `it answers ${status}`;
+    const reasons = Array.isArray(body["reasons"]) ? body["reasons"].map(String).join("; ") : `HTTP status ${status}`;
     return `${this.#config.node.id} is not ready: ${reasons}`;
   }
 
@@ -205,12 +206,12 @@ class LocalNodeClient {
     // There is no point in waiting if the node has exited or rejects the request.
     if (typeof response === "string") {
       if (performance.now() >= this.#deadline) return undefined;
-      return { kind: "done", reason: `nothing to hold: ${nodeId} does not answer any more` };
+      return { kind: "done", reason: `not waiting: ${nodeId} is no longer responding` };
     }
     if (response.status === 503) return { kind: "wait", reason: getErrorDetail(response) };
     const read = membersResponse.safeParse(response.body);
     if (response.status !== 200 || !read.success) {
-      return { kind: "done", reason: `${nodeId} does not say who the members are: ${getErrorDetail(response)}` };
+      return { kind: "done", reason: `cannot get the member list from ${nodeId}: ${getErrorDetail(response)}` };
     }
     const members = read.data.members.map(({ node_id: nodeId, ...rest }) => ({ nodeId, ...rest }));
     return decidePreStop({ nodeId, leader: read.data.leader, members });
@@ -221,7 +222,7 @@ class LocalNodeClient {
     const path = "/api/v1/cluster/transfer-leadership";
     const request = { method: "POST", path, body: { target_node: to }, peers: true } as const;
     const response = await this.#request(request, transferMilliseconds);
-    if (typeof response === "string") return "there was no answer";
+    if (typeof response === "string") return "no response";
     return response.status === 200 ? undefined : getErrorDetail(response);
   }
 

@@ -32,10 +32,10 @@ import type { StartCommandOptions } from "./start.ts";
  */
 export function buildProgram(output: Output): Command {
   const program = new Command(name)
-    .description("One node of a quorumkit cluster: runs it, and checks and changes its config.")
+    .description("Run, configure, back up and recover a quorumkit node.")
     .version(version, "-V, --version", "print the version")
     .helpOption("-h, --help", "print this help")
-    .helpCommand("help [command]", "print the help of a command")
+    .helpCommand("help [command]", "print help for a command")
     .exitOverride()
     .configureOutput({
       writeOut: (text) => {
@@ -45,19 +45,19 @@ export function buildProgram(output: Output): Command {
         output.err(text.trimEnd());
       },
     })
-    .showHelpAfterError(`(${name} --help says more)`)
+    .showHelpAfterError(`(run ${name} --help for usage)`)
     .addHelpText("after", examples([`start --config node.yaml`, `validate-config --config node.yaml`]))
-    .addHelpText("after", "\nExit codes: 0 done, 1 failed, 2 bad command line, 78 bad config file.");
+    .addHelpText("after", "\nExit codes: 0 success, 1 failure, 2 usage error, 78 invalid config.");
 
   program
     .command("start")
-    .description("Run the node until SIGTERM or SIGINT. SIGHUP reads the config files again.")
+    .description("Run the node until SIGTERM or SIGINT. SIGHUP reloads the config files.")
     .requiredOption(
       "-c, --config <file>",
-      `config file (YAML or JSON)${layeredConfigHelp}; environment variables such as NODE_ID, PORT and DATA_DIR win over it`,
+      `config file (YAML or JSON)${layeredConfigHelp}; environment variables such as NODE_ID, PORT and DATA_DIR take precedence`,
       collectValues,
     )
-    .option("--watch", "take changed config and credential files over, as SIGHUP does", false)
+    .option("--watch", "reload automatically when a config or credential file changes", false)
     .addHelpText(
       "after",
       examples([
@@ -71,17 +71,22 @@ export function buildProgram(output: Output): Command {
   program
     .command("pre-stop")
     .description(
-      "Wait until the cluster can spare the running node, and hand its leadership to the ready voter with the lowest number: for a hook that runs before the node is stopped.",
+      "Wait until the node can stop without loss of quorum, and transfer its leadership to the lowest-numbered ready voter. Use it as a pre-stop hook.",
     )
     .requiredOption(
       "-c, --config <file>",
-      `the node's config file, which also says where it listens${layeredConfigHelp}`,
+      `config file of the node, used to find its API${layeredConfigHelp}`,
       collectValues,
     )
-    .option("--timeout <duration>", "after which it gives up, and says what it waited for", parseDurationArg, 100_000)
+    .option(
+      "--timeout <duration>",
+      "maximum time to wait before failing with the unmet condition",
+      parseDurationArg,
+      100_000,
+    )
     .option(
       "--grace-period <duration>",
-      "in place of a timeout: how long the node's pod may take to stop. It leaves api.drain_timeout and the stop itself as much as they may need, and takes 5 s at least, in which requests still come",
+      "the pod's termination grace period, instead of --timeout; reserves time for api.drain_timeout and shutdown, and waits at least 5 s because requests may still arrive",
       parseDurationArg,
     )
     .addHelpText("after", examples(["pre-stop --config node.yaml --timeout 100s"]))
@@ -89,9 +94,11 @@ export function buildProgram(output: Output): Command {
 
   program
     .command("balance")
-    .description("Run the load balancer: nginx, and who gets its requests. SIGHUP reads the config files again.")
-    .requiredOption("-c, --config <file>", "config file of the balancer")
-    .option("--watch", "take changed config files over, as SIGHUP does", false)
+    .description(
+      "Run the load balancer: nginx and the health checks that update its upstreams. SIGHUP reloads the config files.",
+    )
+    .requiredOption("-c, --config <file>", "config file of the load balancer")
+    .option("--watch", "reload automatically when a config file changes", false)
     .addHelpText("after", examples(["balance --config /etc/quorumkit/balancer.yaml"]))
     .action(async (options: { config: string; watch: boolean }) =>
       (await import("./balance.ts")).balanceCommand(options),
@@ -99,11 +106,11 @@ export function buildProgram(output: Output): Command {
 
   addCommand(program, "validate-config", {
     description:
-      "Say everything that is wrong with a config file and the environment variables over it, as start reads them.",
+      "Validate a config file and its environment variable overrides as start would, and report every problem.",
     config: "config file",
     lines: ["validate-config --config node.yaml", "validate-config --config node.yaml --json"],
   })
-    .option("--without-environment", "leave the environment variables out, for the file of another machine", false)
+    .option("--without-environment", "ignore environment variables, for example to validate another host's file", false)
     .addOption(new Option("--with-environment").hideHelp().conflicts("withoutEnvironment"))
     .action(async (options: { config: string[]; withoutEnvironment: boolean }) =>
       (await import("./config.ts")).validateCommand(options, output),
@@ -111,28 +118,29 @@ export function buildProgram(output: Output): Command {
 
   program
     .command("check-config")
-    .description("List what a new config file changes, and what each change does to a running node.")
-    .requiredOption("--current <file>", "config file of now")
-    .requiredOption("--new <file>", "config file to compare it with")
-    .option("--json", "print one JSON document", false)
+    .description("Compare two config files, and show how each change would be applied to a running node.")
+    .requiredOption("--current <file>", "current config file")
+    .requiredOption("--new <file>", "new config file")
+    .option("--json", "print the result as JSON", false)
     .addHelpText("after", examples(["check-config --current node.yaml --new node.new.yaml"]))
     .action(async (options: { current: string; new: string }) =>
       (await import("./config.ts")).checkCommand(options, output),
     );
 
   addCommand(program, "reload-config", {
-    description: "Have the running node read its config file again. Only hot options may differ; else nothing changes.",
-    config: "the node's config file, which also says where it listens",
+    description:
+      "Reload the config of the running node. If a changed option is not hot-reloadable, nothing is applied.",
+    config: "config file of the node, used to find its API",
     lines: ["reload-config --config node.yaml"],
   }).action(async (options: { config: string[] }) => (await import("./config.ts")).reloadCommand(options, output));
 
   program
     .command("reset-config")
-    .description("Write the defaults of a section into the config file, keeping its comments, and reload the node.")
-    .requiredOption("-c, --config <file>", "the node's config file")
+    .description("Reset a section of the config file to its defaults, preserving comments, and reload the node.")
+    .requiredOption("-c, --config <file>", "config file of the node")
     .requiredOption("--component <name>", "section to reset, for example fault-tolerance or consensus")
-    .option("--allow-restart", "also reset options that only a restart applies", false)
-    .option("--json", "print one JSON document", false)
+    .option("--allow-restart", "also reset options that require a restart", false)
+    .option("--json", "print the result as JSON", false)
     .addHelpText("after", examples(["reset-config --config node.yaml --component fault-tolerance"]))
     .action(async (options: { config: string; component: string; allowRestart: boolean }) =>
       (await import("./config.ts")).resetCommand(options, output),

@@ -9,37 +9,49 @@ export function addRegionsCommands(program: Command, output: Output): void {
   const regions = program
     .command("regions")
     .description(
-      "Look at the regions of a cluster with standbys, and move its primary. The admin token is taken from QUORUMKIT_ADMIN_TOKEN.",
+      "Show the status of a cluster with standby regions, and switch over or fail over its primary. Reads the admin token from QUORUMKIT_ADMIN_TOKEN.",
     )
     .addHelpText("after", examples([`regions status ${url}`]));
   const add = (name: RegionsCommand, description: string, more = ""): Command =>
     regions
       .command(name)
       .description(description)
-      .requiredOption("--url <url>", "endpoint of any region; given several times, the first that answers", collectUrls)
-      .option("--ca-file <file>", "authority of the regions' certificates: the output caCertificate")
-      .option("--json", "print one JSON document", false)
+      .requiredOption(
+        "--url <url>",
+        "endpoint of any region; if repeated, the first one that responds is used",
+        collectUrls,
+      )
+      .option("--ca-file <file>", "CA certificate for the regions' endpoints (the caCertificate stack output)")
+      .option("--json", "print the result as JSON", false)
       .addHelpText("after", examples([`regions ${name} ${url} ${more}`.trimEnd()]))
       .action(async (options: RegionsOptions) => (await import("./regions.ts")).regionsCommand(name, options, output));
 
-  add("status", "Show who the primary is, and how far the others are behind. Exits with 1 where something is wrong.");
-  add("switch", "Make a standby the primary while both are well. No write is lost.", "--to us-east").requiredOption(
-    "--to <region>",
-    "the standby",
-  );
-  add("fail-over", "Make a standby the primary when that is gone. Writes that it lacks are listed later.")
-    .option("--to <region>", "the standby; without it the one with the newest copy")
-    .option("--force", "also where it lacks more than rpo_target allows, or another copy is newer", false);
-  add("fail-back", "Switch to the region where the primary began.");
-  add("drill", "Let a standby take over for real, print RTO and RPO, and switch back. Writes pause; none is lost.");
+  add("status", "Show the primary and the replication lag of each standby. Exits with 1 if there is a problem.");
+  add(
+    "switch",
+    "Switch over to a standby while both regions are healthy. No writes are lost.",
+    "--to us-east",
+  ).requiredOption("--to <region>", "standby to promote");
+  add(
+    "fail-over",
+    "Promote a standby when the primary is unavailable. Unreplicated writes can be listed later with set-aside.",
+  )
+    .option("--to <region>", "standby to promote (default: the one with the newest data)")
+    .option("--force", "promote it even if it lags by more than rpo_target or another standby has newer data", false);
+  add("fail-back", "Switch back to the original primary region.");
+  add("drill", "Run a real failover, print the RTO and RPO, and switch back. Writes pause, but none are lost.");
   add(
     "set-aside",
-    "List the writes that a failover left behind in a region, a JSON document on each line.",
+    "List a region's unreplicated writes after a failover, as JSON lines.",
     "--region us-west",
-  ).requiredOption("--region <region>", "the region that has them");
-  add("clear-set-aside", "Forget those writes.", "--region us-west --count 12")
-    .requiredOption("--region <region>", "the region that has them")
-    .requiredOption("--count <number>", "how many you have seen; with more there, none is forgotten", parseWholeNumber);
+  ).requiredOption("--region <region>", "region that has the unreplicated writes");
+  add("clear-set-aside", "Discard a region's unreplicated writes.", "--region us-west --count 12")
+    .requiredOption("--region <region>", "region that has the unreplicated writes")
+    .requiredOption(
+      "--count <number>",
+      "number of writes that you have reviewed; if there are more, none are discarded",
+      parseWholeNumber,
+    );
 }
 
 function collectUrls(text: string, before: string[] | undefined): string[] {

@@ -88,8 +88,8 @@ async function fetchOverview(
   return Promise.any(requests).catch((error: unknown) => {
     const errors = (error as AggregateError).errors as CallError[];
     const fix = errors.some(({ status }) => status === 401 || status === 403)
-      ? "put the admin token into QUORUMKIT_ADMIN_TOKEN"
-      : "give the --url of another region, or --ca-file where its certificate is not trusted";
+      ? "set QUORUMKIT_ADMIN_TOKEN to the admin token"
+      : "pass the --url of another region, or --ca-file if the certificate is not trusted";
     const isWrongCluster = errors.some(({ code }) => code === "no-standbys");
     throw new CallError(errors.map(({ message }) => message).join("; ") + (isWrongCluster ? "" : `. Fix: ${fix}`));
   });
@@ -98,7 +98,7 @@ async function fetchOverview(
 function status({ overview, output }: RegionsContext): Promise<void> {
   const rows = overview.regions.map(({ name, status: own, round_trip_ms: trip }) => [
     name,
-    own === null ? "no answer" : own.role === "primary" && !own.writable ? "primary, takes no writes" : own.role,
+    own === null ? "no response" : own.role === "primary" && !own.writable ? "primary, not writable" : own.role,
     String(own?.position?.epoch ?? "-"),
     own === null ? "-" : formatSeconds(own.lag_seconds),
     trip === null ? "-" : `${trip} ms`,
@@ -109,7 +109,7 @@ function status({ overview, output }: RegionsContext): Promise<void> {
   const drilled =
     last === null
       ? "none yet"
-      : `${last.at}, ${last.error ?? (last.ok === null ? "under way" : formatRtoRpo(overview, last.rto_seconds, last.rpo_seconds))}`;
+      : `${last.at}, ${last.error ?? (last.ok === null ? "in progress" : formatRtoRpo(overview, last.rto_seconds, last.rpo_seconds))}`;
   const lines = [`automatic failover: ${overview.automated_failover ? "on" : "off"}`, `latest drill: ${drilled}`];
   report(
     output,
@@ -125,14 +125,14 @@ function findProblems({ regions }: Overview): string[] {
     [
       error ?? own?.reason,
       Math.abs(clockOffset ?? 0) > clockLeewayMilliseconds &&
-        `its clock is ${formatSeconds(Math.abs(clockOffset ?? 0) / 1000)} off, and so is the lag that is shown. Fix: let NTP set the clocks`,
+        `its clock is off by ${formatSeconds(Math.abs(clockOffset ?? 0) / 1000)}, which also distorts the reported lag. Fix: synchronize the clocks with NTP`,
       (own?.set_aside ?? 0) > 0 &&
-        `${count(own?.set_aside ?? 0, "write")} set aside by a failover: quorumkit regions set-aside --region ${name}`,
+        `${count(own?.set_aside ?? 0, "unreplicated write")} after a failover: quorumkit regions set-aside --region ${name}`,
     ].flatMap((problem) => (typeof problem === "string" ? [`${name}: ${problem}`] : [])),
   );
   const primaries = regions.filter(({ status: own }) => own?.writable).map(({ name }) => name);
   return [
-    ...(primaries.length === 0 ? ["no region that answers takes writes"] : []),
+    ...(primaries.length === 0 ? ["no reachable region accepts writes"] : []),
     ...(primaries.length > 1 ? [`split brain: ${primaries.join(" and ")} each accept writes as the primary`] : []),
     ...each,
   ];
@@ -144,7 +144,7 @@ async function switchOver(context: RegionsContext): Promise<void> {
   printResult(
     context.output,
     outcome,
-    `${to} is the primary. No write was lost; none was taken for ${formatSeconds(outcome.seconds)}.`,
+    `${to} is the primary. No writes were lost; writes were paused for ${formatSeconds(outcome.seconds)}.`,
   );
 }
 
@@ -161,13 +161,13 @@ async function failOver(context: RegionsContext): Promise<void> {
     .toSorted((a, b) => comparePositions(b.position, a.position));
   const to = options.to ?? newest?.name;
   if (to === undefined)
-    throw failure("no standby with a whole copy answers. Fix: choose a region with --to and --force");
+    throw failure("no reachable standby has a complete copy of the data. Fix: choose a region with --to and --force");
   const outcome = await run(context, getRegion(context, to), "fail-over", { force: options.force === true });
   const lacks =
     outcome.lost_seconds === null
-      ? "It may lack writes"
-      : `It lacks writes of about ${formatSeconds(outcome.lost_seconds)}`;
-  printResult(output, outcome, `${to} is the primary. ${lacks}; the old primary lists them when it is back.`);
+      ? "It may be missing writes"
+      : `It is missing about ${formatSeconds(outcome.lost_seconds)} of writes`;
+  printResult(output, outcome, `${to} is the primary. ${lacks}; you can list them on the old primary when it is back.`);
 }
 
 async function drill(context: RegionsContext): Promise<void> {
@@ -175,8 +175,8 @@ async function drill(context: RegionsContext): Promise<void> {
   const { primary, seconds: rto, lost_seconds: rpo } = await run(context, getPrimary(context), "drill", {});
   const kept = rto <= overview.rto_target_seconds && rpo !== null && rpo <= overview.rpo_target_seconds;
   const document = { taken_by: primary, rto_seconds: rto, rpo_seconds: rpo, kept };
-  const text = `${formatRtoRpo(overview, rto, rpo)}. DNS adds to the RTO of clients.`;
-  report(output, document, text, kept ? [] : ["the targets were not kept"]);
+  const text = `${formatRtoRpo(overview, rto, rpo)}. DNS failover adds to the RTO that clients see.`;
+  report(output, document, text, kept ? [] : ["the RTO or RPO target was missed"]);
 }
 
 /** Always prints JSON lines, because the output is meant for programs that replay the writes. */
@@ -197,7 +197,7 @@ async function listUnreplicated(context: RegionsContext): Promise<void> {
     cursor = page.next_cursor;
   }
   if (uncertain > 0) {
-    output.err(`warning: ${count(uncertain, "line")} with "uncertain":true may not be lost writes; don't replay them`);
+    output.err(`warning: ${count(uncertain, "line")} with "uncertain":true may not be lost writes; do not replay them`);
   }
 }
 
@@ -206,7 +206,7 @@ async function clearUnreplicated(context: RegionsContext): Promise<void> {
   const { name, url } = getRegion(context, options.region);
   const call = { url, path: `${regionsPath}/set-aside?count=${options.count ?? 0}`, token, timeoutMilliseconds };
   const response = await calls.json({ ...call, method: "DELETE", answer: z.object({ cleared: z.int() }) });
-  printResult(output, response, `${name} has forgotten ${count(response.cleared, "write")}.`);
+  printResult(output, response, `${name} has discarded ${count(response.cleared, "write")}.`);
 }
 
 /** Prints a result, and throws if there are problems. */
@@ -231,13 +231,16 @@ function getRegion({ overview: { regions } }: RegionsContext, name: string | und
   const found = regions.find((region) => region.name === name);
   if (found !== undefined) return found;
   const known = regions.map((region) => region.name).join(", ");
-  throw new CommandError(`there is no region ${JSON.stringify(name)} with data; there are ${known}`, exitCode.usage);
+  throw new CommandError(
+    `there is no region ${JSON.stringify(name)} with data; known regions: ${known}`,
+    exitCode.usage,
+  );
 }
 
 function getPrimary({ overview }: RegionsContext): RegionOverview {
   const found = overview.regions.find(({ status: own }) => own?.writable);
   if (found !== undefined) return found;
-  throw failure("no region that answers takes writes. Fix: quorumkit regions fail-over, if the primary is gone");
+  throw failure("no reachable region accepts writes. Fix: if the primary is lost, run quorumkit regions fail-over");
 }
 
 function formatRtoRpo(overview: Overview, rto: number | null, rpo: number | null): string {

@@ -94,7 +94,7 @@ async function requireStopped(config: NodeConfig): Promise<void> {
   if (response?.body["node_id"] !== config.node.id) return;
   throw new BackupError(
     "restore-target-in-use",
-    `${config.node.id} runs (it answers on port ${config.api.port}); stop it first, and restore then`,
+    `${config.node.id} is running (it responds on port ${config.api.port}); stop it before you restore`,
   );
 }
 
@@ -132,17 +132,19 @@ function formatRestoreReport(
   const start = `${programName} start ${files.map((file) => `--config ${shellQuote(file)}`).join(" ")}`;
   return [
     `restored ${point.full.id} to ${dataDirectory} in ${(tookMilliseconds / 1000).toFixed(1)} s: ` +
-      `${built.keys} keys as of ${point.at.toISOString()}, all read back and the same (${built.digest})`,
+      `${built.keys} keys as of ${point.at.toISOString()}, all verified (${built.digest})`,
     `this is revision ${point.revision} of timeline ${point.full.timeline}; the cluster starts a new timeline`,
     ...(replaced === null ? [] : [`the old data is in ${replaced}`]),
     ...(claimedTasks === 0
       ? []
-      : [`running tasks in the backup: ${claimedTasks}; they may run twice if their workers don't renew their claims`]),
+      : [
+          `running tasks in the backup: ${claimedTasks}; they may run twice if their workers do not renew their claims`,
+        ]),
     `next: ${start}`,
     ...(others.length === 0
       ? []
       : [
-          `then: start ${others.join(", ")} with empty data directories (move theirs away); they join ${config.node.id} and get the state from it`,
+          `then: start ${others.join(", ")} with empty data directories (move the old ones away); they join ${config.node.id} and copy its state`,
         ]),
   ].join("\n");
 }
@@ -185,12 +187,16 @@ export async function drillCommand(options: DrillCommand, output: Output): Promi
     }),
   );
   const { result } = report;
-  const reported = options.report ? await reportDrillResult(config, result) : "not asked to";
+  const reported = options.report ? await reportDrillResult(config, result) : "reporting is disabled";
   const document = { ...report, reported: reported === "yes" };
   if (options.report)
-    output.err(reported === "yes" ? "the cluster knows of it" : `the cluster does not know of it: ${reported}`);
+    output.err(
+      reported === "yes"
+        ? "the result was reported to the cluster"
+        : `the result was not reported to the cluster: ${reported}`,
+    );
   if (!result.succeeded) {
-    throw new CommandError(`the drill failed: ${result.reason ?? "no reason is known"}`, exitCode.failure, document);
+    throw new CommandError(`the drill failed: ${result.reason ?? "unknown reason"}`, exitCode.failure, document);
   }
   printResult(output, { ok: true, ...document }, formatDrillReport(report));
 }
@@ -198,8 +204,8 @@ export async function drillCommand(options: DrillCommand, output: Output): Promi
 function formatDrillReport({ result, keys, digest, deltas }: DrillReport): string {
   const { backup, rpo_seconds: rpo, rto_seconds: rto } = result;
   return [
-    `${backup ?? ""} with ${count(deltas ?? 0, "backup")} of changes came back whole: ${keys ?? 0} keys, the same as in the backup (${digest ?? ""})`,
-    `RPO: ${(rpo ?? 0).toFixed(1)} s (age of the state that came back)`,
+    `restored ${backup ?? ""} and ${count(deltas ?? 0, "incremental backup")}: ${keys ?? 0} keys, all verified (${digest ?? ""})`,
+    `RPO: ${(rpo ?? 0).toFixed(1)} s (age of the restored state)`,
     `RTO: ${(rto ?? 0).toFixed(1)} s (from the start of the drill until the restored node was ready)`,
   ].join("\n");
 }

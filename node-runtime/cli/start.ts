@@ -66,7 +66,7 @@ export async function startCommand({ config, watch }: StartCommandOptions, outpu
   // Until the cache is flushed, the compiled code of all loaded modules is in memory twice.
   flushCompileCache();
   const failed = await Promise.race([stopRequested, failure, node.hopeless]);
-  if (failed !== undefined) node.log.fatal({ err: failed }, "the node failed and stops");
+  if (failed !== undefined) node.log.fatal({ err: failed }, "the node failed and is stopping");
   await watcher?.close();
   await node.stop();
   if (failed !== undefined) {
@@ -82,7 +82,7 @@ function watchFiles(live: LiveConfig, files: readonly string[], content: string,
     // The log and /api/v1/ready report the outcome.
     reload: (steady) => live.reloadIf(steady),
     onError: (error) => {
-      log.error({ err: error }, "the config files can't be watched now");
+      log.error({ err: error }, "cannot watch the config files");
     },
   });
 }

@@ -136,7 +136,7 @@ export function clockCheck(offsetMilliseconds: number): HealthCheck {
   if (offsetMilliseconds === 0) return { name: "clock", status: "healthy", details };
   const seconds = (Math.abs(offsetMilliseconds) / 1000).toFixed(1);
   const direction = offsetMilliseconds > 0 ? "ahead of" : "behind";
-  const reason = `the clock of this machine is ${seconds} s ${direction} the others': the node goes by theirs and leaves claims that run out to them. Set the clock right`;
+  const reason = `this host's clock is ${seconds} s ${direction} the other nodes' clocks: the node uses their time and leaves the expiry of task claims to them. Synchronize the clock`;
   return { name: "clock", status: "degraded", reason, details };
 }
 
@@ -177,7 +177,7 @@ async function queryClockOnce(
   try {
     const path = formationPaths.formation;
     const response = await client.call({ url, method: "GET", path, answer: z.unknown(), signal });
-    if (response.nodeId !== nodeId) throw new Error(`${response.nodeId} answers at ${url}, where ${nodeId} should be`);
+    if (response.nodeId !== nodeId) throw new Error(`expected ${nodeId} at ${url}, but ${response.nodeId} responded`);
     return response.clock;
   } catch (error) {
     // If the skew exceeds the limit for requests, the peer rejects the request and reports the difference.

@@ -83,7 +83,7 @@ export function createClusterComponents(options: EtcdClusterOptions) {
   const { nodeId, client, monitor, store, logger, kind, beforeTransfer, now = Date.now } = options;
   const timing = { ...defaultTiming, ...options.timing };
   const onError = (error: unknown): void => {
-    logger.warn({ err: error }, "the nodes can't be watched now; what is known of them may be old");
+    logger.warn({ err: error }, "cannot watch the node list; it may be stale");
   };
   const admitted = new PrefixMirror({
     store,
@@ -233,7 +233,7 @@ export function createClusterComponents(options: EtcdClusterOptions) {
       return timing.rollCallMilliseconds;
     },
     onError: (error, consecutiveFailures) => {
-      if (consecutiveFailures === 1) logger.warn({ err: error }, "the members can't be asked now");
+      if (consecutiveFailures === 1) logger.warn({ err: error }, "cannot poll the members");
     },
   });
   let startingUp = true;
@@ -245,7 +245,7 @@ export function createClusterComponents(options: EtcdClusterOptions) {
       return timing.integrityMilliseconds;
     },
     onError: (error, consecutiveFailures) => {
-      if (consecutiveFailures === 1) logger.warn({ err: error }, "the states of the members can't be compared now");
+      if (consecutiveFailures === 1) logger.warn({ err: error }, "cannot run the integrity check");
     },
   });
   const unsubscribe = monitor.subscribe(() => {

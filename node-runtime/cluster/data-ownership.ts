@@ -22,11 +22,11 @@ export async function claimCluster(store: Store, { cluster, system, consensus }:
   const identity = JSON.parse(entry.value) as Record<string, unknown>;
   const differences = Object.entries(expected)
     .filter(([name, value]) => identity[name] !== value)
-    .map(([name, value]) => `its ${name} is ${String(identity[name])}, the config says ${value}`);
+    .map(([name, value]) => `its ${name} is ${String(identity[name])}, but the config has ${value}`);
   if (differences.length === 0) return;
   const where = consensus.mode === "external" ? `the etcd at ${consensus.endpoints.join(", ")}` : "this etcd";
   throw new ForeignDataError(
-    `${where} holds the state of another cluster: ${differences.join("; ")}. Correct cluster.name and system, or use another etcd`,
+    `${where} contains the state of a different cluster: ${differences.join("; ")}. Correct cluster.name and system, or use a different etcd`,
   );
 }
 
@@ -62,11 +62,11 @@ export async function claimData(store: Store, config: NodeConfig): Promise<numbe
     const foreign = Object.entries(expected).filter(([name, value]) => found[name] !== value);
     if (foreign.length > 0) {
       const differences = foreign.map(
-        ([name, value]) => `its ${name} is ${String(found[name])}, the config says ${value}`,
+        ([name, value]) => `its ${name} is ${String(found[name])}, but the config has ${value}`,
       );
       throw new ForeignDataError(
-        `${config.storage.dataDir} holds the data of another node: ${differences.join("; ")}. ` +
-          "Give this node a storage.data_dir of its own, or put the names back",
+        `${config.storage.dataDir} contains the data of a different node: ${differences.join("; ")}. ` +
+          "Give this node its own storage.data_dir, or restore the previous names in the config",
       );
     }
   }

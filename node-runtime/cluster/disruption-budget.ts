@@ -170,7 +170,7 @@ export function evaluateQuorumSafety(
   if (nodeId === null) {
     return ok
       ? { permitted: true }
-      : { permitted: false, reason: `${healthy} of ${voters} voters are healthy, ${needed} have to agree` };
+      : { permitted: false, reason: `${healthy} of ${voters} voters are healthy, and a quorum needs ${needed}` };
   }
   const others = poll.reports.filter(
     ({ member, healthy: isHealthy }) => !member.learner && member.nodeId !== nodeId && isHealthy,
@@ -178,9 +178,9 @@ export function evaluateQuorumSafety(
   if (others.length >= needed) return { permitted: true };
   const missing = poll.reports.filter(({ member, healthy: isHealthy }) => !isHealthy && member.nodeId !== nodeId);
   const unhealthySuffix =
-    missing.length === 0 ? "" : ` (${missing.map(({ member }) => getMemberName(member)).join(", ")} unwell)`;
+    missing.length === 0 ? "" : ` (${missing.map(({ member }) => getMemberName(member)).join(", ")} unhealthy)`;
   return {
     permitted: false,
-    reason: `without ${nodeId}, ${others.length} of ${voters} voters would be healthy${unhealthySuffix}, and ${needed} have to agree`,
+    reason: `without ${nodeId}, ${others.length} of ${voters} voters would be healthy${unhealthySuffix}, and a quorum needs ${needed}`,
   };
 }

@@ -143,7 +143,7 @@ export class EtcdCluster implements Cluster {
     const limit = AbortSignal.timeout(leadershipTransferTimeoutMilliseconds);
     const timedOut = new Promise<never>((_resolve, reject) => {
       limit.addEventListener("abort", () => {
-        reject(new Error(`it took longer than ${leadershipTransferTimeoutMilliseconds} ms`));
+        reject(new Error(`timed out after ${leadershipTransferTimeoutMilliseconds} ms`));
       });
     });
     try {
@@ -151,7 +151,7 @@ export class EtcdCluster implements Cluster {
     } catch (error) {
       logger.warn(
         { err: error, open_clients: clients.size },
-        "the leadership was not handed over; the others elect a leader",
+        "leadership transfer failed; the other members will elect a leader",
       );
     }
   }

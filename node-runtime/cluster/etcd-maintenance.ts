@@ -54,7 +54,9 @@ function createEtcdBudgetStore(client: BudgetClient): BudgetStore {
 /** The disruption budget needs only mod revision comparisons. */
 function toRevisionCompare(compare: Compare) {
   if (compare.target !== "modRevision" || compare.operator !== "=") {
-    throw new Error(`the budget's store compares mod revisions for being equal, not ${compare.target}`);
+    throw new Error(
+      `the disruption budget's store supports only equality comparisons of mod revisions, got ${compare.target}`,
+    );
   }
   return {
     key: Buffer.from(compare.key),

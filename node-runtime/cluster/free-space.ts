@@ -44,11 +44,9 @@ export async function freeSpace(
     Number(status.header.member_id === status.leader);
   const ordered = reachable.sort((left, right) => leaderRank(left) - leaderRank(right));
   const last = ordered.at(-1);
-  if (last === undefined) throw new Error(`${unreachable.join(", ") || "no member"} can't be reached`);
+  if (last === undefined) throw new Error(`cannot reach ${unreachable.join(", ") || "any member"}`);
   if (last.status.leader === "0") {
-    throw new Error(
-      `the members that answer know no leader: bring ${unreachable.join(", ") || "the others"} back first`,
-    );
+    throw new Error(`the reachable members have no leader: bring ${unreachable.join(", ") || "the others"} back first`);
   }
 
   const revision = Math.max(...reachable.map(({ status }) => Number(status.header.revision)));
@@ -56,16 +54,16 @@ export async function freeSpace(
     // Already compacted by another client.
     if (!isCompacted(error)) throw error;
   });
-  onProgress(`revisions before ${revision} are gone`);
+  onProgress(`compacted revisions before ${revision}`);
   for (const { name, client } of ordered) {
     assertMayContinue();
     await waitForCompaction(client, signal);
     await client.defragment({ timeoutMilliseconds: defragmentTimeoutMilliseconds, signal });
     const { dbSize, dbSizeQuota } = await client.status({ signal });
-    onProgress(`the database of ${name} has ${formatSize(Number(dbSize))} now`);
+    onProgress(`defragmented ${name}: its database is now ${formatSize(Number(dbSize))}`);
     if (Number(dbSize) > Number(dbSizeQuota) * maxQuotaRatioToDisarm) {
       throw new Error(
-        `the database of ${name} still has ${formatSize(Number(dbSize))} of ${formatSize(Number(dbSizeQuota))}: delete keys, or raise consensus.quota on all members, and try again`,
+        `the database of ${name} still uses ${formatSize(Number(dbSize))} of ${formatSize(Number(dbSizeQuota))}: delete keys or raise consensus.quota on all members, then retry`,
       );
     }
   }
@@ -73,8 +71,9 @@ export async function freeSpace(
   for (const { memberID, alarm } of alarms) {
     if (alarm === "NOSPACE") await last.client.disarmAlarm(memberID, alarm, { signal });
   }
-  onProgress("the cluster takes writes");
-  if (unreachable.length > 0) onProgress(`${unreachable.join(", ")} did not answer: do it again when it is back`);
+  onProgress("the cluster accepts writes");
+  if (unreachable.length > 0)
+    onProgress(`${unreachable.join(", ")} did not respond: run free-space again when all members are back`);
 }
 
 async function waitForCompaction(client: FreeSpaceMember["client"], signal: AbortSignal | undefined): Promise<void> {

@@ -69,7 +69,7 @@ export class HistoryCompactor {
         return options.intervalMilliseconds ?? computeCheckInterval(options.monitor.current);
       },
       onError: (error, consecutiveFailures) => {
-        if (consecutiveFailures === 1) options.log.warn({ err: error }, "history can't be dropped now");
+        if (consecutiveFailures === 1) options.log.warn({ err: error }, "cannot compact the history");
       },
     });
   }
@@ -104,7 +104,7 @@ export class HistoryCompactor {
     if (before.sizeInUseBytes < this.#thresholdBytes) return;
     const after = await this.#compactInSteps(before, Infinity, baseThreshold);
     this.#thresholdBytes = Math.max(baseThreshold, after.sizeInUseBytes + headroom);
-    this.#logCompaction(before, after, "history was dropped, since it filled the quota");
+    this.#logCompaction(before, after, "compacted the history because it was filling the quota");
   }
 
   /** etcd does not distinguish history from live data. Without further writes it would keep deleted values forever. */
@@ -113,7 +113,7 @@ export class HistoryCompactor {
     if (this.#halved !== undefined && now - this.#halved.at >= graceMilliseconds) {
       const after = await this.#compactInSteps(view, this.#halved.revision, 0);
       this.#halved = undefined;
-      this.#logCompaction(view, after, "history was dropped, since most keys were deleted");
+      this.#logCompaction(view, after, "compacted the history because most keys were deleted");
     }
     if (view.sizeInUseBytes < minBytesForDeleteCompaction) this.#peakKeyCount = 0;
     else if (this.#peakKeyCount === 0 || now - this.#countedAt >= keyCountIntervalMilliseconds) {

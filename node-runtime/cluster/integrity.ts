@@ -92,7 +92,7 @@ export class IntegrityChecker {
 
   #report({ differing, revision, checkedAt, reason }: IntegrityReport): void {
     const { logger, chronicle, nodeId } = this.#options;
-    logger.error({ nodes: differing, revision }, `the members hold different states: ${reason ?? ""}`);
+    logger.error({ nodes: differing, revision }, `the members have different states: ${reason ?? ""}`);
     const nodes = [...differing].sort();
     const id = `integrity-failure/${revision ?? 0}/${nodes.join(",")}`;
     chronicle.enqueue({

@@ -109,7 +109,7 @@ export class NodeApiClient {
   /** The local node. @throws Error if the client was created from addresses only */
   get self(): NodeTarget {
     const self = this.targets.find((target) => target.self);
-    if (self === undefined) throw new Error("no config says which node this host has");
+    if (self === undefined) throw new Error("no config identifies the node on this host");
     return self;
   }
 
@@ -134,9 +134,13 @@ export class NodeApiClient {
         headersTimeout: 0,
         bodyTimeout: 0,
       });
-      const parsed = parseJson(await readLimited(body, maxResponseBytes, () => new Error("its answer is too large")));
+      const parsed = parseJson(await readLimited(body, maxResponseBytes, () => new Error("the response is too large")));
       if (typeof parsed !== "object" || parsed === null) {
-        return { kind: "silent", way: "hangs", detail: `what answers there (${statusCode}) is not a quorumkit node` };
+        return {
+          kind: "silent",
+          way: "hangs",
+          detail: `the server at this address is not a quorumkit node (HTTP status ${statusCode})`,
+        };
       }
       const milliseconds = performance.now() - begin;
       return { kind: "answer", status: statusCode, body: parsed as Record<string, unknown>, milliseconds };
@@ -156,9 +160,9 @@ export class NodeApiClient {
       ? {
           kind: "silent",
           way: "hangs",
-          detail: `it takes the connection and does not answer within ${milliseconds / 1000} s`,
+          detail: `connected, but no response within ${milliseconds / 1000} s`,
         }
-      : { kind: "silent", way: "no-way", detail: "no connection comes about" };
+      : { kind: "silent", way: "no-way", detail: "connection timed out" };
   }
 
   async #getToken({ method = "GET", path, peers = false }: NodeApiRequest, text: string): Promise<string | undefined> {
@@ -175,7 +179,7 @@ export class NodeApiClient {
 }
 
 export function getErrorDetail({ status, body }: { status: number; body: Readonly<Record<string, unknown>> }): string {
-  return typeof body["detail"] === "string" ? body["detail"] : `it answers ${status}`;
+  return typeof body["detail"] === "string" ? body["detail"] : `HTTP status ${status}`;
 }
 
 /** Uses a short connect timeout to detect unreachable hosts quickly. */
@@ -189,7 +193,7 @@ function createAgent(connect: object): Agent {
 function classifyError(error: unknown): RequestOutcome {
   const cause = error instanceof AggregateError ? (error.errors[0] as unknown) : error;
   const { code, message } = cause as NodeJS.ErrnoException;
-  const detail = describeConnectionError(cause) ?? (message || (code ?? "it can't be reached"));
+  const detail = describeConnectionError(cause) ?? (message || (code ?? "connection failed"));
   if (code === "ECONNREFUSED") return { kind: "silent", way: "nothing-listens", detail };
   // A process that is killed mid-response resets the connection, which shows that its host is up.
   if (code === "ECONNRESET" || code === "UND_ERR_SOCKET") return { kind: "silent", way: "nothing-listens", detail };

@@ -93,7 +93,7 @@ export class SingleNodeCluster implements Cluster {
 
   enqueueEvent(event: ClusterEvent): void {
     this.#events.append([event]).catch((error: unknown) => {
-      this.#options.log.warn({ err: error, event: event.id }, "an event could not be written down");
+      this.#options.log.warn({ err: error, event: event.id }, "cannot record an event");
     });
   }
 
@@ -134,7 +134,7 @@ function createSingleNodeIntegrity({ identity, store, now }: SingleNodeClusterOp
       integrity.last = {
         ...{ status: "consistent", checkedAt: new Date(now()), revision, differing: [] },
         members: [{ ...member, compactRevision: null, missing: null, error: null }],
-        reason: "a lone node has no other copy to compare with",
+        reason: "a single node has no other copy to compare with",
       };
       return integrity.last;
     },
@@ -165,7 +165,7 @@ function toMemberReport(member: Member, status: StoreStatus, version: string, te
 function createRejectingMembership({ identity, config }: SingleNodeClusterOptions): MembershipChanges {
   const reject = (): Promise<never> => {
     const engine = engineOfNode(config.current);
-    const detail = `${identity.nodeId} is a lone node on the ${engine} engine: it has no members to change. A cluster has 3, 5 or 7 of them, with consensus.engine: etcd`;
+    const detail = `${identity.nodeId} is a single node (engine ${engine}), so it has no membership to change. A cluster has 3, 5 or 7 members and consensus.engine: etcd`;
     return Promise.reject(new ApiProblem("lone-node", detail));
   };
   return { addNode: reject, removeNode: reject, leave: reject, replaceNode: reject, transferLeadership: reject };

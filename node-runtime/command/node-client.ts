@@ -46,7 +46,7 @@ export async function requestLocalNode(
   );
   if (outcome.kind === "answer") return outcome;
   const hint = outcome.way === "nothing-listens" ? "; is the node running?" : "";
-  throw new CommandError(`no node answers at ${url}: ${outcome.detail}${hint}`, exitCode.failure, { url });
+  throw new CommandError(`cannot reach the node at ${url}: ${outcome.detail}${hint}`, exitCode.failure, { url });
 }
 
 /** Returns the body of a 200 response. @throws CommandError with the node's error message otherwise */
@@ -64,6 +64,6 @@ export async function readFromNode<Body>(
 ): Promise<Body> {
   const read = schema.safeParse(await requireFromNode(config, request));
   if (read.success) return read.data;
-  const message = `the answer to ${request.path} is not what this version expects; are node and command of the same version?`;
+  const message = `unexpected response to ${request.path}; check that the node and this command have the same version`;
   throw new CommandError(message, exitCode.failure);
 }

@@ -55,7 +55,7 @@ export async function tryReadJson(path: string): Promise<unknown> {
 export function formatChownHint(path: string): string {
   const owned = existsSync(path) ? path : dirname(path);
   const account = `${process.getuid?.() ?? "?"}:${process.getgid?.() ?? "?"}`;
-  return `Give ${owned} to the account of the node (chown -R ${account} ${shellQuote(owned)})`;
+  return `Make the node's user the owner of ${owned} (chown -R ${account} ${shellQuote(owned)})`;
 }
 
 /** Makes the creations, renames and removals in these directories durable. */

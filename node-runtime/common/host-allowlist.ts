@@ -33,7 +33,7 @@ export class HostAllowlist {
 
   formatRejection(header: string | undefined): string {
     const name = (header ?? "").slice(0, 100);
-    return `the node answers to names of this machine only, and ${name} is none that it knows; add it to api.allowed_hosts`;
+    return `the node accepts only this host's own names in the Host header, and ${name} is not one of them; add it to api.allowed_hosts`;
   }
 }
 

@@ -1,15 +1,15 @@
 /** Helpers for calling other services: connection error descriptions, size-limited bodies and lenient JSON parsing. */
 
 const connectionErrorReasons: Readonly<Record<string, string>> = {
-  ECONNREFUSED: "nothing listens there",
-  ENOTFOUND: "the name has no address",
-  EAI_AGAIN: "the name can't be looked up now",
-  EHOSTUNREACH: "there is no way to that host",
-  ENETUNREACH: "there is no way to that network",
-  ECONNRESET: "it closed the connection",
-  EPROTO: "it does not speak TLS there",
-  UND_ERR_SOCKET: "it closed the connection",
-  UND_ERR_CONNECT_TIMEOUT: "it did not answer in time",
+  ECONNREFUSED: "connection refused",
+  ENOTFOUND: "host name not found",
+  EAI_AGAIN: "temporary DNS failure",
+  EHOSTUNREACH: "no route to host",
+  ENETUNREACH: "network is unreachable",
+  ECONNRESET: "connection closed by the server",
+  EPROTO: "TLS handshake failed (the port may not use TLS)",
+  UND_ERR_SOCKET: "connection closed by the server",
+  UND_ERR_CONNECT_TIMEOUT: "connection timed out",
 };
 
 /** Describes why a connection failed. Returns undefined if the error is not a known connection error. */

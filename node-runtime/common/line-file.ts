@@ -26,7 +26,7 @@ export class LineFile {
     const written = writeSync(this.#file, bytes);
     this.#size += written;
     this.#truncated = written < bytes.length;
-    if (this.#truncated) throw new Error("the disk had no room for a whole line");
+    if (this.#truncated) throw new Error("not enough disk space to write a complete line");
   }
 
   close(): void {

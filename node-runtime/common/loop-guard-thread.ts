@@ -16,7 +16,7 @@ setInterval(() => {
   missedBeats = now === lastBeat ? missedBeats + 1 : 0;
   lastBeat = now;
   if (missedBeats * beatMilliseconds === limitMilliseconds) {
-    const text = `quorumkit-node: the event loop has stood still for ${limitMilliseconds / 1000} s: the process ends, so that it is started again\n`;
+    const text = `quorumkit-node: the event loop has been blocked for ${limitMilliseconds / 1000} s: exiting so that the node can be restarted\n`;
     write(2, text, () => undefined);
     setTimeout(killProcess, beatMilliseconds);
   }

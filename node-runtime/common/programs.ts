@@ -22,9 +22,9 @@ export async function locateProgram(name: string, search: ProgramSearch): Promis
   const { configured, option, variable, environment, createError } = search;
   const fromEnvironment = environment[variable] === "" ? undefined : environment[variable];
   const path = configured ?? fromEnvironment ?? (await findOnPath(name, environment));
-  if (path === undefined) throw createError(`there is no ${name} on the PATH`);
+  if (path === undefined) throw createError(`${name} was not found on the PATH`);
   if (await isExecutable(path)) return path;
-  throw createError(`${configured === undefined ? variable : option}: ${path} is no program that can be run`);
+  throw createError(`${configured === undefined ? variable : option}: ${path} is not an executable file`);
 }
 
 /** Returns the program's path, or undefined if it is not on the environment's PATH. */

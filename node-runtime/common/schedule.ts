@@ -25,7 +25,7 @@ export function isDue(schedule: string, last: Date | null, now: Date): boolean {
 /** Returns the reason why an expression is invalid, or undefined if it is valid. */
 export function validateSchedule(schedule: string): string | undefined {
   try {
-    return parseCron(schedule).nextRun(new Date(0)) === null ? "it never comes" : undefined;
+    return parseCron(schedule).nextRun(new Date(0)) === null ? "it never matches a date" : undefined;
   } catch (error) {
     return error instanceof Error ? error.message.replace(/^CronPattern: /, "") : String(error);
   }

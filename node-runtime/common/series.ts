@@ -10,7 +10,7 @@ export class RingBuffer<Item> {
   /** @throws RangeError unless `capacity` is a positive integer */
   constructor(capacity: number) {
     if (!Number.isInteger(capacity) || capacity < 1) {
-      throw new RangeError(`capacity must be a whole number from 1, got ${capacity}`);
+      throw new RangeError(`capacity must be a positive integer, got ${capacity}`);
     }
     this.capacity = capacity;
   }

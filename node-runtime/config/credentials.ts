@@ -40,22 +40,22 @@ const minRsaBits = 2048;
 async function readPublicKey(path: string): Promise<KeyObject> {
   const text = await readText(path, 64 * 1024);
   // A private key would work because it contains the public key, but it does not belong on a node that only verifies.
-  if (text.includes("PRIVATE KEY-----")) throw createPublicKeyError(path, "holds a private key");
+  if (text.includes("PRIVATE KEY-----")) throw createPublicKeyError(path, "contains a private key");
   let key: KeyObject;
   try {
     key = createPublicKey(text);
   } catch {
-    throw createPublicKeyError(path, "holds no public key in PEM");
+    throw createPublicKeyError(path, "does not contain a PEM public key");
   }
   const bits = key.asymmetricKeyDetails?.modulusLength;
   if (key.asymmetricKeyType !== "rsa")
-    throw createPublicKeyError(path, `holds a key of ${key.asymmetricKeyType ?? "another kind"}`);
-  if (bits !== undefined && bits < minRsaBits) throw createPublicKeyError(path, `holds a key of ${bits} bits`);
+    throw createPublicKeyError(path, `contains a key of type ${key.asymmetricKeyType ?? "unknown"}`);
+  if (bits !== undefined && bits < minRsaBits) throw createPublicKeyError(path, `contains a ${bits}-bit key`);
   return key;
 }
 
 function createPublicKeyError(path: string, message: string): ConfigError {
-  const problem = createFileProblem(path, message, `a public RSA key of at least ${minRsaBits} bits, in PEM`);
+  const problem = createFileProblem(path, message, `an RSA public key of at least ${minRsaBits} bits in PEM format`);
   return new ConfigError([{ ...problem, path: "security.auth.providers", rule: "format" }]);
 }
 
@@ -101,8 +101,13 @@ async function readToken(file: string, name: keyof typeof tokenFiles): Promise<s
   const { path, least } = tokenFiles[name];
   const token = (await readText(file, 4096)).trim();
   if (/^[\x21-\x7e]{1,512}$/.test(token) && token.length >= least) return token;
-  const want = `${least} to 512 printable ASCII characters without spaces, alone in the file`;
+  const want = `${least} to 512 printable ASCII characters without spaces, and nothing else in the file`;
   throw new ConfigError([
-    { ...createFileProblem(file, `holds no ${name} token`, want), path, rule: "format", passing: token === "" },
+    {
+      ...createFileProblem(file, `does not contain a valid ${name} token`, want),
+      path,
+      rule: "format",
+      passing: token === "",
+    },
   ]);
 }

@@ -38,7 +38,7 @@ export function readEnvironment(environment: Readonly<Record<string, string | un
     const read = parseValue(target, text);
     if (read === undefined) {
       const want =
-        "a list of id@host:port, or of host:port where the name begins with the id, for example node-2:8080,node-3@10.0.0.3:8080";
+        "a list of id@host:port, or of host:port if the host name starts with the node ID, for example node-2:8080,node-3@10.0.0.3:8080";
       const message = `must be ${want}, got ${show(text)}`;
       const where = `environment variable ${variable}`;
       problems.push({ severity: "error", path, message, got: text, want, rule: "type", where });

@@ -15,7 +15,7 @@ export async function findExposedSecrets(files: readonly ConfigFile[]): Promise<
     .map(({ path }) => ({
       ...createFileProblem(
         path,
-        "has secrets in it, and every account of this machine may read it",
+        "contains secrets and is readable by every user on this host",
         `chmod 600 ${shellQuote(path)}`,
       ),
       severity: "warning",

@@ -45,15 +45,14 @@ export async function readText(path: string, limitBytes: number): Promise<string
     try {
       const { size, mode } = await file.stat();
       if ((mode & constants.S_IFMT) !== constants.S_IFREG) throw createUnreadableError(path, "is not a regular file");
-      if (size > limitBytes)
-        throw createUnreadableError(path, `has ${size} bytes, more than the ${limitBytes} allowed`);
+      if (size > limitBytes) throw createUnreadableError(path, `is ${size} bytes long; the limit is ${limitBytes}`);
       bytes = await file.readFile();
     } finally {
       await file.close();
     }
   } catch (error) {
     if (error instanceof ConfigError) throw error;
-    const problem = createFileProblem(path, `can't be read: ${describeError(error)}`, "a readable file");
+    const problem = createFileProblem(path, `cannot be read: ${describeError(error)}`, "a readable file");
     throw new ConfigError([{ ...problem, passing: true }]);
   }
   const text = decodeText(bytes);
@@ -83,10 +82,10 @@ function createUnreadableError(path: string, message: string): ConfigError {
 }
 
 const fileErrorReasons: Readonly<Record<string, string>> = {
-  ENOENT: "there is no such file",
+  ENOENT: "no such file",
   EACCES: "permission denied",
   EISDIR: "it is a directory",
-  ENOTDIR: "a part of its path is not a directory",
+  ENOTDIR: "a component of the path is not a directory",
 };
 
 /** Describes an error in one line. */

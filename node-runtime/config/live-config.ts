@@ -177,7 +177,7 @@ export class LiveConfig {
 
   #recordRejection(message: string, fields: Record<string, unknown>): void {
     this.#lastReload = { ok: false, at: new Date(this.#now()), error: message };
-    this.#log.error({ ...fields, reason: message }, "config reload refused");
+    this.#log.error({ ...fields, reason: message }, "config reload rejected");
   }
 }
 
@@ -190,5 +190,5 @@ export function getRedactedReloadError({
   if (error === undefined) return undefined;
   const { apiKeysFile } = configured.security;
   const isPrivate = /security|api.?key/i.test(error) || (apiKeysFile !== undefined && error.includes(apiKeysFile));
-  return isPrivate ? "it is about security; its text is for cluster:admin, and in the log" : error;
+  return isPrivate ? "the error concerns security settings; see the log, or request it with cluster:admin" : error;
 }

@@ -121,7 +121,7 @@ function asConfigError(error: unknown): ConfigError {
 }
 
 function createNotAMapProblem({ path }: ConfigFile) {
-  return createFileProblem(path, "is not a map of options", "a map of options, `{}` where it has none");
+  return createFileProblem(path, "is not a map of options", "a map of options, or `{}` for none");
 }
 
 /** Finds the last file that sets an option, or else the first file that contains its nearest parent. */

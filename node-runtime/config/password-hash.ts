@@ -15,14 +15,14 @@ export function validatePasswordHash(hash: string): string | undefined {
   if (scrypt === null) {
     const cost = Number(/^\$2[aby]\$(\d{2})\$/.exec(hash)?.[1]);
     if (cost >= 4 && cost <= maxBcryptCost) return undefined;
-    return `its bcrypt cost is ${cost}; from 4 to ${maxBcryptCost} can be checked`;
+    return `its bcrypt cost is ${cost}, but must be between 4 and ${maxBcryptCost}`;
   }
   const [logarithm = 0, blocks = 0, parallel = 0] = scrypt.slice(1, 4).map(Number);
-  if (logarithm < 1 || blocks < 1 || parallel < 1) return "ln, r and p of scrypt must be at least 1";
+  if (logarithm < 1 || blocks < 1 || parallel < 1) return "the scrypt parameters ln, r and p must be at least 1";
   const bytes = 128 * 2 ** logarithm * blocks;
   if (bytes > memoryLimit)
-    return `its scrypt parameters need ${Math.round(bytes / 1024 / 1024)} MiB; 256 MiB is the most`;
-  return parallel > 16 ? `its scrypt parallelism is ${parallel}; 16 is the most` : undefined;
+    return `its scrypt parameters need ${Math.round(bytes / 1024 / 1024)} MiB; the limit is 256 MiB`;
+  return parallel > 16 ? `its scrypt parallelism is ${parallel}; the limit is 16` : undefined;
 }
 
 /** Verifies a password. Blocks for a large fraction of a second, so call it from a worker thread. */

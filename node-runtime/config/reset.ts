@@ -49,7 +49,7 @@ export async function resetComponent(
   const name = component.replaceAll("_", "-");
   if (!components.includes(name)) {
     const near = nearest(name, components);
-    const message = `there is no component ${JSON.stringify(component)}${near === undefined ? "" : `; did you mean ${near}?`}`;
+    const message = `unknown component ${JSON.stringify(component)}${near === undefined ? "" : `; did you mean ${near}?`}`;
     return { outcome: "unknown", message, known: components };
   }
   // Preserve symlinks (as in Kubernetes volume mounts) by replacing their target.

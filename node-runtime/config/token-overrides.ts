@@ -36,8 +36,8 @@ export async function applyOverlay(
       severity: "warning",
       where: `environment variable ${inlineVariable ?? fileVariable ?? ""}`,
       path: `${section}.${fromVariable}`,
-      message: `overrides ${section}.${configured} of the config file`,
-      want: "the variable unset, if the configured token is the right one",
+      message: `overrides ${section}.${configured} in the config file`,
+      want: "the variable to be unset, if the configured token is the correct one",
       rule: "environment",
     });
   }

@@ -13,7 +13,7 @@ function* findUnverifiableHashes(config: NodeConfig): Generator<Problem> {
     const reason = validatePasswordHash(passwordHash);
     if (reason === undefined) continue;
     const path = `security.users[${position}].password_hash`;
-    yield createProblem("error", path, `a node can't check this hash: ${reason}`, "a bcrypt hash of cost 12");
+    yield createProblem("error", path, `unsupported password hash: ${reason}`, "a bcrypt hash with cost 12");
   }
 }
 
@@ -25,7 +25,7 @@ function* findBackupProblems({ backup }: NodeConfig): Generator<Problem> {
   if (!backup.enabled) return;
   const { encryption, passwordFile } = backup.storage;
   if (encryption && passwordFile === undefined) {
-    const message = "backups are encrypted, and there is no password to encrypt them with";
+    const message = "backup encryption is enabled, but no password is configured";
     const want = "a file whose first line is the password, or backup.storage.encryption: false";
     yield {
       ...createProblem("warning", "backup.storage.password_file", message, want),
@@ -38,9 +38,9 @@ function* findBackupProblems({ backup }: NodeConfig): Generator<Problem> {
   ] as const) {
     const reason = validateSchedule(schedule);
     if (reason === undefined) continue;
-    const message = `this schedule can't be used: ${reason}`;
+    const message = `invalid schedule: ${reason}`;
     yield {
-      ...createProblem("warning", path, message, "five fields that name times, for example 0 2 * * *", schedule),
+      ...createProblem("warning", path, message, "a cron expression with five fields, for example 0 2 * * *", schedule),
       rule: "schedule",
     };
   }

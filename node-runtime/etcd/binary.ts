@@ -13,7 +13,7 @@ export interface EtcdBinary {
 }
 
 const supportedVersion = "3.6";
-const installHint = `Install etcd ${supportedVersion}, and name it in consensus.binary or QUORUMKIT_ETCD or put it on the PATH`;
+const installHint = `Install etcd ${supportedVersion}, then put it on the PATH or set consensus.binary or QUORUMKIT_ETCD to its path`;
 
 /** Tries `consensus.binary`, then QUORUMKIT_ETCD, then `etcd` on the PATH. @throws EtcdError etcd-missing, etcd-wrong-version */
 export async function locateEtcd(configured?: string, environment: Environment = process.env): Promise<EtcdBinary> {
@@ -32,7 +32,7 @@ async function checkVersion(path: string): Promise<string> {
     throw createError(`--version failed: ${error instanceof Error ? error.message.trim() : String(error)}`, error);
   });
   const version = /^etcd Version: (\d+\.\d+\.\d+\S*)$/m.exec(stdout)?.[1];
-  if (version === undefined) throw createError("does not say that it is an etcd");
+  if (version === undefined) throw createError("does not report an etcd version");
   if (!version.startsWith(`${supportedVersion}.`)) throw createError(`is etcd ${version}, not ${supportedVersion}`);
   return version;
 }

@@ -71,7 +71,10 @@ export async function waitUntilServing(plan: EtcdPlan, log: Logger, signal: Abor
     signal.throwIfAborted();
     if (!warned && performance.now() - begin > warnAfterMilliseconds) {
       warned = true;
-      log.warn({ reason: problem }, "etcd runs but answers no clients yet: it waits for a majority of the members");
+      log.warn(
+        { reason: problem },
+        "etcd is running but not serving clients yet: waiting for a majority of the members",
+      );
     }
     await delay(pauseMilliseconds, undefined, { signal });
   }

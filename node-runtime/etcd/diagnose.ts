@@ -52,7 +52,7 @@ export class LogRelay {
       this.#log.debug({ line }, "etcd: stack");
       return undefined;
     }
-    this.#log[ending ? "debug" : "error"]({ line: line.slice(0, maxLineLength) }, "etcd wrote");
+    this.#log[ending ? "debug" : "error"]({ line: line.slice(0, maxLineLength) }, "etcd output");
     return line;
   };
 
@@ -81,35 +81,36 @@ const signatures: readonly FailureSignature[] = [
     code: "etcd-member-removed",
     pattern: /permanently removed from the cluster/,
     describe: (_match, { name, clusterName }) =>
-      `${name} was removed from the cluster ${clusterName}. Its data was moved aside. Stop the node; to take part ` +
-      "again it joins as a new one, after add-node at a member",
+      `${name} was removed from cluster ${clusterName}. Its data was moved aside. Stop the node. To rejoin it ` +
+      "as a new member, send add-node to a current member first",
   },
   {
     code: "etcd-disk-full",
     pattern: /no space left on device|disk quota exceeded/i,
     describe: (_match, plan) =>
       `the disk of ${plan.etcdDirectory}${plan.walDirectory === undefined ? "" : ` or ${plan.walDirectory}`} is full. ` +
-      "Make space on it: etcd starts again by itself, with all that was acknowledged",
+      "Free some disk space: etcd restarts automatically, and no acknowledged writes are lost",
   },
   {
     code: "etcd-port-in-use",
     pattern: /listen \w+ (\S+):(\d+): bind: address already in use/,
     describe: ([, host = "", port = ""], plan) => {
       const option = Number(port) === plan.peerPort ? "consensus.peer_port" : "consensus.client_port";
-      return `${option}: port ${port} is already in use on ${host}. Stop what listens there, or set ${option} to another port`;
+      return `${option}: port ${port} is already in use on ${host}. Stop the process that uses it, or set ${option} to a different port`;
     },
   },
   {
     code: "etcd-address-unavailable",
     pattern: /listen \w+ (\S+): bind: cannot assign requested address/,
-    describe: ([, address = ""]) => `api.host: this machine has no address ${address}. Set it to one that it has`,
+    describe: ([, address = ""]) =>
+      `api.host: ${address} is not an address of this host. Set it to one of this host's addresses`,
   },
   {
     code: "etcd-data-newer",
     pattern: /version \\?"([\d.]+)\\?" is not supported|cluster cannot be downgraded|invalid downgrade/,
     describe: ([, version], plan) =>
       `${plan.etcdDirectory} was written by a newer etcd${version === undefined ? "" : ` (${version})`}. ` +
-      "Run the release of quorumkit that wrote it, or let this node join anew with an empty data directory",
+      "Run the quorumkit release that wrote it, or rejoin this node with an empty data directory",
   },
   {
     code: "foreign-data",
@@ -126,39 +127,39 @@ const signatures: readonly FailureSignature[] = [
     code: "etcd-data-in-use",
     pattern: /file already locked|failed to flock|resource temporarily unavailable/,
     describe: (_match, plan) =>
-      `another etcd uses ${plan.etcdDirectory}. Stop it, or set storage.data_dir to another directory`,
+      `another etcd process is using ${plan.etcdDirectory}. Stop it, or set storage.data_dir to a different directory`,
   },
   {
     code: "etcd-permission",
     pattern: /(\/\S+)?: (?:bind: )?(permission denied|read-only file system)/,
     describe: ([, path = "", reason = ""], plan) =>
-      `${path === "" ? plan.etcdDirectory : path}: ${reason}. Give the user that runs the node (id ${process.getuid?.() ?? "?"}) ` +
-      "the right to read and write it",
+      `${path === "" ? plan.etcdDirectory : path}: ${reason}. Give the node's user (UID ${process.getuid?.() ?? "?"}) ` +
+      "read and write access to it",
   },
   {
     code: "etcd-certificates",
     pattern: /tls: .*|x509: .*|open (\S+\.(?:pem|crt|key|cert)): .*/,
-    describe: ([reason]) => `p2p.tls: etcd can't use the certificates: ${reason}`,
+    describe: ([reason]) => `p2p.tls: etcd cannot use the certificates: ${reason}`,
   },
   {
     code: "etcd-peers-unreachable",
     pattern: /could not get cluster response|cannot fetch cluster info from peer urls|could not retrieve cluster info/i,
     describe: (_match, { start }) =>
-      `none of the other members answers (${start.initialCluster.map(({ peerUrl }) => peerUrl).join(", ")}). ` +
-      "It is tried again; see that they run and can be reached from here",
+      `none of the other members is responding (${start.initialCluster.map(({ peerUrl }) => peerUrl).join(", ")}). ` +
+      "The node will retry; check that they are running and reachable from this host",
   },
   {
     code: "etcd-config-refused",
     pattern: /failed to verify flags: (.*)|error unmarshaling JSON: (.*)/,
-    describe: ([, flags, json], plan) => `etcd refuses ${plan.configFile}: ${flags ?? json ?? ""}`,
+    describe: ([, flags, json], plan) => `etcd rejected ${plan.configFile}: ${flags ?? json ?? ""}`,
   },
 ];
 
 /** @param detail describes the corruption, if known */
 export function describeCorruption({ etcdDirectory }: EtcdPlan, detail?: string): string {
   return (
-    `the data in ${etcdDirectory} is damaged or differs from that of the other members` +
-    `${detail === undefined ? "" : ` (${detail})`}. Replace this node (replace-node): it gets its data from them`
+    `the data in ${etcdDirectory} is corrupted or differs from the other members` +
+    `${detail === undefined ? "" : ` (${detail})`}. Replace this node (replace-node), so that it copies their data`
   );
 }
 
@@ -167,8 +168,8 @@ export const foreignMemberPattern = /ignored by remote peer due to cluster ID mi
 
 export function describeForeignMember({ name, clusterName, etcdDirectory }: EtcdPlan): string {
   return (
-    `another member says that ${name} belongs to a different cluster. One of the two has data of a cluster that is ` +
-    `not ${clusterName}: give the node that is wrong an empty data directory (here ${etcdDirectory}) and let it join`
+    `another member reports that ${name} belongs to a different cluster. One of the two has data from a cluster other ` +
+    `than ${clusterName}: give that node an empty data directory (on this node, ${etcdDirectory}) and rejoin it`
   );
 }
 
@@ -187,9 +188,9 @@ export function diagnose({ code, signal, lastLines }: ProcessExit, plan: EtcdPla
       if (match !== null) return new EtcdError(signature.code, signature.describe(match, plan), { lastLines });
     }
   }
-  const how = signal === null ? `ended with exit code ${code ?? "?"}` : `was ended by ${signal}`;
+  const how = signal === null ? `exited with code ${code ?? "?"}` : `was killed by ${signal}`;
   const last = newest[0];
-  return new EtcdError("etcd-failed", `etcd ${how}${last === undefined ? "" : `. It last wrote: ${last}`}`, {
+  return new EtcdError("etcd-failed", `etcd ${how}${last === undefined ? "" : `. Last output: ${last}`}`, {
     lastLines,
   });
 }

@@ -37,15 +37,15 @@ export class EtcdError extends Error {
 export function fileError(error: unknown, path: string, option: string): EtcdError {
   const { code, message } = error as NodeJS.ErrnoException;
   if (code === "ENOSPC" || code === "EDQUOT") {
-    return new EtcdError("etcd-disk-full", `${path} can't be written: the disk is full. Make space on it`, {
+    return new EtcdError("etcd-disk-full", `cannot write ${path}: the disk is full. Free some disk space`, {
       cause: error,
     });
   }
   if (code === "EACCES" || code === "EPERM" || code === "EROFS" || code === "ENOTDIR") {
     return new EtcdError(
       "etcd-permission",
-      `${path} can't be used (${code}). ` +
-        `${code === "EACCES" || code === "EPERM" ? `${formatChownHint(path)}, or set` : "Set"} ${option} to another directory`,
+      `cannot use ${path} (${code}). ` +
+        `${code === "EACCES" || code === "EPERM" ? `${formatChownHint(path)}, or set` : "Set"} ${option} to a different directory`,
       { cause: error },
     );
   }

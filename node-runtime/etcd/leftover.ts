@@ -38,9 +38,12 @@ export async function stopLeftover(plan: EtcdPaths, log: Logger, limitMillisecon
   const leftover = found !== undefined && isOurs(found, plan) ? found : undefined;
   if (leftover !== undefined) {
     const { pid } = leftover;
-    log.warn({ pid }, "an etcd of an earlier run of this node is still there and is stopped");
+    log.warn({ pid }, "stopping an etcd process left over from an earlier run of this node");
     if (!(await terminateProcess(leftover, limitMilliseconds))) {
-      throw new EtcdError("etcd-data-in-use", `etcd of an earlier run (process ${pid}) does not end. Stop it`);
+      throw new EtcdError(
+        "etcd-data-in-use",
+        `etcd from an earlier run (process ${pid}) did not exit. Stop it manually`,
+      );
     }
   }
   await removePidFile(plan);
@@ -70,8 +73,8 @@ export async function moveAside(
   } catch (error) {
     throw new EtcdError(
       "etcd-data-not-moved",
-      `the data of the removed member could not be moved to ${to}: ${(error as Error).message}. ` +
-        `Move ${etcdDirectory} away yourself before this node joins again`,
+      `cannot move the removed member's data to ${to}: ${(error as Error).message}. ` +
+        `Move ${etcdDirectory} away manually before this node rejoins`,
       { cause: error },
     );
   }

@@ -128,7 +128,7 @@ async function resolveListenHost({ listenHost }: Listener): Promise<string> {
   } catch (error) {
     throw new EtcdError(
       "etcd-address-unavailable",
-      `api.host: the name ${listenHost} has no address. Set it to an address of this machine`,
+      `api.host: cannot resolve ${listenHost}. Set it to one of this host's addresses`,
       { cause: error },
     );
   }
@@ -155,11 +155,12 @@ async function requireFreePorts({ clientPort, peerPort }: Listener, address: str
 
 function describeBindError(option: string, address: string, port: number, code: string): string {
   if (code === "EADDRINUSE") {
-    return `${option}: port ${port} is already in use on ${address}. Stop what listens there, or set ${option} to another port`;
+    return `${option}: port ${port} is already in use on ${address}. Stop the process that uses it, or set ${option} to a different port`;
   }
-  if (code === "EACCES") return `${option}: port ${port} needs root. Set ${option} to a port of 1024 or more`;
-  if (code === "EADDRNOTAVAIL") return `api.host: this machine has no address ${address}. Set it to one that it has`;
-  return `${option}: etcd can't listen on ${address} port ${port} (${code})`;
+  if (code === "EACCES") return `${option}: port ${port} requires root privileges. Set ${option} to 1024 or higher`;
+  if (code === "EADDRNOTAVAIL")
+    return `api.host: ${address} is not an address of this host. Set it to one of this host's addresses`;
+  return `${option}: etcd cannot listen on ${address} port ${port} (${code})`;
 }
 
 function tryToBind(host: string, port: number): Promise<string | undefined> {

@@ -44,11 +44,11 @@ export function fetchEtcdMetrics(plan: EtcdPlan, pid: number): Promise<string> {
         response.once("error", reject);
         response.once("end", () => {
           if (response.statusCode === 200) resolve(Buffer.concat(parts).toString());
-          else reject(new Error(`etcd's metrics answered ${response.statusCode ?? ""}`));
+          else reject(new Error(`etcd's metrics endpoint responded with status ${response.statusCode ?? ""}`));
         });
       },
     );
-    call.once("timeout", () => call.destroy(new Error("etcd's metrics did not answer in time")));
+    call.once("timeout", () => call.destroy(new Error("etcd's metrics endpoint timed out")));
     call.once("error", reject);
     call.end();
   });

@@ -81,7 +81,7 @@ export function planEtcd(config: NodeConfig, start: EtcdStart): EtcdPlan {
   const address = node.address ?? listenHost;
   if (isWildcard(address)) {
     throw configError(
-      `node.address: other nodes can't reach this one at ${address}. Set it to this host's name or address`,
+      `node.address: other nodes cannot reach this node at ${address}. Set it to this host's name or IP address`,
     );
   }
   const scheme = tls === undefined ? "http" : "https";
@@ -135,10 +135,10 @@ function getPlanTls({ p2p: { tls } }: NodeConfig): EtcdPlanTls | undefined {
   const { certFile, keyFile, caFile } = tls;
   // Without a ca_file, etcd would trust any certificate from a public CA.
   if (certFile === undefined || keyFile === undefined || caFile === undefined) {
-    throw configError("p2p.tls: etcd needs p2p.tls.cert_file, p2p.tls.key_file and p2p.tls.ca_file");
+    throw configError("p2p.tls: etcd requires p2p.tls.cert_file, p2p.tls.key_file and p2p.tls.ca_file");
   }
   if (!tls.verifyPeer) {
-    throw configError("p2p.tls.verify_peer: false would open etcd to everyone. Set it to true");
+    throw configError("p2p.tls.verify_peer: false would allow unauthenticated access to etcd. Set it to true");
   }
   return { certFile, keyFile, caFile, minVersion: tls.minVersion === "TLSv1.3" ? "TLS1.3" : "TLS1.2" };
 }
@@ -149,13 +149,13 @@ function checkStart({ name, peerUrl, start: { initialCluster, state } }: EtcdPla
   const self = initialCluster.find((member) => member.name === name);
   if (self === undefined) {
     throw configError(
-      `the members to start with (${formatNames(initialCluster) || "none"}) don't include this node, ${name}`,
+      `the initial members (${formatNames(initialCluster) || "none"}) do not include this node, ${name}`,
     );
   }
   if (self.peerUrl !== peerUrl) {
     throw configError(
-      `the other nodes know this one as ${self.peerUrl}, its own config says ${peerUrl}. ` +
-        "Make node.address and consensus.peer_port agree with its entry in the others' cluster.peers",
+      `the other nodes know this node as ${self.peerUrl}, but its own config has ${peerUrl}. ` +
+        "Set node.address and consensus.peer_port to match its entry in their cluster.peers",
     );
   }
 }

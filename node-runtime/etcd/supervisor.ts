@@ -58,7 +58,7 @@ export class EtcdSupervisor extends ProcessSupervisor<EtcdError> {
     const first = this.waitFor(({ phase, reason }) => {
       // Unreachable peers are a transient failure.
       if (phase === "backing-off" && reason?.code !== "etcd-peers-unreachable") return reason ?? false;
-      if (phase === "stopped") return new EtcdError("etcd-failed", "the start was given up");
+      if (phase === "stopped") return new EtcdError("etcd-failed", "the start was aborted");
       return phase === "running" || phase === "removed";
     }, signal);
     if (signal?.aborted !== true) this.supervise();
@@ -100,9 +100,9 @@ export class EtcdSupervisor extends ProcessSupervisor<EtcdError> {
       this.setState({ phase: "running", serving: false, pid });
       await waitUntilServing(this.plan, this.log, exited);
       this.setState({ ...this.state, phase: "running", serving: true, pid });
-      this.log.info({ pid, restarts: this.restarts }, "etcd answers");
+      this.log.info({ pid, restarts: this.restarts }, "etcd is serving");
     } catch (error) {
-      if (!exited.aborted) this.log.warn({ reason: (error as Error).message }, "etcd can't be followed");
+      if (!exited.aborted) this.log.warn({ reason: (error as Error).message }, "cannot monitor etcd");
     }
   }
 
@@ -121,7 +121,7 @@ export class EtcdSupervisor extends ProcessSupervisor<EtcdError> {
   protected logFailure({ code, message, lastLines }: EtcdError, retry: { failures: number }): void {
     const details = { code, ...retry, last_lines: lastLines };
     if (retry.failures < crashLoop) this.log.warn(details, message);
-    else this.log.error(details, `etcd ended ${retry.failures} times in a row: ${message}`);
+    else this.log.error(details, `etcd exited ${retry.failures} times in a row: ${message}`);
   }
 
   protected override async retire(failure: EtcdError): Promise<EtcdError | undefined> {

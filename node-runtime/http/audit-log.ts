@@ -14,7 +14,7 @@ function openFile(path: string): LineFile {
   try {
     return new LineFile(path, 0o600);
   } catch (error) {
-    throw new Error(`security.audit.file: ${path} can't be opened: ${describeError(error)}`, { cause: error });
+    throw new Error(`security.audit.file: cannot open ${path}: ${describeError(error)}`, { cause: error });
   }
 }
 
@@ -73,7 +73,7 @@ export class AuditLog {
       this.#file = { lines: openFile(path), path };
       lines.close();
     } catch (error) {
-      this.#log.error({ reason: describeError(error) }, "the audit log can't be opened again; the old file is kept");
+      this.#log.error({ reason: describeError(error) }, "cannot reopen the audit log; still writing to the old file");
     }
   }
 
@@ -148,7 +148,7 @@ export class AuditLog {
       this.#failing = false;
     } catch (error) {
       // Log the error once, not per request. The records fall back to the main log.
-      if (!this.#failing) this.#log.error({ reason: describeError(error) }, "the audit log can't be written");
+      if (!this.#failing) this.#log.error({ reason: describeError(error) }, "cannot write the audit log");
       this.#failing = true;
       this.#log.warn({ audit: true, ...record }, category);
     }

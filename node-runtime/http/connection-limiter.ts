@@ -32,7 +32,7 @@ export class ConnectionLimiter {
     reply.raw.setHeader("connection", "close");
     const { always, access, peers, waits } = request.routeOptions.config;
     if (waits !== true && (always === true || access === "admin" || peers === true)) return;
-    const detail = `${this.#limit} connections are open, as many as network.max_concurrent_connections allows`;
+    const detail = `too many connections: the limit is ${this.#limit} (network.max_concurrent_connections)`;
     throw new ApiProblem("overloaded", detail, {
       headers: { "retry-after": "5" },
       members: { outcome: "not-applied" },

@@ -51,7 +51,7 @@ export class Deadlines {
       if (begin > latest) return;
       this.#inFlight.remove(entry);
       if (reply.sent) continue;
-      const detail = `no answer within api.request_timeout (${this.#limit} ms); whether a change was made is not known`;
+      const detail = `the request exceeded api.request_timeout (${this.#limit} ms); a write may or may not have been applied`;
       void reply.send(new ApiProblem("deadline-exceeded", detail));
     }
   }
@@ -104,6 +104,9 @@ export function registerLoadShedding(app: FastifyInstance, delay: () => number):
   app.addHook("onRequest", (request, _reply, done) => {
     const accepted = delay() <= maximumDelay || request.routeOptions.config.always === true;
     if (accepted) done();
-    else done(new ApiProblem("overloaded", "the node can't keep up; try again", { headers: { "retry-after": "2" } }));
+    else
+      done(
+        new ApiProblem("overloaded", "the node is overloaded; try again later", { headers: { "retry-after": "2" } }),
+      );
   });
 }

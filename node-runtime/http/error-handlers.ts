@@ -72,7 +72,8 @@ export function toProblem(error: unknown): ApiProblem {
   if (error instanceof ConfigError) return fromConfig(error);
   if (hasZodFastifySchemaValidationErrors(error)) return fromValidation(error);
   return (
-    fromFastify(error) ?? new ApiProblem("internal-error", "the node failed; its log has the cause", { cause: error })
+    fromFastify(error) ??
+    new ApiProblem("internal-error", "internal error; see the node's log for the cause", { cause: error })
   );
 }
 
@@ -84,7 +85,10 @@ function fromConfig({ problems }: ConfigError): ApiProblem {
 function fromStore(error: StoreError): ApiProblem {
   if (error instanceof RevisionCompactedError) {
     const members = { compact_revision: error.compactRevision };
-    return new ApiProblem("revision-compacted", `${error.message}; start over with a list`, { members, cause: error });
+    return new ApiProblem("revision-compacted", `${error.message}; list the keys again to get a current revision`, {
+      members,
+      cause: error,
+    });
   }
   if (error instanceof ValueTooLargeError || error instanceof TransactionTooLargeError) {
     return new ApiProblem("body-too-large", error.message, { cause: error });
@@ -98,7 +102,7 @@ function fromStore(error: StoreError): ApiProblem {
     error instanceof TooManyOperationsError;
   if (isClientError) return new ApiProblem("invalid-request", error.message, { cause: error });
   if (error instanceof NoQuorumError) {
-    const detail = `${error.message}; nothing was done. Reads with ?consistency=stale are still answered`;
+    const detail = `${error.message}; the request was not applied. Reads with ?consistency=stale still work`;
     const members = { outcome: error.outcome };
     return new ApiProblem("no-quorum", detail, { headers: { "retry-after": "1" }, members, cause: error });
   }
@@ -164,7 +168,7 @@ function fromFastify(error: unknown): ApiProblem | undefined {
 
 function tooLarge({ routeOptions }: FastifyRequest): ApiProblem {
   const option = routeOptions.config.bodyLimitOption ?? "api.body_limit";
-  return new ApiProblem("body-too-large", `body: has more than the ${routeOptions.bodyLimit} bytes of ${option}`);
+  return new ApiProblem("body-too-large", `body: exceeds the limit of ${routeOptions.bodyLimit} bytes (${option})`);
 }
 
 const problemType = "application/problem+json";
@@ -206,9 +210,9 @@ export function registerErrorHandlers(app: FastifyInstance): void {
     const path = request.url.split("?")[0] ?? "/";
     const allowed = getAllowedMethods(app, path);
     if (allowed.length === 0) {
-      return sendProblem(new ApiProblem("not-found", `there is nothing at ${path}`), request, reply);
+      return sendProblem(new ApiProblem("not-found", `no route matches ${path}`), request, reply);
     }
-    const detail = `${path} takes ${allowed.join(", ")}, not ${request.method}`;
+    const detail = `${path} allows ${allowed.join(", ")}, not ${request.method}`;
     const headers = { allow: allowed.join(", ") };
     return sendProblem(new ApiProblem("method-not-allowed", detail, { headers }), request, reply);
   });
@@ -234,7 +238,7 @@ export function handleClientError(error: NodeJS.ErrnoException, socket: Socket):
       ? ["request-timeout", "the request did not arrive in time"]
       : error.code === "HPE_HEADER_OVERFLOW"
         ? ["headers-too-large", "the headers are larger than 16 KiB"]
-        : ["invalid-request", "the request is not HTTP/1.1 as RFC 9112 has it"];
+        : ["invalid-request", "the request is not valid HTTP/1.1 (RFC 9112)"];
   const { status } = problemCodes[code];
   const body = JSON.stringify(problemDocument(new ApiProblem(code, detail), "about:blank"));
   socket.end(

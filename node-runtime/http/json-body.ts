@@ -23,7 +23,7 @@ export function decodeJsonText(body: Buffer): JsonText {
 
 /** @param depth the nesting depth of arrays and objects in a body. @throws ApiProblem */
 export function checkDepth(depth: number): void {
-  if (depth > maxDepth) throw invalid(`is nested ${depth} levels deep, more than the ${maxDepth} allowed`);
+  if (depth > maxDepth) throw invalid(`is nested ${depth} levels deep; the limit is ${maxDepth}`);
 }
 
 /** Adds the JSON parser to this scope and its children. Fields listed in a route's `config.keepsText` stay unparsed. */
@@ -77,7 +77,11 @@ function createParser(scope: FastifyInstance): FastifyBodyParser<Buffer> {
     const { rest, texts } = split;
     void parseSafely(request, rest, (error, value: unknown) => {
       if (error !== null)
-        done(invalid("has a key __proto__ or constructor.prototype, which only a payload, a result or a value may"));
+        done(
+          invalid(
+            "contains the key __proto__ or constructor.prototype, which is allowed only inside a payload, result or value",
+          ),
+        );
       else done(null, rest.startsWith("{") ? Object.assign(value as object, texts) : value);
     });
   };

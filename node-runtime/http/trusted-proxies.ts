@@ -107,7 +107,7 @@ export class TrustedProxies {
   async #resolveAll(): Promise<void> {
     const limit = new AbortController();
     const timeout = delay(lookupTimeoutMs, undefined, { signal: limit.signal, ref: false }).then(() => {
-      throw new Error("the look-up takes too long");
+      throw new Error("the DNS lookup timed out");
     });
     timeout.catch(() => undefined);
     await Promise.all(

@@ -42,7 +42,7 @@ export async function startApi(
       }
       const certificates = plan.kind === "https" ? deps.certificates.get("api") : undefined;
       if (plan.kind === "https" && certificates === undefined)
-        throw new Error("the certificates of api.tls are not open");
+        throw new Error("the api.tls certificates are not loaded");
       const app = await buildApp(deps, createServerFactory(config, certificates));
       apps.push(app);
       shutdowns.push(

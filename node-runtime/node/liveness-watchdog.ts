@@ -20,6 +20,7 @@ export async function livenessWatchdog(
     if (stop.aborted) return undefined;
     const { alive, reasons } = await checkLiveness();
     failures = alive ? 0 : failures + 1;
-    if (failures === failureThreshold) return new Error(`only a restart can help: ${reasons.join("; ")}`);
+    if (failures === failureThreshold)
+      return new Error(`the node cannot recover without a restart: ${reasons.join("; ")}`);
   }
 }

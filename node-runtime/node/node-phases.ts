@@ -232,7 +232,7 @@ function servingPhase(node: NodeComponents): StartPhase {
         node.drain.abort();
       })();
       const finished = await node.api?.drain(limit - Math.min(abortMarginMilliseconds, limit / 4), noticed);
-      if (finished === false) deps.log.warn({ limit_ms: limit }, "requests were cut off at the end of drain_timeout");
+      if (finished === false) deps.log.warn({ limit_ms: limit }, "requests were aborted because drain_timeout expired");
     },
   };
 }
@@ -249,9 +249,12 @@ class ListenError extends Error {
 }
 
 const listenProblems: Readonly<Record<string, readonly [code: string, reason: string]>> = {
-  EADDRINUSE: ["port-in-use", "the address is in use by another process; stop it, or choose another port"],
-  EACCES: ["port-not-permitted", "permission denied; ports below 1024 need a privilege"],
-  EADDRNOTAVAIL: ["address-unavailable", "this machine has no such address"],
+  EADDRINUSE: [
+    "port-in-use",
+    "the address is in use by another process; stop that process, or choose a different port",
+  ],
+  EACCES: ["port-not-permitted", "permission denied; ports below 1024 require privileges"],
+  EADDRNOTAVAIL: ["address-unavailable", "this host has no such address"],
 };
 
 async function withListenContext<Result>(label: string, work: Promise<Result>): Promise<Result> {

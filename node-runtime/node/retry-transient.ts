@@ -20,9 +20,9 @@ export async function retryTransient<Result>(
     backoff: new ExponentialBackoff({ initialDelay: initialDelayMilliseconds, maxDelay: maxDelayMilliseconds }),
   });
   policy.onRetry((failure) => {
-    const reason = "error" in failure && failure.error instanceof Error ? failure.error.message : "it failed";
-    state.waiting([`the store does not answer yet: ${reason}`]);
-    log.warn({ reason }, "the start waits for the store");
+    const reason = "error" in failure && failure.error instanceof Error ? failure.error.message : "unknown error";
+    state.waiting([`the store is not responding yet: ${reason}`]);
+    log.warn({ reason }, "waiting for the store");
   });
   const result = await policy.execute(work, stop);
   state.waiting([]);

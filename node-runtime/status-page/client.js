@@ -119,7 +119,9 @@ export class Client {
       });
       const body = /** @type {unknown} */ (await response.json());
       if (response.ok || extraStatuses.includes(response.status)) return { ok: true, body: /** @type {Body} */ (body) };
-      const { detail = `the node answers ${response.status}` } = /** @type {{ detail?: string }} */ (body);
+      const { detail = `the node responded with status ${response.status}` } = /** @type {{ detail?: string }} */ (
+        body
+      );
       return { ok: false, status: response.status, detail };
     } catch (error) {
       throw new NoResponseError(path, { cause: error });

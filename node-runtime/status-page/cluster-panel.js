@@ -52,7 +52,7 @@ function getBody(response) {
 
 /** @param {Replication} replication @param {Integrity | undefined} integrity */
 function showMembers({ leader, term, members }, integrity) {
-  setText(byId("cluster-standing"), leader === null ? "no leader" : `${leader} leads in term ${term}`);
+  setText(byId("cluster-standing"), leader === null ? "no leader" : `leader ${leader}, term ${term}`);
   render(byId("member-list"), { members, integrity }, () => [
     table(
       ["Node", "Role", "State", "Lag", "Revision", "Database", "Checksum"],
@@ -71,13 +71,13 @@ function showMembers({ leader, term, members }, integrity) {
             : element("span", { class: compared.state === "different" ? "mark unhealthy" : "" }, compared.hash),
         ];
       }),
-      "Members of the cluster",
+      "Cluster members",
     ),
   ]);
   const messages = {
-    consistent: `The states are the same, compared at revision ${formatNumber(integrity?.revision ?? 0)}.`,
-    divergent: `The states differ: ${integrity?.reason ?? ""}`,
-    unknown: `The states were not compared: ${integrity?.reason ?? ""}`,
+    consistent: `All members are consistent at revision ${formatNumber(integrity?.revision ?? 0)}.`,
+    divergent: `The members have diverged: ${integrity?.reason ?? ""}`,
+    unknown: `The members could not be compared: ${integrity?.reason ?? ""}`,
   };
   setText(byId("cluster-states"), integrity === undefined ? "" : messages[integrity.status]);
 }
@@ -90,7 +90,7 @@ function showConditions(conditions) {
       element(
         "li",
         {},
-        element("b", {}, node === null ? formatName(condition) : `${formatName(condition)} of ${node}`),
+        element("b", {}, node === null ? formatName(condition) : `${formatName(condition)} on ${node}`),
         " since ",
         age(since),
         `: ${evidence.join("; ")}`,
@@ -107,7 +107,7 @@ function showBackups(conditions) {
   render(container, latest, () =>
     [
       ["Full backup: ", latest?.last_success],
-      [", changes: ", latest?.covered_until],
+      [", incremental: ", latest?.covered_until],
       [", verified: ", latest?.last_verified],
     ].map(([label, at]) => element("span", {}, label ?? "", at == null ? "never" : age(at))),
   );
@@ -120,13 +120,13 @@ const hiddenFields = new Set(["id", "sequence", "type", "at", "written_by", "mem
 function showHistory(response) {
   const events = response?.events ?? [];
   render(byId("history-list"), events, () => {
-    if (events.length === 0) return [element("p", { class: "hint" }, "Nothing has happened yet.")];
+    if (events.length === 0) return [element("p", { class: "hint" }, "No events yet.")];
     const rows = events.map((event) => {
       const details = Object.entries(event)
         .filter(([key, value]) => !hiddenFields.has(key) && value !== null && typeof value !== "object")
         .map(([key, value]) => `${formatName(key)}: ${String(value)}`);
       return [age(event.at), formatName(event.type), details.join(", ")];
     });
-    return [table(["When", "What", "Details"], rows, "Events of the cluster")];
+    return [table(["Time", "Event", "Details"], rows, "Cluster events")];
   });
 }

@@ -35,7 +35,7 @@ function createGroup(name, value) {
       element("dt", {}, option.path),
       element(
         "dd",
-        option.hidden ? { class: "secret", title: "A secret: the node doesn't give it out" } : {},
+        option.hidden ? { class: "secret", title: "The node does not return secret values" } : {},
         option.value,
       ),
     ),

@@ -11,7 +11,7 @@ import { formatClock, formatName, formatDuration } from "./format.js";
  * @returns {{ word: string, level: "healthy" | "degraded" | "unhealthy" | "unknown" }}
  */
 export function summarizeState({ ready, health, answering }) {
-  if (!answering) return { word: "No answer", level: "unhealthy" };
+  if (!answering) return { word: "Unreachable", level: "unhealthy" };
   if (ready === undefined) return { word: "Connecting", level: "unknown" };
   if (health === undefined)
     return ready.ready ? { word: "Ready", level: "healthy" } : { word: "Not ready", level: "degraded" };
@@ -36,7 +36,7 @@ export function showHeader(snapshot) {
   // Uses the uptime that the node reports, because the browser's clock may differ from the node's.
   const sinceResponse = answering ? Date.now() - answeredAt : 0;
   const uptime = health === undefined ? [] : [`up ${formatDuration(health.uptime_seconds + sinceResponse / 1000)}`];
-  setText(byId("freshness"), [...uptime, `answered at ${formatClock(new Date(answeredAt))}`].join(" · "));
+  setText(byId("freshness"), [...uptime, `updated ${formatClock(new Date(answeredAt))}`].join(" · "));
   const title = `${word}: ${name}`;
   if (document.title !== title) document.title = title;
 }
@@ -49,9 +49,9 @@ export function showConnection({ answering, answeredAt, due }) {
   const now = Date.now();
   const since =
     answeredAt === 0
-      ? "No answer from the node yet."
-      : `No answer since ${formatClock(new Date(answeredAt))} (${formatDuration((now - answeredAt) / 1000)}). What is shown here is from then.`;
+      ? "No response from the node yet."
+      : `No response since ${formatClock(new Date(answeredAt))} (${formatDuration((now - answeredAt) / 1000)}). Showing the last known data.`;
   const wait = Math.ceil((due - now) / 1000);
   setText(byId("no-answer-text"), since);
-  setText(byId("next-try"), wait > 0 ? `Next try in ${wait} s.` : "Trying…");
+  setText(byId("next-try"), wait > 0 ? `Retrying in ${wait} s.` : "Retrying…");
 }

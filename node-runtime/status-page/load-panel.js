@@ -21,11 +21,11 @@ const chartDefinitions = [
     columns: (load) => [load.requests_per_second],
   },
   {
-    shape: { title: "Answer time", unit: "ms", least: 1, lines: ["p50", "p95"] },
+    shape: { title: "Request latency", unit: "ms", least: 1, lines: ["p50", "p95"] },
     columns: (load) => [load.latency_p50_ms, load.latency_p95_ms],
   },
   {
-    shape: { title: "Failed answers (5xx)", unit: "%", least: 1, lines: ["failed"] },
+    shape: { title: "Error rate (5xx)", unit: "%", least: 1, lines: ["failed"] },
     columns: (load) => [load.error_share],
     factor: 100,
   },
@@ -44,7 +44,7 @@ const chartDefinitions = [
     factor: 1 / mebibyte,
   },
   {
-    shape: { title: "Event loop delay", unit: "ms", least: 10, lines: ["mean", "longest"] },
+    shape: { title: "Event loop delay", unit: "ms", least: 10, lines: ["mean", "max"] },
     columns: (load) => [load.event_loop_mean_delay_ms, load.event_loop_maximum_delay_ms],
   },
 ];

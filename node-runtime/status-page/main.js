@@ -136,8 +136,8 @@ function showCredentialForm() {
   const form = byId("credential");
   const wanted = authError !== "";
   const text = client.hasCredential
-    ? `The node doesn't accept this credential: ${authError}`
-    : "This node asks for a credential.";
+    ? `The node rejected this credential: ${authError}`
+    : "This node requires authentication.";
   if (wanted) setText(byId("credential-text"), text);
   if (form.hidden === !wanted) return;
   form.hidden = !wanted;

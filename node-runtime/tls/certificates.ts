@@ -82,18 +82,18 @@ export class CertificateFiles {
       const found = await readMaterial(option, paths);
       if (found.digest === this.#current.digest) return false;
       if (found.notAfter.getTime() <= now() && this.notAfter.getTime() > now()) {
-        throw new Error(`${option}.cert_file: ${paths.certFile ?? ""} has expired at ${found.notAfter.toISOString()}`);
+        throw new Error(`${option}.cert_file: ${paths.certFile ?? ""} expired at ${found.notAfter.toISOString()}`);
       }
       this.#current = found;
       this.#lastRejection = "";
-      log.info({ use, not_after: found.notAfter.toISOString() }, "certificate taken over");
+      log.info({ use, not_after: found.notAfter.toISOString() }, "certificate reloaded");
       for (const listener of this.#listeners) listener(found);
       return true;
     } catch (error) {
       const reason = describeError(error);
       // Log each distinct problem once, not on every check.
       if (reason !== this.#lastRejection)
-        log.error({ use, reason }, "changed certificate refused; the old one is kept");
+        log.error({ use, reason }, "new certificate rejected; keeping the previous one");
       this.#lastRejection = reason;
       return false;
     }
@@ -105,7 +105,7 @@ export class CertificateFiles {
     const onWatchError = (error: unknown): void => {
       log.warn(
         { use, reason: describeError(error) },
-        "changes of certificates are noticed later: no watch on their directory",
+        "cannot watch the certificate directory; changes will be detected with a delay",
       );
     };
     try {

@@ -30,7 +30,7 @@ export interface CertificateMaterial {
 export async function readMaterial(option: string, paths: CertificatePaths): Promise<CertificateMaterial> {
   const { certFile, keyFile, caFile } = paths;
   if (certFile === undefined || keyFile === undefined) {
-    throw new Error(`${option} needs ${option}.cert_file and ${option}.key_file`);
+    throw new Error(`${option} requires ${option}.cert_file and ${option}.key_file`);
   }
   const [cert, key, ca] = await Promise.all([
     readPem(`${option}.cert_file`, certFile),
@@ -44,7 +44,7 @@ export async function readMaterial(option: string, paths: CertificatePaths): Pro
   try {
     createSecureContext({ cert, key, ...(ca === undefined ? {} : { ca }) });
   } catch (error) {
-    throw new Error(`${option}: ${certFile} can't be used for TLS: ${describeError(error)}`, { cause: error });
+    throw new Error(`${option}: ${certFile} cannot be used for TLS: ${describeError(error)}`, { cause: error });
   }
   const digest = createHash("sha256");
   for (const part of [cert, key, ca ?? Buffer.alloc(0)]) digest.update(`${part.length}:`).update(part);
@@ -73,7 +73,7 @@ export async function readPem(option: string, path: string): Promise<Buffer> {
   try {
     return await readFile(path);
   } catch (error) {
-    throw new Error(`${option}: ${path} can't be read: ${describeError(error)}`, { cause: error });
+    throw new Error(`${option}: ${path} cannot be read: ${describeError(error)}`, { cause: error });
   }
 }
 
@@ -84,9 +84,9 @@ function parseChain(label: string, pem: Buffer): [X509Certificate, ...X509Certif
     const [first, ...others] = blocks.map((block) => new X509Certificate(block));
     if (first !== undefined) return [first, ...others];
   } catch (error) {
-    throw new Error(`${label} holds a broken certificate`, { cause: error });
+    throw new Error(`${label} contains an invalid certificate`, { cause: error });
   }
-  throw new Error(`${label} holds no certificate in PEM`);
+  throw new Error(`${label} does not contain a PEM certificate`);
 }
 
 /** Members are also each other's clients. With a server-only certificate, a node would wait for its peers forever. */
@@ -99,7 +99,7 @@ function checkUsage(label: string, certificate: X509Certificate): void {
     .map(([name]) => name);
   if (missing.length === 0) return;
   throw new Error(
-    `${label}: its extended key usage lacks ${missing.join(" and ")}; issue one with serverAuth and clientAuth`,
+    `${label}: its extended key usage lacks ${missing.join(" and ")}; issue a certificate with serverAuth and clientAuth`,
   );
 }
 
@@ -110,23 +110,26 @@ function checkKey(label: string, pem: Buffer, certificate: X509Certificate): voi
   } catch (error) {
     const { code } = error as NodeJS.ErrnoException;
     const encrypted = code === "ERR_MISSING_PASSPHRASE";
-    throw new Error(`${label} ${encrypted ? "is encrypted; it must be plain" : "holds no private key in PEM"}`, {
-      cause: error,
-    });
+    throw new Error(
+      `${label} ${encrypted ? "is encrypted; the key must be unencrypted" : "does not contain a PEM private key"}`,
+      {
+        cause: error,
+      },
+    );
   }
-  if (!matches) throw new Error(`${label} is not the key of the certificate`);
+  if (!matches) throw new Error(`${label} does not match the certificate`);
 }
 
 // Pure functions that identify CAs by a fingerprint that stays the same if a CA is renewed with the same key.
 
 export function getCaFingerprints(bundle: Buffer): string[] {
-  return [...new Set(parseChain("the authorities", bundle).map(computeCaFingerprint))];
+  return [...new Set(parseChain("the CA bundle", bundle).map(computeCaFingerprint))];
 }
 
 /** Returns the fingerprint of the CA in `ca` that the certificate chains to, or undefined if there is none. */
 export function findIssuingCaFingerprint({ cert, ca }: Pick<CertificateMaterial, "cert" | "ca">): string | undefined {
   if (ca === undefined) return undefined;
-  const trusted = parseChain("the authorities", ca);
+  const trusted = parseChain("the CA bundle", ca);
   const [first, ...intermediates] = parseChain("the certificate", cert);
   for (let current: X509Certificate | undefined = first; current !== undefined;) {
     const issued: X509Certificate = current;
@@ -152,6 +155,6 @@ function computeCaFingerprint({ subject, publicKey }: X509Certificate): string {
 /** Merges two CA bundles. If a CA is in both, the version from `newer` is used. */
 export function mergeCaBundles(newer: Buffer, older: Buffer): string {
   const known = new Set(getCaFingerprints(newer));
-  const olderOnly = parseChain("the authorities", older).filter((issuer) => !known.has(computeCaFingerprint(issuer)));
+  const olderOnly = parseChain("the CA bundle", older).filter((issuer) => !known.has(computeCaFingerprint(issuer)));
   return [newer.toString().trimEnd(), ...olderOnly.map(String), ""].join("\n").replaceAll(/\n{2,}/g, "\n");
 }

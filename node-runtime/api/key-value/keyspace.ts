@@ -72,11 +72,11 @@ function getKeyRevision(result: { operation: string; entry?: Entry | null } | un
  * @throws ApiProblem
  */
 export function checkKey(key: string, store: Store): string {
-  if (key === "") throw new ApiProblem("invalid-request", "path key: must have at least one character");
+  if (key === "") throw new ApiProblem("invalid-request", "path key: must not be empty");
   if (!key.isWellFormed()) throw new ApiProblem("invalid-request", "path key: must be well-formed Unicode");
   const limit = store.limits.maximumKeyBytes - keyspacePrefix.length;
   if (key.length * 3 > limit && Buffer.byteLength(key) > limit) {
-    const detail = `path key: has ${Buffer.byteLength(key)} bytes, more than the ${limit} allowed`;
+    const detail = `path key: is ${Buffer.byteLength(key)} bytes long; the limit is ${limit}`;
     throw new ApiProblem("invalid-request", detail);
   }
   return key;
@@ -168,7 +168,7 @@ function encodeCursor({ prefix, after, revision }: Cursor): string {
 function decodeCursor(text: string, prefix: string): Cursor {
   const invalid = new ApiProblem(
     "invalid-request",
-    "query cursor: is not one of a page of this list; leave it out to start over",
+    "query cursor: is not a valid cursor for this list; omit it to start from the first page",
   );
   const parts = parseJson(Buffer.from(text, "base64url").toString());
   if (!Array.isArray(parts) || parts.length !== 3) throw invalid;

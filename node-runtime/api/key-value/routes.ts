@@ -24,14 +24,14 @@ import {
 export const wholeNumber = (description: string) =>
   z
     .string()
-    .regex(/^\d{1,15}$/, "must be a whole number from 0")
+    .regex(/^\d{1,15}$/, "must be a non-negative integer")
     .transform(Number)
     .describe(description);
 
 const consistency = z
   .enum(["linearizable", "stale"], "must be linearizable or stale")
   .default("linearizable")
-  .describe("linearizable sees every acknowledged write; stale may lag, and works without a quorum");
+  .describe("A linearizable read sees every acknowledged write. A stale read may lag, but works without a quorum");
 
 const flag = z
   .enum(["true", "false"], "must be true or false")
@@ -39,23 +39,25 @@ const flag = z
   .transform((text) => text === "true");
 
 /** `/api/v1/kv/*key` */
-const keyParams = z.object({ "*": z.string().describe("The key; slashes need no escape") });
+const keyParams = z.object({ "*": z.string().describe("The key. Slashes do not need to be escaped") });
 
 type KeyRequest = Pick<FastifyRequest<{ Params: z.output<typeof keyParams> }>, "params" | "holderLimits">;
 
 const readQuery = z.strictObject({ consistency });
 
 const writeQuery = z.strictObject({
-  compare_revision: wholeNumber("Write only if the key is at this revision; 0: only if it does not exist").optional(),
+  compare_revision: wholeNumber(
+    "Write only if the key is at this revision. 0 means that the key must not exist",
+  ).optional(),
 });
 
 const listQuery = z.strictObject({
-  prefix: z.string().default("").describe("Start of the keys; every key without it"),
-  limit: wholeNumber("Entries of a page, 1 to 1000; 100 without it")
+  prefix: z.string().default("").describe("Key prefix. Defaults to all keys"),
+  limit: wholeNumber("Maximum number of entries per page, from 1 to 1000. Defaults to 100")
     .refine((limit) => limit >= 1 && limit <= 1000, "must be between 1 and 1000")
     .default(100),
-  cursor: z.string().max(16_384).optional().describe("next_cursor of the page before"),
-  keys_only: flag.describe("Leave the values out"),
+  cursor: z.string().max(16_384).optional().describe("The next_cursor value of the previous page"),
+  keys_only: flag.describe("Omit the values"),
   consistency,
 });
 
@@ -94,7 +96,7 @@ function readRoutes(parent: FastifyInstance, deps: AppDeps): void {
         tags,
         summary: "Read a key",
         description:
-          "The ETag is the revision of the key; If-None-Match answers 304 where it is the same. x-quorumkit-consistency says how it was read.",
+          "The ETag is the key's revision. If it matches If-None-Match, the response is 304. The x-quorumkit-consistency header reports the consistency of the read.",
         params: keyParams,
         querystring: readQuery,
         response: {
@@ -121,7 +123,8 @@ function readRoutes(parent: FastifyInstance, deps: AppDeps): void {
       schema: {
         tags,
         summary: "List keys by prefix",
-        description: "In the order of their UTF-8 bytes. Watching from revision + 1 of the list misses nothing.",
+        description:
+          "Keys are sorted by their UTF-8 bytes. To receive every later change, watch from the list's revision + 1.",
         querystring: listQuery,
         response: { 200: listResponse, ...problemResponses(400, 503) },
       },
@@ -150,7 +153,7 @@ function writeRoutes(parent: FastifyInstance, deps: AppDeps): void {
         tags,
         summary: "Write a key",
         description:
-          "The body is any JSON value. Once answered the write is durable. If-Match, If-None-Match: * or compare_revision make it conditional.",
+          "The body is any JSON value. The write is durable once it is acknowledged. For a conditional write (compare-and-swap), send If-Match, If-None-Match: * or compare_revision.",
         params: keyParams,
         querystring: writeQuery,
         response: { 200: writeResponse, ...problemResponses(400, 409, 412, 413, 415, 429, 503) },
@@ -201,7 +204,7 @@ function markConsistency(reply: FastifyReply, consistency: Consistency): void {
 }
 
 function keyNotFound(key: string): ApiProblem {
-  return new ApiProblem("not-found", `there is no key ${JSON.stringify(key)}`);
+  return new ApiProblem("not-found", `key ${JSON.stringify(key)} not found`);
 }
 
 /** Leaves bodies unparsed. They are validated as JSON and stored as received. */
@@ -214,7 +217,7 @@ function acceptRawJson(app: FastifyInstance): void {
 
 function parseValue(limit: number, body: Buffer = Buffer.alloc(0)): string {
   if (body.length > limit) {
-    const detail = `body: has ${body.length} bytes, more than the ${limit} of tasks.key_value.max_value_size`;
+    const detail = `body: is ${body.length} bytes long; the limit is ${limit} (tasks.key_value.max_value_size)`;
     throw new ApiProblem("body-too-large", detail);
   }
   return decodeJsonText(body);
@@ -241,7 +244,7 @@ function parseCondition(headers: ConditionHeaders, compareRevision: number | und
   }
   if (noneMatch !== undefined) {
     if (noneMatch.trim() === "*") return { kind: "absent" };
-    throw new ApiProblem("invalid-request", "headers if-none-match: a write takes only *, got another value");
+    throw new ApiProblem("invalid-request", "headers if-none-match: must be * on a write");
   }
   if (match?.trim() === "*") return { kind: "exists" };
   const revision = /^"?(\d{1,15})"?$/.exec(match?.trim() ?? "")?.[1];

@@ -25,8 +25,8 @@ const contentType = "text/event-stream; charset=utf-8";
 const stallTimeoutMs = 60_000;
 
 const watchQuery = z.strictObject({
-  prefix: z.string().default("").describe("Start of the keys; every key without it"),
-  from_revision: wholeNumber("First revision wanted; without it, from now on")
+  prefix: z.string().default("").describe("Key prefix. Defaults to all keys"),
+  from_revision: wholeNumber("First revision to stream. By default, only future changes are streamed")
     .refine((revision) => revision >= 1, "must be at least 1")
     .optional(),
 });
@@ -46,7 +46,7 @@ export function watchRoutes(parent: FastifyInstance, deps: AppDeps): void {
         tags: ["key-value"],
         summary: "Watch keys by prefix",
         description:
-          "Server-sent events: put, delete, progress, end, error. The id is the revision; Last-Event-ID goes on after it. 410 where the revision is no longer kept: list again. Who is shut out meanwhile gets an error that says why.",
+          "Streams server-sent events of type put, delete, progress, end and error. The event ID is the revision; send it as Last-Event-ID to resume after it. If the revision has been compacted, the response is 410 and the client must list again. If the client's access is revoked, the stream ends with an error event that gives the reason.",
         querystring: watchQuery,
         response: {
           200: { description: "Events", content: { "text/event-stream": { schema: z.string() } } },
@@ -61,7 +61,7 @@ export function watchRoutes(parent: FastifyInstance, deps: AppDeps): void {
       if (request.method === "HEAD") return reply.type(contentType).send("");
       const fromRevision = parseResumeRevision(request.headers["last-event-id"]) ?? request.query.from_revision;
       if (open >= config.current.tasks.keyValue.maxWatchers) {
-        const detail = `${open} watches are open, as many as tasks.key_value.max_watchers allows`;
+        const detail = `too many watches: ${open} are open, which is the limit (tasks.key_value.max_watchers)`;
         throw new ApiProblem("overloaded", detail, { headers: { "retry-after": "5" } });
       }
       const abort = new AbortController();
@@ -109,7 +109,7 @@ export function watchRoutes(parent: FastifyInstance, deps: AppDeps): void {
 function parseResumeRevision(header: string | string[] | undefined): number | undefined {
   if (header === undefined || header === "") return undefined;
   if (typeof header !== "string" || !/^\d{1,15}$/.test(header)) {
-    throw new ApiProblem("invalid-request", "headers last-event-id: must be a revision, as the id of an event is");
+    throw new ApiProblem("invalid-request", "headers last-event-id: must be the ID of an event, which is a revision");
   }
   return Number(header) + 1;
 }

@@ -91,7 +91,7 @@ async function createClient(
 ): Promise<{ asker: NodeApiClient; config: NodeConfig | undefined }> {
   const addresses = (options.nodes ?? []).flatMap((text) => text.split(",")).filter(Boolean);
   if ((options.config === undefined) === (addresses.length === 0)) {
-    throw new CommandError("monitor: give either --config <file> or --nodes <host:port> …", exitCode.usage);
+    throw new CommandError("monitor: specify either --config <file> or --nodes <host:port> …", exitCode.usage);
   }
   if (options.config === undefined) {
     for (const address of addresses) requireAddress(address);
@@ -105,7 +105,7 @@ function requireAddress(address: string): void {
   const url = URL.canParse(address.includes("://") ? address : `http://${address}`);
   const hasPort = /:\d{1,5}\/?$/.test(address) || address.includes("://");
   if (url && hasPort) return;
-  throw new CommandError(`--nodes ${address}: is no host:port or URL, for example 10.0.0.1:8080`, exitCode.usage);
+  throw new CommandError(`--nodes ${address}: must be host:port or a URL, for example 10.0.0.1:8080`, exitCode.usage);
 }
 
 export function toMonitorDocument(snapshot: Observation): Record<string, unknown> {
@@ -190,7 +190,7 @@ class HistoryFile {
     } catch (error) {
       const reason = error instanceof Error ? error.message : String(error);
       throw new CommandError(
-        `--output-dir ${directory}: can't be written: ${reason}; name a directory of yours`,
+        `--output-dir ${directory}: cannot be written: ${reason}; choose a writable directory`,
         exitCode.failure,
       );
     }

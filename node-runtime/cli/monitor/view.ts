@@ -54,7 +54,7 @@ function headLines(observation: Observation, { columns, options }: Frame, paint:
   const state =
     leader === undefined
       ? paint("red", "no leader")
-      : `leader ${paint("bold", leader.leader ?? "")}, term ${term}, ${up.length}/${facts.nodes.length} nodes answer`;
+      : `leader ${paint("bold", leader.leader ?? "")}, term ${term}, ${up.length}/${facts.nodes.length} nodes up`;
   const time = new Date(facts.at).toISOString().replace("T", " ").slice(0, 19);
   const right = `${time} UTC${options.once ? "" : `, every ${options.interval / 1000} s`}`;
   const left = `${paint("bold", name)}  ${state}`;
@@ -161,12 +161,12 @@ function getColumns(observation: Observation): Column[] {
 }
 
 export function stateCell({ contact, ready, phase, waitingForMembers }: NodeFacts): Cell {
-  if (contact.kind === "refuses") return { text: "refuses", colour: "yellow" };
+  if (contact.kind === "refuses") return { text: "rejects", colour: "yellow" };
   if (contact.kind === "silent") {
-    return { text: { "nothing-listens": "down", "no-way": "no way", hangs: "hangs" }[contact.way], colour: "red" };
+    return { text: { "nothing-listens": "down", "no-way": "no route", hangs: "hung" }[contact.way], colour: "red" };
   }
   if (ready === true) return { text: "ready", colour: "green" };
-  if (waitingForMembers) return { text: "waits", colour: "yellow" };
+  if (waitingForMembers) return { text: "waiting", colour: "yellow" };
   return { text: phase === "ready" ? "not ready" : (phase ?? "not ready"), colour: "yellow" };
 }
 
@@ -191,18 +191,18 @@ function alertLines({ findings, pending, facts }: Observation, { columns }: Fram
       ? []
       : [
           facts.integrity.status === "consistent"
-            ? `${paint("green", "states")}: compared at revision ${facts.integrity.revision ?? 0}: the same on all members`
-            : `${paint(facts.integrity.status === "divergent" ? "red" : "yellow", "states")}: ${facts.integrity.reason ?? facts.integrity.status}`,
+            ? `${paint("green", "integrity")}: all members are consistent at revision ${facts.integrity.revision ?? 0}`
+            : `${paint(facts.integrity.status === "divergent" ? "red" : "yellow", "integrity")}: ${facts.integrity.reason ?? facts.integrity.status}`,
         ];
   if (findings.length + pending.length === 0) return [`${paint("green", "alerts")}: none`, ...integrity];
   return [
     `${paint("red", "alerts")}:`,
     ...findings.flatMap((finding) => [
-      `  ${paint("red", nameFinding(finding))}${finding.confidence < 1 ? ` (${Math.round(finding.confidence * 100)} % sure)` : ""}, for ${formatShortAge(Math.round((facts.at - finding.since) / 1000))}`,
+      `  ${paint("red", nameFinding(finding))}${finding.confidence < 1 ? ` (${Math.round(finding.confidence * 100)}% confidence)` : ""}, for ${formatShortAge(Math.round((facts.at - finding.since) / 1000))}`,
       ...finding.evidence.flatMap((sentence) => wrap(sentence, columns, 4)),
     ]),
     ...pending.flatMap((symptom) => {
-      const [first = "", ...rest] = wrap(`may pass: ${nameFinding(symptom)}: ${symptom.evidence[0] ?? ""}`, columns, 2);
+      const [first = "", ...rest] = wrap(`pending: ${nameFinding(symptom)}: ${symptom.evidence[0] ?? ""}`, columns, 2);
       return [paint("yellow", first), ...rest.map((line) => `  ${line}`)];
     }),
     ...integrity,
@@ -214,7 +214,7 @@ function backupLines({ backups, facts }: Observation): string[] {
   const ago = (at: string | null): string =>
     at === null ? "never" : `${formatShortAge(Math.max(0, Math.round((facts.at - Date.parse(at)) / 1000)))} ago`;
   return [
-    `backups: full ${ago(backups.lastSuccess)}, changes ${ago(backups.coveredUntil)}, verified ${ago(backups.lastVerified)}`,
+    `backups: full ${ago(backups.lastSuccess)}, incremental ${ago(backups.coveredUntil)}, verified ${ago(backups.lastVerified)}`,
   ];
 }
 

@@ -49,19 +49,19 @@ export async function confirm(
     return;
   }
   if (!process.stdin.isTTY || !process.stderr.isTTY || output.json) {
-    throw new CommandError(`${description}\nnothing has been done: say --yes to do it`, exitCode.failure, {
+    throw new CommandError(`${description}\nnothing was changed: add --yes to confirm`, exitCode.failure, {
       planned: description,
     });
   }
   output.err(description);
   const lines = createInterface({ input: process.stdin, output: process.stderr });
   try {
-    const reply = await lines.question("Type yes to do it: ");
+    const reply = await lines.question("Type yes to continue: ");
     if (reply.trim() === "yes") return;
   } finally {
     lines.close();
   }
-  throw new CommandError("nothing has been done", exitCode.failure);
+  throw new CommandError("nothing was changed", exitCode.failure);
 }
 
 /** @throws CommandError that lists the known nodes */
@@ -69,7 +69,7 @@ export function requireNode(config: NodeConfig, nodeId: string): void {
   const known = [config.node.id, ...config.cluster.peers.map(({ id }) => id)];
   if (known.includes(nodeId)) return;
   throw new CommandError(
-    `--node ${nodeId}: the config names no such node; there are ${known.join(", ")}`,
+    `--node ${nodeId}: no such node in the config; known nodes: ${known.join(", ")}`,
     exitCode.usage,
   );
 }
@@ -79,8 +79,8 @@ export function requireCluster(config: NodeConfig): void {
   if (config.consensus.mode === "managed" && config.node.role === "member" && config.cluster.peers.length > 0) return;
   const detail =
     config.cluster.peers.length === 0
-      ? `${config.node.id} stands alone: it has no other member. quorumkit-node restore-data brings back a backup`
-      : `${config.node.id} is no member with an etcd of its own: run this on a member`;
+      ? `${config.node.id} is a single node without other members. To restore a backup, use quorumkit-node restore-data`
+      : `${config.node.id} is not a member with a managed etcd: run this command on a member`;
   throw new CommandError(detail, exitCode.failure);
 }
 

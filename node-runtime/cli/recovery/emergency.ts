@@ -38,19 +38,16 @@ export function startOrder({ node, cluster }: NodeConfig): string[] {
 /** @throws ConfigError, CommandError */
 export async function restartCommand(options: RestartOptions, output: Output): Promise<void> {
   if (options.stop === true && options.start === true) {
-    throw new CommandError(
-      "--stop and --start exclude each other: without both, the node is stopped and started",
-      exitCode.usage,
-    );
+    throw new CommandError("--stop and --start are mutually exclusive; omit both to restart the node", exitCode.usage);
   }
   await withLocalNode(options, output, async (node) => {
     const { id } = node.config.node;
     const order = startOrder(node.config);
-    const parts = options.stop === true ? "stops" : options.start === true ? "starts" : "stops and starts";
+    const parts = options.stop === true ? "stops" : options.start === true ? "starts" : "restarts";
     const description = [
-      `${parts} ${id} on this host; its data stays as it is.`,
-      `An emergency restart of the whole cluster: --stop on every host, then --start on every host: ${order.join(", ")}.`,
-      `Nothing is decided before ${quorumSize(order.length)} of ${order.length} run; each waits for the others until then.`,
+      `This ${parts} ${id} on this host. Its data is not changed.`,
+      `To restart the whole cluster, run this command with --stop on every host, then with --start on every host: ${order.join(", ")}.`,
+      `The cluster is unavailable until ${quorumSize(order.length)} of ${order.length} members are running.`,
     ].join("\n");
     await confirm(description, options, output);
     let stopped: string | null = null;
@@ -59,9 +56,9 @@ export async function restartCommand(options: RestartOptions, output: Output): P
     if (options.stop !== true) state = await startLocal(node, "waiting");
     const text =
       state === "ready"
-        ? `${id} is ready. Check: quorumkit-node recover --config … says that nothing is wrong, then GET /api/v1/cluster/integrity`
+        ? `${id} is ready. To verify the cluster, run quorumkit-node recover --config …, then check GET /api/v1/cluster/integrity`
         : state === "waiting"
-          ? `${id} runs and waits for the other members: start the next host`
+          ? `${id} is running and waiting for the other members: continue on the next host`
           : `${id} is stopped. When all nodes are stopped, run quorumkit-node recover restart --start on ${order.join(", ")}`;
     printResult(output, { ok: true, node_id: id, stopped, state, start_order: order }, text);
   });
@@ -82,7 +79,7 @@ export async function splitBrainCommand(options: CommonOptions, output: Output):
       printResult(
         output,
         { ok: true, split: false, changed: false },
-        ["there is no split brain:", ...lines].join("\n"),
+        ["no split brain detected:", ...lines].join("\n"),
       );
       return;
     }
@@ -101,25 +98,25 @@ async function resolveSplitBrain(
   const { majority, minority } = sides;
   if (majority === undefined) {
     throw new CommandError(
-      `no side has more than half of the nodes (${sides.all.map((side) => side.join(", ")).join(" | ")}): which one is kept is decided by a person. ` +
-        "On each host of the other side: quorumkit-node recover replace --node <its id> --force --yes",
+      `no side has a majority of the nodes (${sides.all.map((side) => side.join(", ")).join(" | ")}): you must choose which side to keep. ` +
+        "On each host of the other side, run quorumkit-node recover replace --node <its id> --force --yes",
       exitCode.failure,
     );
   }
   const document = { ok: true, split: true, majority, minority };
   if (!minority.includes(id)) {
-    const text = `${id} is with the majority (${majority.join(", ")}). Run this on the hosts of ${minority.join(", ")}`;
+    const text = `${id} is on the majority side (${majority.join(", ")}). Run this command on the hosts of ${minority.join(", ")}`;
     printResult(output, { ...document, changed: false }, text);
     return;
   }
   const description = sides.clusters
-    ? `${id} belongs to another cluster than ${majority.join(", ")}: it is stopped, its data is moved aside (nothing is deleted), and it joins them empty. What only it has is in the data that is moved aside.`
-    : `${id} is cut off from ${majority.join(", ")}: it is stopped, and started again; it joins them with its data.`;
+    ? `${id} belongs to a different cluster than ${majority.join(", ")}. This stops it, moves its data aside (nothing is deleted), and rejoins it empty. Writes that only ${id} has remain in the old data.`
+    : `${id} is partitioned from ${majority.join(", ")}. This restarts it, so that it rejoins with its data.`;
   await confirm(description, options, output);
   await stopLocal(node);
   const movedTo = sides.clusters ? await moveDataAside(node.config, node.now()) : undefined;
   const state = await startLocal(node);
-  const text = `${id} is with ${majority.join(", ")} again${movedTo === undefined ? "" : `; its old data is in ${movedTo}`}`;
+  const text = `${id} has rejoined ${majority.join(", ")}${movedTo === undefined ? "" : `; its old data is in ${movedTo}`}`;
   printResult(output, { ...document, changed: true, moved_to: movedTo ?? null, state }, text);
 }
 
@@ -142,16 +139,16 @@ export async function forceSingleCommand(options: ForceSingleOptions, output: Ou
       printResult(
         output,
         { ok: true, changed: false },
-        `${config.node.id} is a cluster of one already, and has its quorum`,
+        `${config.node.id} is already a single-member cluster and has a quorum`,
       );
       return;
     }
     requireQuorumLost(facts, options, config.cluster.name);
     const others = config.cluster.peers.filter(({ role }) => role === "member").map(({ id }) => id);
     const description = [
-      `makes ${config.node.id} the whole cluster ${config.cluster.name}: ${others.join(", ")} are no members any more.`,
-      "What only they have is lost. They must be down for good: an old member that comes back with its data would be a second cluster.",
-      "The data of this host is moved aside as it is.",
+      `This makes ${config.node.id} the only member of cluster ${config.cluster.name} and removes ${others.join(", ")}.`,
+      "Writes that only the removed members have are lost. They must stay down permanently: an old member that returns with its data would form a second cluster.",
+      "The original data on this host is moved aside unchanged.",
     ].join("\n");
     await confirm(description, options, output);
     await stopLocal(node);
@@ -159,11 +156,11 @@ export async function forceSingleCommand(options: ForceSingleOptions, output: Ou
     const state = options.start ? await startLocal(node) : "stopped";
     const next = [
       ...(options.start ? [] : [`start ${config.node.id} as usual`]),
-      `on each of ${others.join(", ")}: quorumkit-node recover replace --config node.yaml --node <its id> --yes (moves its old data aside; it joins empty)`,
-      "compare what clients were told with what is there: acknowledged writes that only lost members had are gone",
+      `on each of ${others.join(", ")}, run quorumkit-node recover replace --config node.yaml --node <its id> --yes (moves its old data aside and rejoins it empty)`,
+      "compare the data with your clients' records: acknowledged writes that only the lost members had are gone",
     ];
     const text = [
-      `${config.node.id} is a cluster of one with ${result.keys} keys at revision ${result.revision}. The data as it was: ${result.movedTo}. Next:`,
+      `${config.node.id} is now a single-member cluster with ${result.keys} keys at revision ${result.revision}. The original data is in ${result.movedTo}. Next:`,
       ...next.map((line, index) => `  ${index + 1}. ${line}`),
     ].join("\n");
     const { movedTo, revision, keys } = result;
@@ -179,13 +176,13 @@ function hasQuorum(facts: ClusterFacts): boolean {
 function requireQuorumLost(facts: ClusterFacts, { force, cluster }: ForceSingleOptions, name: string): void {
   if (force && cluster === name) return;
   if (force) {
-    throw new CommandError(`--force takes the name of the cluster: --cluster ${name}`, exitCode.usage);
+    throw new CommandError(`--force requires the name of the cluster: --cluster ${name}`, exitCode.usage);
   }
   const led = findNodeWithLeader(facts) ?? respondingNodes(facts).find(({ quorum }) => quorum?.ok === true);
   if (led !== undefined) {
     throw new CommandError(
-      `the cluster has its quorum: ${led.nodeId} says that ${led.leader ?? "somebody"} leads. Recovery would only lose data; ` +
-        "members that are gone are replaced with quorumkit-node recover replace --node <id>",
+      `the cluster has a quorum: ${led.nodeId} reports ${led.leader ?? "a member"} as the leader. Recovery would only lose data; ` +
+        "replace lost members with quorumkit-node recover replace --node <id>",
       exitCode.failure,
     );
   }
@@ -196,8 +193,8 @@ function requireQuorumLost(facts: ClusterFacts, { force, cluster }: ForceSingleO
   if (others.length > 0) {
     const names = others.map(({ nodeId }) => nodeId).join(", ");
     throw new CommandError(
-      `${names} still run: bring the others back with their data, and the quorum comes back by itself. ` +
-        `If they are given up, stop them first; --force --cluster ${name} goes on all the same`,
+      `other members are still running (${names}): bring the rest back with their data, and the quorum returns automatically. ` +
+        `To abandon the running members, stop them first, or override this check with --force --cluster ${name}`,
       exitCode.failure,
     );
   }

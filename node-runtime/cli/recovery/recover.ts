@@ -56,7 +56,7 @@ function maskNumbers(text: string): string {
 function report(result: RecoveryResult, act: boolean, output: Output): void {
   const unresolved = result.outcomes.filter(({ done }) => done?.ok !== true);
   const names = unresolved.map(({ step }) => nameFinding(step.finding)).join(", ");
-  const found = `${count(unresolved.length, "condition")} found and not mended: ${names}`;
+  const found = `${count(unresolved.length, "condition")} found and not repaired: ${names}`;
   // With --json, the error carries the document.
   if (output.json && unresolved.length > 0) throw new CommandError(found, exitCode.failure, toRecoveryDocument(result));
   printResult(output, { ok: true, ...toRecoveryDocument(result) }, formatResult(result, act, output));
@@ -97,17 +97,17 @@ function formatResult({ facts, outcomes, pending }: RecoveryResult, act: boolean
   const up = respondingNodes(facts);
   const leader = findNodeWithLeader(facts);
   const paint = getStdoutStyle(output);
-  const head = `${facts.cluster}: ${up.length} of ${count(facts.nodes.length, "node")} answer, ${
-    leader === undefined ? "no leader is known" : `${leader.leader ?? ""} leads in term ${leader.term ?? 0}`
+  const head = `${facts.cluster}: ${up.length} of ${count(facts.nodes.length, "node")} up, ${
+    leader === undefined ? "no leader is known" : `${leader.leader ?? ""} is the leader in term ${leader.term ?? 0}`
   }`;
-  const waiting = pending.map((symptom) => `  may pass: ${nameFinding(symptom)}: ${symptom.evidence[0] ?? ""}`);
+  const waiting = pending.map((symptom) => `  pending: ${nameFinding(symptom)}: ${symptom.evidence[0] ?? ""}`);
   const own =
     facts.local !== null &&
     facts.local.process === null &&
     facts.local.hasData &&
     !facts.local.crashed &&
     outcomes.length === 0
-      ? [`  ${facts.local.nodeId} was stopped in order, and stays so`]
+      ? [`  ${facts.local.nodeId} was stopped cleanly and will not be restarted`]
       : [];
   const starting = up
     .filter(({ ready }) => ready === false)
@@ -115,7 +115,7 @@ function formatResult({ facts, outcomes, pending }: RecoveryResult, act: boolean
   if (outcomes.length === 0) {
     const quiet = starting.length + waiting.length === 0;
     return [
-      `${head}; ${quiet ? "nothing is wrong" : "nothing that lasts is wrong"}`,
+      `${head}; ${quiet ? "no problems found" : "no persistent problems found"}`,
       ...own,
       ...starting,
       ...waiting,

@@ -34,7 +34,7 @@ export async function replaceCommand(
     const problem = findProblem(why, options.node, facts);
     if (problem === undefined && !options.force) {
       const state = describeNodeState(options.node, facts);
-      const text = `${state}: there is nothing to replace. --force replaces it all the same`;
+      const text = `${state}: there is nothing to replace. Use --force to replace it anyway`;
       printResult(output, { ok: true, changed: false, node_id: options.node, detail: state }, text);
       return;
     }
@@ -53,14 +53,14 @@ async function replaceLocal(
 ): Promise<void> {
   const description = [
     ...(problem === undefined ? [] : [problem]),
-    `takes ${options.node} out of the cluster, moves its data aside (nothing is deleted), and starts it empty: it takes the state of the others.`,
+    `This removes ${options.node} from the cluster, moves its data aside (nothing is deleted), and starts it empty. It then copies the state from the other members.`,
   ].join("\n");
   await confirm(description, options, output);
   const { movedTo, state } = await replaceLocalData(node, { start: options.start });
   const text =
     state === "stopped"
-      ? `${options.node} has no data any more; start it, and it joins empty. Its old data: ${movedTo ?? "none"}`
-      : `${options.node} is back with the state of the others. Its old data is in ${movedTo ?? "none"}; keep it until the cause is known. Check: GET /api/v1/cluster/integrity`;
+      ? `${options.node} now has an empty data directory; start it to rejoin the cluster. Old data: ${movedTo ?? "none"}`
+      : `${options.node} has rejoined with the state of the other members. Its old data is in ${movedTo ?? "none"}; keep it until you know the cause. To verify, check GET /api/v1/cluster/integrity`;
   printResult(output, { ok: true, changed: true, node_id: options.node, moved_to: movedTo ?? null, state }, text);
 }
 
@@ -72,17 +72,17 @@ async function replaceRemote(
 ): Promise<void> {
   const description = [
     ...(problem === undefined ? [] : [problem]),
-    `takes ${options.node} out of the cluster. Its data can only be moved aside on its own host.`,
+    `This removes ${options.node} from the cluster. Its data can only be moved aside on its own host.`,
   ].join("\n");
   await confirm(description, options, output);
   const removed = await removeNode(node.asker, options.node);
   const next = [
-    `on the host of ${options.node}: quorumkit-node recover corrupted --config node.yaml --node ${options.node} --yes (moves the old data aside, and starts it empty)`,
-    `where the host is gone: start a new one with the same node.id and address and an empty storage.data_dir; it joins by itself`,
-    "GET /admin/cluster/sync-status until in_sync is true, then GET /api/v1/cluster/integrity",
+    `on the host of ${options.node}, run quorumkit-node recover corrupted --config node.yaml --node ${options.node} --yes (moves the old data aside and starts it empty)`,
+    `if the host is lost, start a new one with the same node.id and address and an empty storage.data_dir; it joins automatically`,
+    "poll GET /admin/cluster/sync-status until in_sync is true, then check GET /api/v1/cluster/integrity",
   ];
   const text = [
-    removed ? `${options.node} is no member any more. Next:` : `${options.node} was no member any more. Next:`,
+    removed ? `${options.node} is no longer a member. Next:` : `${options.node} had already been removed. Next:`,
     ...next.map((line, index) => `  ${index + 1}. ${line}`),
   ].join("\n");
   printResult(output, { ok: true, changed: removed, node_id: options.node, next }, text);
@@ -97,19 +97,18 @@ function findProblem(why: "corrupted" | "failed", nodeId: string, facts: Cluster
   );
   if (found !== undefined) return found.evidence.join("\n");
   const { local } = facts;
-  if (local?.nodeId === nodeId && local.removed) return `${nodeId} was taken out of the cluster`;
+  if (local?.nodeId === nodeId && local.removed) return `${nodeId} was removed from the cluster`;
   const self = facts.nodes.find((node) => node.nodeId === nodeId);
   // The node may have been removed already and still needs to rejoin.
   const member = getVoters(facts).includes(nodeId);
-  if (respondingNodes(facts).some(({ members }) => members.length > 0) && !member) return `${nodeId} is no member`;
+  if (respondingNodes(facts).some(({ members }) => members.length > 0) && !member) return `${nodeId} is not a member`;
   return why === "failed" && self?.ready !== true ? describeNodeState(nodeId, facts) : undefined;
 }
 
 function describeNodeState(nodeId: string, facts: ClusterFacts): string {
   const node = facts.nodes.find((each) => each.nodeId === nodeId);
-  if (node?.contact.kind !== "answers")
-    return `${nodeId} does not answer: ${node?.contact.detail ?? "it is not known"}`;
-  if (node.ready === true) return `${nodeId} is ready, and shows no damage`;
+  if (node?.contact.kind !== "answers") return `${nodeId} is not responding: ${node?.contact.detail ?? "unknown node"}`;
+  if (node.ready === true) return `${nodeId} is ready and shows no corruption`;
   return `${nodeId} is not ready: ${node.reasons.join("; ")}`;
 }
 
@@ -133,9 +132,9 @@ function requireRemainingQuorum(nodeId: string, facts: ClusterFacts): void {
   if (enough) return;
   const problems = unhealthy.map((id) => describeNodeState(id, facts));
   throw new CommandError(
-    `${nodeId} can't be replaced now: without it ${healthy.length} of ${voters} voters are well, and ${needed} have to agree ` +
+    `cannot replace ${nodeId} now: without it, ${healthy.length} of ${voters} voters are healthy, and a quorum needs ${needed} ` +
       `(${problems.join("; ")}). ` +
-      "Bring the others back first; where they are gone for good: quorumkit-node recover force-single",
+      "Bring the other members back first. If they are permanently lost, use quorumkit-node recover force-single",
     exitCode.failure,
   );
 }

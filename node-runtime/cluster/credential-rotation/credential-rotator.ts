@@ -61,9 +61,9 @@ export class NodeCredentials {
   get pendingRotations(): string[] {
     const lines = this.#credentials.filter(isRotating).map(({ name }) => {
       const reason = this.waits.get(name);
-      return reason === undefined ? `${name}: taken over` : `${name}: ${reason}`;
+      return reason === undefined ? `${name}: rotation in progress` : `${name}: ${reason}`;
     });
-    return lines.length === 0 && this.certificates?.isChecking === true ? ["certificates: read again"] : lines;
+    return lines.length === 0 && this.certificates?.isChecking === true ? ["certificates: reloading"] : lines;
   }
 
   /** Call once the node is part of its cluster. */
@@ -103,7 +103,7 @@ export class CredentialRotator {
       round: (signal) => this.#poll(signal),
       onError: (error, consecutiveFailures) => {
         if (consecutiveFailures === 1)
-          options.log.warn({ err: error }, "keys can't be handed over now; the old ones stay in use");
+          options.log.warn({ err: error }, "cannot rotate credentials; the old ones remain in use");
       },
     });
   }
@@ -129,9 +129,11 @@ export class CredentialRotator {
     keys.waits.delete(credential.name);
     if (step.kind === "done") return false;
     const reason =
-      step.kind === "wait" ? `waits for ${step.for.join(", ")}` : await this.#applyStep(credential, step.kind, signal);
+      step.kind === "wait"
+        ? `waiting for ${step.for.join(", ")}`
+        : await this.#applyStep(credential, step.kind, signal);
     if (reason === undefined) {
-      log.info({ keys: credential.name, step: step.kind, ...credential.inUse }, "keys handed over by a step");
+      log.info({ keys: credential.name, step: step.kind, ...credential.inUse }, "credential rotation step completed");
       await onStep();
     } else keys.waits.set(credential.name, reason);
     return true;
@@ -148,7 +150,7 @@ export class CredentialRotator {
     const permit = await this.#options.acquireRestartPermit();
     if (typeof permit === "string") return permit;
     try {
-      await credential[step](() => permit.restart(`it is to ${step} ${credential.name}`, signal));
+      await credential[step](() => permit.restart(`credential rotation (${step} ${credential.name})`, signal));
     } finally {
       await permit.end();
     }

@@ -204,7 +204,7 @@ export class PeerCertificates implements RotatableCredential {
   #runExclusive<Result>(work: () => Promise<Result>): Promise<Result> {
     const result = this.#pendingWork.then(work);
     this.#pendingWork = result.catch((error: unknown) => {
-      this.#options.log.error({ err: error }, "certificates could not be taken over");
+      this.#options.log.error({ err: error }, "cannot reload the certificates");
     });
     return result;
   }

@@ -32,7 +32,7 @@ export async function acquireRestartPermit(options: RestartPermitOptions): Promi
   const blocker = findRestartBlocker(await pollMembers(), nodeId);
   if (blocker !== undefined) return blocker;
   const acquired = await budget.acquire(store, { target: "etcd", holdMilliseconds, restMilliseconds: 0 });
-  if (!acquired.granted) return `waits until ${acquired.holder?.node ?? "another node"} is back`;
+  if (!acquired.granted) return `waiting until ${acquired.holder?.node ?? "another node"} is back`;
   const { hold } = acquired;
   const release = (): Promise<void> => releaseHold(hold, log);
   try {
@@ -61,14 +61,14 @@ async function releaseHold(hold: DisruptionHold, log: RestartPermitOptions["log"
   await policy
     .execute(() => hold.release())
     .catch((error: unknown) => {
-      log.warn({ err: error }, "the disruption budget can't be given back; it comes free by itself");
+      log.warn({ err: error }, "cannot release the disruption budget; it will expire automatically");
     });
 }
 
 /** With one or two voters any restart loses quorum. They still need new credentials, so restart while all are healthy. */
 function findRestartBlocker(poll: MemberStatusPoll, nodeId: string): string | undefined {
   const { voters, healthy } = poll.quorum;
-  if (voters <= 2) return healthy === voters ? undefined : `waits until all ${voters} voters are healthy`;
+  if (voters <= 2) return healthy === voters ? undefined : `waiting until all ${voters} voters are healthy`;
   const decision = evaluateQuorumSafety(poll, nodeId);
   return decision.permitted ? undefined : decision.reason;
 }

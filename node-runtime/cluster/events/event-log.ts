@@ -179,7 +179,7 @@ export class EventRecorder {
       round: () => this.#round(),
       onError: (error, consecutiveFailures) => {
         if (consecutiveFailures === 1)
-          options.logger.warn({ err: error }, "events of the cluster can't be written now; they wait");
+          options.logger.warn({ err: error }, "cannot write cluster events; they remain queued");
       },
     });
   }

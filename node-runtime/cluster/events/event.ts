@@ -2,9 +2,9 @@
 import { z } from "zod";
 
 const commonFields = {
-  id: z.string().describe("What the event is about; no two events have the same"),
+  id: z.string().describe("Unique ID, derived from the subject of the event"),
   at: z.iso.datetime(),
-  written_by: z.string().describe("Node that wrote it down"),
+  written_by: z.string().describe("Node that recorded the event"),
 };
 
 const electionCauses = ["start", "transfer", "leader-stopped", "leader-lost", "unknown"] as const;
@@ -14,15 +14,15 @@ const electionEvent = z.object({
   type: z.literal("election"),
   ...commonFields,
   term: z.int(),
-  leader: z.string().describe("Node that won"),
-  previous: z.string().nullable().describe("Node that led before; null where that is not known"),
+  leader: z.string().describe("The new leader"),
+  previous: z.string().nullable().describe("The previous leader. Null if unknown"),
   cause: z
     .enum(electionCauses)
     .describe(
-      "start: the first election since the members came up; transfer: asked for; leader-stopped: handed over by a leader that stopped; leader-lost: the leader was gone",
+      "start: the first election after the members started; transfer: a requested transfer; leader-stopped: a transfer by a leader that was shutting down; leader-lost: the leader failed",
     ),
-  requested_by: z.string().nullable().describe("Node that was asked for the change of leadership"),
-  took_ms: z.int().nullable().describe("Time without a leader, as the writer saw it"),
+  requested_by: z.string().nullable().describe("Node that received the transfer request"),
+  took_ms: z.int().nullable().describe("Time without a leader, as seen by the recording node"),
 });
 
 const memberEvent = z.object({
@@ -35,8 +35,8 @@ const memberEvent = z.object({
 const dataLostEvent = z.object({
   type: z.literal("member-data-lost"),
   ...commonFields,
-  node: z.string().describe("It came back without its data, and joins anew"),
-  member_id: z.string().describe("The member that it was"),
+  node: z.string().describe("Node that restarted without its data and is rejoining"),
+  member_id: z.string().describe("Its previous member ID"),
 });
 
 const nodeEvent = z.object({ type: z.enum(["node-up", "node-down"]), ...commonFields, node: z.string() });
@@ -45,7 +45,7 @@ const integrityEvent = z.object({
   type: z.literal("integrity-failure"),
   ...commonFields,
   revision: z.int(),
-  nodes: z.array(z.string()).describe("Nodes whose state differs from that of the majority"),
+  nodes: z.array(z.string()).describe("Nodes whose state differs from the majority"),
 });
 
 const alarmEvent = z.object({
@@ -60,7 +60,7 @@ const predictionEvent = z.object({
   type: z.literal("prediction"),
   ...commonFields,
   node: z.string(),
-  signal: z.string().describe("What was measured, for example disk_used_share"),
+  signal: z.string().describe("The measured signal, for example disk_used_share"),
   detector: z.enum(["statistical", "trend", "pattern"]),
   confidence: z.number().min(0).max(1),
   reason: z.string(),
@@ -69,8 +69,8 @@ const predictionEvent = z.object({
 const healingEvent = z.object({
   type: z.literal("healing"),
   ...commonFields,
-  node: z.string().describe("Node that was healed, or that the healing was for"),
-  target: z.string().describe("Part that was healed, for example etcd or leadership"),
+  node: z.string().describe("Node that the self-healing action was for"),
+  target: z.string().describe("Component that was healed, for example etcd or leadership"),
   strategy: z.string().describe("service_restart, resource_reallocation, load_redistribution, failover or scaling"),
   outcome: z.enum(["succeeded", "failed", "refused"]),
   reason: z.string(),
@@ -80,9 +80,9 @@ const healingEvent = z.object({
 const recoveryEvent = z.object({
   type: z.literal("recovery"),
   ...commonFields,
-  condition: z.string().describe("What was found, for example slow-follower"),
-  node: z.string().nullable().describe("Node that it was found on; null where it is the cluster's"),
-  action: z.string().describe("What was done, or would have to be"),
+  condition: z.string().describe("The detected condition, for example slow-follower"),
+  node: z.string().nullable().describe("The affected node. Null if the condition affects the whole cluster"),
+  action: z.string().describe("The action that was taken or is recommended"),
   outcome: z.enum(["found", "succeeded", "failed", "refused", "over"]),
   detail: z.string(),
 });
@@ -90,7 +90,7 @@ const recoveryEvent = z.object({
 const backupEvent = z.object({
   type: z.enum(["backup-made", "backup-failed", "backup-restored", "drill-passed", "drill-failed"]),
   ...commonFields,
-  backup: z.string().nullable().describe("Id of the backup; null where none came about"),
+  backup: z.string().nullable().describe("Backup ID. Null if no backup was created"),
   detail: z.string(),
 });
 

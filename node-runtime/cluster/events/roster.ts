@@ -90,7 +90,7 @@ export class RosterReconciler {
       },
       onError: (error, consecutiveFailures) => {
         if (consecutiveFailures === 1)
-          options.logger.warn({ err: error }, "the member list can't be compared with the roster now");
+          options.logger.warn({ err: error }, "cannot compare the member list with the recorded roster");
       },
     });
   }

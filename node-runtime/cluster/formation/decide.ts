@@ -81,9 +81,13 @@ export function decideStart({ own, view, answers: responses, restores = false }:
     case "removed":
       return { kind: "wait", reasons: [removedReason(own.member.removedAt ?? own.member.at)] };
     case "lost":
-      return decideJoinOnly(view, responses, "the log of its etcd is gone: it can only join its cluster anew");
+      return decideJoinOnly(
+        view,
+        responses,
+        "its etcd log is missing, so it can only rejoin its cluster as a new member",
+      );
     case "joining":
-      return decideJoinOnly(view, responses, "it has been let into a cluster that it can't find now");
+      return decideJoinOnly(view, responses, "it was added to a cluster that it cannot reach");
     case "fresh":
       return decideFresh(view, responses, restores);
     case "prepared":
@@ -135,7 +139,7 @@ function decidePrepared(
   if (running.length > 0) {
     const ids = running.map(({ id }) => id).join(", ");
     const reason =
-      `${ids} belongs to a running cluster, and this node has noted another founding that it never took part in; ` +
+      `${ids} belongs to a running cluster, but this node has recorded a different bootstrap that it never took part in; ` +
       "remove formation.json from storage.data_dir and restart the node to join that cluster";
     return { kind: "wait", reasons: [reason] };
   }
@@ -208,34 +212,34 @@ function getWaitReasons(
   const difference = describeMemberListDifference(view, report);
   if (difference !== undefined) return [difference];
   return formationId !== undefined && report.formationId !== formationId
-    ? [`waits for ${id}: it has not agreed to this founding yet`]
+    ? [`waits for ${id}: it has not agreed to this bootstrap yet`]
     : [];
 }
 
 /** Returns why a report cannot come from the expected node of this cluster, or undefined if it can. */
 function describeIdentityMismatch(view: FormationView, id: string, report: PeerReport): string | undefined {
   if (report.nodeId !== id) {
-    return `waits for ${id}: ${report.nodeId} answers at its address; correct host and port of ${id} in cluster.peers`;
+    return `waits for ${id}: ${report.nodeId} responds at its address; correct the host and port of ${id} in cluster.peers`;
   }
   if (report.cluster !== view.cluster) {
-    return `waits for ${id}: it belongs to the cluster ${report.cluster}, not ${view.cluster}; correct cluster.name`;
+    return `waits for ${id}: it belongs to cluster ${report.cluster}, not ${view.cluster}; correct cluster.name`;
   }
   if (report.system !== view.system) {
-    return `waits for ${id}: its system is ${report.system}, not ${view.system}; correct the system of one of the two`;
+    return `waits for ${id}: its system is ${report.system}, not ${view.system}; set the same system on both nodes`;
   }
   if (report.protocol !== formationProtocol) {
-    return `waits for ${id}: its release ${report.version} forms clusters in another way; run the same release on both`;
+    return `waits for ${id}: its release ${report.version} uses a different bootstrap protocol; run the same release on both nodes`;
   }
   return undefined;
 }
 
 function describeState(id: string, state: FormationState): string {
   const descriptions: Readonly<Record<FormationState, string>> = {
-    fresh: "it has not agreed to found yet",
-    founding: "it is about to found a cluster",
+    fresh: "it has not agreed to bootstrap yet",
+    founding: "it is about to bootstrap a cluster",
     member: "it belongs to a running cluster",
-    removed: "it was removed from a cluster; take it out of cluster.peers, or empty its storage.data_dir",
-    unknown: "it has only just been started, or has lost data of its cluster",
+    removed: "it was removed from a cluster; remove it from cluster.peers, or empty its storage.data_dir",
+    unknown: "it has just started, or has lost its cluster data",
   };
   return `waits for ${id}: ${descriptions[state]}`;
 }
@@ -244,20 +248,21 @@ function describeState(id: string, state: FormationState): string {
 function describeMemberListDifference(view: FormationView, report: PeerReport): string | undefined {
   const theirs = new Map(report.members.map(({ id, peerUrl }) => [id, peerUrl]));
   const mine = new Map(view.members.map(({ id, peerUrl }) => [id, peerUrl]));
-  const about = `waits for ${report.nodeId}: the configs name different members`;
+  const about = `waits for ${report.nodeId}: the configs list different members`;
   for (const [id, peerUrl] of mine) {
     const other = theirs.get(id);
-    if (other === undefined) return `${about}; it does not know ${id}: add it to its cluster.peers`;
-    if (other !== peerUrl) return `${about}; it has ${id} at ${other}, this node at ${peerUrl}`;
+    if (other === undefined) return `${about}; it does not list ${id}: add ${id} to its cluster.peers`;
+    if (other !== peerUrl) return `${about}; it lists ${id} at ${other}, but this node lists it at ${peerUrl}`;
   }
   const extra = [...theirs.keys()].find((id) => !mine.has(id));
-  if (extra !== undefined) return `${about}; it names ${extra} too: add it to cluster.peers here, or take it out there`;
-  return theirs.size === report.members.length ? undefined : `${about}; its list has a member twice`;
+  if (extra !== undefined)
+    return `${about}; it also lists ${extra}: add ${extra} to cluster.peers on this node, or remove it there`;
+  return theirs.size === report.members.length ? undefined : `${about}; it lists a member twice`;
 }
 
 function removedReason(since: string): string {
   return (
-    `the node was removed from its cluster at ${since}; stop it, or let it in again with add-node and start it with an ` +
+    `the node was removed from its cluster at ${since}; stop it, or add it again with add-node and start it with an ` +
     "empty storage.data_dir"
   );
 }
@@ -274,5 +279,5 @@ function describeIdentityDifferences(found: RecordIdentity, view: FormationView)
   ] as const;
   return pairs
     .filter(([, theirs, mine]) => theirs !== mine)
-    .map(([option, theirs, mine]) => `its ${option} is ${theirs}, the config says ${mine}`);
+    .map(([option, theirs, mine]) => `its ${option} is ${theirs}, but the config has ${mine}`);
 }

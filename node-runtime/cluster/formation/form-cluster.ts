@@ -135,7 +135,7 @@ class FormationRounds {
         return undefined;
       }
       case "join": {
-        if (peers === undefined) throw new Error("a node joins with a join token, and this one has none");
+        if (peers === undefined) throw new Error("this node cannot join a cluster without a join token");
         await this.#options.beforeJoin?.();
         const joinParameters = { view, peerUrl: ownPeerUrl(config()), version };
         let joined = await requestJoin(peers, decision.through, joinParameters, signal);
@@ -187,7 +187,7 @@ class FormationRounds {
     if (other === undefined) return;
     const { dataDir } = config().storage;
     throw new ForeignDataError(
-      `${dataDir} is of the cluster ${view.cluster} as it was before it was restored on ${other}: move it away, and this node takes the state from there`,
+      `${dataDir} contains data of cluster ${view.cluster} from before the restore on ${other}: move the directory away, so that this node copies the restored state`,
     );
   }
 
@@ -243,7 +243,7 @@ export async function confirmMember(
   ]);
   if (before !== undefined && before.clusterId !== clusterId) {
     throw createForeignDataError(storage.dataDir, [
-      `its etcd is of the cluster ${clusterId}, member.json says ${before.clusterId}`,
+      `its etcd belongs to cluster ${clusterId}, but member.json has ${before.clusterId}`,
     ]);
   }
   if (before?.memberId === memberId) {
@@ -293,12 +293,12 @@ export async function markRemoved(dataDirectory: string, formation: Formation, n
 }
 
 function assertFormable(config: NodeConfig): void {
-  if (!isManagedMember(config)) throw new Error("only members with a managed etcd found or join");
+  if (!isManagedMember(config)) throw new Error("only members with a managed etcd can bootstrap or join a cluster");
   const { hostname } = new URL(ownPeerUrl(config));
   if (hostname !== "0.0.0.0" && hostname !== "[::]") return;
   throw new EtcdError(
     "etcd-config-refused",
-    `node.address: other nodes can't reach this one at ${hostname}. Set it to this host's name or address`,
+    `node.address: other nodes cannot reach this node at ${hostname}. Set it to this host's name or IP address`,
   );
 }
 
@@ -317,14 +317,14 @@ function fillMissingResponses({ peers }: FormationView, responses: readonly Peer
       responses.find((response) => response.id === id) ?? {
         id,
         apiUrl,
-        outcome: { kind: "unreachable", detail: "this node has no join token to ask it with" },
+        outcome: { kind: "unreachable", detail: "this node has no join token to authenticate with" },
       },
   );
 }
 
 function createForeignDataError(dataDirectory: string, differences: readonly string[]): ForeignDataError {
   return new ForeignDataError(
-    `${dataDirectory} holds the data of another node: ${differences.join("; ")}. ` +
-      "Give this node a storage.data_dir of its own, or put the names back",
+    `${dataDirectory} contains the data of a different node: ${differences.join("; ")}. ` +
+      "Give this node its own storage.data_dir, or restore the previous names in the config",
   );
 }

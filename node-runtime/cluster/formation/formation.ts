@@ -75,7 +75,7 @@ function toFormationStatus(own: LocalData): FormationStatus {
 
 const name = z.string().min(1).max(63);
 const url = z.string().min(1).max(400);
-const etcdId = z.string().regex(/^\d{1,20}$/, "a decimal id");
+const etcdId = z.string().regex(/^\d{1,20}$/, "a decimal ID");
 
 /** More than any cluster has, including removed members that are still listed. */
 const maxMembers = 32;
@@ -91,21 +91,25 @@ export const formationResponse = z
     protocol: z.int(),
     state: z
       .enum(["fresh", "founding", "member", "removed", "unknown"])
-      .describe("`fresh`: without data; `founding`: has agreed to found, its etcd has not been started"),
-    cluster_id: etcdId.nullable().describe("Of etcd, decimal; null before etcd has said it"),
-    formation_id: z.string().max(128).nullable().describe("Names the founding that it agreed to or came from"),
+      .describe("`fresh`: has no data; `founding`: has agreed to bootstrap, but has not started etcd yet"),
+    cluster_id: etcdId.nullable().describe("etcd cluster ID in decimal. Null until etcd has reported it"),
+    formation_id: z
+      .string()
+      .max(128)
+      .nullable()
+      .describe("ID of the bootstrap that the node agreed to or originates from"),
     members: z
       .array(z.object({ id: name, peer_url: url }))
       .max(maxMembers)
-      .describe("As its config has them"),
+      .describe("The members in the node's config"),
     time: z.iso.datetime(),
   })
-  .meta({ id: "Formation", description: "What a node is in its cluster" });
+  .meta({ id: "Formation", description: "A node's bootstrap and membership state" });
 
 export const joinRequest = z
   .strictObject({
     node_id: name,
-    peer_url: url.regex(/^https?:\/\/[^/\s?#]+:\d{1,5}$/, "an URL of scheme, host and port"),
+    peer_url: url.regex(/^https?:\/\/[^/\s?#]+:\d{1,5}$/, "a URL with a scheme, host and port"),
     cluster: name,
     system: name,
     version: z.string().max(64),
@@ -113,9 +117,9 @@ export const joinRequest = z
     data_lost: z
       .boolean()
       .optional()
-      .describe("It has no data, and a majority says that it is a member: that one may be removed"),
+      .describe("True if the node has no data but a majority lists it as a member. Allows the removal of that member"),
   })
-  .meta({ id: "JoinRequest", description: "A node that asks to be let in" });
+  .meta({ id: "JoinRequest", description: "A node's request to join the cluster" });
 
 export const joinResponse = z
   .object({
@@ -124,7 +128,7 @@ export const joinResponse = z
     initial_cluster: z.array(z.object({ name: z.string().max(64), peer_url: url })).max(maxMembers),
     state: z.literal("existing"),
   })
-  .meta({ id: "JoinAnswer", description: "What the etcd of the new member is to be started with" });
+  .meta({ id: "JoinAnswer", description: "The settings with which the new member must start etcd" });
 
 export type FormationResponse = z.infer<typeof formationResponse>;
 export type JoinRequest = z.infer<typeof joinRequest>;

@@ -70,7 +70,11 @@ async function queryPeer(client: PeerClient, url: string, queryOptions: QueryOpt
       ...queryOptions,
     });
     if (response.node_id !== nodeId) {
-      return { kind: "refused", code: "join-token-wrong", detail: `${nodeId} signed an answer of ${response.node_id}` };
+      return {
+        kind: "refused",
+        code: "join-token-wrong",
+        detail: `${nodeId} signed a response from ${response.node_id}`,
+      };
     }
     return { kind: "answered", report: toPeerReport(response) };
   } catch (error) {
@@ -141,14 +145,14 @@ export async function requestJoin(
       if (outcome.kind === "refused" && outcome.code === "not-leader") continue;
       reasons.push(
         outcome.kind === "refused"
-          ? `can't join through ${url}: ${outcome.code}: ${outcome.detail}`
-          : `can't join through ${outcome.detail}`,
+          ? `cannot join through ${url}: ${outcome.code}: ${outcome.detail}`
+          : `cannot join through ${outcome.detail}`,
       );
       // Every node would respond the same way.
       if (outcome.kind === "refused" && outcome.code === "join-busy") break;
     }
   }
-  if (reasons.length === 0) reasons.push("can't join now: no member that was asked leads");
+  if (reasons.length === 0) reasons.push("cannot join yet: none of the contacted members is the leader");
   return { kind: "refused", reasons, idTaken };
 }
 

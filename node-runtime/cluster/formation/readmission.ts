@@ -30,8 +30,8 @@ export async function readmit(dataDirectory: string, admissionFile: string | und
   const removedAt = Date.parse(member.removedAt);
   if (Number.isNaN(removedAt)) {
     throw new ForeignDataError(
-      `${memberPath(dataDirectory)}: removed_at is no time: ${JSON.stringify(member.removedAt)}. The node is not let in ` +
-        "again; start it with an empty storage.data_dir",
+      `${memberPath(dataDirectory)}: removed_at is not a valid time: ${JSON.stringify(member.removedAt)}. The node cannot ` +
+        "rejoin; start it with an empty storage.data_dir",
     );
   }
   if (admittedAt <= removedAt) return false;
@@ -57,8 +57,8 @@ export async function readAdmission(path: string): Promise<number | undefined> {
     return Date.parse(admission.parse(JSON.parse(text)).admitted_at);
   } catch (error) {
     throw new ForeignDataError(
-      `${path} (${admissionVariable}) is damaged, so the node, which was removed from its cluster, is not let in again. ` +
-        'It has to be {"admitted_at": "<time in ISO 8601>"}; pulumi up writes it when it makes the node',
+      `${path} (${admissionVariable}) is corrupted, so the node, which was removed from its cluster, cannot rejoin. ` +
+        'The file must contain {"admitted_at": "<time in ISO 8601>"}; pulumi up writes it when it creates the node',
       { cause: error },
     );
   }

@@ -134,7 +134,7 @@ async function readRecord<Value>(path: string, schema: z.ZodType<Value>): Promis
     return schema.parse(JSON.parse(text));
   } catch (error) {
     throw new ForeignDataError(
-      `${path} is damaged, so the node can't tell whose data this is. Restore it from a backup of the directory; or ` +
+      `${path} is corrupted, so the node cannot determine who owns this data. Restore the file from a backup of the directory, or ` +
         "remove the member from the cluster (POST remove-node) and start the node with an empty storage.data_dir",
       { cause: error },
     );
@@ -191,8 +191,8 @@ export async function readLocalData(storage: StorageDirectories): Promise<LocalD
   }
   if (!log) return { kind: "fresh" };
   throw new ForeignDataError(
-    `${join(dataDir, "etcd")} holds the data of an etcd, and neither ${memberPath(dataDir)} nor ` +
-      `${formationPath(dataDir)} says whose it is. Put the missing file back, or give the node an empty storage.data_dir`,
+    `${join(dataDir, "etcd")} contains etcd data, but neither ${memberPath(dataDir)} nor ` +
+      `${formationPath(dataDir)} identifies its owner. Restore the missing file, or give the node an empty storage.data_dir`,
   );
 }
 
@@ -206,16 +206,16 @@ export async function assertNoOtherEngineData(config: NodeConfig): Promise<void>
   if (engineOfNode(config) === "etcd") {
     if (!(await exists(join(dataDir, "store", "store.sqlite")))) return;
     throw new ForeignDataError(
-      `${dataDir} holds the state of an embedded store (store/store.sqlite), which a node with etcd would not see. ` +
-        "Set consensus.engine to embedded to go on with it, or give the node another storage.data_dir to start without it",
+      `${dataDir} contains the state of an embedded store (store/store.sqlite), which a node with etcd would ignore. ` +
+        "Set consensus.engine to embedded to keep using it, or set a different storage.data_dir to start without it",
     );
   }
   const member = await readMember(dataDir);
   if (member === undefined && !(await hasWal(storage))) return;
-  const owner = member === undefined ? "of an etcd" : `of a member of the cluster ${member.cluster}`;
+  const owner = member === undefined ? "of an etcd member" : `of a member of cluster ${member.cluster}`;
   throw new ForeignDataError(
-    `${dataDir} holds the state ${owner}, which a node with the embedded store would not see. ` +
-      "Set consensus.engine to etcd to go on with it, or give the node another storage.data_dir to start without it",
+    `${dataDir} contains the state ${owner}, which a node with the embedded store would ignore. ` +
+      "Set consensus.engine to etcd to keep using it, or set a different storage.data_dir to start without it",
   );
 }
 

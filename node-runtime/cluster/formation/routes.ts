@@ -72,7 +72,7 @@ export function evaluateJoin(
   if (atAddress !== undefined && own !== atAddress) {
     throw new ApiProblem(
       "conflict",
-      `${peerUrl} is the address of ${getMemberName(atAddress)}; give ${nodeId} another node.address or consensus.peer_port`,
+      `${peerUrl} is the address of ${getMemberName(atAddress)}; give ${nodeId} a different node.address or consensus.peer_port`,
     );
   }
   if (!used && own !== undefined && own === atAddress) return { kind: "repeat", member: own };
@@ -80,8 +80,8 @@ export function evaluateJoin(
   if (learner === undefined) return used ? { kind: "replace", member: own } : { kind: "add" };
   throw new ApiProblem(
     "join-busy",
-    `${getMemberName(learner)} (${learner.peerUrls.join(", ")}) is still joining, and one node joins at a time; ` +
-      "wait until it votes, or take it out with POST remove-node if it does not come",
+    `${getMemberName(learner)} (${learner.peerUrls.join(", ")}) is still joining, and only one node can join at a time; ` +
+      "wait until it is a voter, or remove it with POST remove-node if it never starts",
     { headers: { "retry-after": "1" }, members: { joining: getMemberName(learner) } },
   );
 }
@@ -130,9 +130,9 @@ function createNodeIdTakenError(nodeId: string, member: Member): ApiProblem {
   const role = member.learner ? "learner" : "voting member";
   return new ApiProblem(
     "node-id-taken",
-    `${nodeId} is a ${role} of this cluster already (${formatEtcdId(member.id)}, ${member.peerUrls.join(", ")}), and the node ` +
-      `that asks has none of its data. If that data is lost, POST remove-node with ${nodeId} at another node, and this ` +
-      "one joins anew; if it is not, start the node with the storage.data_dir that it had",
+    `${nodeId} is already a ${role} of this cluster (${formatEtcdId(member.id)}, ${member.peerUrls.join(", ")}), but the joining ` +
+      `node has none of its data. If the data is lost, send POST remove-node for ${nodeId} to another node, so that this ` +
+      "node can rejoin. Otherwise, start the node with its previous storage.data_dir",
   );
 }
 
@@ -161,9 +161,9 @@ export function formationRoutes(parent: FastifyInstance, deps: FormationDeps): v
       ...gate.hooks,
       schema: {
         tags,
-        summary: "What the node is in its cluster",
+        summary: "Get the node's bootstrap and membership state",
         description:
-          "For other nodes: signed with the join token. Answered before the node has found its cluster, too.",
+          "Used between nodes, and signed with the join token. Available before the node has joined a cluster.",
         response: { 200: formationResponse, ...problemResponses(401, 409, 429) },
       },
     },
@@ -193,9 +193,9 @@ export function formationRoutes(parent: FastifyInstance, deps: FormationDeps): v
       ...gate.hooks,
       schema: {
         tags,
-        summary: "Let a node into the cluster",
+        summary: "Join a node to the cluster",
         description:
-          "For other nodes: signed with the join token. The node becomes a learner, and votes once it has caught up. Asked again before it has started, the answer is the same. A node that says that its data is lost takes the place of the member that it was: only the leader does that, while every other voter is healthy, and once in a minute at most.",
+          "Used between nodes, and signed with the join token. The node becomes a learner, and a voter once it has caught up. Idempotent until the node has started. A node that reports data loss replaces its previous member. Only the leader does this, only while all other voters are healthy, and at most once a minute.",
         body: joinRequest,
         response: { 200: joinResponse, ...problemResponses(400, 401, 403, 409, 429, 503) },
       },
@@ -209,7 +209,7 @@ export function formationRoutes(parent: FastifyInstance, deps: FormationDeps): v
         await assertKnownNode(request.body, deps.config(), port);
         const { added, ...response } = await joins.join(port, { nodeId, peerUrl, dataLost });
         const fields = { node: nodeId, peer_url: peerUrl, member_id: response.member_id };
-        if (added) request.log.info(fields, "a node joins as a learner");
+        if (added) request.log.info(fields, "a node is joining as a learner");
         return response;
       } catch (error) {
         throw gate.recordRejection(request, error);
@@ -220,30 +220,33 @@ export function formationRoutes(parent: FastifyInstance, deps: FormationDeps): v
 
 function assertSenderMatches({ node_id: nodeId }: JoinRequest, signedBy: string): void {
   if (nodeId === signedBy) return;
-  throw new ApiProblem("invalid-request", `body node_id: is ${nodeId}, and the request was signed by ${signedBy}`);
+  throw new ApiProblem("invalid-request", `body node_id: is ${nodeId}, but the request was signed by ${signedBy}`);
 }
 
 function assertCompatible(body: JoinRequest, { node, cluster, system }: NodeConfig): void {
   if (body.node_id === node.id) {
-    const detail = `body node_id: ${node.id} asks itself, or has the id of another node; correct cluster.join_address or node.id`;
+    const detail = `body node_id: ${node.id} is trying to join through itself, or two nodes have this ID; correct cluster.join_address or node.id`;
     throw new ApiProblem("invalid-request", detail);
   }
   if (body.protocol !== formationProtocol) {
-    const detail = `release ${body.version} of ${body.node_id} joins in another way than this one; run the same release`;
+    const detail = `${body.node_id} runs release ${body.version}, which uses a different join protocol; run the same release on all nodes`;
     throw new ApiProblem("conflict", detail);
   }
   const differences = [
-    ...(body.cluster === cluster.name ? [] : [`its cluster.name is ${body.cluster}, here it is ${cluster.name}`]),
-    ...(body.system === system ? [] : [`its system is ${body.system}, here it is ${system}`]),
+    ...(body.cluster === cluster.name ? [] : [`its cluster.name is ${body.cluster}, not ${cluster.name}`]),
+    ...(body.system === system ? [] : [`its system is ${body.system}, not ${system}`]),
   ];
   if (differences.length === 0) return;
-  const fix = "correct its config, or the address that it joins through";
-  throw new ApiProblem("foreign-data", `${body.node_id} belongs elsewhere: ${differences.join("; ")}; ${fix}`);
+  const fix = "correct its config or its join address";
+  throw new ApiProblem(
+    "foreign-data",
+    `${body.node_id} belongs to a different cluster: ${differences.join("; ")}; ${fix}`,
+  );
 }
 
 function requirePort(port: MembershipPort | undefined, { node }: NodeConfig): MembershipPort {
   if (port !== undefined) return port;
-  const detail = `${node.id} belongs to no running cluster yet; it can let nobody in`;
+  const detail = `${node.id} is not part of a running cluster yet, so it cannot add members`;
   throw new ApiProblem("not-ready", detail, { headers: { "retry-after": "1" } });
 }
 
@@ -257,13 +260,13 @@ async function assertKnownNode(
     if (await port.isAllowed(nodeId)) return;
     throw new ApiProblem(
       "unknown-node",
-      `${nodeId} is no member that ${nodeConfig.node.id} knows of; add it with POST add-node, or to cluster.peers of the members`,
+      `${nodeId} is not a member that ${nodeConfig.node.id} knows of; add it with POST add-node, or list it in the members' cluster.peers`,
     );
   }
   if (configured.peerUrl === peerUrl) return;
   throw new ApiProblem(
     "conflict",
-    `${nodeId} says that its etcd is at ${peerUrl}, and cluster.peers of ${nodeConfig.node.id} has it at ` +
-      `${configured.peerUrl}; make its node.address and consensus.peer_port agree with that`,
+    `${nodeId} reports the etcd peer URL ${peerUrl}, but cluster.peers of ${nodeConfig.node.id} lists it at ` +
+      `${configured.peerUrl}; set its node.address and consensus.peer_port to match`,
   );
 }

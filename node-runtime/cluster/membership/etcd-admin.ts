@@ -28,7 +28,7 @@ export type EtcdAdmin = Pick<
 export function toApiProblem(error: unknown, context: string): unknown {
   if (!(error instanceof GrpcError)) return error;
   const [code, fix] = classifyEtcdError(error);
-  return new ApiProblem(code, `${context}: ${error.details.replace(/^etcdserver: /, "etcd says: ")}${fix}`, {
+  return new ApiProblem(code, `${context}: ${error.details.replace(/^etcdserver: /, "etcd: ")}${fix}`, {
     cause: error,
     ...(code === "no-quorum" || code === "join-busy" ? { headers: { "retry-after": "1" } } : {}),
   });
@@ -46,23 +46,23 @@ export function isLearnerNotReadyError(error: unknown): boolean {
 
 function classifyEtcdError({ code, details }: GrpcError): [ProblemCode, string] {
   if (/no leader|request timed out/.test(details))
-    return ["no-quorum", "; nothing may have been changed, look at the members"];
+    return ["no-quorum", "; the change may or may not have been applied, so check the member list"];
   if (details.includes("too many learner"))
-    return ["join-busy", "; wait until the node that joins now is promoted, or remove it"];
+    return ["join-busy", "; wait until the joining node is promoted, or remove it"];
   if (details.includes("not enough started members")) {
     return ["quorum-would-be-lost", "; bring the other members back first"];
   }
   if (details.includes("unhealthy cluster")) {
     return [
       "peer-unreachable",
-      "; it takes such a change only while the members it needs have been connected for 5 s: bring them back, and try again",
+      "; etcd accepts this change only after the required members have been connected for 5 s: bring them back, then retry",
     ];
   }
   if (/member not found|removed/.test(details)) return ["not-a-member", ""];
-  if (details.includes("not leader")) return ["not-leader", "; leadership has just moved, try again"];
+  if (details.includes("not leader")) return ["not-leader", "; the leader has just changed, so retry"];
   if (/exist|bad leader transferee|in sync with leader/.test(details)) return ["conflict", ""];
   if (code === grpcStatus.UNAVAILABLE || code === grpcStatus.DEADLINE_EXCEEDED || code === grpcStatus.CANCELLED) {
-    return ["peer-unreachable", "; is the member up, and reachable at its client URL?"];
+    return ["peer-unreachable", "; check that the member is running and reachable at its client URL"];
   }
   return ["conflict", ""];
 }

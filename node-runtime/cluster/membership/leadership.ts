@@ -53,7 +53,7 @@ export class LeadershipTransferer {
     const { clients, rollCaller, monitor } = this.#options;
     const poll = await rollCaller.pollFresh();
     const previous = poll.reports.find(({ member }) => member.id === poll.leaderId)?.member;
-    if (previous === undefined) throw createNoLeaderError("the leadership can't be moved");
+    if (previous === undefined) throw createNoLeaderError("cannot transfer leadership");
     const target = to === undefined ? requireSuccessor(poll, previous) : requireTarget(poll, to);
     if (target.member.id === previous.id) return { moved: false, leader: previous, previous };
     await this.#recordIntent({ kind, term: poll.term });
@@ -62,7 +62,7 @@ export class LeadershipTransferer {
       await clients.use(previous, (client) => client.moveLeader(target.member.id));
     } catch (error) {
       await this.#clearIntent();
-      throw toApiProblem(error, `the leadership can't be moved to ${getMemberName(target.member)}`);
+      throw toApiProblem(error, `cannot transfer leadership to ${getMemberName(target.member)}`);
     }
     await monitor.poll();
     return { moved: true, leader: target.member, previous };
@@ -91,11 +91,14 @@ function requireTarget({ reports }: MemberStatusPoll, nodeId: string): MemberRep
     );
   }
   if (target.member.learner) {
-    throw new ApiProblem("conflict", `${nodeId} is a learner: it can lead when it has caught up and votes`);
+    throw new ApiProblem(
+      "conflict",
+      `${nodeId} is a learner: it cannot become the leader until it has caught up and is a voter`,
+    );
   }
   if (!target.healthy) {
-    const reason = target.error ?? (target.complaints.join(", ") || "it knows no leader");
-    throw new ApiProblem("conflict", `${nodeId} can't lead now: ${reason}`);
+    const reason = target.error ?? (target.complaints.join(", ") || "it has no leader");
+    throw new ApiProblem("conflict", `${nodeId} cannot become the leader now: ${reason}`);
   }
   return target;
 }
@@ -103,5 +106,8 @@ function requireTarget({ reports }: MemberStatusPoll, nodeId: string): MemberRep
 function requireSuccessor({ reports }: MemberStatusPoll, leader: Member): MemberReport {
   const successor = findBestSuccessor(reports, leader.id);
   if (successor !== undefined) return successor;
-  throw new ApiProblem("conflict", `no healthy voter but ${getMemberName(leader)} is there to lead`);
+  throw new ApiProblem(
+    "conflict",
+    `there is no healthy voter other than ${getMemberName(leader)} to transfer leadership to`,
+  );
 }

@@ -59,10 +59,10 @@ export class Admissions {
     if (succeeded) return record;
     const known = await this.find(nodeId);
     if (known?.address === address && known.role === role && known.replaces === replaces) return known;
-    const as = known === null ? "with other words" : `as ${known.role} at ${known.address}`;
+    const as = known === null ? "with different settings" : `as ${known.role} at ${known.address}`;
     throw new ApiProblem(
       "conflict",
-      `${nodeId} has been admitted ${as}; POST remove-node with its node_id takes that back`,
+      `${nodeId} has already been added ${as}; to undo that, POST remove-node with its node_id`,
     );
   }
 
@@ -92,7 +92,7 @@ export async function addLearner(
   directory: MemberDirectory,
   peerUrls: readonly string[],
 ): Promise<{ member: Member; members: MemberList }> {
-  const context = `no member can be added at ${peerUrls.join(", ")}`;
+  const context = `cannot add a member at ${peerUrls.join(", ")}`;
   const response = await unhealthyClusterRetry
     .execute(() => client.memberAdd(peerUrls, true))
     .catch((error: unknown) => {
@@ -100,7 +100,7 @@ export async function addLearner(
     });
   const members = directory.update(response);
   const member = members.members.find(({ id }) => id === response.member.ID);
-  if (member === undefined) throw new Error(`${context}: etcd's answer doesn't name it`);
+  if (member === undefined) throw new Error(`${context}: the new member is missing from etcd's response`);
   return { member, members };
 }
 
@@ -127,7 +127,7 @@ export class LearnerPromoter {
     this.#loop = new Loop({
       round: () => this.#round(),
       onError: (error, consecutiveFailures) => {
-        if (consecutiveFailures === 1) options.logger.warn({ err: error }, "learners can't be looked after now");
+        if (consecutiveFailures === 1) options.logger.warn({ err: error }, "cannot check the learners for promotion");
       },
     });
   }
@@ -168,7 +168,7 @@ export class LearnerPromoter {
       if (isLearnerNotReadyError(error)) return false;
       throw error;
     }
-    logger.info({ node: getMemberName(learner) }, "a learner has caught up and votes from now on");
+    logger.info({ node: getMemberName(learner) }, "a learner has caught up and was promoted to a voter");
     onChange();
     return true;
   }

@@ -51,7 +51,7 @@ export class LostMembers {
   /** @throws ApiProblem `not-leader`, `node-id-taken`, `quorum-would-be-lost`, `no-quorum`; nothing has then changed */
   async remove(nodeId: string, member: Member): Promise<MemberList> {
     const { isLeader, rollCaller, client, directory, logger, onChange } = this.#options;
-    if (!isLeader()) throw new ApiProblem("not-leader", "only the leader replaces a member that has lost its data");
+    if (!isLeader()) throw new ApiProblem("not-leader", "only the leader can replace a member that has lost its data");
     const poll = await rollCaller.pollFresh();
     this.#assertUnresponsive(nodeId, member, poll);
     assertOtherVotersHealthy(member, poll);
@@ -61,12 +61,12 @@ export class LostMembers {
       this.#unresponsivePeriods.delete(nodeId);
       logger.warn(
         { node: nodeId, member_id: formatEtcdId(member.id) },
-        "a node came back without its data: its old member was removed, and it joins anew",
+        "a node restarted without its data: its old member was removed, and it is rejoining",
       );
       return directory.update(response);
     } catch (error) {
       await undo();
-      throw toApiProblem(error, `the lost member of ${nodeId} can't be removed`);
+      throw toApiProblem(error, `cannot remove the old member of ${nodeId}`);
     } finally {
       onChange();
     }
@@ -77,18 +77,18 @@ export class LostMembers {
     const requestedAt = performance.now();
     if (reports.find((report) => report.member.id === member.id)?.reachable === true) {
       this.#unresponsivePeriods.delete(nodeId);
-      throw createNodeIsUpError(nodeId, "its etcd answers");
+      throw createNodeIsUpError(nodeId, "its etcd is responding");
     }
     const known = this.#unresponsivePeriods.get(nodeId);
     // After a long gap between requests, the member is not known to have been unresponsive in between.
     const since = known === undefined || requestedAt - known.asked > silenceMilliseconds ? requestedAt : known.since;
     this.#unresponsivePeriods.set(nodeId, { since, asked: requestedAt });
-    if (isPresent(nodeId)) throw createNodeIsUpError(nodeId, "it has said so in the last seconds");
+    if (isPresent(nodeId)) throw createNodeIsUpError(nodeId, "it sent a heartbeat in the last few seconds");
     if (requestedAt - since >= silenceMilliseconds) return;
     throw new ApiProblem(
       "node-id-taken",
-      `${nodeId} is a member, and has been silent for ${Math.floor((requestedAt - since) / 1000)} s: after ` +
-        `${silenceMilliseconds / 1000} s its data is taken for lost, and the node joins anew`,
+      `${nodeId} is a member and has been unresponsive for ${Math.floor((requestedAt - since) / 1000)} s: after ` +
+        `${silenceMilliseconds / 1000} s its data is considered lost, and the node rejoins`,
       { headers: { "retry-after": "1" } },
     );
   }
@@ -119,8 +119,8 @@ export class LostMembers {
       await clearCooldown();
       throw new ApiProblem(
         "node-id-taken",
-        `${nodeId} has come back without its data less than ${pauseMilliseconds / 1000} s ago: is its storage.data_dir ` +
-          "kept when it restarts, and is it the only node with that id? It is let in again after that time",
+        `${nodeId} already rejoined without its data less than ${pauseMilliseconds / 1000} s ago: check that its storage.data_dir ` +
+          "persists across restarts and that no other node has this ID. It can rejoin after that time",
         { headers: { "retry-after": "5" } },
       );
     }
@@ -128,19 +128,19 @@ export class LostMembers {
 }
 
 function createNodeIsUpError(nodeId: string, evidence: string): ApiProblem {
-  const detail = `${nodeId} is up: ${evidence}. Two nodes can't have one id; correct node.id of one`;
+  const detail = `${nodeId} is running: ${evidence}. Node IDs must be unique; change node.id on one of the two nodes`;
   return new ApiProblem("node-id-taken", detail);
 }
 
 /** No other voter may be down: with two replicas missing, the removed one could have held the last copy of a write. */
 function assertOtherVotersHealthy(member: Member, { reports }: MemberStatusPoll): void {
-  const context = `${getMemberName(member)} can't be replaced now`;
+  const context = `cannot replace ${getMemberName(member)} now`;
   const voters = reports.filter((report) => !report.member.learner);
   const missing = voters.filter((report) => report.member.id !== member.id && !report.healthy);
   if (missing.length > 0) {
     throw new ApiProblem(
       "quorum-would-be-lost",
-      `${context}: ${missing.map((report) => getMemberName(report.member)).join(", ")} can't be reached either; bring them back first`,
+      `${context}: other members are also unreachable (${missing.map((report) => getMemberName(report.member)).join(", ")}); bring them back first`,
     );
   }
   if (member.learner) return;

@@ -86,7 +86,7 @@ export function requireAllowed(verdict: QuorumVerdict, context: string): readonl
 
 /** @param known ids of the existing nodes */
 export function createNotAMemberError(nodeId: string, known: readonly string[]): ApiProblem {
-  return new ApiProblem("not-a-member", `${nodeId} is not a node of this cluster; there are ${known.join(", ")}`);
+  return new ApiProblem("not-a-member", `${nodeId} is not a node of this cluster; known nodes: ${known.join(", ")}`);
 }
 
 export function createNoLeaderError(context: string): ApiProblem {

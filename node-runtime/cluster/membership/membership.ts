@@ -59,7 +59,7 @@ export class MemberRemover {
   async remove(nodeId: string, force: boolean): Promise<RemovalResult> {
     const { client, directory, admissions } = this.#options;
     const list = await directory.read().catch((error: unknown) => {
-      throw toApiProblem(error, `${nodeId} can't be removed`);
+      throw toApiProblem(error, `cannot remove ${nodeId}`);
     });
     const member = findMemberByNodeId(list, nodeId);
     if (member === undefined) {
@@ -83,7 +83,7 @@ export class MemberRemover {
     if (member.nodeId === nodeId) {
       throw new ApiProblem(
         "conflict",
-        `${nodeId} can't leave by itself while its data differs: ask another node to remove it`,
+        `${nodeId} cannot remove itself while its data differs from the other members: send remove-node to another node`,
       );
     }
     const members = await this.#removeMember(member);
@@ -106,7 +106,7 @@ export class MemberRemover {
     const change = { kind: "remove", id: getMemberName(member) } as const;
     const warnings = requireAllowed(
       evaluateMembershipChange(voters, change, force),
-      `${getMemberName(member)} can't be removed`,
+      `cannot remove ${getMemberName(member)}`,
     );
     if (!force) await this.#options.drain?.(getMemberName(member));
     if (leaderId === member.id) await leadership.transfer({ kind: "transfer" });
@@ -127,7 +127,7 @@ export class MemberRemover {
       );
     } catch (error) {
       if (member.nodeId === nodeId) presence.start();
-      throw toApiProblem(error, `${getMemberName(member)} can't be removed`);
+      throw toApiProblem(error, `cannot remove ${getMemberName(member)}`);
     }
   }
 }
@@ -138,7 +138,7 @@ function requireOtherVoter(reports: readonly MemberReport[], member: Member): Me
   if (other !== undefined) return other.member;
   throw new ApiProblem(
     "quorum-would-be-lost",
-    `no healthy voter but ${getMemberName(member)} is there to decide its removal`,
+    `there is no healthy voter other than ${getMemberName(member)} to commit its removal`,
   );
 }
 
@@ -185,7 +185,7 @@ export class Membership implements MembershipChanges {
    */
   members(): Promise<MemberList> {
     return this.#options.directory.read().catch((error: unknown) => {
-      throw toApiProblem(error, "the members can't be read");
+      throw toApiProblem(error, "cannot read the member list");
     });
   }
 
@@ -199,7 +199,7 @@ export class Membership implements MembershipChanges {
   async addNode(node: NewNode): Promise<AdmissionResult> {
     const members = await this.members();
     if (findMemberByNodeId(members, node.nodeId) !== undefined) {
-      throw new ApiProblem("conflict", `${node.nodeId} is a member already; give the new node another id`);
+      throw new ApiProblem("conflict", `${node.nodeId} is already a member; give the new node a different ID`);
     }
     const warnings = await this.#getJoinWarnings(node);
     return { admission: await this.#options.admissions.admit(node), members, warnings };
@@ -220,13 +220,16 @@ export class Membership implements MembershipChanges {
     if (findMemberByNodeId(members, nodeId) === undefined)
       throw createNotAMemberError(nodeId, members.members.map(getMemberName));
     if (successor.role !== "member") {
-      throw new ApiProblem("invalid-request", "body role: must be member, since the successor of a member votes");
+      throw new ApiProblem(
+        "invalid-request",
+        "body role: must be member, because the replacement of a member must be a voter",
+      );
     }
     if (findMemberByNodeId(members, successor.nodeId) !== undefined) {
       const detail =
         successor.nodeId === nodeId
-          ? `a node can't replace itself under the same id: POST remove-node ${nodeId}, then add-node, then start it with an empty data directory`
-          : `${successor.nodeId} is a member already; give the new node another id`;
+          ? `a node cannot be replaced under the same ID: POST remove-node for ${nodeId}, then add-node, then start it with an empty data directory`
+          : `${successor.nodeId} is already a member; give the new node a different ID`;
       throw new ApiProblem("conflict", detail);
     }
     const { reports } = await this.#options.rollCaller.pollFresh();
@@ -252,16 +255,16 @@ export class Membership implements MembershipChanges {
     if (role === "gateway") return [];
     const { quorum, reports } = await this.#options.rollCaller.pollFresh();
     const warnings: string[] = [];
-    if (!quorum.ok) warnings.push("the members have no quorum now: the node joins when they have one");
+    if (!quorum.ok) warnings.push("the cluster has no quorum: the node will join when the quorum is restored");
     const learner = reports.find(({ member }) => member.learner);
     if (learner !== undefined) {
       warnings.push(
-        `${getMemberName(learner.member)} is still joining: one node joins at a time, this one waits its turn`,
+        `${getMemberName(learner.member)} is still joining: only one node can join at a time, so the new node will wait`,
       );
     }
     if (quorum.voters % 2 === 1) {
       warnings.push(
-        `${quorum.voters + 1} voters survive no more failures than ${quorum.voters} do: add two, or replace one`,
+        `${quorum.voters + 1} voters tolerate no more failures than ${quorum.voters}: add two members, or replace one`,
       );
     }
     return warnings;

@@ -84,23 +84,23 @@ export function evaluateMembershipChange(
   force = false,
 ): QuorumVerdict {
   if (change.kind === "remove" && !voters.some(({ id }) => id === change.id)) {
-    return { allowed: false, reason: "unknown-member", detail: `${change.id} is no voter of this cluster` };
+    return { allowed: false, reason: "unknown-member", detail: `${change.id} is not a voter of this cluster` };
   }
   const before = computeQuorum(voters);
   const after = computeQuorum(votersAfter(voters, change));
   if (after.voters === 0) {
-    const detail = `${change.id} is the last member: without it the state is gone. To end the cluster, stop the node`;
+    const detail = `${change.id} is the last member: removing it would lose all data. To shut down the cluster, stop the node`;
     return { allowed: false, reason: "last-member", detail };
   }
   if (force) return { allowed: true, warnings: getQuorumWarnings(after) };
   if (!before.ok) {
-    const detail = `${before.healthy} of ${before.voters} voters are healthy and ${before.needed} have to agree: no change can be decided. Bring members back first`;
+    const detail = `${before.healthy} of ${before.voters} voters are healthy, and a quorum needs ${before.needed}: no change can be committed. Bring members back first`;
     return { allowed: false, reason: "no-quorum", detail };
   }
   if (!after.ok) {
     const detail =
-      `of the ${after.voters} voters that it leaves ${after.healthy} would be healthy, and ${after.needed} have to agree. ` +
-      "Bring the unhealthy members back, or remove one of those first";
+      `${after.healthy} of the remaining ${after.voters} voters would be healthy, and a quorum needs ${after.needed}. ` +
+      "Bring the unhealthy members back, or remove one of them first";
     return { allowed: false, reason: "quorum-would-be-lost", detail };
   }
   return { allowed: true, warnings: getQuorumWarnings(after) };
@@ -110,16 +110,14 @@ function getQuorumWarnings({ voters, spare }: Quorum): string[] {
   const warnings: string[] = [];
   if (voters === 2) {
     warnings.push(
-      "2 voters can't lose any: if one fails, nothing is written until it is back. Add a third, or remove one more",
+      "2 voters tolerate no failure: if one fails, writes stop until it is back. Add a third member, or remove one more",
     );
   } else if (voters % 2 === 0) {
-    warnings.push(
-      `${voters} voters survive no more failures than ${voters - 1} do: finish the step by adding or removing one`,
-    );
+    warnings.push(`${voters} voters tolerate no more failures than ${voters - 1}: add or remove one more member`);
   }
   if (voters > 2 && spare === 0)
-    warnings.push("no further voter may fail now: the unhealthy ones have to come back first");
-  if (voters === 1) warnings.push("1 voter has no other copy of the state");
+    warnings.push("the cluster cannot tolerate another failure until the unhealthy voters are back");
+  if (voters === 1) warnings.push("with 1 voter, there is only one copy of the data");
   return warnings;
 }
 
@@ -141,13 +139,19 @@ export function quorumCheck(
   const base = { name: "quorum", details };
   if (raftStatus.leader === null) {
     const reason =
-      "this node knows of no leader: it can't reach a majority of the members, and serves stale reads only";
+      "this node knows of no leader: it cannot reach a majority of the members, and serves only stale reads";
     return { ...base, status: "unhealthy", reason };
   }
   const missing = (poll?.reports ?? []).filter(({ member, healthy }) => !member.learner && !healthy);
   if (missing.length === 0) return { ...base, status: "healthy" };
   const describeProblem = ({ complaints }: MemberReport): string =>
-    hasAlarm(complaints, "CORRUPT") ? "holds other data than the others" : "does not answer or knows no leader";
+    hasAlarm(complaints, "CORRUPT")
+      ? "has data that differs from the other members"
+      : "is unreachable or has no leader";
   const reasons = missing.map((report) => `${getMemberName(report.member)} ${describeProblem(report)}`);
-  return { ...base, status: "degraded", reason: [...reasons, `${poll?.quorum.spare ?? 0} more may fail`].join("; ") };
+  return {
+    ...base,
+    status: "degraded",
+    reason: [...reasons, `further failures tolerated: ${poll?.quorum.spare ?? 0}`].join("; "),
+  };
 }

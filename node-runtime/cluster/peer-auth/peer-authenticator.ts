@@ -58,7 +58,7 @@ export class PeerAuthenticator {
   /** Returns the sender of a request that passed the hooks. */
   getPeer(request: FastifyRequest): VerifiedPeer {
     const peer = this.#peers.get(request);
-    if (peer === undefined) throw new Error("the route is without the hooks of the peer gate");
+    if (peer === undefined) throw new Error("the route does not have the peer authentication hooks");
     return peer;
   }
 
@@ -71,12 +71,12 @@ export class PeerAuthenticator {
     const wait = this.#rejections.take(toRateLimitKey(request.ip), this.#now());
     if (wait > 0) {
       const headers = { "retry-after": String(Math.ceil(wait / 1000)) };
-      return new ApiProblem("too-many-requests", `too many refused requests came from ${request.ip}`, { headers });
+      return new ApiProblem("too-many-requests", `too many rejected requests from ${request.ip}`, { headers });
     }
     const path = request.url.split("?")[0];
     request.log.warn(
       { outcome: error.code, method: request.method, path, from: request.ip, detail: error.message },
-      "request of a node refused",
+      "peer request rejected",
     );
     return error;
   }
@@ -104,7 +104,7 @@ export class PeerAuthenticator {
       if (this.#signer === undefined) {
         throw new ApiProblem(
           "join-token-wrong",
-          "this node has no join token, so it can't trust another one; set cluster.join_token_file on both",
+          "this node has no join token, so it cannot authenticate other nodes; set cluster.join_token_file on both nodes",
         );
       }
       const signature = /^Bearer +(\S+) *$/i.exec(request.headers.authorization ?? "")?.[1];

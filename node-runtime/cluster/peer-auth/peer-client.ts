@@ -95,14 +95,18 @@ export class PeerClient {
     if (status < 200 || status >= 300) throw toResponseError(url, status, parsed);
     const signed = await this.#signer.verifyResponse(responseSignature, { requestId, status, body: text });
     if (signed === undefined) {
-      const detail = `what answers at ${url} did not sign its answer with the join token of this cluster`;
+      const detail = `the response from ${url} is not signed with this cluster's join token`;
       throw new PeerRefusedError("join-token-wrong", status, detail);
     }
     const { nodeId, time: peerTime } = signed;
     const validated = call.answer.safeParse(parsed);
     if (!validated.success) {
       const invalidPaths = validated.error.issues.map((issue) => issue.path.join(".")).join(", ");
-      throw new PeerRefusedError("conflict", status, `${nodeId} at ${url} answers in another form (${invalidPaths})`);
+      throw new PeerRefusedError(
+        "conflict",
+        status,
+        `${nodeId} at ${url} sent a response in an unexpected format (${invalidPaths})`,
+      );
     }
     return { answer: validated.data, nodeId, clock: computeClockReading({ sentAt, roundTripMilliseconds, peerTime }) };
   }
@@ -129,13 +133,13 @@ export class PeerClient {
         text: await readLimited(
           response as AsyncIterable<Buffer>,
           maxResponseBytes,
-          () => new Error("its answer is larger than any node's"),
+          () => new Error("the response is too large"),
         ),
         answerSignature: typeof responseSignature === "string" ? responseSignature : undefined,
       };
     } catch (error) {
       options.signal?.throwIfAborted();
-      const reason = timeout.aborted ? "it did not answer in time" : describeError(error);
+      const reason = timeout.aborted ? "request timed out" : describeError(error);
       throw new PeerUnreachableError(`${url}: ${reason}`, { cause: error });
     }
   }
@@ -156,7 +160,7 @@ export async function openPeerClient(
   for (const files of certificates.all) {
     files.onChange(() => {
       renew().catch((error: unknown) => {
-        log.error({ err: error }, "the certificates for calls of other nodes can't be read; the old ones stay");
+        log.error({ err: error }, "cannot read the certificates for peer requests; keeping the previous ones");
       });
     });
   }
@@ -167,7 +171,10 @@ export function createApiCircuitBreakers(live: LiveConfig): PeerCircuitBreakers 
   return new PeerCircuitBreakers({
     isFailure: (error) => error instanceof PeerUnreachableError,
     createOpenCircuitError: (nodeId, cause) =>
-      new PeerUnreachableError(`${nodeId} failed several times in a row; it is asked again in a while`, { cause }),
+      new PeerUnreachableError(
+        `requests to ${nodeId} failed several times in a row; the circuit breaker will retry later`,
+        { cause },
+      ),
     enabled: () => circuitBreakersEnabled(live.current),
   });
 }
@@ -188,12 +195,14 @@ function toResponseError(url: string, status: number, body: unknown): Error {
     return new PeerRefusedError(code, status, detail, typeof difference === "number" ? difference : undefined);
   }
   if (status === 301 || status === 308) {
-    return new PeerUnreachableError(`${url} sends on to HTTPS; give that port in cluster.peers and join_address`);
+    return new PeerUnreachableError(`${url} redirects to HTTPS; use the HTTPS port in cluster.peers and join_address`);
   }
-  return new PeerUnreachableError(`${url} answers ${status}, and not as a node does; is something else there?`);
+  return new PeerUnreachableError(
+    `${url} responded with status ${status}, but not like a quorumkit node; check whether another service uses this address`,
+  );
 }
 
 function describeError(error: unknown): string {
   const { code, message } = error as NodeJS.ErrnoException;
-  return describeConnectionError(error) ?? (message || (code ?? "it can't be reached"));
+  return describeConnectionError(error) ?? (message || (code ?? "connection failed"));
 }

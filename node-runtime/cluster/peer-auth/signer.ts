@@ -147,33 +147,38 @@ export class PeerSigner {
   /** @throws ApiProblem join-token-wrong, foreign-data, clock-skew, request-replayed */
   async verifyRequest(signature: string | undefined, parts: RequestParts): Promise<VerifiedPeer> {
     if (signature === undefined) {
-      throw createWrongTokenError("requests between nodes are signed with the join token; this one is not");
+      throw createWrongTokenError(
+        "requests between nodes must be signed with the join token, but this request is not signed",
+      );
     }
     const verified = await this.#verifyClaims(types.request, signature, requestClaims);
     if (verified === undefined) {
       throw createWrongTokenError(
-        "the request was signed with another join token; give every node of the cluster the same " +
-          "cluster.join_token or cluster.join_token_file, and reload or restart those where it changed",
+        "the request was signed with a different join token; give every node of the cluster the same " +
+          "cluster.join_token or cluster.join_token_file, then reload or restart the nodes that you changed",
       );
     }
     const { claims, key } = verified;
     if (claims.aud !== this.#cluster) {
       throw new ApiProblem(
         "foreign-data",
-        `${claims.iss} belongs to the cluster ${claims.aud}, ${this.#nodeId} to ${this.#cluster}; ` +
-          "correct cluster.name, or the address that it called",
+        `${claims.iss} belongs to cluster ${claims.aud}, but ${this.#nodeId} belongs to ${this.#cluster}; ` +
+          "correct cluster.name or the peer address",
       );
     }
     this.#assertClockInSync(claims);
     if (claims.method !== parts.method || claims.path !== parts.path || claims.body !== parts.bodyDigest) {
-      throw createWrongTokenError("the signature is for another request: something between the nodes changed this one");
+      throw createWrongTokenError("the signature does not match the request: it was modified in transit");
     }
     const use = this.#replayCache.use(claims.jti, claims.exp * 1000 + clockLeewayMilliseconds, this.#now());
     if (use === "used") {
-      throw new ApiProblem("request-replayed", "the signature has been used before; sign each request anew");
+      throw new ApiProblem(
+        "request-replayed",
+        "the signature has already been used; each request needs a new signature",
+      );
     }
     if (use === "full") {
-      throw new ApiProblem("too-many-requests", "other nodes send more requests than this one can tell from replays");
+      throw new ApiProblem("too-many-requests", "too many peer requests: the replay cache is full");
     }
     return { nodeId: claims.iss, requestId: claims.jti, key };
   }
@@ -197,7 +202,7 @@ export class PeerSigner {
   }
 
   async #sign(type: string, id: string, claims: Record<string, string | number>, key = this.#keys[0]): Promise<string> {
-    if (key === undefined) throw new Error("the node has no join token any more");
+    if (key === undefined) throw new Error("the node no longer has a join token");
     const { SignJWT } = await loadJose();
     const time = this.#now();
     return new SignJWT({ ...claims, time })
@@ -238,7 +243,7 @@ export class PeerSigner {
     throw new ApiProblem(
       "clock-skew",
       `the clock of ${iss} is ${formatApproximateDuration(Math.abs(ahead))} ${ahead > 0 ? "ahead of" : "behind"} that of ${this.#nodeId}; ` +
-        `nodes of a cluster may differ by ${clockLeewayMilliseconds / 1000} s: set both by NTP`,
+        `the maximum clock skew is ${clockLeewayMilliseconds / 1000} s: synchronize both clocks with NTP`,
       { members: { clock_difference_milliseconds: Math.round(ahead) } },
     );
   }

@@ -29,7 +29,7 @@ export class PresencePublisher {
     const { store, log } = options;
     const onLost = (): void => {
       this.#written = undefined;
-      log.warn("the presence lease had ended: the node was cut off or stuck for longer than it lasts");
+      log.warn("the presence lease expired: the node was partitioned or stalled for longer than the lease TTL");
     };
     this.#lease = new RenewableLease({ store, ttlMilliseconds: this.#ttl, onLost });
   }
@@ -40,7 +40,7 @@ export class PresencePublisher {
       round: () => this.#round(),
       onError: (error, consecutiveFailures) => {
         if (consecutiveFailures === 1)
-          log.warn({ err: error }, "the presence of this node can't be kept up; others will take it for gone");
+          log.warn({ err: error }, "cannot renew the presence lease; other nodes will consider this node down");
       },
     });
   }
@@ -62,7 +62,7 @@ export class PresencePublisher {
         await store.txn({ then: [{ operation: "put", key: nodesPrefix + nodeId, value, lease }] });
       });
     } catch (error) {
-      log.info({ err: error }, "the presence lease was left to end");
+      log.info({ err: error }, "cannot revoke the presence lease; it will expire");
     }
   }
 

@@ -101,7 +101,7 @@ async function checkFiles(directory: string, names: readonly string[]): Promise<
     const file = await LogFile.open(path);
     try {
       const { crc: end, problem } = await checkFile(file, crc, index === names.length - 1);
-      if (problem !== undefined) return `${path} is damaged at byte ${problem.at}: ${problem.what}`;
+      if (problem !== undefined) return `${path} is corrupted at byte ${problem.at}: ${problem.what}`;
       crc = end;
     } finally {
       await file.close();
@@ -124,23 +124,23 @@ async function checkFile(file: LogFile, before: number | undefined, last: boolea
     const framed = await file.readFrame(at);
     if (framed === undefined) {
       const lost = last && (await hasSyncedRecordsAfter(file, at, at));
-      return lost ? { crc, problem: { at, what: "a record is gone, and others follow" } } : { crc };
+      return lost ? { crc, problem: { at, what: "a record is missing, but later records exist" } } : { crc };
     }
     if ("beyond" in framed) {
       const torn = last && framed.beyond < maxRecordBytes && !(await hasSyncedRecordsAfter(file, at, file.size));
-      return torn ? { crc } : { crc, problem: { at, what: "a record ends beyond the file" } };
+      return torn ? { crc } : { crc, problem: { at, what: "a record extends past the end of the file" } };
     }
     const { record, bytes, end } = framed;
     const found = record === undefined || record.type === recordTypes.checksum ? undefined : crc32c(record.data, crc);
     if (record === undefined || (found !== undefined && found !== record.crc)) {
       const torn = last && hasEmptySector(bytes, at + frameBytes) && !(await hasSyncedRecordsAfter(file, at, end));
-      const what = record === undefined ? "a record that can't be read" : "a checksum is wrong";
+      const what = record === undefined ? "a record cannot be decoded" : "checksum mismatch";
       return torn ? { crc } : { crc, problem: { at, what } };
     }
     // No checksum covers the padding. Later records would be read misaligned and look like a torn write.
-    if (end % frameBytes !== 0) return { crc, problem: { at, what: "a record has a wrong padding" } };
+    if (end % frameBytes !== 0) return { crc, problem: { at, what: "a record has invalid padding" } };
     if (found === undefined && crc !== undefined && crc !== 0 && crc !== record.crc) {
-      return { crc, problem: { at, what: "it doesn't go on where the file before it ends" } };
+      return { crc, problem: { at, what: "the file does not continue where the previous file ends" } };
     }
     crc = found ?? record.crc;
     at = end;

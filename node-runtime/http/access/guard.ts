@@ -99,7 +99,7 @@ export class Guard {
     const { addresses } = this.#state;
     if (addresses === undefined) return;
     const wait = addresses.take(toRateLimitKey(request.ip), this.#now());
-    if (wait > 0) throw tooManyRequests(`the rate limit of the address ${request.ip} is used up`, wait);
+    if (wait > 0) throw tooManyRequests(`rate limit exceeded for address ${request.ip}`, wait);
   }
 
   /**
@@ -178,7 +178,7 @@ export class Guard {
     } catch (error) {
       throw tokenProblem(error);
     }
-    if (found === undefined) throw unauthorized("the credential is not known", true);
+    if (found === undefined) throw unauthorized("unknown credential", true);
     return found;
   }
 
@@ -190,26 +190,29 @@ export class Guard {
       throw unauthorized(`the API key ${principal.name} has expired`, true);
     }
     if (principal.allowedFrom !== undefined && !principal.allowedFrom(request.ip)) {
-      throw new ApiProblem("forbidden", `the API key ${principal.name} may not be used from ${request.ip}`);
+      throw new ApiProblem("forbidden", `the API key ${principal.name} is not allowed from ${request.ip}`);
     }
     const { rbac } = this.#state.settings.security;
     if (rbac.enabled && !grants(principal.permissions, rbac.roles, required)) {
-      throw new ApiProblem("forbidden", `this needs the permission ${required}, which ${principal.name} doesn't have`);
+      throw new ApiProblem(
+        "forbidden",
+        `this request requires the permission ${required}, which ${principal.name} does not have`,
+      );
     }
     return principal;
   }
 
   #applyRateLimit(principal: Principal): Principal {
     const wait = principal.bucket?.take(this.#now()) ?? 0;
-    if (wait > 0) throw tooManyRequests(`the rate limit of ${principal.name} is used up`, wait);
+    if (wait > 0) throw tooManyRequests(`rate limit exceeded for ${principal.name}`, wait);
     return principal;
   }
 
   /** Browsers send some mutating cross-origin requests and only hide the response from the page. */
   #requireAllowedOrigin(origin: string, method: string): void {
     if (method === "GET" || method === "HEAD" || this.#state.ownNames?.hasOrigin(origin) !== false) return;
-    const fix = "name its host in api.allowed_hosts if it is one of yours";
-    throw new ApiProblem("forbidden", `a page of ${origin.slice(0, 100)} may not change anything here; ${fix}`);
+    const fix = "if you trust this origin, add its host to api.allowed_hosts";
+    throw new ApiProblem("forbidden", `cross-origin writes from ${origin.slice(0, 100)} are not allowed; ${fix}`);
   }
 
   /**
@@ -235,7 +238,10 @@ export class Guard {
 function adminClosed(): ApiProblem {
   const fix =
     "set security.admin_token_file, security.admin_token or QUORUMKIT_ADMIN_TOKEN, and send it as a bearer token";
-  return new ApiProblem("admin-closed", `no admin credential is configured, so only this machine may do this; ${fix}`);
+  return new ApiProblem(
+    "admin-closed",
+    `no admin credential is configured, so admin requests are allowed only from localhost; ${fix}`,
+  );
 }
 
 function buildState(settings: GuardSettings, now: () => number): GuardState {
@@ -266,7 +272,7 @@ function tokenProblem(error: unknown): unknown {
   if (error instanceof TokenRefusedError) return unauthorized(error.message, true);
   if (!(error instanceof ProviderUnavailableError)) return error;
   const extras = { headers: { "retry-after": "5" }, cause: error };
-  return new ApiProblem("provider-unavailable", `the token can't be checked now: ${error.message}`, extras);
+  return new ApiProblem("provider-unavailable", `cannot verify the token: ${error.message}`, extras);
 }
 
 /**
@@ -297,8 +303,9 @@ export function createGuard(
   live.subscribe(update);
   const missing = "no admin credential is configured";
   if (guard.adminOpenOnLoopback) {
-    log.warn(`${missing}: the admin routes are open to everyone on this machine, and to no one else`);
+    log.warn(`${missing}: the admin routes are open to every user on this host, and closed to remote clients`);
   }
-  if (guard.adminClosed) log.warn(`${missing} and the API listens beyond this machine: the admin routes are closed`);
+  if (guard.adminClosed)
+    log.warn(`${missing} and the API is reachable from other hosts: the admin routes are disabled`);
   return guard;
 }

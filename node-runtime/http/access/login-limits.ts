@@ -96,5 +96,5 @@ export class LoginLimits {
 
 export function tooManyLogins(waitMilliseconds: number): ApiProblem {
   const headers = { "retry-after": String(Math.max(1, Math.ceil(waitMilliseconds / 1000))) };
-  return new ApiProblem("too-many-requests", "too many attempts to log in; wait and try again", { headers });
+  return new ApiProblem("too-many-requests", "too many login attempts; try again later", { headers });
 }

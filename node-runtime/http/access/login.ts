@@ -75,7 +75,8 @@ class PasswordThread {
     });
     worker.once("exit", () => {
       this.#worker = undefined;
-      for (const { reject } of this.#waiting.values()) reject(new Error("the password thread ended", { cause }));
+      for (const { reject } of this.#waiting.values())
+        reject(new Error("the password hashing thread exited", { cause }));
       this.#waiting.clear();
     });
     return worker;
@@ -133,7 +134,8 @@ export class Login {
     );
     const [first] = users;
     if (first === undefined || provider?.type !== "jwt") {
-      const detail = "nobody can log in here: that needs security.users and a jwt provider of HS256 with a secret";
+      const detail =
+        "password login is not configured: it requires security.users and an HS256 jwt provider with a secret";
       throw new ApiProblem("not-found", detail);
     }
     if (this.#thread.pending >= queueLimit) throw tooManyLogins(0);
@@ -154,8 +156,10 @@ export class Login {
     const matches = await this.#thread.check(password, checked.passwordHash);
     if (user === undefined || !matches) {
       const hint =
-        Buffer.byteLength(password) > 72 ? "; one of more than 72 bytes needs a scrypt hash, not bcrypt" : "";
-      throw new ApiProblem("login-refused", `there is no user with this name and password${hint}`);
+        Buffer.byteLength(password) > 72
+          ? "; passwords longer than 72 bytes require a scrypt hash instead of bcrypt"
+          : "";
+      throw new ApiProblem("login-refused", `incorrect user name or password${hint}`);
     }
     refund();
     // Not awaited: without a quorum it would be slow, and the user only needs the token.

@@ -16,7 +16,7 @@ const sweepIntervalMs = 1_000;
 const recheckIntervalMs = 10_000;
 
 /** Emitted on a response that must end. Its argument is the problem. */
-const terminateEvent = Symbol("shut out");
+const terminateEvent = Symbol("terminate");
 
 interface OpenRequest {
   readonly request: FastifyRequest;
@@ -86,7 +86,7 @@ export class OpenRequests {
       // The route checked the limits only when the request started.
       if (principal === undefined || isDeepStrictEqual(getPrincipalLimits(principal), open.request.holderLimits))
         return;
-      end(new ApiProblem("forbidden", `what ${principal.name} may ask for has changed; ask again`));
+      end(new ApiProblem("forbidden", `the access limits of ${principal.name} have changed; retry the request`));
     };
     const end = (error: unknown): void => {
       // An unavailable provider does not count as a denial.

@@ -37,5 +37,5 @@ export function requireKeyAccess(allowance: PrincipalLimits | null, start: strin
   if (allowance === null || allowance.keyValuePrefixes.length === 0) return;
   if (allowance.keyValuePrefixes.some((prefix) => start.startsWith(prefix))) return;
   const allowed = allowance.keyValuePrefixes.map((prefix) => JSON.stringify(prefix)).join(" or ");
-  throw new ApiProblem("forbidden", `this credential is only for keys that start with ${allowed}`);
+  throw new ApiProblem("forbidden", `this credential is restricted to keys that start with ${allowed}`);
 }

@@ -201,7 +201,7 @@ export function quotaExceeded({ key, kind, limit }: Quota, resetsAt: Date, now: 
   const seconds = Math.ceil((resetsAt.getTime() - now) / 1000);
   return new ApiProblem(
     "quota-exceeded",
-    `the API key ${key} may use ${limit} ${kind} in a day (UTC), and they are used up`,
+    `the API key ${key} has used up its quota of ${limit} ${kind} per day (UTC)`,
     {
       headers: { "retry-after": String(seconds) },
       members: { quota: kind, limit, resets_at: resetsAt.toISOString() },

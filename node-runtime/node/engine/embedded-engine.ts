@@ -40,13 +40,13 @@ export async function openEmbeddedEngine({
       values: [keyspacePrefix],
     },
     onHealthChange: (healthy, error) => {
-      if (healthy) log.info("the store takes writes again");
-      else log.error({ reason: error?.message }, "the store takes no writes");
+      if (healthy) log.info("the store is accepting writes again");
+      else log.error({ reason: error?.message }, "the store is not accepting writes");
     },
   });
   if (!store.canShrink) {
     log.warn(
-      "the store's file can't shrink yet: that needs a start with at most 1 GiB of data, and three times that free",
+      "the database file cannot shrink yet: this requires a restart with at most 1 GiB of data and three times that much free disk space",
     );
   }
   try {

@@ -74,8 +74,8 @@ async function open(node: NodeComponents, cleanup: CleanupStack): Promise<Engine
       maximumBatch: config.consensus.maxBatchSize,
       requestTimeoutMilliseconds: parseDuration(config.consensus.requestTimeout),
       onHealthChange: (healthy, error) => {
-        if (healthy) log.info("the store takes writes again");
-        else log.error({ reason: error?.message }, "the store takes no writes");
+        if (healthy) log.info("the store is accepting writes again");
+        else log.error({ reason: error?.message }, "the store is not accepting writes");
       },
     }),
   );
@@ -204,7 +204,7 @@ async function updatePeerUrl(
   const own = members.find(({ ID }) => ID === monitor.current?.memberId);
   if (own === undefined || own.peerURLs.includes(peerUrl)) return;
   await client.memberUpdate(own.ID, [peerUrl]);
-  log.info({ before: own.peerURLs, now: peerUrl }, "the other members know the new address of this one");
+  log.info({ before: own.peerURLs, now: peerUrl }, "updated this member's peer URL");
 }
 
 async function openConnection(

@@ -38,7 +38,7 @@ export async function migrateStore(
   const work = createWorkPaths(paths, "etcd");
   await mkdir(work.directory, { mode: 0o700 });
   const onKeys = (keys: number): void => {
-    state.starting(`moving the data from SQLite to the cluster: ${keys} keys so far`);
+    state.starting(`migrating the data from SQLite to the cluster: ${keys} keys so far`);
   };
   const keys = await copyState(config, work, onKeys, node.stop).catch(async (error: unknown) => {
     await discardWork(work);
@@ -47,7 +47,7 @@ export async function migrateStore(
   });
   const { note, replaced } = await planSwitch(paths, work, now());
   await switchData(paths.dataDirectory, note);
-  log.info({ keys, old_data: replaced }, "moved the data from SQLite to the cluster, and verified it");
+  log.info({ keys, old_data: replaced }, "migrated the data from SQLite to the cluster and verified it");
 }
 
 /**
@@ -98,7 +98,7 @@ async function copyState(
         const expected = source.finish();
         const found = await summarizeState(allEntries(store, expected.cuts));
         if (found.digest !== expected.digest)
-          throw new Error(`the copy has ${found.keys} of ${expected.keys} keys, or other values`);
+          throw new Error(`the copy does not match the original (it has ${found.keys} of ${expected.keys} keys)`);
         await branchTimeline(store, origin);
       },
     }).finally(() => image.close());

@@ -37,7 +37,7 @@ export async function startMember(
     const until = await getLastMembershipTime(storage);
     const etcd = await startOnce(node, peers, onWaiting);
     try {
-      if (!etcd.state.serving) onWaiting(["etcd waits for a majority of the members"]);
+      if (!etcd.state.serving) onWaiting(["etcd is waiting for a majority of the members"]);
       await etcd.whenServing(stop);
     } catch (error) {
       await etcd.stop();
@@ -78,7 +78,7 @@ async function startOnce(
     if (phase === "starting") healing.recordStart();
     if (serving) healing.recordServing();
     if (phase !== "backing-off") return;
-    if (!routine) log.error({ code: reason?.code, reason: reason?.message, restarts: etcd.restarts }, "etcd ended");
+    if (!routine) log.error({ code: reason?.code, reason: reason?.message, restarts: etcd.restarts }, "etcd exited");
     if (reason !== undefined) deps.state.engineFailed(`${reason.code}: ${reason.message}`);
   });
   return etcd;
@@ -95,10 +95,10 @@ function watchRemoval({ deps: { log, config, now, state }, formation }: NodeComp
   const check = (): void => {
     const { phase, reason } = etcd.state;
     if (phase !== "removed") return;
-    log.error({ reason: reason?.message }, "the node is no member of the cluster any more");
+    log.error({ reason: reason?.message }, "the node is no longer a member of the cluster");
     state.leave(reason?.message ?? "the node was removed from its cluster");
     markRemoved(config.current.storage.dataDir, formation, now()).catch((error: unknown) => {
-      log.error({ err: error }, "that the node was removed could not be written down");
+      log.error({ err: error }, "cannot record that the node was removed");
     });
   };
   check();
@@ -135,8 +135,8 @@ export function waitUntilVoting(
 }
 
 function getWaitReason(view: MemberView | undefined): string | undefined {
-  if (view === undefined) return "etcd does not answer yet";
-  if (view.leaderId === null) return "etcd knows of no leader: a majority of the members is not there yet";
-  if (view.learner) return "the node follows the log and is promoted to a voter when it has caught up";
+  if (view === undefined) return "etcd is not responding yet";
+  if (view.leaderId === null) return "etcd knows of no leader: a majority of the members is not available yet";
+  if (view.learner) return "the node is a learner and will be promoted to a voter when it has caught up";
   return undefined;
 }

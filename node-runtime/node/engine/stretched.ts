@@ -39,7 +39,7 @@ export function startStretched(node: NodeComponents, parts: StretchedDeps, clean
     store: parts.store,
     term: () => parts.stores.monitor.current?.term,
     onError: (error) => {
-      log.debug({ err: error }, "moves of the leadership can't be watched now");
+      log.debug({ err: error }, "cannot watch for leadership transfers");
     },
   });
   cleanup.add(() => quiescer.close());
@@ -53,8 +53,8 @@ export function startStretched(node: NodeComponents, parts: StretchedDeps, clean
     });
     cleanup.add(() => loop.close());
   };
-  repeat(createRerouteCheck(node, parts), "no way to the leader can be looked for now");
-  repeat(createAffinityCheck(node, parts), "the leadership can't be handed to its region now");
+  repeat(createRerouteCheck(node, parts), "cannot check for a route to the leader");
+  repeat(createAffinityCheck(node, parts), "cannot transfer leadership to the primary region");
 }
 
 function createRerouteCheck(
@@ -66,11 +66,11 @@ function createRerouteCheck(
     pollMembers: () => cluster.pollMembers(),
     routeTo: (member) => {
       stores.client.redirect(member?.clientUrls ?? [own.client.endpoint]);
-      if (member === undefined) log.info("requests go to this node's own member again");
+      if (member === undefined) log.info("routing requests to the local member again");
       else
         log.warn(
           { through: getMemberName(member) },
-          "this node's member has no leader: requests go through one that has",
+          "the local member has no leader: routing requests through a member that has one",
         );
     },
     elapsed,
@@ -95,6 +95,6 @@ function createAffinityCheck({ deps }: NodeComponents, { cluster, store }: Stret
   });
   return async () => {
     const leader = await affinity.reconcile();
-    if (leader !== undefined) log.info({ leader }, "the leadership is back in the region of multi_region.primary");
+    if (leader !== undefined) log.info({ leader }, "leadership is back in the region of multi_region.primary");
   };
 }

@@ -45,7 +45,7 @@ export async function verifyJwt(token: string, rules: JwtRules): Promise<Expirin
     const { payload } = await (typeof key === "function"
       ? jwtVerify(token, key, options)
       : jwtVerify(token, key, options));
-    if (payload.exp === undefined) throw new TokenRefusedError("the token has no exp");
+    if (payload.exp === undefined) throw new TokenRefusedError("the token has no exp claim");
     return { ...payload, exp: payload.exp };
   } catch (error) {
     if (error instanceof TokenRefusedError || error instanceof ProviderUnavailableError) throw error;
@@ -57,14 +57,15 @@ function describeJwtError(error: unknown, errors: typeof JoseErrors): string {
   if (error instanceof errors.JWTExpired) return "the token has expired";
   if (error instanceof errors.JWTClaimValidationFailed) {
     return error.reason === "missing"
-      ? `the token has no ${error.claim}`
-      : `the ${error.claim} of the token is not the one that is wanted`;
+      ? `the token has no ${error.claim} claim`
+      : `the token has an invalid ${error.claim} claim`;
   }
-  if (error instanceof errors.JOSEAlgNotAllowed) return "the token is signed with another algorithm";
-  if (error instanceof errors.JWKSNoMatchingKey) return "the token is signed with a key that is not published";
-  if (error instanceof errors.JWKSMultipleMatchingKeys) return "the token does not name the key it is signed with";
-  if (error instanceof errors.JWSSignatureVerificationFailed) return "the signature of the token does not match";
-  return "the token is not a JWT that can be checked";
+  if (error instanceof errors.JOSEAlgNotAllowed) return "the token's signature algorithm is not allowed";
+  if (error instanceof errors.JWKSNoMatchingKey)
+    return "the token is signed with a key that is not in the provider's JWKS";
+  if (error instanceof errors.JWKSMultipleMatchingKeys) return "the token does not identify its signing key";
+  if (error instanceof errors.JWSSignatureVerificationFailed) return "the token's signature is invalid";
+  return "the token is not a valid JWT";
 }
 
 /** Resolves keys from a JWKS URL. A failed fetch is a provider outage, not an invalid token. */
@@ -82,7 +83,7 @@ export function remoteJwks(url: string): JWTVerifyGetKey {
         error instanceof errors.JOSENotSupported;
       if (isTokenError) throw error;
       const { origin } = new URL(url);
-      throw new ProviderUnavailableError(`the keys at ${origin} can't be fetched`, { cause: error });
+      throw new ProviderUnavailableError(`cannot fetch the JWKS from ${origin}`, { cause: error });
     }
   };
 }
@@ -129,7 +130,7 @@ function getVerificationKey(
   const key = publicKeyFile === undefined ? undefined : publicKeys.get(publicKeyFile);
   if (key !== undefined) return key;
   if (jwksUrl !== undefined) return remoteJwks(jwksUrl);
-  throw new Error("a jwt provider has no key; the rules of the schema keep such a config out");
+  throw new Error("a jwt provider has no key; config validation should have rejected this");
 }
 
 function hmacKey(secret: string): KeyObject {

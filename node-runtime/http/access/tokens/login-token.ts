@@ -53,5 +53,5 @@ export function getCurrentRoles(
   if (fingerprint === undefined) return undefined;
   const user = users.find(({ username }) => username === payload.sub);
   if (user !== undefined && computeLoginFingerprint(user, secret) === fingerprint) return user.roles;
-  throw new TokenRefusedError("the user of the token is gone or has another password; log in again");
+  throw new TokenRefusedError("the token's user was removed or has a new password; log in again");
 }

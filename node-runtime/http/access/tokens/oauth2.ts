@@ -28,18 +28,18 @@ async function fetchJson(url: string, init: RequestInit = {}): Promise<Record<st
     const response = await fetch(url, { ...init, redirect: "error", signal: AbortSignal.timeout(fetchTimeoutMs) });
     if (response.status !== 200) {
       await response.body?.cancel();
-      throw unavailable(`answered with status ${response.status}`);
+      throw unavailable(`responded with status ${response.status}`);
     }
     text = await readLimitedText(response);
   } catch (error) {
     if (error instanceof ProviderUnavailableError) throw error;
-    throw unavailable("does not answer", error);
+    throw unavailable("did not respond", error);
   }
   const value = parseJson(text);
   // The text may contain token claims, so it is not reported.
-  if (value === undefined) throw unavailable("answered with something that is not JSON");
+  if (value === undefined) throw unavailable("sent a response that is not JSON");
   if (typeof value !== "object" || value === null || Array.isArray(value)) {
-    throw unavailable("answered with something that is not a JSON object");
+    throw unavailable("sent a response that is not a JSON object");
   }
   return value as Record<string, unknown>;
 }
@@ -51,7 +51,7 @@ async function readLimitedText({ body }: Response): Promise<string> {
   for await (const chunk of body as AsyncIterable<Uint8Array>) {
     bytes += chunk.byteLength;
     if (bytes > maxResponseBytes)
-      throw new ProviderUnavailableError(`an answer is larger than ${maxResponseBytes} bytes`);
+      throw new ProviderUnavailableError(`the provider's response is larger than ${maxResponseBytes} bytes`);
     chunks.push(chunk);
   }
   return Buffer.concat(chunks).toString("utf8");
@@ -126,7 +126,7 @@ function readMetadata(document: Readonly<Record<string, unknown>>, providerUrl: 
   const { issuer, jwks_uri: jwksUri } = document;
   const normalize = (url: string) => url.replace(/\/+$/, "");
   if (typeof issuer !== "string" || normalize(issuer) !== normalize(providerUrl)) {
-    throw new ProviderUnavailableError(`${providerUrl} says that it is another issuer`);
+    throw new ProviderUnavailableError(`${providerUrl} reports a different issuer`);
   }
   const endpoint = document["introspection_endpoint"];
   const offered = document["id_token_signing_alg_values_supported"];
@@ -145,7 +145,7 @@ function parseEndpoint(name: string, value: unknown, providerUrl: string): strin
   const url = typeof value === "string" && URL.canParse(value) ? new URL(value) : undefined;
   const allowed = providerUrl.startsWith("https:") ? ["https:"] : ["https:", "http:"];
   if (url === undefined || !allowed.includes(url.protocol)) {
-    throw new ProviderUnavailableError(`${providerUrl} gives no ${name} that can be used`);
+    throw new ProviderUnavailableError(`${providerUrl} does not publish a usable ${name}`);
   }
   return url.href;
 }
@@ -172,7 +172,8 @@ async function introspect(
   { endpoint, issuer, clientId, clientSecret }: IntrospectionClient,
   now: number,
 ): Promise<Record<string, unknown>> {
-  if (running >= maxIntrospections) throw new ProviderUnavailableError("too many tokens are being looked up at once");
+  if (running >= maxIntrospections)
+    throw new ProviderUnavailableError("too many concurrent token introspection requests");
   running += 1;
   try {
     const basic = Buffer.from(`${encodeURIComponent(clientId)}:${encodeURIComponent(clientSecret)}`).toString("base64");
@@ -198,11 +199,11 @@ function validateClaims(
   if (active !== true) return "the token is not active";
   const seconds = now / 1000;
   if (typeof exp === "number" && exp <= seconds - clockToleranceSeconds) return "the token has expired";
-  if (typeof nbf === "number" && nbf > seconds + clockToleranceSeconds) return "the token is not good yet";
-  if (iss !== undefined && iss !== issuer) return "the iss of the token is not the one that is wanted";
+  if (typeof nbf === "number" && nbf > seconds + clockToleranceSeconds) return "the token is not valid yet";
+  if (iss !== undefined && iss !== issuer) return "the token has an invalid iss claim";
   // A token that was issued for another service must not be accepted here.
   const audiences: unknown[] = aud === undefined ? [client] : [aud].flat();
-  return audiences.includes(clientId) ? undefined : "the aud of the token is not the one that is wanted";
+  return audiences.includes(clientId) ? undefined : "the token has an invalid aud claim";
 }
 
 type OAuth2Config = Extract<NodeConfig["security"]["auth"]["providers"][number], { type: "oauth2" }>;
@@ -229,7 +230,8 @@ export function createOAuth2Provider(config: OAuth2Config, now: () => number): T
 
   const verifyOpaque = async (token: string, secret: string): Promise<VerifiedToken> => {
     const { issuer, introspectionEndpoint: endpoint } = await discovery.metadata();
-    if (endpoint === undefined) throw new TokenRefusedError("the provider does not look up opaque tokens");
+    if (endpoint === undefined)
+      throw new TokenRefusedError("the provider does not support introspection of opaque tokens");
     const claims = await introspect(token, { endpoint, issuer, clientId, clientSecret: secret }, now());
     const { sub, username, client_id: client, exp, jti } = claims;
     return {

@@ -61,7 +61,7 @@ function showStats(stats) {
     ["Overhead p50", formatLatency(overhead.p50)],
     ["Overhead p99", formatLatency(overhead.p99)],
     ["Retries", formatNumber(stats.retries)],
-    ["Answers cut", formatNumber(stats.cut_streams)],
+    ["Aborted streams", formatNumber(stats.cut_streams)],
   ];
   const container = byId("inference-stats");
   render(container, entries.length, () =>
@@ -82,11 +82,9 @@ function showBackends(backends) {
   setText(byId("backend-count"), backends.length === 0 ? "" : `${healthy} of ${backends.length} healthy`);
   render(byId("backend-list"), backends, () => {
     if (backends.length === 0) {
-      return [
-        element("p", { class: "hint" }, "No model server is known. inference.backends of the config names them."),
-      ];
+      return [element("p", { class: "hint" }, "No model servers. Configure them in inference.backends.")];
     }
-    const headings = ["Model server", "State", "Breaker", "Load", "First token", "Models", "Reached"];
+    const headings = ["Model server", "State", "Breaker", "Load", "First token", "Models", "Route"];
     return [table(headings, backends.map(backendCells), "Model servers")];
   });
 }
@@ -114,7 +112,7 @@ function renderState({ healthy, draining, reason, warmth }) {
   const remarks = [
     ...(reason === null ? [] : [reason]),
     ...(!healthy && draining ? ["drained"] : []),
-    ...(healthy && warmth < 1 ? [`came back, gets ${formatNumber(warmth * 100)} % of its share`] : []),
+    ...(healthy && warmth < 1 ? [`warming up, at ${formatNumber(warmth * 100)} % of its traffic share`] : []),
   ];
   return element(
     "span",
@@ -145,8 +143,8 @@ function showModels({ nodes, rows }) {
   const { prefix } = getHeadings(nodes);
   const parts = [
     String(rows.length),
-    ...(lacking === 0 ? [] : [`${lacking} with fewer copies than wanted`]),
-    ...(prefix === "" ? [] : [`names of nodes without ${prefix}`]),
+    ...(lacking === 0 ? [] : [`${lacking} under-replicated`]),
+    ...(prefix === "" ? [] : [`node names omit the prefix ${prefix}`]),
   ];
   setText(byId("model-count"), rows.length === 0 ? "" : parts.join(", "));
   byId("model-key").hidden = rows.length === 0;
@@ -171,7 +169,14 @@ function gridTable(nodes, rows) {
     const shown = element("abbr", { title: node, "aria-label": node }, names[index] ?? node);
     return element("th", { scope: "col", class: "node" }, narrow ? shown : node);
   });
-  const head = element("tr", {}, heading("Model"), heading("Size", "figure"), heading("Copies", "figure"), ...columns);
+  const head = element(
+    "tr",
+    {},
+    heading("Model"),
+    heading("Size", "figure"),
+    heading("Replicas", "figure"),
+    ...columns,
+  );
   const body = rows.map(({ name, size, copies, wanted, cells }) =>
     element(
       "tr",
@@ -193,11 +198,11 @@ function gridTable(nodes, rows) {
 
 /** @param {Cell} cell @param {boolean} narrow @returns {Child[]} */
 function cellContent({ state, usable, current, memory, backends }, narrow) {
-  if (state === "none") return [element("span", { class: "unseen" }, "no copy")];
+  if (state === "none") return [element("span", { class: "unseen" }, "not present")];
   const description = [
-    state === "loaded" ? `loaded${memory > 0 ? `, ${formatBytes(memory)} in memory` : ""}` : "copy",
-    ...(current ? [] : ["another version"]),
-    ...(usable ? [] : ["out of the rotation"]),
+    state === "loaded" ? `loaded${memory > 0 ? `, ${formatBytes(memory)} in memory` : ""}` : "on disk",
+    ...(current ? [] : ["different version"]),
+    ...(usable ? [] : ["out of rotation"]),
   ].join(", ");
   const classes = ["dot", state, ...(current ? [] : ["older"]), ...(usable ? [] : ["out"])].join(" ");
   const dot = element("span", { class: classes, "aria-hidden": "true" });

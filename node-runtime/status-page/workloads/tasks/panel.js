@@ -55,8 +55,8 @@ function showCounts(activity, onSelect) {
   showMaintenance(activity);
   if (activity === undefined) return;
   const { depth, limit, oldest_pending_seconds: oldest } = activity.queue;
-  const waits = oldest === null ? "nothing pending" : `the oldest pending one has waited ${formatDuration(oldest)}`;
-  setText(byId("queue"), `${formatNumber(depth)} of at most ${formatNumber(limit)} wait, ${waits}`);
+  const waits = oldest === null ? "nothing pending" : `oldest pending for ${formatDuration(oldest)}`;
+  setText(byId("queue"), `${formatNumber(depth)} queued (limit ${formatNumber(limit)}), ${waits}`);
   const container = byId("counts");
   render(container, Object.keys(activity.counts), () =>
     Object.keys(activity.counts).map((state) => tile(state, onSelect)),
@@ -86,10 +86,10 @@ function showMaintenance(activity) {
   banner.hidden = !enabled;
   if (!enabled || since === null) return;
   const running = activity?.counts["running"] ?? 0;
-  const remaining = running === 0 ? "none runs any more" : `${formatNumber(running)} still run`;
+  const remaining = running === 0 ? "no tasks are running" : `${formatNumber(running)} still running`;
   render(banner, [since, reason, remaining], () => [
     element("strong", {}, "Maintenance"),
-    ` since ${formatClock(new Date(since))}${reason === null ? "" : `: ${reason}`}. No tasks are taken or given out; ${remaining}.`,
+    ` since ${formatClock(new Date(since))}${reason === null ? "" : `: ${reason}`}. New tasks and claims are rejected; ${remaining}.`,
   ]);
 }
 
@@ -98,7 +98,7 @@ function showTasks(tasks) {
   render(byId("task-list"), [selectedState, tasks], () => {
     if (tasks.length === 0)
       return [
-        element("p", { class: "hint" }, selectedState === undefined ? "No tasks yet." : `No task is ${selectedState}.`),
+        element("p", { class: "hint" }, selectedState === undefined ? "No tasks yet." : `No ${selectedState} tasks.`),
       ];
     const caption = selectedState === undefined ? "Latest tasks" : `Tasks that are ${selectedState}`;
     return [table(["Task", "State", "Priority", "Attempts", "Worker", "Submitted"], tasks.map(taskCells), caption)];
@@ -120,7 +120,7 @@ function taskCells(task) {
 /** @param {Operations["operations"]} operations */
 function showOperations(operations) {
   render(byId("operation-list"), operations, () => {
-    if (operations.length === 0) return [element("p", { class: "hint" }, "Nothing has been done yet.")];
+    if (operations.length === 0) return [element("p", { class: "hint" }, "No operations yet.")];
     const cells = operations.map((operation) => [
       age(operation.at),
       formatName(operation.action),
@@ -130,7 +130,7 @@ function showOperations(operations) {
       operation.from === null && operation.to === null ? "–" : `${operation.from ?? "new"} → ${operation.to ?? "gone"}`,
       operation.actor,
     ]);
-    return [table(["When", "What", "Task", "State", "By"], cells, "Latest operations")];
+    return [table(["Time", "Operation", "Task", "State", "By"], cells, "Latest operations")];
   });
 }
 
