@@ -24,38 +24,39 @@ import { workloads } from "./workloads/index.ts";
 
 /** The zod schema of a cluster spec. */
 export const clusterSpecSchema = section(
-  { title: "Cluster", description: "One quorum cluster and everything around it." },
+  { title: "Cluster", description: "A cluster and its supporting services." },
   {
     name: option(dnsLabel(), {
-      description: "Name of the cluster; names of nodes and resources start with it.",
+      description: "Name of the cluster. It is the prefix of node and resource names.",
       apply: "migrate",
       decides: [...targetKinds, "global"],
       example: "orders",
     }),
     system: option(z.enum(systemNames), {
-      description: "Which of the four systems runs on it: its workload, ports, API paths, metric prefix and defaults.",
+      description:
+        "System that the cluster runs. It determines the workload, ports, API paths, metric prefix and defaults.",
       apply: "migrate",
       decides: targetKinds,
       example: "coordinator",
     }),
     preset: option(z.enum(environmentNames).optional(), {
-      description: "Defaults for an environment, laid over those of the system.",
+      description: "Environment preset. Its values override the system's defaults.",
       apply: "hot",
       decides: targetKinds,
     }),
     size: option(z.enum(sizeNames).optional(), {
-      description: "Defaults for a cluster size, laid over those of the preset.",
+      description: "Cluster size preset. Its values override those of the environment preset.",
       apply: "hot",
       decides: targetKinds,
     }),
     members: option(z.int().min(1).max(7).default(1), {
-      description: "Nodes that vote and hold state: 1, 3, 5 or 7.",
+      description: "Number of members, the nodes that vote and store data: 1, 3, 5 or 7.",
       unit: "nodes",
       apply: "rolling",
       decides: targetKinds,
     }),
     gateways: option(z.int().min(0).max(100).default(0), {
-      description: "Stateless nodes that serve the API and use the members' store.",
+      description: "Number of gateways, the stateless nodes that serve the API from the members' store.",
       unit: "nodes",
       apply: "hot",
       decides: targetKinds,

@@ -19,10 +19,10 @@ import { sharedSections } from "./sections.ts";
 
 /** The zod schema of a node config. */
 export const nodeConfigSchema = section(
-  { title: "Node config", description: "What one node needs to know." },
+  { title: "Node config", description: "The configuration of one node." },
   {
     system: option(z.enum(systemNames), {
-      description: "Which of the four systems the node runs.",
+      description: "System that the node runs.",
       apply: "migrate",
       example: "coordinator",
     }),

@@ -13,11 +13,11 @@ export const defaultTlsPort = 8443;
 const proxy = "a network, an IP address or a host name";
 
 export const api = section(
-  { title: "API", description: "Where the node's HTTP API listens, and its limits." },
+  { title: "API", description: "The listeners and request limits of the node's HTTP API." },
   {
     // Defaulting to 0.0.0.0 would expose an unauthenticated node to the network, so a spec must opt in.
     host: option(host().default("127.0.0.1"), {
-      description: "Address or name that the API binds to; 0.0.0.0 for every interface.",
+      description: "IP address or host name that the API binds to. Use 0.0.0.0 for all interfaces.",
       apply: "rolling",
       env: ["HOST"],
     }),
@@ -29,45 +29,48 @@ export const api = section(
     tls: tls({
       title: "API TLS",
       description:
-        "HTTPS on tls_port. For a cluster without a load balancer it is on by default where others than this machine reach the API, and the kit issues the certificate where none is given.",
+        "HTTPS on api.tls_port. It is enabled by default if other hosts can reach the API of a cluster that has no load balancer. If no certificate is set, quorumkit issues one.",
       // Public APIs rarely require client certificates. Together with a ca_file, this option requires them.
       verifyPeer: false,
     }).prefault({}),
     tlsPort: option(port().optional(), {
-      description: `Port of the HTTPS API; ${defaultTlsPort} where TLS is on and none is given. Rejected while TLS is off.`,
+      description: `Port of the HTTPS API. Defaults to ${defaultTlsPort} if TLS is enabled, and must not be set otherwise.`,
       apply: "rolling",
       example: defaultTlsPort,
     }),
     plainHttp: option(z.enum(["redirect", "serve", "off"]).default("redirect"), {
-      description: "What port does while TLS is on: send clients to tls_port, answer as before, or not listen.",
+      description:
+        "Behavior of api.port if TLS is enabled: `redirect` sends clients to api.tls_port, `serve` keeps serving plain HTTP, and `off` closes the port.",
       apply: "rolling",
     }),
     allowedHosts: option(z.array(host()).max(64).default([]), {
       description:
-        "Further host names that a node on loopback answers to while security.auth is off, for a proxy on the same machine that passes its own on. Loopback names, host and node.address are always answered. A node that listens on other addresses answers to any name unless some are given here.",
+        "Additional names to accept in the Host header while security.auth is disabled, for example the name that a local reverse proxy forwards. Loopback names, api.host and node.address are always accepted. If the list is empty, a node that listens on a non-loopback address accepts any name.",
       apply: "hot",
       example: ["quorum.example.com"],
     }),
     trustedProxies: option(z.array(z.union([cidr(), host(proxy)], proxy)).default([]), {
       description:
-        "Networks, addresses and host names of the load balancers whose X-Forwarded-For and X-Forwarded-Proto are believed. Names are looked up again and again, and only the addresses found are believed.",
+        "Networks, IP addresses and host names of the proxies whose X-Forwarded-For and X-Forwarded-Proto headers are trusted. Host names are resolved periodically, and only the resulting addresses are trusted.",
       apply: "rolling",
       example: ["10.0.0.0/8", "load-balancer"],
     }),
     bodyLimit: option(size({ min: "1Ki", max: "1Gi" }).default("1Mi"), {
-      description: "Largest request body. Streamed uploads of artifacts and models have limits of their own.",
+      description: "Maximum size of a request body. Streamed uploads of artifacts and models have separate limits.",
       apply: "rolling",
     }),
     requestTimeout: option(duration({ min: "1s", max: "1h" }).default("60s"), {
-      description: "Time limit for receiving and answering one request; event streams are exempt.",
+      description: "Timeout for receiving a request and responding to it. It does not apply to event streams.",
       apply: "rolling",
     }),
     keepAliveTimeout: option(duration({ min: "1s", max: "1h" }).default("72s"), {
-      description: "How long an idle client connection is kept; longer than the load balancer keeps its own.",
+      description:
+        "How long an idle client connection stays open. It should exceed the load balancer's keep-alive timeout.",
       apply: "rolling",
     }),
     drainTimeout: option(duration({ min: "0s", max: "10m" }).default("30s"), {
-      description: "Time limit for draining on shutdown. Requests still in flight shortly before it ends get an error.",
+      description:
+        "Maximum time to drain requests on shutdown. Requests that are still in flight shortly before the timeout get an error.",
       apply: "hot",
     }),
     statusPage: option(z.boolean().default(true), {

@@ -6,11 +6,14 @@ import { option, section } from "../kit/option.ts";
 import { absolutePath } from "../kit/string-formats.ts";
 
 const claim = () =>
-  z.string().regex(/^[A-Za-z0-9_./:-]{1,128}$/, "the name of a claim: up to 128 letters, digits and _ . / : -");
+  z.string().regex(/^[A-Za-z0-9_./:-]{1,128}$/, "a claim name: up to 128 letters, digits and _ . / : -");
 const text = () => z.string().regex(/^[\x20-\x7e]{1,512}$/, "1 to 512 printable ASCII characters");
 
 const rolesClaim = () =>
-  option(claim().default("roles"), { description: "Claim of a token that lists its roles.", apply: "hot" });
+  option(claim().default("roles"), {
+    description: "Name of the token claim that lists the caller's roles.",
+    apply: "hot",
+  });
 
 const jwtProvider = section(
   {
@@ -18,40 +21,43 @@ const jwtProvider = section(
     description: "Accepts bearer tokens that are signed with a shared secret (HS256) or a private key (RS256).",
   },
   {
-    type: option(z.literal("jwt"), { description: "Kind of the provider.", apply: "hot" }),
+    type: option(z.literal("jwt"), {
+      description: "Type of the authentication provider: `jwt`, `oauth2` or `api_key`.",
+      apply: "hot",
+    }),
     secret: option(z.string().min(1).optional(), {
       description:
-        "Shared secret of HS256 signatures, at least 32 bytes. Tokens of users who log in are signed with it.",
+        "Shared secret for HS256 signatures, at least 32 bytes long. It also signs the tokens that users get when they log in.",
       apply: "hot",
       secret: true,
     }),
     algorithm: option(z.enum(["HS256", "RS256"]).default("HS256"), {
-      description: "How tokens are signed; no other algorithm is accepted.",
+      description: "Signature algorithm of the tokens. Tokens that use any other algorithm are rejected.",
       apply: "hot",
     }),
     publicKeyFile: option(absolutePath().optional(), {
-      description: "Public key of RS256 signatures, in PEM.",
+      description: "Path of the PEM public key that verifies RS256 signatures.",
       apply: "hot",
       reads: "file",
       example: "/etc/quorumkit/jwt.pub",
     }),
     jwksUrl: option(httpUrl({ query: true }).optional(), {
       description:
-        "Where the public keys of RS256 signatures are published (JWKS). They are fetched again for an unknown key id.",
+        "URL of the JSON Web Key Set (JWKS) that verifies RS256 signatures. It is fetched again if a token has an unknown key ID.",
       apply: "hot",
       example: "https://login.example.com/.well-known/jwks.json",
     }),
     tokenLifetime: option(duration({ min: "1m", max: "30d" }).default("1h"), {
-      description: "How long the token of a user who logged in is good.",
+      description: "Lifetime of the token that a user gets at login.",
       apply: "hot",
     }),
     issuer: option(text().optional(), {
-      description: "Issuer that a token must name. Without it any.",
+      description: "Required issuer (`iss` claim) of a token. If unset, any issuer is accepted.",
       apply: "hot",
       example: "ollama-distributed",
     }),
     audience: option(text().optional(), {
-      description: "Audience that a token must name. Without it any.",
+      description: "Required audience (`aud` claim) of a token. If unset, any audience is accepted.",
       apply: "hot",
       example: "api-clients",
     }),
@@ -62,22 +68,26 @@ const jwtProvider = section(
 const oauth2Provider = section(
   {
     title: "OAuth2 provider",
-    description: "Accepts tokens of an OpenID Connect provider, checked by its published keys.",
+    description: "Accepts tokens from an OpenID Connect (OIDC) provider and verifies them with its published keys.",
   },
   {
-    type: option(z.literal("oauth2"), { description: "Kind of the provider.", apply: "hot" }),
+    type: option(z.literal("oauth2"), {
+      description: "Type of the authentication provider: `jwt`, `oauth2` or `api_key`.",
+      apply: "hot",
+    }),
     clientId: option(text(), {
-      description: "Id of this cluster at the provider.",
+      description: "Client ID of this cluster at the OIDC provider.",
       apply: "hot",
       example: "ollama",
     }),
     clientSecret: option(z.string().min(1).optional(), {
-      description: "Secret of this cluster at the provider; needed for opaque tokens, which are looked up there.",
+      description:
+        "Client secret of this cluster at the OIDC provider. It is required for the introspection of opaque tokens.",
       apply: "hot",
       secret: true,
     }),
     providerUrl: option(httpUrl(), {
-      description: "Address of the provider; its keys are found by OpenID Connect discovery.",
+      description: "URL of the OIDC provider. Its keys are found through OpenID Connect discovery.",
       apply: "hot",
       example: "https://login.example.com",
     }),
@@ -86,18 +96,21 @@ const oauth2Provider = section(
 );
 
 const apiKeyProvider = section(
-  { title: "API key provider", description: "Accepts the keys of api_keys and api_keys_file." },
+  { title: "API key provider", description: "Accepts the keys in security.api_keys and security.api_keys_file." },
   {
-    type: option(z.literal("api_key"), { description: "Kind of the provider.", apply: "hot" }),
+    type: option(z.literal("api_key"), {
+      description: "Type of the authentication provider: `jwt`, `oauth2` or `api_key`.",
+      apply: "hot",
+    }),
     header: option(
       z
         .string()
         .regex(
           /^[A-Za-z][A-Za-z0-9-]{0,63}$/,
-          "the name of an HTTP header: a letter, then up to 63 letters, digits and hyphens",
+          "an HTTP header name: a letter, then up to 63 letters, digits and hyphens",
         )
         .default("X-API-Key"),
-      { description: "Header that carries the key.", apply: "hot" },
+      { description: "HTTP header that carries the API key.", apply: "hot" },
     ),
   },
 );
@@ -105,16 +118,17 @@ const apiKeyProvider = section(
 const revokedTokens = section(
   {
     title: "Revoked tokens",
-    description: "Tokens that are refused before they end, whoever issued them. API keys and the admin token are none.",
+    description:
+      "Tokens that are rejected before they expire, regardless of their issuer. This does not apply to API keys or the admin token.",
   },
   {
     subjects: option(z.array(z.string().min(1).max(512)).max(10_000).default([]), {
-      description: "Subjects (`sub`) whose tokens are refused, also those that they get from now on.",
+      description: "Subjects (`sub` claim) whose tokens are rejected, including tokens that are issued later.",
       apply: "hot",
       example: ["ada@example.com"],
     }),
     ids: option(z.array(z.string().min(1).max(512)).max(10_000).default([]), {
-      description: "Ids (`jti`) of single tokens that are refused.",
+      description: "IDs (`jti` claim) of individual tokens that are rejected.",
       apply: "hot",
       example: ["0b2f6c1e-8d3a-4c55-9f0e-7a1d2b3c4d5e"],
     }),
@@ -125,12 +139,12 @@ const revokedTokens = section(
 export const authentication = section(
   {
     title: "Authentication",
-    description: "Who may use the API. Admin paths need a credential whether it is on or not.",
+    description: "How API clients authenticate. Admin paths require a credential even if authentication is disabled.",
   },
   {
     enabled: option(z.boolean().default(false), {
       description:
-        "Refuses every API request without a credential; health and readiness stay open. For a cluster the default is true where others than this machine reach it.",
+        "Requires a credential for every API request except health and readiness checks. In a cluster spec, it defaults to true if other hosts can reach the cluster.",
       apply: "hot",
     }),
     providers: option(
@@ -139,7 +153,8 @@ export const authentication = section(
         .max(8)
         .default([]),
       {
-        description: "What counts as a credential, asked in this order. API keys count without being named here.",
+        description:
+          "Authentication providers, tried in this order. API keys are accepted even if no provider is listed for them.",
         apply: "hot",
       },
     ),

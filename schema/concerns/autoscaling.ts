@@ -9,58 +9,59 @@ const percent = () => z.int().min(1).max(100);
 
 const direction = (title: string, values: { window: string; pods: number }) =>
   section(
-    { title, description: "How fast gateways are added or taken away." },
+    { title, description: "Limits how fast the autoscaler adds or removes gateways." },
     {
       stabilization: option(duration({ min: "0s", max: "1h" }).default(values.window), {
-        description: "How long the need must last before a step.",
+        description:
+          "Stabilization window: how long the load must call for a scaling step before the autoscaler takes it.",
         apply: "hot",
       }),
       pods: option(z.int().min(1).max(50).default(values.pods), {
-        description: "Gateways in one step.",
+        description: "Maximum number of gateways to add or remove in one scaling step.",
         unit: "nodes",
         apply: "hot",
       }),
       period: option(duration({ min: "1s", max: "30m" }).default("60s"), {
-        description: "Time between two steps.",
+        description: "Minimum time between two scaling steps.",
         apply: "hot",
       }),
     },
   );
 
 const policy = section(
-  { title: "Scaling policy", description: "A step that is taken when a threshold is passed." },
+  { title: "Scaling policy", description: "A scaling step that is triggered when a metric crosses a threshold." },
   {
     name: option(
       z.string().regex(/^[a-z][a-z0-9_-]{0,62}$/, "a lower-case name: a letter, then up to 62 letters, digits and _ -"),
       {
-        description: "Name of the policy.",
+        description: "Name of the scaling policy.",
         apply: "hot",
         example: "cpu_scaling",
       },
     ),
     metric: option(z.enum(["cpu_utilization", "memory_utilization"]), {
-      description: "What is measured, as the mean of all gateways.",
+      description: "Metric that triggers the policy, averaged over all gateways.",
       apply: "hot",
       example: "cpu_utilization",
     }),
     threshold: option(percent(), {
-      description: "Value above which (scale_up) or below which (scale_down) the step is taken.",
+      description: "Metric value above which a scale_up policy triggers, or below which a scale_down policy triggers.",
       unit: "percent",
       apply: "hot",
       example: 80,
     }),
     action: option(z.enum(["scale_up", "scale_down"]), {
-      description: "Direction of the step.",
+      description: "Whether the policy adds or removes gateways.",
       apply: "hot",
       example: "scale_up",
     }),
     adjustment: option(z.int().min(1).max(50).default(1), {
-      description: "Gateways added or taken away; the direction is that of the action.",
+      description: "Number of gateways that the policy adds or removes.",
       unit: "nodes",
       apply: "hot",
     }),
     duration: option(duration({ min: "0s", max: "24h" }).default("0s"), {
-      description: "How long the threshold must be passed.",
+      description: "How long the metric must stay beyond the threshold before the policy triggers.",
       apply: "hot",
     }),
   },
@@ -68,7 +69,7 @@ const policy = section(
 
 const scalingFactor = (defaultValue: number) =>
   option(z.number().min(1.01).max(10).default(defaultValue), {
-    description: "Factor of one step up.",
+    description: "Factor by which one scale-up step increases the resource.",
     planned: true,
     apply: "hot",
   });
@@ -76,7 +77,7 @@ const utilization = (defaultValue: number, description: string) =>
   option(percent().default(defaultValue), { description, unit: "percent", apply: "hot" });
 const targetUtilization = (defaultValue: number) =>
   option(percent().default(defaultValue), {
-    description: "Use that the request is fitted to.",
+    description: "Utilization of the resource request that the vertical autoscaler aims for.",
     unit: "percent",
     apply: "hot",
     planned: true,
@@ -85,33 +86,34 @@ const targetUtilization = (defaultValue: number) =>
 const vertical = section(
   {
     title: "Vertical autoscaling",
-    description: "Fits CPU, memory and storage of the nodes to their use.",
+    description: "Adjusts the CPU, memory and storage of the nodes to their usage.",
   },
   {
     mode: option(z.enum(["off", "recommend", "auto"]).default("off"), {
-      description: "Nothing; only recommends; or applies, one node at a time, the leader last.",
+      description:
+        "Mode of vertical autoscaling: `recommend` only publishes recommendations, and `auto` applies them to one node at a time, the leader last.",
       apply: "hot",
     }),
     interval: option(duration({ min: "1m", max: "24h" }).default("5m"), {
-      description: "Time between two adjustments.",
+      description: "Time between two resource adjustments.",
       apply: "hot",
       planned: true,
     }),
     safetyMargin: option(z.number().min(0).max(1).default(0.2), {
-      description: "Share that is added to what a node was seen to need.",
+      description: "Fraction that is added to a node's observed usage as headroom.",
       apply: "hot",
       planned: true,
     }),
     cpu: section(
-      { title: "CPU of a node", description: "Bounds of its request." },
+      { title: "CPU autoscaling", description: "Bounds for a node's resource request." },
       {
         min: option(cpuQuantity().default("1"), {
-          description: "At least.",
+          description: "Minimum that the vertical autoscaler may request for a node.",
           unit: "cores",
           apply: "hot",
         }),
         max: option(cpuQuantity().default("16"), {
-          description: "At most.",
+          description: "Maximum that the vertical autoscaler may request for a node.",
           unit: "cores",
           apply: "hot",
         }),
@@ -120,14 +122,14 @@ const vertical = section(
       },
     ).prefault({}),
     memory: section(
-      { title: "Memory of a node", description: "Bounds of its request." },
+      { title: "Memory autoscaling", description: "Bounds for a node's resource request." },
       {
         min: option(size({ min: "64Mi", max: "16Ti" }).default("4Gi"), {
-          description: "At least.",
+          description: "Minimum that the vertical autoscaler may request for a node.",
           apply: "hot",
         }),
         max: option(size({ min: "64Mi", max: "16Ti" }).default("64Gi"), {
-          description: "At most.",
+          description: "Maximum that the vertical autoscaler may request for a node.",
           apply: "hot",
         }),
         targetUtilization: targetUtilization(80),
@@ -136,20 +138,20 @@ const vertical = section(
     ).prefault({}),
     storage: section(
       {
-        title: "Storage of a node",
-        description: "Bounds of its volume. A volume grows, it never shrinks.",
+        title: "Storage autoscaling",
+        description: "Bounds for the size of a node's volume. Volumes can grow but never shrink.",
         planned: true,
       },
       {
         min: option(size({ min: "1Gi", max: "1024Ti" }).default("100Gi"), {
-          description: "At least.",
+          description: "Minimum that the vertical autoscaler may request for a node.",
           apply: "hot",
         }),
         max: option(size({ min: "1Gi", max: "1024Ti" }).default("10Ti"), {
-          description: "At most.",
+          description: "Maximum that the vertical autoscaler may request for a node.",
           apply: "hot",
         }),
-        growthThreshold: utilization(85, "Use from which the volume grows."),
+        growthThreshold: utilization(85, "Disk usage at which the volume is expanded."),
         scalingFactor: scalingFactor(2),
       },
     ).prefault({}),
@@ -159,35 +161,36 @@ const vertical = section(
 export const autoscaling = section(
   {
     title: "Autoscaling",
-    description: "Adds and takes away gateways by load. Members change only by the spec, one at a time.",
+    description:
+      "Scales the number of gateways with the load. Members are not autoscaled: they change only with the spec, one at a time.",
     decides: ["kubernetes"],
     onlyOn: "kubernetes",
   },
   {
     enabled: option(z.boolean().default(false), {
-      description: "Scales gateways by load.",
+      description: "Scales the gateways with a HorizontalPodAutoscaler (HPA).",
       apply: "hot",
     }),
     minGateways: option(z.int().min(0).max(100).default(3), {
-      description: "Gateways at least.",
+      description: "Minimum number of gateways.",
       unit: "nodes",
       apply: "hot",
     }),
     maxGateways: option(z.int().min(1).max(100).default(10), {
-      description: "Gateways at most.",
+      description: "Maximum number of gateways.",
       unit: "nodes",
       apply: "hot",
     }),
-    targetCpuUtilization: utilization(70, "CPU use, of what is requested, that the number of gateways is fitted to."),
+    targetCpuUtilization: utilization(70, "Target CPU utilization of the gateways, relative to their CPU request."),
     targetMemoryUtilization: utilization(
       80,
-      "Memory use, of what is requested, that the number of gateways is fitted to.",
+      "Target memory utilization of the gateways, relative to their memory request.",
     ),
     scaleUp: direction("Scale up", { window: "5m", pods: 2 }).prefault({}),
     scaleDown: direction("Scale down", { window: "5m", pods: 1 }).prefault({}),
     policies: option(z.array(policy).max(32).default([]), {
       description:
-        "Steps beside the targets, for targets that know them. A Kubernetes HPA takes the targets and the steps above alone.",
+        "Threshold-based scaling steps in addition to the utilization targets. A Kubernetes HPA uses only the utilization targets, scale_up and scale_down.",
       apply: "hot",
       planned: true,
     }),

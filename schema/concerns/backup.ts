@@ -7,26 +7,26 @@ import { option, section, serviceTargets } from "../kit/option.ts";
 import { absolutePath, bucketName, cron } from "../kit/string-formats.ts";
 
 const storage = section(
-  { title: "Backup storage", description: "Where backups go." },
+  { title: "Backup storage", description: "Where backups are stored." },
   {
     type: option(z.enum(["filesystem", "s3"]).default("filesystem"), {
-      description: "A directory, best on another machine's disk, or an S3 bucket.",
+      description: "Type of the backup storage: a directory (preferably on another host's disk) or an S3 bucket.",
       apply: "hot",
       decides: serviceTargets,
     }),
     path: option(absolutePath().optional(), {
-      description: "Directory for type filesystem; <data_dir>-backups where none is given.",
+      description: "Directory for backups if the type is `filesystem`. Defaults to `<data_dir>-backups`.",
       apply: "hot",
       decides: ["compose"],
       example: "/mnt/backups/quorumkit",
     }),
     bucket: option(bucketName().optional(), {
-      description: "Bucket for type s3.",
+      description: "Bucket for backups if the type is `s3`.",
       apply: "hot",
       example: "ollama-backups",
     }),
     prefix: option(z.string().max(512).optional(), {
-      description: "Put before the names of all objects; the name of the cluster where none is given.",
+      description: "Prefix of the names of all backup objects. Defaults to the cluster name.",
       apply: "hot",
       decides: ["global"],
       example: "production",
@@ -37,25 +37,25 @@ const storage = section(
       example: "us-west-2",
     }),
     endpoint: option(httpUrl().optional(), {
-      description: "Address of an S3-compatible service that is not Amazon's.",
+      description: "URL of an S3-compatible service other than Amazon S3.",
       apply: "hot",
       example: "https://s3.example.com",
     }),
     checksums: option(z.boolean().optional(), {
       description:
-        "Sends CRC32 checksums along with what goes to the bucket. Some services refuse them, and some ask for them; Amazon's gets them and an endpoint doesn't where nothing is given.",
+        "Sends CRC32 checksums with uploads. Some S3 services require them and others reject them. Defaults to true for Amazon S3, and to false if an endpoint is set.",
       apply: "hot",
       example: true,
     }),
     accessKeyId: option(z.string().min(1).optional(), {
       description:
-        "Access key. If it is not set, the AWS SDK's default credential chain is used (profile, SSO, web identity, container or instance role).",
+        "Access key ID for the bucket. If unset, the AWS SDK's default credential chain is used (profile, SSO, web identity, container or instance role).",
       apply: "hot",
       secret: true,
       env: ["AWS_ACCESS_KEY_ID"],
     }),
     secretAccessKey: option(z.string().min(1).optional(), {
-      description: "Secret of the access key.",
+      description: "Secret access key that belongs to access_key_id.",
       apply: "hot",
       secret: true,
       env: ["AWS_SECRET_ACCESS_KEY"],
@@ -72,14 +72,14 @@ const storage = section(
     }),
     passwordFile: option(absolutePath().optional(), {
       description:
-        "File with the password of encrypted backups; the components make one, kept as a stack secret, where none is given.",
+        "Path of a file that contains the backup encryption password. If unset, the components generate a password and store it as a stack secret.",
       apply: "hot",
       reads: "file",
       example: "/etc/quorumkit/backup-password",
     }),
     recoveryRecipients: option(z.array(ageRecipient()).max(16).optional(), {
       description:
-        "Public keys of age whose private keys open encrypted backups, too: for one that is kept away from the cluster.",
+        "Additional age public keys whose private keys can decrypt the backups. Use them for a recovery key that is stored away from the cluster.",
       apply: "hot",
       example: ["age1ql3z7hjy54pw3hyww5ayyfg7zqgvc7w3j2elw8zmrj2kg5sfn9aqmcac8p"],
     }),
@@ -91,29 +91,29 @@ export const defaultMinimumBackups = 3;
 
 const keep = section(
   {
-    title: "Kept backups",
+    title: "Backup retention",
     description:
-      "Which full backups stay, of those younger than backup.retention. One that is the newest of its day, week or month counts for each of them (UTC; weeks begin on Monday).",
+      "Which full backups to keep, among those newer than backup.retention. One backup can count as the daily, weekly and monthly backup at once. Periods are in UTC, and weeks start on Monday.",
   },
   {
     minimum: option(z.int().min(1).max(1_000).optional(), {
-      description: `Number of newest full backups that are kept whatever their age; ${defaultMinimumBackups} if not set.`,
+      description: `Number of newest full backups to keep regardless of their age. Defaults to ${defaultMinimumBackups}.`,
       unit: "backups",
       apply: "hot",
       example: 5,
     }),
     daily: option(z.int().min(1).max(3_650).default(7), {
-      description: "Days with a backup of which the newest one stays.",
+      description: "Number of daily backups to keep (the newest of each day that has a backup).",
       unit: "backups",
       apply: "hot",
     }),
     weekly: option(z.int().min(0).max(520).default(4), {
-      description: "Weeks with a backup of which the newest one stays.",
+      description: "Number of weekly backups to keep (the newest of each week that has a backup).",
       unit: "backups",
       apply: "hot",
     }),
     monthly: option(z.int().min(0).max(120).default(1), {
-      description: "Months with a backup of which the newest one stays.",
+      description: "Number of monthly backups to keep (the newest of each month that has a backup).",
       unit: "backups",
       apply: "hot",
     }),
@@ -122,21 +122,22 @@ const keep = section(
 
 const delta = section(
   {
-    title: "Backups of changes",
-    description:
-      "What has changed since the last full backup, so that the cluster can be put back as it was at any minute.",
+    title: "Incremental backups",
+    description: "Backups of the changes since the last full backup, for point-in-time recovery (PITR).",
   },
   {
     enabled: option(z.boolean().default(true), {
-      description: "Backs up changes between full backups.",
+      description: "Takes incremental backups between full backups.",
       apply: "hot",
     }),
     interval: option(duration({ min: "5s", max: "1h" }).default("1m"), {
-      description: "How often changes go to the storage: what can be lost with the cluster.",
+      description:
+        "Time between incremental backups. This is the recovery point objective (RPO) if the whole cluster is lost.",
       apply: "hot",
     }),
     retention: option(duration({ min: "1h", max: "365d" }).default("7d"), {
-      description: "How far back any minute can be restored. All full backups of this time stay, too.",
+      description:
+        "How far back point-in-time recovery (PITR) can reach. All full backups in this window are kept too.",
       apply: "hot",
     }),
   },
@@ -145,38 +146,40 @@ const delta = section(
 const drill = section(
   {
     title: "Restore drill",
-    description:
-      "Restores the newest backup into a throwaway node and compares checksums, since a backup that was never restored is a hope.",
+    description: "Verifies the newest backup by restoring it into a temporary node and comparing checksums.",
   },
   {
     enabled: option(z.boolean().default(true), {
-      description: "Has the leader try the newest backup on the schedule.",
+      description: "Runs restore drills on the leader, according to the schedule.",
       apply: "hot",
     }),
-    schedule: option(cron().default("0 4 * * 0"), { description: "When, in UTC.", apply: "hot" }),
+    schedule: option(cron().default("0 4 * * 0"), {
+      description: "Cron schedule for restore drills, in UTC.",
+      apply: "hot",
+    }),
     timeout: option(duration({ min: "1m", max: "24h" }).default("30m"), {
-      description: "After which a drill has failed.",
+      description: "Time after which a restore drill counts as failed.",
       apply: "hot",
     }),
   },
 );
 
 export const backup = section(
-  { title: "Backup", description: "Regular copies of all data away from the node." },
+  { title: "Backup", description: "Scheduled full and incremental backups of all data, stored outside the node." },
   {
     // Off by default, because only the user knows a location that outlives the host. The production preset enables it.
     enabled: option(z.boolean().default(false), {
-      description: "Makes backups.",
+      description: "Enables scheduled backups.",
       apply: "hot",
       decides: serviceTargets,
     }),
     schedule: option(cron().default("0 2 * * *"), {
-      description: "When, in UTC.",
+      description: "Cron schedule for full backups, in UTC.",
       apply: "hot",
     }),
     retention: option(duration({ min: "1d", max: "3650d" }).default("30d"), {
       description:
-        "Age at which a backup expires. The newest backup.keep.minimum full backups and the last verified one never expire. Time in which the cluster misses its schedule does not count.",
+        "Age at which a backup expires. The newest backup.keep.minimum full backups and the last verified one never expire. Time during which the cluster misses its schedule does not count.",
       apply: "hot",
     }),
     keep: keep.prefault({}),
@@ -187,44 +190,44 @@ export const backup = section(
 );
 
 export const recovery = section(
-  { title: "Recovery", description: "Checkpoints to go back to, and what a crashed node does." },
+  { title: "Recovery", description: "Local checkpoints, and automatic recovery of crashed nodes." },
   {
     // Off by default, because a hundred checkpoints take a hundred times the size of the state.
     enabled: option(z.boolean().default(false), {
-      description: "Keeps checkpoints on the node, for recovery to a point in time.",
+      description: "Keeps checkpoints on the node's own disk, so that you can return to an earlier state.",
       apply: "hot",
     }),
     checkpointInterval: option(duration({ min: "10s", max: "24h" }).default("5m"), {
-      description: "How often a checkpoint is made. fault_tolerance.checkpoint_interval is that of running work.",
+      description: "Time between recovery checkpoints. This is unrelated to fault_tolerance.checkpoint_interval.",
       apply: "hot",
     }),
     maxCheckpoints: option(z.int().min(1).max(10_000).default(100), {
-      description: "Checkpoints that are kept.",
+      description: "Maximum number of checkpoints to keep.",
       unit: "checkpoints",
       apply: "hot",
     }),
     dir: option(absolutePath().optional(), {
       description:
-        "Directory of checkpoints and of a recovery's work; recovery in the data directory where none is given.",
+        "Directory for checkpoints and for the working files of a recovery. Defaults to `recovery` in the data directory.",
       apply: "rolling",
       writes: "directory",
       example: "/var/lib/quorumkit/recovery",
     }),
     autoRestart: option(z.boolean().default(true), {
-      description: "Restarts a crashed node.",
+      description: "Restarts a crashed node automatically.",
       apply: "hot",
     }),
     backupBeforeRecovery: option(z.boolean().default(true), {
-      description: "Copies the data before a recovery touches it.",
+      description: "Copies the node's data before a recovery modifies it.",
       apply: "hot",
     }),
     maxRestartAttempts: option(z.int().min(1).max(100).default(5), {
-      description: "Restarts in a row after which a node is left down.",
+      description: "Maximum number of consecutive restarts, after which a crashed node is left stopped.",
       unit: "attempts",
       apply: "hot",
     }),
     restartCooldown: option(duration({ min: "1s", max: "1h" }).default("60s"), {
-      description: "Wait between restarts.",
+      description: "Minimum time between automatic restarts of a node.",
       apply: "hot",
     }),
   },

@@ -8,27 +8,27 @@ import { defaultEnginePorts } from "./consensus.ts";
 const peer = section(
   { title: "Peer", description: "Another node of the cluster." },
   {
-    id: option(dnsLabel(), { description: "Its node id.", apply: "hot", example: "node-2" }),
+    id: option(dnsLabel(), { description: "Node ID of the peer.", apply: "hot", example: "node-2" }),
     host: option(host(), {
-      description: "Where it is reached.",
+      description: "Host name or IP address of the peer.",
       apply: "hot",
       example: "node-2",
     }),
-    port: option(port().default(8080), { description: "Port of its API.", apply: "hot" }),
+    port: option(port().default(8080), { description: "API port of the peer.", apply: "hot" }),
     role: option(z.enum(["member", "gateway"]).default("member"), {
-      description: "Whether it votes and holds state.",
+      description: "Role of the peer. A member votes and stores data; a gateway does neither.",
       apply: "hot",
     }),
     peerPort: option(port().default(defaultEnginePorts.peer), {
-      description: "Peer port of its etcd.",
+      description: "Port on which the peer's etcd serves other members.",
       apply: "hot",
     }),
     clientPort: option(port().default(defaultEnginePorts.client), {
-      description: "Client port of its etcd.",
+      description: "Port on which the peer's etcd serves clients.",
       apply: "hot",
     }),
     p2pPort: option(port().default(4001), {
-      description: "Port of its libp2p host.",
+      description: "Port of the peer's libp2p host.",
       apply: "hot",
     }),
   },
@@ -37,7 +37,8 @@ const peer = section(
 export const cluster = section(
   {
     title: "Cluster membership",
-    description: "The cluster and its other nodes. Written by the plan; a lone node has no peers.",
+    description:
+      "The cluster that the node belongs to, and its peers. The components generate this section of a node config. A single node has no peers.",
   },
   {
     name: option(dnsLabel().default("default"), {
@@ -47,24 +48,25 @@ export const cluster = section(
     }),
     peers: option(z.array(peer).default([]), {
       description:
-        "The other nodes, where they are known beforehand. Only they, and nodes that add-node named, may join.",
+        "The other nodes of the cluster, if they are known in advance. Only these nodes, and nodes registered with add-node, may join.",
       apply: "hot",
       env: ["PEERS", "GRAPE_CLUSTER_PEERS"],
     }),
     joinAddress: option(httpUrl().optional(), {
       description:
-        "API address of any node of a running cluster. A node without data joins through it, and founds no cluster.",
+        "API URL of any node of a running cluster. A node without data joins through this URL instead of bootstrapping a new cluster.",
       apply: "hot",
       example: "https://node-1:8443",
     }),
     joinToken: option(token(32).optional(), {
-      description: "Secret that the nodes of a cluster share; a node proves by it that it may join. It is never sent.",
+      description:
+        "Shared secret with which a node proves that it may join the cluster. It is never sent over the network.",
       apply: "restart",
       secret: true,
       env: ["QUORUMKIT_JOIN_TOKEN"],
     }),
     joinTokenFile: option(absolutePath().optional(), {
-      description: "File that holds the join token alone.",
+      description: "Path of a file that contains only the join token.",
       apply: "restart",
       reads: "file",
       env: ["QUORUMKIT_JOIN_TOKEN_FILE"],

@@ -11,17 +11,21 @@ import { tls } from "./tls.ts";
 export const defaultEnginePorts = { client: 2379, peer: 2380 } as const;
 
 export const consensus = section(
-  { title: "Consensus", description: "The engine that members agree through, and its timing." },
+  {
+    title: "Consensus",
+    description: "The store that holds the cluster's state (SQLite or etcd), and its Raft settings.",
+  },
   {
     engine: option(z.enum(["embedded", "etcd"]).optional(), {
       description:
-        "What holds the state: SQLite in the node, or etcd. Embedded for a lone node, etcd for more, where none is given.",
+        "Store for the cluster's state: `embedded` (SQLite) or `etcd`. Defaults to `embedded` for a single node and to `etcd` otherwise.",
       apply: "migrate",
       decides: serviceTargets,
       example: "etcd",
     }),
     mode: option(z.enum(["managed", "external"]).default("managed"), {
-      description: "Whether the node starts and supervises etcd itself, or uses the one at endpoints.",
+      description:
+        "Whether the node starts and supervises its own etcd (`managed`) or connects to consensus.endpoints (`external`).",
       apply: "migrate",
       decides: serviceTargets,
     }),
@@ -32,74 +36,74 @@ export const consensus = section(
     }),
     binary: option(absolutePath().optional(), {
       description:
-        "Program of a managed etcd, version 3.6. Without it the one that QUORUMKIT_ETCD names, else etcd on PATH; `pulumi up` gets one where there is none.",
+        "Path of the etcd 3.6 executable for a managed etcd. Defaults to QUORUMKIT_ETCD, then to `etcd` on the PATH. `pulumi up` provides it if neither exists.",
       apply: "rolling",
       example: "/usr/local/bin/etcd",
     }),
     clientPort: option(port().optional(), {
-      description: `Client port of a managed etcd, on the address of the API; ${defaultEnginePorts.client} where none is given.`,
+      description: `Client port of a managed etcd, which binds to the same address as the API. Defaults to ${defaultEnginePorts.client}.`,
       apply: "rolling",
       example: defaultEnginePorts.client,
     }),
     peerPort: option(port().optional(), {
-      description: `Peer port of a managed etcd, on the address of the API; ${defaultEnginePorts.peer} where none is given.`,
+      description: `Peer port of a managed etcd, which binds to the same address as the API. Defaults to ${defaultEnginePorts.peer}.`,
       apply: "migrate",
       example: defaultEnginePorts.peer,
     }),
     tls: tls({
-      title: "TLS to external endpoints",
-      description: "Certificates for an external etcd. A managed one uses those of p2p.tls.",
+      title: "TLS for an external etcd",
+      description: "Certificates for connecting to an external etcd. A managed etcd uses p2p.tls instead.",
       verifyPeer: true,
       filesAlone: true,
     }).prefault({}),
     algorithm: option(z.literal("raft").default("raft"), {
-      description: "The consensus protocol; etcd has no other.",
+      description: "Consensus protocol. etcd supports only Raft.",
       apply: "restart",
     }),
     electionTimeout: option(duration({ min: "50ms", max: "50s" }).default("5s"), {
       description:
-        "How long members wait for a heartbeat before they elect a leader; etcd adds up to as much again by chance. At least 5x heartbeat_interval.",
+        "How long a follower waits for a heartbeat before it starts an election. etcd randomizes the wait, up to twice this value. Must be at least 5x heartbeat_interval.",
       apply: "rolling",
     }),
     heartbeatInterval: option(duration({ min: "10ms", max: "10s" }).default("1s"), {
-      description: "How often the leader shows that it is there; about the round trip between members.",
+      description: "Time between the leader's heartbeats. Set it to about the round-trip time between members.",
       apply: "rolling",
     }),
     clusterSize: option(z.int().min(1).max(7).optional(), {
-      description: "Number of members that is expected; a check on the spec, since members says how many there are.",
+      description: "Expected number of members. It is only validated against `members`, which sets the actual number.",
       unit: "members",
       apply: "rolling",
       example: 3,
     }),
     snapshotThreshold: option(z.int().min(100).max(1_000_000).default(1_000), {
-      description: "Log entries after which the state is written out as a snapshot.",
+      description: "Number of Raft log entries after which etcd takes a snapshot.",
       unit: "entries",
       apply: "rolling",
     }),
     maxLogSize: option(z.int().min(1_000).max(10_000_000).default(10_000), {
       description:
-        "Revisions that are kept for watches from a past one; fewer of large ones: on etcd where they would fill half of the quota, on a lone node beyond 10 kB each on average or the size of the live data, whichever is more. Members keep up to 5000 of them, and no more than the quota, in memory for others that fall behind.",
+        "Number of revisions that compaction keeps, so that a watch can start from a past revision. Fewer are kept if they are large: on etcd, if they would fill half of the quota; on SQLite, if they exceed both an average of 10 kB each and the size of the live data. Members also keep up to 5000 of them (at most the size of the quota) in memory for lagging followers.",
       unit: "revisions",
       apply: "rolling",
     }),
     // etcd allows at most 128 operations per transaction.
     maxBatchSize: option(z.int().min(1).max(128).default(100), {
-      description: "Client writes that share one commit at most.",
+      description: "Maximum number of client writes in one commit.",
       unit: "operations",
       apply: "rolling",
     }),
     requestTimeout: option(duration({ min: "100ms", max: "1m" }).default("5s"), {
-      description: "How long a write or linearizable read waits for etcd before it is refused.",
+      description: "How long a write or a linearizable read waits for etcd before it fails.",
       apply: "rolling",
     }),
     cacheSize: option(size({ min: "0B", max: "8Gi" }).default("64Mi"), {
       description:
-        "State that a node keeps in memory, so that reads are answered without etcd; a larger state is read from etcd.",
+        "Size of the node's in-memory copy of the state, which serves reads without a request to etcd. If the state is larger, reads go to etcd.",
       apply: "rolling",
     }),
     quota: option(size({ min: "64Mi", max: "8Gi" }).default("2Gi"), {
       description:
-        "Size of etcd's database at which writes are refused until space is made; storage.max_size holds where it is smaller.",
+        "Storage quota of the etcd database. At this size, etcd rejects writes until space is freed. If storage.max_size is smaller, it applies instead.",
       apply: "rolling",
     }),
   },

@@ -8,44 +8,46 @@ import { cron } from "../kit/string-formats.ts";
 export const disasterRecovery = section(
   {
     title: "Disaster recovery",
-    description: "What is promised when a region is lost, and how it is kept.",
+    description: "Recovery objectives (RTO and RPO) and failover behavior for the loss of a region.",
   },
   {
     rtoTarget: option(duration({ min: "1s", max: "7d" }).default("15m"), {
-      description: "Time until the cluster works again. Drills measure it; an alert fires when it isn't kept.",
+      description:
+        "Recovery time objective (RTO): the maximum time until the cluster works again after the loss of a region. Drills measure it, and an alert fires if it is missed.",
       apply: "hot",
     }),
     rpoTarget: option(duration({ min: "0s", max: "7d" }).default("5m"), {
-      description: "How much of the latest writes may be lost.",
+      description: "Recovery point objective (RPO): the maximum period of recent writes that a failover may lose.",
       apply: "hot",
     }),
     replicationLagThreshold: option(duration({ min: "100ms", max: "24h" }).default("30s"), {
-      description: "How far a secondary region may be behind before an alert fires.",
+      description: "Replication lag of a standby region above which an alert fires.",
       apply: "hot",
     }),
     automatedFailover: option(z.boolean().default(true), {
-      description: "Makes a secondary the primary when the primary is lost. Off, a person does it.",
+      description:
+        "Promotes a standby region automatically if the primary is lost. If false, you must fail over manually.",
       apply: "hot",
     }),
     lease: option(duration({ min: "3s", max: "10m" }).default("15s"), {
       description:
-        "How long the primary takes writes without word from the witnesses; another region waits that long, and a fifth more. A change holds from the next switch on.",
+        "How long the primary region accepts writes without renewing its lease with the witnesses. A standby waits 20% longer than this before it is promoted. A change takes effect at the next switchover or failover.",
       apply: "hot",
     }),
     drillSchedule: option(cron().optional(), {
       description:
-        "When the primary is given up for a drill, and taken back, in UTC. Without it drills are run by hand.",
+        "Cron schedule (UTC) for failover drills, which fail over to a standby region and switch back. If unset, drills run only on demand.",
       apply: "hot",
       example: "0 5 1 * *",
     }),
     validateData: option(z.boolean().default(true), {
-      description: "Compares the data of both regions in a switch, while neither takes writes.",
+      description: "Compares the data of both regions during a switchover, while neither accepts writes.",
       apply: "hot",
     }),
     rollback: option(z.boolean().default(true), {
-      description: "Writes that a failover left behind are set aside, to be sent again.",
+      description: "Saves the writes that were not replicated before a failover, so that you can resubmit them.",
       apply: "hot",
-      planned: "they are always set aside",
+      planned: "unreplicated writes are always saved",
     }),
   },
 );

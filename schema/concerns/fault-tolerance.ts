@@ -5,43 +5,46 @@ import { option, section } from "../kit/option.ts";
 
 const ratio = () => z.number().min(0).max(1);
 const toggle = (description: string) => option(z.boolean().default(true), { description, apply: "hot" });
-const enabled = (feature: string) => toggle(`Turns ${feature} on.`);
+const enabled = (feature: string) => toggle(`Enables ${feature}.`);
 
 const predictiveDetection = section(
   {
     title: "Predictive detection",
-    description: "Notices trouble before it is a failure.",
+    description: "Predicts failures from a node's own metrics before they occur.",
   },
   {
     enabled: enabled("predictive detection"),
     confidenceThreshold: option(ratio().default(0.8), {
-      description: "A prediction below this confidence is not acted on.",
+      description: "Minimum confidence of a prediction. Predictions with a lower confidence are ignored.",
       apply: "hot",
     }),
     predictionInterval: option(duration({ min: "1s", max: "5m" }).default("30s"), {
-      description: "How often predictions are made.",
+      description: "Time between two prediction rounds.",
       apply: "hot",
     }),
     windowSize: option(duration({ min: "1m", max: "1h" }).default("5m"), {
-      description: "How far back a prediction looks.",
+      description: "Length of the metric history that predictions are based on.",
       apply: "hot",
     }),
     threshold: option(ratio().default(0.7), {
-      description: "How unusual a value must be to count as an anomaly.",
+      description:
+        "Anomaly threshold of the statistical detector. The higher it is, the further a value must deviate from the mean.",
       apply: "hot",
     }),
-    enableMlDetection: toggle("Uses the learned detectors."),
-    enableStatistical: toggle("Uses the statistical detectors."),
-    enablePatternRecognition: toggle("Uses the pattern detectors."),
+    enableMlDetection: toggle("Enables the trend detector, which extrapolates rising metrics."),
+    enableStatistical: toggle("Enables the statistical detector, which finds outliers by their z-score."),
+    enablePatternRecognition: toggle(
+      "Enables the pattern detector, which finds flapping, leaks and repeated restarts.",
+    ),
   },
 );
 
 const selfHealing = section(
-  { title: "Self-healing", description: "Mends what is found, within limits." },
+  { title: "Self-healing", description: "Repairs detected problems automatically, within safety limits." },
   {
     enabled: enabled("self-healing"),
     healingThreshold: option(ratio().default(0.7), {
-      description: "Health below which healing starts.",
+      description: "Health score below which self-healing starts.",
       apply: "hot",
     }),
     healingInterval: option(duration({ min: "10s", max: "30m" }).default("1m"), {
@@ -49,54 +52,61 @@ const selfHealing = section(
       apply: "hot",
     }),
     monitoringInterval: option(duration({ min: "1s", max: "5m" }).default("30s"), {
-      description: "How often the system is looked at.",
+      description: "Time between the health checks of self-healing.",
       apply: "hot",
     }),
     learningInterval: option(duration({ min: "1m", max: "1h" }).default("5m"), {
-      description: "How often the results of past healing are taken into account.",
+      description: "How often self-healing reviews the results of its past actions.",
       apply: "hot",
     }),
-    serviceRestart: toggle("May restart a failing service."),
-    resourceReallocation: toggle("May move resources between services."),
-    loadRedistribution: toggle("May move load to other nodes."),
-    enableLearning: toggle("Learns from past healing."),
-    enablePredictive: toggle("Heals on predictions; needs predictive detection."),
-    enableProactive: toggle("Heals before a threshold is reached."),
-    enableFailover: toggle("May fail over by itself."),
-    enableScaling: toggle("May ask for more gateways."),
+    serviceRestart: toggle("Allows self-healing to restart a failing service, such as etcd or the libp2p host."),
+    resourceReallocation: toggle(
+      "Allows self-healing to free resources: reclaim disk space, compact, defragment and collect garbage.",
+    ),
+    loadRedistribution: toggle("Allows self-healing to move load to other nodes by transferring the leadership."),
+    enableLearning: toggle("Lets self-healing take the results of its past actions into account."),
+    enablePredictive: toggle("Lets self-healing act on predicted failures. Requires predictive detection."),
+    enableProactive: toggle("Lets self-healing act before a threshold is reached."),
+    enableFailover: toggle("Allows self-healing to fail over to a different leader."),
+    enableScaling: toggle(
+      "Allows self-healing to recommend more gateways, through the metric fault_tolerance_wanted_gateways.",
+    ),
   },
 );
 
 const redundancy = section(
   {
     title: "Redundancy",
-    description: "How many copies of critical components are kept.",
+    description: "The number of replicas of critical components, such as the state and models.",
   },
   {
     enabled: enabled("redundancy management"),
     defaultFactor: option(z.int().min(1).max(10).default(2), {
-      description: "Copies by default.",
+      description: "Default number of replicas of a critical component.",
       unit: "copies",
       apply: "hot",
     }),
     maxFactor: option(z.int().min(1).max(20).default(5), {
-      description: "Copies at most.",
+      description: "Maximum number of replicas of a critical component.",
       unit: "copies",
       apply: "hot",
     }),
     updateInterval: option(duration({ min: "1m", max: "1h" }).default("5m"), {
-      description: "How often copies are counted and mended.",
+      description: "How often replicas are counted and repaired.",
       apply: "hot",
     }),
   },
 );
 
 const performanceTracking = section(
-  { title: "Performance tracking", description: "Keeps figures to decide by." },
+  {
+    title: "Performance tracking",
+    description: "Records recent results, such as the healing success rate, as a basis for automatic decisions.",
+  },
   {
     enabled: enabled("performance tracking"),
     windowSize: option(duration({ min: "1m", max: "1h" }).default("10m"), {
-      description: "How far back figures are kept. At least 3x healing_interval.",
+      description: "How long performance data is kept. Must be at least 3x self_healing.healing_interval.",
       apply: "hot",
     }),
   },
@@ -105,54 +115,62 @@ const performanceTracking = section(
 const configAdaptation = section(
   {
     title: "Config adaptation",
-    description: "Tunes options inside their ranges.",
+    description: "Tunes options automatically, within their allowed ranges.",
   },
   {
     enabled: enabled("config adaptation"),
     interval: option(duration({ min: "1m", max: "24h" }).default("15m"), {
-      description: "How often options are tuned. Should be at least 10x healing_interval.",
+      description: "How often options are tuned. Should be at least 10x self_healing.healing_interval.",
       apply: "hot",
     }),
   },
 );
 
 export const faultTolerance = section(
-  { title: "Fault tolerance", description: "Retries, breaker, detection, healing and redundancy." },
   {
-    enabled: toggle("Master switch of fault tolerance."),
+    title: "Fault tolerance",
+    description: "Retries, circuit breakers, predictive detection, self-healing and redundancy.",
+  },
+  {
+    enabled: toggle("Enables fault tolerance. If false, all features in this section are disabled."),
     retryAttempts: option(z.int().min(1).max(10).default(3), {
-      description: "Attempts for one failed operation.",
+      description:
+        "Maximum number of retries of a failed foreground operation, such as a client request. It also limits consecutive healing attempts.",
       unit: "attempts",
       apply: "hot",
     }),
     retryDelay: option(duration({ min: "100ms", max: "30s" }).default("1s"), {
-      description: "Wait before the first retry.",
+      description: "Delay before the first retry of a foreground operation.",
       apply: "hot",
     }),
     healthCheckInterval: option(duration({ min: "5s", max: "10m" }).default("30s"), {
-      description: "How often nodes are checked.",
+      description: "Time between health checks, for example of model servers.",
       apply: "hot",
     }),
     recoveryTimeout: option(duration({ min: "30s", max: "30m" }).default("5m"), {
-      description: "Time limit of a recovery.",
+      description:
+        "Timeout of a recovery action. Self-healing also waits this long before it repeats an action that did not help for long.",
       apply: "hot",
     }),
-    circuitBreakerEnabled: toggle("Stops calling what keeps failing."),
+    circuitBreakerEnabled: toggle(
+      "Enables circuit breakers, which stop requests to a node or backend that keeps failing.",
+    ),
     checkpointInterval: option(duration({ min: "10s", max: "1h" }).default("1m"), {
-      description: "How often the state is checkpointed.",
+      description:
+        "How often the node saves its learned state, such as baselines and healing results. This is unrelated to recovery.checkpoint_interval.",
       apply: "hot",
     }),
     maxRetries: option(z.int().min(1).max(20).default(5), {
-      description: "Retries after which an operation is given up.",
+      description: "Maximum number of retries of a failed background operation, such as a backup upload.",
       unit: "retries",
       apply: "hot",
     }),
     retryBackoff: option(duration({ min: "100ms", max: "60s" }).default("2s"), {
-      description: "Base of the exponential backoff.",
+      description: "Base delay of the exponential backoff between retries of a background operation.",
       apply: "hot",
     }),
     replicationFactor: option(z.int().min(1).max(5).default(2), {
-      description: "Copies of critical data.",
+      description: "Desired number of replicas of critical data.",
       unit: "copies",
       apply: "hot",
     }),

@@ -28,25 +28,29 @@ const labelKey = () =>
     .string()
     .regex(
       /^(?:[a-z0-9]([-a-z0-9.]*[a-z0-9])?\/)?[A-Za-z0-9]([-A-Za-z0-9_.]{0,61}[A-Za-z0-9])?$/,
-      "a label key: up to 63 letters (A to Z) and digits, with . _ - inside, and perhaps a domain and a slash before them, for example team or example.com/team",
+      "a label key: an optional domain and slash, then up to 63 letters (A to Z) and digits, with . _ - inside, for example team or example.com/team",
     );
 const labels = () => z.record(labelKey(), labelValue());
 
 const mount = section(
-  { title: "Mount", description: "An existing Secret or ConfigMap that nodes and load balancer see as files." },
+  {
+    title: "Mount",
+    description: "An existing Secret or ConfigMap that is mounted into the node and load balancer pods.",
+  },
   {
     secret: option(objectName().optional(), {
-      description: "Secret to mount; either this or config_map.",
+      description: "Name of the Secret to mount. Set either secret or config_map.",
       apply: "rolling",
       example: "api-certificate",
     }),
     configMap: option(objectName().optional(), {
-      description: "ConfigMap to mount; either this or secret.",
+      description: "Name of the ConfigMap to mount. Set either config_map or secret.",
       apply: "rolling",
       example: "api-authorities",
     }),
     directory: option(absolutePath(), {
-      description: "Where its keys are seen as files. Options that name files, as api.tls.cert_file, name them there.",
+      description:
+        "Mount path. Each key becomes a file in this directory, which options such as api.tls.cert_file can refer to.",
       apply: "rolling",
       example: "/etc/orders/tls",
     }),
@@ -54,44 +58,48 @@ const mount = section(
 );
 
 const toleration = section(
-  { title: "Toleration", description: "A taint of machines that nodes may stand on all the same." },
+  { title: "Toleration", description: "A toleration that lets the pods run on tainted Kubernetes nodes." },
   {
     key: option(labelKey().optional(), {
-      description: "Key of the taint; every taint where none is given.",
+      description: "Taint key to tolerate. If unset, all keys match.",
       apply: "rolling",
       example: "dedicated",
     }),
     operator: option(z.enum(["Equal", "Exists"]).default("Equal"), {
-      description: "Whether the value has to be the same.",
+      description: "Whether the taint's value must match (`Equal`) or only its key (`Exists`).",
       apply: "rolling",
     }),
-    value: option(labelValue().optional(), { description: "Its value.", apply: "rolling", example: "orders" }),
+    value: option(labelValue().optional(), {
+      description: "Taint value to tolerate.",
+      apply: "rolling",
+      example: "orders",
+    }),
     effect: option(z.enum(["NoSchedule", "PreferNoSchedule", "NoExecute"]).optional(), {
-      description: "Its effect; every effect where none is given.",
+      description: "Taint effect to tolerate. If unset, all effects match.",
       apply: "rolling",
     }),
   },
 );
 
 const scheduling = section(
-  { title: "Scheduling", description: "On which machines the nodes stand." },
+  { title: "Scheduling", description: "Controls which Kubernetes nodes the pods are scheduled on." },
   {
     spread: option(z.enum(["required", "preferred"]).default("preferred"), {
       description:
-        "Whether two members may share a machine where there are too few. Zones are always spread over as far as they go.",
+        "Pod anti-affinity of the members. With `preferred`, two members may share a Kubernetes node if there are too few. Members are always spread across zones as far as possible.",
       apply: "rolling",
     }),
     nodeSelector: option(labels().default({}), {
-      description: "Labels that a machine must have.",
+      description: "Labels that a Kubernetes node must have to run the pods.",
       apply: "rolling",
       example: { disk: "nvme" },
     }),
     tolerations: option(z.array(toleration).max(32).default([]), {
-      description: "Taints of machines that are accepted.",
+      description: "Tolerations of the pods, for tainted Kubernetes nodes.",
       apply: "rolling",
     }),
     priorityClass: option(objectName().optional(), {
-      description: "Existing priority class of the nodes, so that others are evicted before them.",
+      description: "Name of an existing PriorityClass for the node pods, so that other pods are evicted first.",
       apply: "rolling",
       example: "high-priority",
     }),
@@ -99,24 +107,25 @@ const scheduling = section(
 );
 
 const certificates = section(
-  { title: "Certificates", description: "Who issues the certificates for the traffic between nodes." },
+  { title: "Certificates", description: "The certificates for mTLS between nodes." },
   {
     from: option(z.enum(["auto", "kit", "cert-manager"]).default("auto"), {
       description:
-        "The kit's own authority, whose key stays in the state of Pulumi, or cert-manager. auto takes cert-manager where it is there and issuer is set.",
+        "Source of the certificates. `kit` uses quorumkit's own CA, whose key stays in the Pulumi state. `auto` uses cert-manager if it is installed and issuer is set, and otherwise `kit`.",
       apply: "migrate",
     }),
     issuer: option(objectName().optional(), {
-      description: "Existing issuer of cert-manager; it has to issue from an authority of its own (ca.crt).",
+      description: "Name of an existing cert-manager issuer. It must issue from its own CA and provide ca.crt.",
       apply: "rolling",
       example: "cluster-ca",
     }),
     issuerKind: option(z.enum(["Issuer", "ClusterIssuer"]).default("Issuer"), {
-      description: "Kind of that issuer.",
+      description: "Kind of the cert-manager issuer.",
       apply: "rolling",
     }),
     duration: option(duration({ min: "1h", max: "87600h" }).default("2160h"), {
-      description: "How long a certificate of cert-manager is valid; it is renewed when a third of it is left.",
+      description:
+        "Lifetime of the certificates that cert-manager issues. They are renewed when a third of it remains.",
       apply: "hot",
     }),
   },
@@ -125,30 +134,31 @@ const certificates = section(
 const networkPolicies = section(
   {
     title: "Network policies",
-    description: "Everything is denied but what is named.",
+    description: "NetworkPolicies that deny all traffic that is not explicitly allowed.",
   },
   {
     enabled: option(z.boolean().default(true), {
-      description: "Makes them. They need a network plug-in that enforces them.",
+      description: "Creates the NetworkPolicies. They take effect only with a network plugin (CNI) that enforces them.",
       apply: "hot",
     }),
     clientNamespaces: option(z.array(dnsLabel()).max(64).default([]), {
-      description: "Namespaces whose pods may use the API. Everybody may where neither these nor networks are given.",
+      description:
+        "Namespaces whose pods may reach the API. If both this and client_networks are empty, any client may.",
       apply: "hot",
       example: ["shop"],
     }),
     clientNetworks: option(z.array(cidr()).max(64).default([]), {
-      description: "Networks outside of Kubernetes that may use the API, through the load balancer's address.",
+      description: "Networks outside Kubernetes that may reach the API through the load balancer's address.",
       apply: "hot",
       example: ["10.0.0.0/8"],
     }),
     monitoringNamespaces: option(z.array(dnsLabel()).max(16).default(["monitoring"]), {
-      description: "Namespaces whose pods may read metrics.",
+      description: "Namespaces whose pods may scrape metrics.",
       apply: "hot",
     }),
     egressNetworks: option(z.array(cidr()).max(64).default([]), {
       description:
-        "Networks that nodes and Alertmanager may reach beyond the cluster: webhooks, buckets, model servers.",
+        "External networks that the nodes and Alertmanager may connect to, for example for webhooks, buckets and model servers.",
       apply: "hot",
       example: ["10.0.0.0/8"],
     }),
@@ -156,39 +166,42 @@ const networkPolicies = section(
 );
 
 const ingress = section(
-  { title: "Ingress", description: "A way in by host name, beside or instead of a LoadBalancer service." },
+  {
+    title: "Ingress",
+    description: "Exposes the API under a host name, in addition to or instead of a LoadBalancer Service.",
+  },
   {
     kind: option(z.enum(["none", "ingress", "http-route"]).default("none"), {
-      description: "None, an Ingress, or an HTTPRoute of the Gateway API.",
+      description: "Object that exposes the API: none, an Ingress, or a Gateway API HTTPRoute.",
       apply: "hot",
     }),
     host: option(host().optional(), {
-      description: "Host name; required where there is a way in.",
+      description: "Host name of the Ingress or HTTPRoute. Required unless kind is `none`.",
       apply: "hot",
       example: "orders.example.com",
     }),
     className: option(objectName().optional(), {
-      description: "Ingress class; the cluster's default where none is given.",
+      description: "Name of the IngressClass. Defaults to the Kubernetes cluster's default class.",
       apply: "hot",
       example: "nginx",
     }),
     tlsSecret: option(objectName().optional(), {
-      description: "Existing Secret with the certificate of the host name.",
+      description: "Name of an existing Secret with the TLS certificate for the host name.",
       apply: "hot",
       example: "orders-certificate",
     }),
     gateway: option(objectName().optional(), {
-      description: "Existing Gateway that an HTTPRoute is attached to.",
+      description: "Name of the existing Gateway that the HTTPRoute attaches to.",
       apply: "hot",
       example: "public",
     }),
     gatewayNamespace: option(dnsLabel().optional(), {
-      description: "Its namespace; that of the cluster where none is given.",
+      description: "Namespace of the Gateway. Defaults to the cluster's namespace.",
       apply: "hot",
       example: "gateways",
     }),
     annotations: option(z.record(labelKey(), z.string()).default({}), {
-      description: "Annotations, for example those of an ingress controller.",
+      description: "Annotations of the Ingress or HTTPRoute, for example to configure an ingress controller.",
       apply: "hot",
       example: { "example.com/owner": "orders" },
     }),
@@ -196,15 +209,15 @@ const ingress = section(
 );
 
 const monitoring = section(
-  { title: "Monitoring", description: "Who watches the cluster." },
+  { title: "Monitoring", description: "How the cluster is monitored on Kubernetes." },
   {
     by: option(z.enum(["auto", "operator", "bundled"]).default("auto"), {
       description:
-        "The Prometheus operator, which finds monitors and rules by itself, or a Prometheus, Alertmanager and Grafana of the cluster's own. auto takes the operator where its resource definitions are there.",
+        "Monitoring stack to use. `operator` creates monitors and rules for the Prometheus Operator. `bundled` deploys a dedicated Prometheus, Alertmanager and Grafana. `auto` uses the operator if its CRDs are installed.",
       apply: "hot",
     }),
     labels: option(labels().default({}), {
-      description: "Labels that the operator's Prometheus selects monitors and rules by.",
+      description: "Labels for the monitors and rules, so that the Prometheus Operator selects them.",
       apply: "hot",
       example: { release: "kube-prometheus-stack" },
     }),
@@ -212,83 +225,87 @@ const monitoring = section(
 );
 
 export const kubernetes = section(
-  { title: "Kubernetes", description: "A cluster with everything around it on Kubernetes 1.31 or later." },
+  { title: "Kubernetes", description: "Deploys a cluster and its supporting services on Kubernetes 1.31 or later." },
   {
     kubeconfig: option(absolutePath().optional(), {
-      description: "Kubeconfig file. Without it: KUBECONFIG, then ~/.kube/config.",
+      description: "Path of the kubeconfig file. Defaults to KUBECONFIG, then to ~/.kube/config.",
       apply: "hot",
       example: "/home/ada/.kube/config",
     }),
     context: option(z.string().min(1).optional(), {
-      description: "Context of the kubeconfig; its current one where none is given.",
+      description: "Name of the kubeconfig context. Defaults to the current context.",
       apply: "migrate",
       example: "production",
     }),
     namespace: option(dnsLabel().optional(), {
-      description: "Namespace; the name of the cluster where none is given.",
+      description: "Namespace to deploy to. Defaults to the cluster name.",
       apply: "migrate",
       decides: ["global"],
       example: "orders",
     }),
     createNamespace: option(z.boolean().default(true), {
-      description: "Makes the namespace, with restricted pod security. Off: it has to be there.",
+      description:
+        "Creates the namespace, with the restricted Pod Security Standard. If false, the namespace must exist.",
       apply: "hot",
     }),
     serviceAccount: option(objectName().optional(), {
-      description: "Existing service account of the nodes; one is made where none is given.",
+      description: "Name of an existing ServiceAccount for the node pods. If unset, one is created.",
       apply: "rolling",
       decides: ["global"],
       example: "orders-nodes",
     }),
     joinTokenSecret: option(objectName().optional(), {
-      description: "Existing Secret with the key join-token; one is made where none is given.",
+      description:
+        "Name of an existing Secret that has the join token under the key `join-token`. If unset, one is created.",
       apply: "rolling",
       example: "orders-join-token",
     }),
     image: option(imageName().default("quorumkit/node:0.1.0"), {
-      description: "Image of the node.",
+      description: "Container image of the nodes.",
       apply: "rolling",
     }),
     imagePullPolicy: option(z.enum(["IfNotPresent", "Always", "Never"]).default("IfNotPresent"), {
-      description: "When images are pulled.",
+      description: "Image pull policy of the pods.",
       apply: "rolling",
     }),
     imagePullSecrets: option(z.array(objectName()).max(16).default([]), {
-      description: "Existing Secrets that registries are entered with.",
+      description: "Names of existing Secrets with credentials for image registries.",
       apply: "rolling",
       example: ["registry-login"],
     }),
     storageClass: option(objectName().optional(), {
-      description: "Storage class of the volumes; the cluster's default where none is given.",
+      description:
+        "StorageClass of the PersistentVolumeClaims (PVCs). Defaults to the Kubernetes cluster's default class.",
       apply: "migrate",
       example: "fast-ssd",
     }),
     clusterDomain: option(host().default("cluster.local"), {
-      description: "Domain of the names of Services.",
+      description: "DNS domain of the Kubernetes cluster, as used in the names of Services.",
       apply: "rolling",
     }),
     labels: option(labels().default({}), {
-      description: "Labels that every object gets beside the kit's own.",
+      description: "Additional labels for all Kubernetes objects.",
       apply: "hot",
       example: { team: "orders" },
     }),
     annotations: option(z.record(labelKey(), z.string()).default({}), {
-      description: "Annotations of the load balancer's Service, for example those of a cloud.",
+      description: "Annotations of the load balancer's Service, for example to configure a cloud load balancer.",
       apply: "hot",
       example: { "example.com/owner": "orders" },
     }),
     balancers: option(z.int().min(1).max(10).default(2), {
-      description: "Load balancers (load_balancer) behind the Service; with that off the Service leads to the nodes.",
+      description:
+        "Number of load balancer pods behind the Service. If load_balancer.enabled is false, the Service routes directly to the nodes.",
       unit: "pods",
       apply: "hot",
     }),
     nodePort: option(port().min(30_000).max(32_767).optional(), {
       description:
-        "Port of every machine, where load_balancer.service_type is NodePort; Kubernetes chooses without it.",
+        "Node port of the Service if load_balancer.service_type is NodePort. If unset, Kubernetes assigns one.",
       apply: "hot",
     }),
     mounts: option(z.array(mount).max(16).default([]), {
-      description: "Existing Secrets and ConfigMaps with files that options name.",
+      description: "Existing Secrets and ConfigMaps to mount, for options that refer to files.",
       apply: "rolling",
     }),
     scheduling: scheduling.prefault({}),
@@ -298,20 +315,20 @@ export const kubernetes = section(
     monitoring: monitoring.prefault({}),
     admissionPolicy: option(z.boolean().default(true), {
       description:
-        "Makes a ValidatingAdmissionPolicy that refuses a ConfigMap with options out of their range. It is an object of the whole Kubernetes cluster.",
+        "Creates a cluster-scoped ValidatingAdmissionPolicy that rejects a ConfigMap whose options are out of range.",
       apply: "hot",
     }),
     startTimeout: startTimeout("5m", "the whole cluster"),
     stopTimeout: option(duration({ min: "10s", max: "30m" }).default("5m"), {
       description:
-        "Grace period: how long a pod may take to stop before it is killed. A member that the quorum can't spare waits for what api.drain_timeout and the stop of the node leave of it.",
+        "Termination grace period of a pod. A member that is needed for the quorum delays its shutdown by at most this period, minus api.drain_timeout and the time needed to shut down.",
       apply: "rolling",
     }),
     limitCpu: option(z.boolean().default(false), {
       description:
-        "Holds members to resources.limits.cpu, as gateways are. A member that has used it up stands still for the rest of each 100 ms, and the others may elect another leader.",
+        "Applies resources.limits.cpu to members as well as gateways. A throttled member pauses for the rest of each 100 ms period, which can trigger a leader election.",
       apply: "rolling",
     }),
-    keepData: keepData("the volumes of the nodes, and with them the namespace,"),
+    keepData: keepData("the nodes' PVCs, and therefore the namespace,"),
   },
 );

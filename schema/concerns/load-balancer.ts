@@ -9,22 +9,22 @@ import { tls } from "./tls.ts";
 
 const weight = (role: string) =>
   option(z.int().min(1).max(100).default(1), {
-    description: `Share of the requests that a ${role} gets, next to the other role's.`,
+    description: `Relative weight of each ${role} when requests are spread across members and gateways.`,
     apply: "hot",
   });
 const timeout = (defaultValue: string, description: string) =>
   option(duration({ min: "100ms", max: "24h" }).default(defaultValue), { description, apply: "hot" });
 const rate = (title: string, rates: { requests: number; burst: number }) =>
   section(
-    { title, description: "How fast one client may send; what is beyond gets 429." },
+    { title, description: "Rate limit for one client. Excess requests get status 429." },
     {
       requestsPerSecond: option(z.int().min(1).max(1_000_000).default(rates.requests), {
-        description: "Requests a second in the long run.",
+        description: "Sustained request rate allowed for one client.",
         unit: "requests per second",
         apply: "hot",
       }),
       burst: option(z.int().min(0).max(1_000_000).default(rates.burst), {
-        description: "Requests beyond that which are taken at once.",
+        description: "Number of requests that a client may send in a burst above the sustained rate.",
         unit: "requests",
         apply: "hot",
       }),
@@ -33,28 +33,29 @@ const rate = (title: string, rates: { requests: number; burst: number }) =>
 
 const healthCheck = section(
   {
-    title: "Health check of nodes",
-    description: "Which nodes get requests. The balancer's own /health asks a node, it isn't always 200.",
+    title: "Health checks",
+    description:
+      "Health checks that decide which nodes receive requests. The load balancer's own /health is forwarded to a node, so it does not always return 200.",
   },
   {
     // An interval of 5 s or more would detect a leader change far too late.
     interval: option(duration({ min: "50ms", max: "10m" }).default("500ms"), {
-      description: "How often every node is asked whether it is ready, and whether it leads.",
+      description: "How often the load balancer checks whether each node is ready and whether it is the leader.",
       apply: "hot",
     }),
-    timeout: timeout("500ms", "How long a node may take to answer."),
+    timeout: timeout("500ms", "Timeout of one health check."),
     failureThreshold: option(z.int().min(1).max(100).default(3), {
-      description: "Failures in a row after which a node gets no requests (max_fails).",
+      description: "Consecutive failures after which a node stops receiving requests (nginx max_fails).",
       unit: "failures",
       apply: "hot",
     }),
     recoveryThreshold: option(z.int().min(1).max(100).default(2), {
-      description: "Successes in a row after which it gets requests again.",
+      description: "Consecutive successful checks after which a node receives requests again.",
       unit: "successes",
       apply: "hot",
     }),
     failTimeout: option(duration({ min: "1s", max: "1h" }).default("30s"), {
-      description: "How long failures are counted, and how long a failed node is left alone (fail_timeout).",
+      description: "Period in which failures are counted, and for which a failed node is skipped (nginx fail_timeout).",
       apply: "hot",
     }),
     logRequests: option(z.boolean().default(false), {
@@ -67,53 +68,56 @@ const healthCheck = section(
 const adaptive = section(
   {
     title: "Adaptive strategy",
-    description: "Used by strategy `adaptive`: one strategy, and another while that one does badly.",
+    description: "Settings of the `adaptive` strategy, which switches to a fallback strategy while latency is high.",
     planned: true,
   },
   {
     primary: option(z.enum(["latency_aware", "least_connections", "round_robin"]).default("latency_aware"), {
-      description: "Strategy in normal times.",
+      description: "Balancing strategy while the latency is normal.",
       apply: "hot",
     }),
     fallback: option(z.enum(["least_connections", "round_robin"]).default("least_connections"), {
-      description: "Strategy while the latency is above switch_threshold.",
+      description: "Balancing strategy while the latency is above switch_threshold.",
       apply: "hot",
     }),
     switchThreshold: option(duration({ min: "1ms", max: "1m" }).default("100ms"), {
-      description: "Latency (p95 of a node) from which the fallback is used.",
+      description: "A node's p95 latency at which the fallback strategy is used.",
       apply: "hot",
     }),
   },
 );
 
 const timeouts = section(
-  { title: "Timeouts", description: "How long the balancer waits for a node." },
+  { title: "Timeouts", description: "Timeouts for requests from the load balancer to a node." },
   {
-    connect: timeout("5s", "For a connection."),
-    send: timeout("60s", "Between two parts of a request that is sent."),
-    read: timeout("60s", "Between two parts of an answer."),
-    search: timeout("30s", "The same for searches, sending and reading."),
-    inference: timeout("10m", "The same for inference: a model may have to be loaded first."),
+    connect: timeout("5s", "Timeout for connecting to a node."),
+    send: timeout("60s", "Timeout between two writes while a request is sent to a node."),
+    read: timeout("60s", "Timeout between two reads of a node's response."),
+    search: timeout("30s", "Send and read timeout for search requests."),
+    inference: timeout("10m", "Send and read timeout for inference requests. It must allow for loading a model."),
   },
 );
 
 const rateLimits = section(
-  { title: "Rate limits", description: "Limits for each client address, and for each credential." },
+  { title: "Rate limits", description: "Rate limits per client address and per credential." },
   {
-    enabled: option(z.boolean().default(true), { description: "Turns the limits on.", apply: "hot" }),
-    zoneSize: option(size({ min: "1Mi", max: "1Gi" }).default("10Mi"), {
-      description: "Memory for client addresses; 1 MiB holds about 16,000.",
+    enabled: option(z.boolean().default(true), {
+      description: "Enables the load balancer's rate limits.",
       apply: "hot",
     }),
-    api: rate("Limit of the API", {
+    zoneSize: option(size({ min: "1Mi", max: "1Gi" }).default("10Mi"), {
+      description: "Shared memory for tracking client addresses. 1 MiB holds about 16,000 addresses.",
+      apply: "hot",
+    }),
+    api: rate("API rate limit", {
       requests: 100,
       burst: 50,
     }).prefault({}),
-    search: rate("Limit of searches", {
+    search: rate("Search rate limit", {
       requests: 50,
       burst: 20,
     }).prefault({}),
-    credential: rate("Limit of a credential", {
+    credential: rate("Rate limit per credential", {
       requests: 1_000,
       burst: 2_000,
     }).prefault({}),
@@ -121,26 +125,26 @@ const rateLimits = section(
 );
 
 const connections = section(
-  { title: "Connections", description: "How many there may be." },
+  { title: "Connections", description: "Connection limits of the load balancer." },
   {
     perWorker: option(z.int().min(64).max(1_000_000).default(1_024), {
-      description: "Connections of one worker process (worker_connections).",
+      description: "Maximum number of connections per worker process (nginx worker_connections).",
       unit: "connections",
       apply: "hot",
     }),
     keepAlive: option(z.int().min(0).max(10_000).default(64), {
-      description: "Idle connections to nodes that are kept open.",
+      description: "Number of idle keep-alive connections to the nodes.",
       unit: "connections",
       apply: "hot",
     }),
     perClient: option(z.int().min(0).max(100_000).default(256), {
-      description: "Connections of one client address at most; 0 is no limit.",
+      description: "Maximum number of connections per client address. 0 means no limit.",
       unit: "connections",
       apply: "hot",
     }),
     perNode: option(z.int().min(0).max(100_000).default(200), {
       description:
-        "Connections to one node at most: as many for reads, for writes, and for requests that another node has failed; 0 is no limit.",
+        "Maximum number of connections to one node. It applies separately to reads, writes and requests that are retried after another node failed. 0 means no limit.",
       unit: "connections",
       apply: "hot",
     }),
@@ -151,53 +155,53 @@ const cache = section(
   {
     title: "Search cache",
     description:
-      "Keeps answers of searches; the key holds path, body and credential, so that nobody gets another's answer.",
+      "Caches search responses. The cache key includes the path, the body and the credential, so clients never get each other's responses.",
   },
   {
     enabled: option(z.boolean().default(false), {
-      description: "Turns the cache on. An answer may be as old as ttl, whatever was written since.",
+      description: "Enables the search cache. Writes do not invalidate it, so a response can be stale for up to ttl.",
       apply: "hot",
     }),
     path: option(absolutePath().default("/var/cache/nginx"), {
-      description: "Directory of the cache.",
+      description: "Directory of the search cache.",
       apply: "hot",
     }),
     ttl: option(duration({ min: "1s", max: "24h" }).default("5m"), {
-      description: "How long an answer is used.",
+      description: "How long a cached search response is served.",
       apply: "hot",
     }),
     maxSize: option(size({ min: "1Mi", max: "1Ti" }).default("1Gi"), {
-      description: "Room on disk.",
+      description: "Maximum size of the search cache on disk.",
       apply: "hot",
     }),
     inactive: option(duration({ min: "1s", max: "30d" }).default("60m"), {
-      description: "An answer that nobody asked for in this time is dropped.",
+      description: "Time after which a cached response that has not been requested is evicted.",
       apply: "hot",
     }),
     zoneSize: option(size({ min: "1Mi", max: "1Gi" }).default("10Mi"), {
-      description: "Memory for the keys.",
+      description: "Shared memory for cache keys.",
       apply: "hot",
     }),
   },
 );
 
 const access = section(
-  { title: "Access", description: "What only some clients may reach through the balancer." },
+  { title: "Access", description: "Restricts access to admin paths and metrics through the load balancer." },
   {
     adminNetworks: option(z.array(cidr()).max(256).default([]), {
-      description: "Networks that may reach admin paths. Empty: every network; a credential is needed in any case.",
+      description: "Networks that may reach admin paths. If empty, all networks may. A credential is always required.",
       apply: "hot",
       example: ["10.0.0.0/8"],
     }),
     adminPasswordFile: option(absolutePath().optional(), {
       description:
-        "File made by htpasswd; with it admin paths ask for a password (basic auth) before the node asks for its credential.",
+        "Path of an htpasswd file. If set, admin paths require basic authentication in addition to the node's credential.",
       apply: "hot",
       reads: "file",
       example: "/etc/nginx/.htpasswd",
     }),
     metricsNetworks: option(z.array(cidr()).max(256).default([]), {
-      description: "Networks that may read /metrics. Empty: none, the balancer doesn't serve it.",
+      description: "Networks that may read /metrics. If empty, the load balancer does not serve /metrics.",
       apply: "hot",
       example: ["172.20.0.0/16"],
     }),
@@ -207,32 +211,32 @@ const access = section(
 const geographic = section(
   {
     title: "Geographic balancing",
-    description: "Which region a client gets, by DNS in front of the regions' balancers.",
+    description: "Routes each client to a region, using DNS in front of the regions' load balancers.",
     planned: true,
   },
   {
     enabled: option(z.boolean().default(false), {
-      description: "Turns it on; regions need a location.",
+      description: "Enables geographic balancing. Each region must have a location.",
       apply: "hot",
     }),
     latencyOptimization: option(z.boolean().default(true), {
-      description: "Takes measured latency into account beside distance.",
+      description: "Considers measured latency in addition to distance.",
       apply: "hot",
     }),
     primary: option(z.enum(["closest_region", "least_loaded_region"]).default("closest_region"), {
-      description: "Which region is taken.",
+      description: "Strategy for choosing a client's region.",
       apply: "hot",
     }),
     fallback: option(z.enum(["closest_region", "least_loaded_region"]).default("least_loaded_region"), {
-      description: "Which is taken while that one is down or full.",
+      description: "Strategy for choosing a region while the first choice is down or at capacity.",
       apply: "hot",
     }),
     dataLocality: option(z.boolean().default(true), {
-      description: "Prefers a region that holds the data asked for.",
+      description: "Prefers a region that stores the requested data.",
       apply: "hot",
     }),
     complianceAware: option(z.boolean().default(true), {
-      description: "Never takes a region outside the client's jurisdictions (regions.list[].jurisdictions).",
+      description: "Never routes a client to a region outside its jurisdictions (regions.list[].jurisdictions).",
       apply: "hot",
     }),
   },
@@ -240,10 +244,10 @@ const geographic = section(
 
 /** Writes and admin calls go to the current leader, never to a fixed node. */
 export const loadBalancer = section(
-  { title: "Load balancer", description: "What stands in front of the nodes.", onlyOn: serviceTargets },
+  { title: "Load balancer", description: "The nginx load balancer in front of the nodes.", onlyOn: serviceTargets },
   {
     enabled: option(z.boolean().default(true), {
-      description: "Puts a load balancer in front of the nodes.",
+      description: "Deploys a load balancer in front of the nodes.",
       apply: "hot",
       decides: serviceTargets,
     }),
@@ -252,7 +256,8 @@ export const loadBalancer = section(
       apply: "hot",
     }),
     image: option(imageName().default("quorumkit/load-balancer:0.1.0"), {
-      description: "Image of the load balancer; it has to be on the host or in a registry that the host can reach.",
+      description:
+        "Container image of the load balancer. It must be on the host or in a registry that the host can reach.",
       apply: "rolling",
     }),
     strategy: option(
@@ -261,43 +266,44 @@ export const loadBalancer = section(
         .default("least_connections"),
       {
         description:
-          "How requests are spread. `adaptive` is `least_connections`, with reads going to the gateways where there are some.",
+          "Load balancing strategy. `adaptive` is `least_connections`, except that reads go to the gateways if there are any.",
         apply: "hot",
       },
     ),
     hashKey: option(z.enum(["path", "client", "credential"]).default("path"), {
-      description: "What `consistent_hash` goes by: the path, the client's address, or its credential.",
+      description:
+        "Value that the `consistent_hash` strategy hashes: the request path, the client address or the credential.",
       apply: "hot",
     }),
     memberWeight: weight("member"),
     gatewayWeight: weight("gateway"),
     serverName: option(host().optional(), {
-      description: "Host name that clients use. Without it any is accepted.",
+      description: "Host name that clients use. If unset, any host name is accepted.",
       apply: "hot",
       example: "grape-cluster.local",
     }),
     trustedProxies: option(z.array(cidr()).max(256).default([]), {
       description:
-        "Networks of proxies in front of the load balancer, whose X-Forwarded-For is believed: of a cloud's load balancer or a CDN. Without them all of their clients share one rate limit.",
+        "Networks of upstream proxies, such as a cloud load balancer or a CDN, whose X-Forwarded-For header is trusted. All clients behind an unlisted proxy share one rate limit.",
       apply: "hot",
       example: ["10.0.0.0/8"],
     }),
-    httpPort: option(port().default(80), { description: "Port for HTTP.", apply: "rolling" }),
-    httpsPort: option(port().default(443), { description: "Port for HTTPS.", apply: "rolling" }),
+    httpPort: option(port().default(80), { description: "HTTP port of the load balancer.", apply: "rolling" }),
+    httpsPort: option(port().default(443), { description: "HTTPS port of the load balancer.", apply: "rolling" }),
     http2: option(z.boolean().default(true), {
-      description: "Speaks HTTP/2 with clients, over TLS.",
+      description: "Offers HTTP/2 to clients that use TLS.",
       apply: "hot",
     }),
     maxBodySize: option(size({ min: "1Ki", max: "1Ti" }).default("100Mi"), {
-      description: "Largest request body (client_max_body_size).",
+      description: "Maximum size of a request body (nginx client_max_body_size).",
       apply: "hot",
     }),
     requestBuffering: option(z.boolean().default(true), {
-      description: "Reads a request whole before a node gets it; answers are never buffered for streams.",
+      description: "Reads the entire request before forwarding it to a node. Streamed responses are never buffered.",
       apply: "hot",
     }),
     securityHeaders: option(z.boolean().default(true), {
-      description: "Adds X-Frame-Options: DENY and X-Content-Type-Options: nosniff.",
+      description: "Adds the response headers X-Frame-Options: DENY and X-Content-Type-Options: nosniff.",
       apply: "hot",
     }),
     healthCheck: healthCheck.prefault({}),
@@ -306,13 +312,13 @@ export const loadBalancer = section(
     rateLimits: rateLimits.prefault({}),
     connections: connections.prefault({}),
     tls: tls({
-      title: "TLS of the load balancer",
+      title: "Load balancer TLS",
       description:
-        "HTTPS for clients. On by default where others than this machine reach it. Ciphers are those of security.tls. Without a certificate the kit issues one, for load_balancer.server_name and security.tls.names.",
+        "HTTPS for clients, with the ciphers in security.tls. It is enabled by default if other hosts can reach the load balancer. If no certificate is set, quorumkit issues one for load_balancer.server_name and security.tls.names.",
       verifyPeer: false,
     }).prefault({}),
     redirectHttp: option(z.boolean().default(true), {
-      description: "Redirects HTTP to HTTPS, where TLS is on.",
+      description: "Redirects HTTP to HTTPS if TLS is enabled.",
       apply: "hot",
     }),
     cache: cache.prefault({}),

@@ -7,19 +7,19 @@ import { size } from "../kit/size.ts";
 import { absolutePath, port } from "../kit/string-formats.ts";
 
 const tracing = section(
-  { title: "Tracing", description: "Traces of requests over OTLP.", planned: true },
+  { title: "Tracing", description: "Request tracing with OpenTelemetry (OTLP).", planned: true },
   {
     // Off by default, because every export fails without a collector at the endpoint.
     enabled: option(z.boolean().default(false), {
-      description: "Sends traces.",
+      description: "Exports traces.",
       apply: "rolling",
     }),
     sampleRate: option(z.number().min(0).max(1).default(0.1), {
-      description: "Share of requests that are traced.",
+      description: "Fraction of requests that are traced.",
       apply: "hot",
     }),
     endpoint: option(httpUrl().default("http://127.0.0.1:4318"), {
-      description: "OTLP/HTTP collector.",
+      description: "URL of the OTLP/HTTP collector.",
       apply: "rolling",
       env: ["OTEL_EXPORTER_OTLP_ENDPOINT"],
     }),
@@ -30,40 +30,40 @@ export const monitoring = section(
   { title: "Monitoring", description: "Metrics, logs, traces and alerts." },
   {
     enabled: option(z.boolean().default(true), {
-      description: "Serves metrics, and has the targets collect them.",
+      description: "Serves Prometheus metrics, and scrapes them on targets that have a Prometheus.",
       apply: "rolling",
       decides: serviceTargets,
     }),
     metricsHost: option(host().optional(), {
-      description: "Address that the metrics bind to; that of the API where none is given.",
+      description: "Address that the metrics endpoint binds to. Defaults to api.host.",
       apply: "rolling",
       example: "0.0.0.0",
     }),
     metricsPort: option(port().default(9090), {
-      description: "Port of the metrics, at /metrics.",
+      description: "Port of the metrics endpoint, /metrics.",
       apply: "rolling",
     }),
     tls: option(z.boolean().default(false), {
-      description: "Serves the metrics over HTTPS, with the certificate and the protocol versions of api.tls.",
+      description: "Serves metrics over HTTPS, with the certificate and protocol versions of api.tls.",
       apply: "rolling",
     }),
     logLevel: option(z.enum(["debug", "info", "warn", "error"]).default("info"), {
-      description: "Least severe messages that are logged.",
+      description: "Minimum severity of log messages.",
       apply: "hot",
       env: ["LOG_LEVEL", "RUST_LOG"],
     }),
     logFile: option(absolutePath().optional(), {
-      description: "File that logs are written to beside standard output.",
+      description: "Path of a file to write logs to, in addition to standard output.",
       apply: "rolling",
       writes: "file",
       example: "/var/log/quorumkit/node-1.log",
     }),
     logMaxSize: option(size({ min: "64Ki", max: "10Gi" }).default("10Mi"), {
-      description: "Size at which log_file is put aside and a new one begun.",
+      description: "Size at which log_file is rotated.",
       apply: "rolling",
     }),
     logBackupCount: option(z.int().min(0).max(1_000).default(10), {
-      description: "Log files put aside that are kept.",
+      description: "Number of rotated log files to keep.",
       unit: "files",
       apply: "rolling",
     }),
@@ -73,16 +73,16 @@ export const monitoring = section(
       planned: true,
     }),
     slowRequestTime: option(duration({ min: "1ms", max: "1h" }).default("500ms"), {
-      description: "Requests that take this long or longer are in a node's list of slow ones, at /admin/slow-queries.",
+      description: "Latency at which a request is recorded in the node's slow request list, /admin/slow-queries.",
       apply: "hot",
     }),
     tracing: tracing.prefault({}),
     scrapeInterval: option(duration({ min: "1s", max: "10m" }).default("15s"), {
-      description: "How often Prometheus collects the metrics.",
+      description: "How often Prometheus scrapes the metrics.",
       apply: "hot",
     }),
     metricsRetention: option(duration({ min: "1h", max: "3650d" }).default("30d"), {
-      description: "How long Prometheus keeps them.",
+      description: "How long Prometheus retains metrics.",
       apply: "hot",
     }),
     alertingEnabled: option(z.boolean().default(true), {

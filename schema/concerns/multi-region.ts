@@ -8,11 +8,11 @@ import { disasterRecovery } from "./disaster-recovery.ts";
 export const regionModes = ["stretched", "standby"] as const;
 
 const region = section(
-  { title: "Region with data", description: "A region that can be the primary." },
+  { title: "Data region", description: "A region that stores data and can become the primary." },
   {
-    name: option(dnsLabel(), { description: "Its name.", apply: "hot", example: "us-east-1" }),
+    name: option(dnsLabel(), { description: "Name of the region.", apply: "hot", example: "us-east-1" }),
     url: option(httpUrl(), {
-      description: "Address of its load balancer. It is asked with the admin token, which all regions share.",
+      description: "URL of the region's load balancer. Requests to it use the admin token, which all regions share.",
       apply: "hot",
       example: "https://us-east-1.orders.example.com",
     }),
@@ -20,42 +20,48 @@ const region = section(
 );
 
 export const multiRegion = section(
-  { title: "Several regions", description: "What a node knows of the other regions. Written by the plan." },
+  {
+    title: "Multi-region node config",
+    description:
+      "A node's view of the other regions. The components generate this section of a node config from `regions` in the spec, so do not set it in a stack file.",
+  },
   {
     mode: option(z.enum(regionModes), {
       description:
-        "Its cluster has members in other regions (stretched), or those have clusters of their own (standby).",
+        "Multi-region mode: one cluster with members in several regions (`stretched`), or one cluster per region (`standby`).",
       apply: "migrate",
       example: "standby",
     }),
     region: option(dnsLabel(), {
-      description: "The node's own region. In mode stretched node.region says the same.",
+      description: "The node's own region. In stretched mode, it is the same as node.region.",
       apply: "migrate",
       example: "us-west-2",
     }),
     primary: option(dnsLabel(), {
       description:
-        "Standby: the region that takes writes at first, and after fail-back. Stretched: where the leader is kept.",
+        "In standby mode, the region that accepts writes initially and after a failback. In stretched mode, the preferred region of the leader.",
       apply: "hot",
       example: "us-east-1",
     }),
     regions: option(z.array(region).max(32).default([]), {
       description:
-        "Standby: all regions with data, this one too. Of two copies that are as new, the earlier takes over.",
+        "In standby mode, all regions that store data, including this one. If two standbys are equally up to date, the one listed first is promoted.",
       apply: "hot",
     }),
     witnesses: option(z.array(httpUrl()).max(7).default([]), {
-      description: "Standby: the API of each member of the quorum that keeps who the primary is, the nearest first.",
+      description:
+        "In standby mode, the API URLs of the witnesses, nearest first. The witnesses form the quorum that records which region is the primary.",
       apply: "hot",
       example: ["https://orders-witness-us-west-2-1.us-west-2.orders.internal:8443"],
     }),
     witnessToken: option(token(32).optional(), {
-      description: "Bearer token that the witnesses take.",
+      description: "Bearer token for requests to the witnesses.",
       apply: "hot",
       secret: true,
     }),
     caFile: option(absolutePath().optional(), {
-      description: "Authority of the certificates of regions and witnesses, beside those that Node.js trusts.",
+      description:
+        "Path of the CA certificate of the regions and witnesses. It is trusted in addition to the CAs that Node.js trusts.",
       apply: "rolling",
       reads: "file",
       example: "/etc/quorumkit/tls/ca.crt",

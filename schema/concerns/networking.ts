@@ -7,21 +7,21 @@ import { size } from "../kit/size.ts";
 const connectionPool = section(
   {
     title: "Connection pool",
-    description: "Connections kept open to each node and backend.",
+    description: "Pool of open connections to each node and backend.",
     planned: true,
   },
   {
     maxConnections: option(z.int().min(1).max(100_000).default(1_000), {
-      description: "Open connections to one node or backend at most.",
+      description: "Maximum number of open connections to one node or backend.",
       unit: "connections",
       apply: "rolling",
     }),
     idleTimeout: option(duration({ min: "1s", max: "24h" }).default("5m"), {
-      description: "How long an unused connection is kept.",
+      description: "How long an idle connection stays in the pool.",
       apply: "rolling",
     }),
     maxLifetime: option(duration({ min: "1s", max: "7d" }).default("1h"), {
-      description: "Age at which a connection is replaced, so that new addresses are noticed.",
+      description: "Age at which a connection is replaced, so that address changes are picked up.",
       apply: "rolling",
     }),
   },
@@ -34,31 +34,31 @@ export const network = section(
   },
   {
     sendBufferSize: option(size({ min: "4KB", max: "64MB" }).default("1MB"), {
-      description: "Bytes held for sending on one connection before its writer is slowed down.",
+      description: "Size of a connection's send buffer. Backpressure applies when it is full.",
       apply: "rolling",
       planned: true,
     }),
     recvBufferSize: option(size({ min: "4KB", max: "64MB" }).default("1MB"), {
-      description: "Bytes read ahead on one connection before its sender is slowed down.",
+      description: "Size of a connection's receive buffer. Backpressure applies when it is full.",
       apply: "rolling",
       planned: true,
     }),
     tcpNodelay: option(z.boolean().default(true), {
-      description: "Sends small packets at once (TCP_NODELAY).",
+      description: "Sends small packets without delay (TCP_NODELAY).",
       apply: "rolling",
     }),
     tcpKeepalive: option(z.boolean().default(true), {
-      description: "Probes idle connections, so that a vanished peer is noticed.",
+      description: "Sends TCP keepalive probes on idle connections to detect dead peers.",
       apply: "rolling",
     }),
     connectionPool: connectionPool.prefault({}),
     connectionTimeout: option(duration({ min: "100ms", max: "5m" }).default("5s"), {
-      description: "Time limit for opening a connection.",
+      description: "Timeout for opening a connection.",
       apply: "rolling",
       planned: true,
     }),
     connectionRetryLimit: option(z.int().min(0).max(20).default(3), {
-      description: "Further attempts at opening a connection.",
+      description: "Number of retries after a connection attempt fails.",
       unit: "attempts",
       apply: "rolling",
       planned: true,
@@ -66,7 +66,7 @@ export const network = section(
     // Covers the default limits of watches and waiting claims, plus a thousand.
     maxConcurrentConnections: option(z.int().min(10).max(1_000_000).default(4_000), {
       description:
-        "Connections that the API keeps at once; claims that wait may hold half of them. Beyond them probes and admin routes are still answered, and other requests get 503.",
+        "Maximum number of concurrent API connections. Waiting task claims may use half of them. Above the limit, probes and admin routes are still served, and other requests get status 503.",
       unit: "connections",
       apply: "rolling",
     }),

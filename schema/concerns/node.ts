@@ -27,10 +27,11 @@ export const nodeLabels = () =>
 
 /** Leader is not a role, because leaders are elected. A node's role for artifacts is `artifacts.role`. */
 export const node = section(
-  { title: "Node", description: "Identity and place of the node." },
+  { title: "Node", description: "Identity and location of the node." },
   {
     id: option(dnsLabel(), {
-      description: "Identifier of the node, unique in its cluster and kept for the life of its data.",
+      description:
+        "ID of the node. It must be unique in the cluster and must not change for as long as the node's data exists.",
       apply: "migrate",
       env: ["NODE_ID", "GRAPE_NODE_ID", "MAIF_NODE_ID"],
       example: "node-1",
@@ -38,43 +39,42 @@ export const node = section(
     name: option(
       z
         .string()
-        .regex(/^[^\p{Cc}\p{Cs}]{1,128}$/u, "1 to 128 characters, none of them a control character")
+        .regex(/^[^\p{Cc}\p{Cs}]{1,128}$/u, "1 to 128 characters without control characters")
         .optional(),
       {
-        description: "Name shown to people. Without it the id is shown.",
+        description: "Display name of the node. Defaults to the node ID.",
         apply: "hot",
         env: ["NODE_NAME"],
         example: "primary-node",
       },
     ),
     address: option(host().optional(), {
-      description:
-        "Host name or address by which other nodes reach this one; the address of the API where none is given.",
+      description: "Host name or IP address at which other nodes reach this node. Defaults to api.host.",
       apply: "migrate",
       example: "node-1",
     }),
     role: option(z.enum(["member", "gateway"]).default("member"), {
       description:
-        "A member votes and holds state; a gateway is stateless and uses the members' store. Which member leads is elected.",
+        "Role of the node. A member votes and stores data. A gateway is stateless and uses the members' store. The leader is elected from the members.",
       apply: "migrate",
     }),
     region: option(topologyName().optional(), {
-      description: "Region the node runs in.",
+      description: "Region that the node runs in.",
       apply: "rolling",
       example: "us-west-2",
     }),
     zone: option(topologyName().optional(), {
-      description: "Availability zone the node runs in; its status says so.",
+      description: "Availability zone that the node runs in. It is reported in the node's status.",
       apply: "rolling",
       example: "us-west-2a",
     }),
     rack: option(topologyName().optional(), {
-      description: "Rack the node stands in; its status says so.",
+      description: "Rack that the node runs in. It is reported in the node's status.",
       apply: "rolling",
       example: "rack-1",
     }),
     labels: option(nodeLabels().default({}), {
-      description: "Labels of the node; each is a series of its metric node_label_info.",
+      description: "Labels of the node. Each label is exported as a series of the metric node_label_info.",
       apply: "rolling",
       example: { disk: "nvme" },
     }),

@@ -9,11 +9,14 @@ const enabled = (defaultValue: boolean, description: string, decides: readonly T
   option(z.boolean().default(defaultValue), { description, apply: "hot", decides });
 const image = (defaultValue: string, service: string) =>
   option(imageName().default(defaultValue), {
-    description: `Image of ${service}; it has to be on the host or in a registry that the host can reach.`,
+    description: `Container image of ${service}. It must be on the host or in a registry that the host can reach.`,
     apply: "rolling",
   });
 const uiPort = (defaultValue: number, service: string) =>
-  option(port().default(defaultValue), { description: `Port of the host for ${service}.`, apply: "rolling" });
+  option(port().default(defaultValue), {
+    description: `Host port on which ${service} is published.`,
+    apply: "rolling",
+  });
 const fraction = (defaultValue: number, description: string) =>
   option(z.number().min(0.01).max(1).default(defaultValue), { description, apply: "hot" });
 const limit = (defaultValue: string, description: string) =>
@@ -22,35 +25,41 @@ const limit = (defaultValue: string, description: string) =>
 const prometheus = section(
   {
     title: "Prometheus",
-    description: "Collects the metrics; monitoring.scrape_interval and metrics_retention say how.",
+    description: "The bundled Prometheus. See also monitoring.scrape_interval and monitoring.metrics_retention.",
   },
   {
-    enabled: enabled(true, "Runs a Prometheus beside the nodes, on targets that have more than one."),
+    enabled: enabled(true, "Deploys Prometheus with the cluster."),
     image: image("prom/prometheus:v2.53.5", "Prometheus"),
-    port: uiPort(9090, "its pages"),
+    port: uiPort(9090, "the web UI"),
   },
 );
 
 /** Thresholds are named after their alerts. */
 const thresholds = section(
-  { title: "Thresholds", description: "From which value on alerts fire." },
+  { title: "Thresholds", description: "Thresholds at which alerts fire." },
   {
-    requestLatency: limit("5s", "The 95th percentile of the time of a request."),
-    searchLatency: limit("500ms", "The 95th percentile of the time of a search."),
-    queueWait: limit("1m", "The 95th percentile of the time that a task waits to be claimed."),
-    fsync: limit("10ms", "The 99th percentile of the time that the consensus log needs to reach the disk."),
-    commit: limit("25ms", "The 99th percentile of the time of a commit of the consensus database."),
-    clockSkew: limit("500ms", "Difference between the clocks of two nodes."),
-    diskUsage: fraction(0.8, "Used share of the disk of the data."),
-    memoryUsage: fraction(0.9, "Used share of the memory that a node may have."),
-    cpuUsage: fraction(0.9, "Used share of the processor of a machine."),
-    quotaUsage: fraction(0.8, "Used share of the quota of the consensus database."),
-    healingSuccess: fraction(0.8, "Share of healing attempts that must succeed."),
-    certificateExpiry: limit("21d", "Time before the end of a certificate; at a third of it the alert is critical."),
-    backupAge: limit("26h", "Age of the latest backup; a daily one may take two hours."),
-    verificationAge: limit("8d", "Age of the latest backup that was restored to check it."),
+    requestLatency: limit("5s", "Alert threshold for the p95 request latency."),
+    searchLatency: limit("500ms", "Alert threshold for the p95 search latency."),
+    queueWait: limit("1m", "Alert threshold for the p95 time that a task waits to be claimed."),
+    fsync: limit("10ms", "Alert threshold for the p99 latency of etcd's WAL fsync."),
+    commit: limit("25ms", "Alert threshold for the p99 latency of etcd's backend commits."),
+    clockSkew: limit("500ms", "Alert threshold for the clock skew between two nodes."),
+    diskUsage: fraction(0.8, "Alert threshold for the used fraction of the data disk."),
+    memoryUsage: fraction(0.9, "Alert threshold for the used fraction of a node's memory limit."),
+    cpuUsage: fraction(0.9, "Alert threshold for the CPU utilization of a host, as a fraction."),
+    quotaUsage: fraction(0.8, "Alert threshold for the used fraction of the store's quota."),
+    healingSuccess: fraction(0.8, "Success rate of self-healing attempts below which an alert fires."),
+    certificateExpiry: limit(
+      "21d",
+      "Remaining certificate lifetime at which an alert fires. The alert becomes critical at a third of this value.",
+    ),
+    backupAge: limit(
+      "26h",
+      "Age of the latest backup at which an alert fires. The default allows a daily backup to take two hours.",
+    ),
+    verificationAge: limit("8d", "Time since a backup was last verified by a restore, after which an alert fires."),
     leaderChanges: option(z.int().min(1).max(1_000).default(3), {
-      description: "Changes of the leader within an hour from which it is flapping.",
+      description: "Number of leader changes in one hour at which the leadership counts as flapping.",
       unit: "changes",
       apply: "hot",
     }),
@@ -59,33 +68,40 @@ const thresholds = section(
 
 const objectives = section(
   {
-    title: "Objectives",
+    title: "SLOs",
     description:
-      "What the service promises (SLO). Alerts tell of an error budget that is used up too fast, over several windows.",
+      "Service level objectives (SLOs). Multi-window burn rate alerts fire if the error budget is consumed too fast.",
   },
   {
     availability: option(z.number().min(0.5).max(0.99999).default(0.999), {
-      description: "Share of requests that must not fail (5xx), over 30 days.",
+      description: "Availability SLO: the fraction of requests over 30 days that must not fail with a 5xx status.",
       apply: "hot",
     }),
     latency: option(duration({ min: "1ms", max: "10s" }).default("250ms"), {
-      description: "Time within which a request counts as fast; one of the histogram's bounds is taken.",
+      description:
+        "Latency within which a request meets the latency SLO. It is rounded to a bucket boundary of the histogram.",
       apply: "hot",
     }),
     fast: option(z.number().min(0.5).max(0.99999).default(0.99), {
-      description: "Share of requests that must be fast, over 30 days.",
+      description: "Latency SLO: the fraction of requests over 30 days that must complete within objectives.latency.",
       apply: "hot",
     }),
   },
 );
 
 const alerts = section(
-  { title: "Alerts", description: "The alert rules; monitoring.alerting_enabled loads them." },
+  {
+    title: "Alerts",
+    description: "Settings of the alert rules. The rules are loaded if monitoring.alerting_enabled is true.",
+  },
   { thresholds: thresholds.prefault({}), objectives: objectives.prefault({}) },
 );
 
 const receiver = section(
-  { title: "Receivers", description: "Where alerts are sent. Each gets those of the severities that it names." },
+  {
+    title: "Receivers",
+    description: "A destination for alert notifications. It receives the alerts of the severities that it lists.",
+  },
   {
     name: option(dnsLabel(), {
       description: "Name of the receiver.",
@@ -98,42 +114,42 @@ const receiver = section(
         .min(1)
         .default(["critical", "warning"]),
       {
-        description: "Which alerts it gets.",
+        description: "Severities of the alerts that are sent to this receiver.",
         apply: "hot",
       },
     ),
     type: option(z.enum(["webhook", "slack", "pagerduty"]).default("webhook"), {
-      description: "How it is told: webhook and slack need url, pagerduty needs key.",
+      description: "Type of the receiver. `webhook` and `slack` require url, and `pagerduty` requires key.",
       apply: "hot",
     }),
     url: option(httpUrl({ query: true, password: true }).optional(), {
-      description: "Where alerts are posted; whoever knows it can post there.",
+      description: "Webhook URL that notifications are posted to. Anyone who knows the URL can post to it.",
       apply: "hot",
       secret: true,
     }),
     key: option(z.string().min(1).optional(), {
-      description: "Routing key of PagerDuty.",
+      description: "PagerDuty routing key.",
       apply: "hot",
       secret: true,
     }),
     channel: option(z.string().min(1).optional(), {
-      description: "Channel of Slack; the one of the url where none is given.",
+      description: "Slack channel. Defaults to the channel of the webhook URL.",
       apply: "hot",
       example: "#operations",
     }),
     sendResolved: option(z.boolean().default(true), {
-      description: "Also tells when an alert is over.",
+      description: "Also sends a notification when an alert is resolved.",
       apply: "hot",
     }),
   },
 );
 
 const alertmanager = section(
-  { title: "Alertmanager", description: "Groups alerts and sends them on." },
+  { title: "Alertmanager", description: "The bundled Alertmanager, which groups alerts and sends notifications." },
   {
-    enabled: enabled(true, "Runs an Alertmanager, where there is a Prometheus and alerting is on."),
+    enabled: enabled(true, "Deploys Alertmanager if Prometheus and alerting are enabled."),
     image: image("prom/alertmanager:v0.28.1", "Alertmanager"),
-    port: uiPort(9093, "its pages"),
+    port: uiPort(9093, "the web UI"),
     groupBy: option(
       z
         .array(
@@ -141,39 +157,41 @@ const alertmanager = section(
             .string()
             .regex(
               /^[a-zA-Z_][a-zA-Z0-9_]*$/,
-              "a label name of Prometheus: letters, digits and underscores, no digit first",
+              "a Prometheus label name: letters, digits and underscores, not starting with a digit",
             ),
         )
         .max(16)
         .default(["cluster", "alertname"]),
       {
-        description: "Alerts that have these labels and their severity in common are told of together.",
+        description: "Labels by which alerts are grouped into one notification, in addition to their severity.",
         apply: "hot",
       },
     ),
     groupWait: option(duration({ min: "0s", max: "1h" }).default("30s"), {
-      description: "How long a new group is held, so that what fires together is told together.",
+      description:
+        "How long to wait before the first notification for a new group, so that related alerts are sent together.",
       apply: "hot",
     }),
     groupInterval: option(duration({ min: "1s", max: "24h" }).default("5m"), {
-      description: "How long until a group that has changed is told of again.",
+      description: "How long to wait before notifying about changes to a group of alerts.",
       apply: "hot",
     }),
     repeatInterval: option(duration({ min: "1m", max: "30d" }).default("4h"), {
-      description: "How long until a group that goes on is told of again.",
+      description: "How long to wait before repeating the notification for alerts that are still firing.",
       apply: "hot",
     }),
     inhibition: option(z.boolean().default(true), {
       description:
-        "A critical alert keeps warnings about the same thing back, a cluster without quorum those of its nodes.",
+        "Enables inhibition rules: a critical alert suppresses related warnings, and a lost quorum suppresses the alerts of the cluster's nodes.",
       apply: "hot",
     }),
     receivers: option(z.array(receiver).max(32).default([]), {
-      description: "Where alerts are sent. Without any they are only seen in Alertmanager.",
+      description: "Destinations for alert notifications. If empty, alerts are visible only in Alertmanager.",
       apply: "hot",
     }),
     watchdogUrl: option(httpUrl({ query: true, password: true }).optional(), {
-      description: "A dead man's switch: it is called all the time, and has to raise the alarm when it is not.",
+      description:
+        "URL of a dead man's switch. Alertmanager calls it continually, and the service behind it must alert you if the calls stop.",
       apply: "hot",
       secret: true,
     }),
@@ -181,22 +199,23 @@ const alertmanager = section(
 );
 
 const grafana = section(
-  { title: "Grafana", description: "Dashboards, with the Prometheus above as their source." },
+  { title: "Grafana", description: "The bundled Grafana, with dashboards that query the bundled Prometheus." },
   {
-    enabled: enabled(true, "Runs a Grafana, where there is a Prometheus."),
+    enabled: enabled(true, "Deploys Grafana if Prometheus is enabled."),
     image: image("grafana/grafana:12.0.2", "Grafana"),
-    port: uiPort(3000, "its pages"),
+    port: uiPort(3000, "the web UI"),
     adminUser: option(z.string().min(1).max(64).default("admin"), {
-      description: "Account of the administrator, made at the first start.",
+      description: "User name of the Grafana administrator. The account is created on the first start.",
       apply: "rolling",
     }),
     adminPassword: option(z.string().min(8).optional(), {
-      description: "Its password. A random one, an output of the stack, where none is given.",
+      description:
+        "Password of the Grafana administrator. If unset, a random password is generated and exposed as a stack output.",
       apply: "rolling",
       secret: true,
     }),
     hostName: option(host().optional(), {
-      description: "Host name under which people open it, for links in alerts.",
+      description: "Host name at which users open Grafana. It is used for links in alerts.",
       apply: "rolling",
       example: "grafana.example.com",
     }),
@@ -207,7 +226,7 @@ const exporter = (title: string, description: string, defaultImage: string) =>
   section(
     { title, description },
     {
-      enabled: enabled(true, "Runs it.", ["compose"]),
+      enabled: enabled(true, "Deploys the exporter.", ["compose"]),
       image: image(defaultImage, "the exporter"),
     },
   );
@@ -215,7 +234,7 @@ const exporter = (title: string, description: string, defaultImage: string) =>
 export const observability = section(
   {
     title: "Observability",
-    description: "What watches a cluster.",
+    description: "The monitoring services: Prometheus, Alertmanager, Grafana and exporters.",
     onlyOn: serviceTargets,
   },
   {
@@ -223,10 +242,10 @@ export const observability = section(
     alerts: alerts.prefault({}),
     alertmanager: alertmanager.prefault({}),
     grafana: grafana.prefault({}),
-    nodeExporter: exporter("Node exporter", "Metrics of the machine.", "prom/node-exporter:v1.9.1").prefault({}),
+    nodeExporter: exporter("Node exporter", "Exports host metrics.", "prom/node-exporter:v1.9.1").prefault({}),
     nginxExporter: exporter(
       "nginx exporter",
-      "Metrics of the load balancer's nginx.",
+      "Exports metrics of the load balancer's nginx.",
       "nginx/nginx-prometheus-exporter:1.4.2",
     ).prefault({}),
   },

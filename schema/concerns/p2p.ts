@@ -17,35 +17,36 @@ const listenMultiaddr = () =>
       "a TCP multiaddr of this host, for example /ip4/0.0.0.0/tcp/4001",
     );
 
-const peerId = () => z.string().regex(/^(?:12D3KooW|Qm|16Uiu2HA)[1-9A-HJ-NP-Za-km-z]{38,60}$/, "a libp2p peer id");
+const peerId = () => z.string().regex(/^(?:12D3KooW|Qm|16Uiu2HA)[1-9A-HJ-NP-Za-km-z]{38,60}$/, "a libp2p peer ID");
 
 const discovery = section(
-  { title: "Discovery", description: "How nodes find each other beside bootstrap_peers." },
+  { title: "Discovery", description: "How nodes discover each other, in addition to p2p.bootstrap_peers." },
   {
     port: option(port().optional(), {
-      description: "A second TCP port of the libp2p host, for firewalls that keep discovery apart from transfers.",
+      description: "Second TCP port of the libp2p host, for firewalls that separate discovery from transfers.",
       apply: "rolling",
       example: 5001,
     }),
     mdns: section(
-      { title: "mDNS", description: "Finds nodes on the same LAN." },
+      { title: "mDNS", description: "Discovers nodes on the same LAN." },
       {
         enabled: option(z.boolean().default(true), {
-          description: "Announces and looks for nodes by multicast DNS.",
+          description: "Announces this node and discovers others with multicast DNS.",
           apply: "rolling",
         }),
       },
     ).prefault({}),
     dht: section(
-      { title: "DHT", description: "Finds nodes through a distributed hash table." },
+      { title: "DHT", description: "Discovers nodes through a distributed hash table." },
       {
         // Bootstrap peers are enough for clusters of known nodes.
         enabled: option(z.boolean().default(false), {
-          description: "Takes part in the DHT.",
+          description: "Joins the distributed hash table (DHT) to discover nodes.",
           apply: "rolling",
         }),
         mode: option(z.enum(["server", "client"]).optional(), {
-          description: "Answers queries, or only asks. Where none is given members answer and gateways ask.",
+          description:
+            "Whether the node serves DHT queries (`server`) or only sends them (`client`). Defaults to `server` for members and `client` for gateways.",
           apply: "rolling",
           example: "server",
         }),
@@ -55,36 +56,38 @@ const discovery = section(
 );
 
 export const p2p = section(
-  { title: "P2P", description: "Traffic between nodes outside of consensus." },
+  { title: "P2P", description: "Node-to-node traffic: the libp2p host, and TLS between nodes." },
   {
     enabled: option(z.boolean().optional(), {
       description:
-        "Turns the libp2p host on, which takes about 50 MB. Where none is given it is on in clusters of more than one node of ollamamax and maif, which give each other models and files, and where bootstrap_peers or discovery.port are given.",
+        "Runs the libp2p host, which uses about 50 MB of memory. It is enabled by default in multi-node ollamamax and maif clusters, whose nodes exchange models and files, and if bootstrap_peers or discovery.port is set.",
       apply: "rolling",
       example: true,
     }),
     listenAddr: option(listenMultiaddr().default("/ip4/127.0.0.1/tcp/4001"), {
-      description: "Address that the libp2p host listens on; /ip4/0.0.0.0/tcp/4001 for every interface.",
+      description: "Multiaddr that the libp2p host listens on. Use /ip4/0.0.0.0/tcp/4001 for all interfaces.",
       apply: "rolling",
     }),
     announceAddrs: option(z.array(multiaddr()).default([]), {
-      description: "Addresses that other nodes are told, where those it listens on can't be reached.",
+      description: "Multiaddrs to advertise to other nodes if they cannot reach the listen address.",
       apply: "rolling",
       example: ["/dns4/node-1/tcp/4001"],
     }),
     bootstrapPeers: option(z.array(multiaddr()).default([]), {
-      description: "Nodes to call first; empty on a single node and on the first of a cluster.",
+      description:
+        "Multiaddrs of the peers to dial first. Leave it empty on a single node and on the first node of a cluster.",
       apply: "rolling",
       env: ["BOOTSTRAP_PEERS"],
       example: ["/dns4/node-1/tcp/4001/p2p/12D3KooWEyoppNCUx8Yx66oV9fJnriXwCcXwDDUA2kj6vnc6iDEp"],
     }),
     allowedPeers: option(z.array(peerId()).default([]), {
-      description: "Peer ids that may connect beside the nodes of the cluster; everyone else is refused.",
+      description: "Peer IDs that may connect in addition to the cluster's nodes. All other peers are rejected.",
       apply: "hot",
       example: ["12D3KooWEyoppNCUx8Yx66oV9fJnriXwCcXwDDUA2kj6vnc6iDEp"],
     }),
     identityFile: option(absolutePath().optional(), {
-      description: "Private key that the peer id comes from; p2p.key in the data directory where none is given.",
+      description:
+        "Path of the private key from which the peer ID is derived. Defaults to `p2p.key` in the data directory.",
       apply: "restart",
       writes: "file-if-missing",
       example: "/var/lib/quorumkit/p2p.key",
@@ -93,7 +96,7 @@ export const p2p = section(
     tls: tls({
       title: "TLS between nodes",
       description:
-        "Certificates of a managed etcd's peers and clients and of calls from node to node. Members are each other's clients: a certificate has to be good for both sides (serverAuth and clientAuth), and for the address that the node's connections come from. Name an authority of this cluster alone: every certificate that it signed opens etcd. libp2p itself is always encrypted (noise).",
+        "Mutual TLS (mTLS) for a managed etcd and for requests between nodes. Members are each other's clients, so a certificate must allow both serverAuth and clientAuth, and must cover the source address of the node's connections. Use a CA that is dedicated to this cluster, because any certificate that it signs grants access to etcd. libp2p traffic is always encrypted, with Noise.",
       verifyPeer: true,
       enabledDecides: ["kubernetes"],
     }).prefault({}),

@@ -6,26 +6,26 @@ import { nodeLabels, topologyName } from "./node.ts";
 export const placement = section(
   {
     title: "Placement",
-    description: "Region, zones and racks of the nodes, and what they are labelled with.",
+    description: "The region, zones, racks and labels of the nodes.",
   },
   {
     region: option(topologyName().optional(), {
-      description: "Region of all nodes.",
+      description: "Region that all nodes run in.",
       apply: "rolling",
       example: "us-west-2",
     }),
     zones: option(z.array(topologyName()).max(16).default([]), {
-      description: "Availability zones, given to the nodes in turn.",
+      description: "Availability zones, assigned to the nodes round-robin.",
       apply: "rolling",
       example: ["us-west-2a", "us-west-2b", "us-west-2c"],
     }),
     racks: option(z.array(topologyName()).max(64).default([]), {
-      description: "Racks, given to the nodes in turn.",
+      description: "Racks, assigned to the nodes round-robin.",
       apply: "rolling",
       example: ["rack-1", "rack-2", "rack-3"],
     }),
     labels: option(nodeLabels().default({}), {
-      description: "Labels of every node; each is a series of its metric node_label_info.",
+      description: "Labels for all nodes. Each label is exported as a series of the metric node_label_info.",
       apply: "rolling",
       example: { disk: "nvme" },
     }),

@@ -10,47 +10,48 @@ const domainName = () =>
     .max(253)
     .regex(
       /^(?:[a-z0-9](?:[a-z0-9-]{0,61}[a-z0-9])?\.)+[a-z](?:[a-z0-9-]{0,61}[a-z0-9])?$/,
-      "a domain name in lower case, without a dot at its end",
+      "a lower-case domain name without a trailing dot",
     );
 
 export const regionsDns = section(
   {
-    title: "Shared name of the regions",
-    description: "Latency records of Route 53 with a health check for each region, which the global stack makes.",
+    title: "Global DNS name",
+    description: "Route 53 latency records with a health check for each region. The global stack creates them.",
     decides: ["global"],
   },
   {
     host: option(domainName(), {
-      description: "The name that clients use. It leads to the endpoint of the nearest region whose check passes.",
+      description: "DNS name that clients use. It resolves to the endpoint of the nearest healthy region.",
       apply: "rolling",
       example: "orders.example.com",
     }),
     zoneId: option(
       z
         .string()
-        .regex(/^Z[A-Z0-9]{1,31}$/, "the id of a hosted zone, without /hostedzone/")
+        .regex(/^Z[A-Z0-9]{1,31}$/, "a hosted zone ID, without /hostedzone/")
         .optional(),
       {
-        description: "Public hosted zone that gets the records. Without it one is made for the domain above host.",
+        description:
+          "ID of the public hosted zone for the records. If unset, a zone is created for the parent domain of host.",
         apply: "hot",
         example: "Z0123456789ABCDEFGHIJ",
       },
     ),
     nearest: option(z.record(dnsLabel(), dnsLabel()).default({}), {
-      description: "For regions of the list that aren't on AWS, by their names: the region of AWS that is nearest.",
+      description: "Maps the name of each region that is not on AWS to the nearest AWS region.",
       apply: "hot",
       example: { frankfurt: "eu-central-1" },
     }),
     ttl: option(duration({ min: "1s", max: "60s" }).default("30s"), {
-      description: "How long resolvers keep an answer, in whole seconds.",
+      description: "TTL of the DNS records, in whole seconds.",
       apply: "hot",
     }),
     checkInterval: option(z.enum(["10s", "30s"]).default("10s"), {
-      description: "How often each checker asks a region. A change makes new checks.",
+      description: "How often each Route 53 health checker probes a region. Changing it replaces the health checks.",
       apply: "hot",
     }),
     failureThreshold: option(z.int().min(1).max(10).default(3), {
-      description: "Answers in a row after which a check changes its verdict, either way.",
+      description: "Consecutive results after which a health check changes from healthy to unhealthy, or back.",
       unit: "checks",
       apply: "hot",
     }),

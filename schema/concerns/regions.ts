@@ -18,19 +18,19 @@ const resourceName = () =>
       "a letter or digit, then up to 127 letters, digits, spaces and . _ / -",
     );
 
-const jurisdiction = () => z.string().regex(/^[A-Z]{2}$/, "a code of two capitals, for example EU or US");
+const jurisdiction = () => z.string().regex(/^[A-Z]{2}$/, "a code of two upper-case letters, for example EU or US");
 
 const location = section(
-  { title: "Location", description: "Where the region is, for geographic balancing.", planned: true },
+  { title: "Location", description: "Coordinates of the region, for geographic balancing.", planned: true },
   {
     latitude: option(z.number().min(-90).max(90), {
-      description: "Degrees north.",
+      description: "Latitude of the region. Positive values are north.",
       unit: "degrees",
       apply: "hot",
       example: 39.0458,
     }),
     longitude: option(z.number().min(-180).max(180), {
-      description: "Degrees east.",
+      description: "Longitude of the region. Positive values are east.",
       unit: "degrees",
       apply: "hot",
       example: -76.6413,
@@ -39,27 +39,27 @@ const location = section(
 );
 
 const capacity = section(
-  { title: "Capacity", description: "What the region can bear. Balancing and placement go by it.", planned: true },
+  { title: "Capacity", description: "Capacity of the region, for load balancing and placement.", planned: true },
   {
     requests: option(z.int().min(1).optional(), {
-      description: "Requests a second that it is sent at most.",
+      description: "Maximum request rate to send to the region.",
       unit: "requests per second",
       apply: "hot",
       example: 1_000,
     }),
     cpu: option(z.int().min(1).optional(), {
-      description: "Cores of all its machines.",
+      description: "Total CPU cores of the region's hosts.",
       unit: "cores",
       apply: "hot",
       example: 96,
     }),
     memory: option(size({ min: "1Gi" }).optional(), {
-      description: "Memory of all its machines.",
+      description: "Total memory of the region's hosts.",
       apply: "hot",
       example: "384GB",
     }),
     storage: option(size({ min: "1Gi" }).optional(), {
-      description: "Storage of all its machines.",
+      description: "Total storage of the region's hosts.",
       apply: "hot",
       example: "10TB",
     }),
@@ -67,27 +67,27 @@ const capacity = section(
 );
 
 const machines = section(
-  { title: "Machines", description: "What is rented from a cloud provider, in the provider's own words." },
+  { title: "Machines", description: "The region's cloud infrastructure, in the provider's own terms." },
   {
     region: option(resourceName().optional(), {
-      description: "The provider's name of the region. Without it, the region's own name.",
+      description: "The cloud provider's name for the region. Defaults to the region's name in this spec.",
       apply: "migrate",
       example: "us-east-1",
     }),
     machineType: option(resourceName().optional(), {
-      description: "Type of the machines (instance_type, machine_type, vm_size).",
+      description: "Instance type of the hosts (instance_type, machine_type or vm_size, depending on the provider).",
       apply: "rolling",
       planned: true,
       example: "c5.4xlarge",
     }),
     storageType: option(resourceName().optional(), {
-      description: "Type of their volumes.",
+      description: "Volume type of the hosts.",
       apply: "migrate",
       planned: true,
       example: "gp3",
     }),
     network: option(resourceName().optional(), {
-      description: "Existing network (VPC, VNet) that they join.",
+      description: "Existing network (VPC or VNet) for the hosts.",
       apply: "migrate",
       planned: true,
       example: "vpc-12345",
@@ -96,15 +96,15 @@ const machines = section(
 );
 
 const backups = section(
-  { title: "Backups of a region", description: "The region's own bucket, and where that is copied to." },
+  { title: "Regional backups", description: "The region's own backup bucket and its replication." },
   {
     bucket: option(bucketName().optional(), {
-      description: "Takes the place of backup.storage.bucket in this region.",
+      description: "Backup bucket of this region. It overrides backup.storage.bucket.",
       apply: "hot",
       example: "orders-backups-us-east-1",
     }),
     copyTo: option(dnsLabel().optional(), {
-      description: "Region of this list that gets a copy of the bucket.",
+      description: "Name of the region in regions.list to which the backup bucket is replicated.",
       apply: "hot",
       example: "us-west-2",
     }),
@@ -112,7 +112,7 @@ const backups = section(
 );
 
 const region = section(
-  { title: "Region", description: "One place that the cluster is deployed to: a region of a cloud, or own premises." },
+  { title: "Region", description: "A cloud region or an on-premises site that the cluster is deployed to." },
   {
     name: option(dnsLabel(), {
       description: "Name of the region in this spec.",
@@ -121,54 +121,58 @@ const region = section(
     }),
     role: option(z.enum(["primary", "secondary", "witness"]).default("secondary"), {
       description:
-        "Standby: the primary is the one that takes writes at first, a secondary keeps a copy and takes over, a witness is a third place without data. Stretched: the leader is kept in the primary.",
+        "Role of the region. In standby mode, the `primary` initially accepts writes, a `secondary` keeps a replica and can be promoted, and a `witness` is a tiebreaker without data. In stretched mode, the leader is kept in the `primary`.",
       apply: "rolling",
     }),
     provider: option(z.enum(["aws", "gcp", "azure", "on_premises"]).optional(), {
-      description: "Whose machines they are.",
+      description: "Infrastructure provider of the region.",
       apply: "migrate",
       example: "aws",
     }),
     members: option(z.union([z.literal(1), z.literal(3), z.literal(5), z.literal(7)]).default(3), {
       description:
-        "Members of the region's cluster in mode standby. In mode stretched the spec's members are spread over the regions.",
+        "Number of members of the region's cluster in standby mode. In stretched mode, the top-level `members` are spread across the regions instead.",
       unit: "nodes",
       apply: "rolling",
     }),
     endpoint: option(httpUrl().optional(), {
       description:
-        "Address of the region's load balancer under a name of its own: other regions and health checks go there.",
+        "URL of the region's load balancer, with a host name that is unique to the region. Other regions and health checks connect to it.",
       apply: "hot",
       example: "https://maif-aws.example.com",
     }),
     domain: option(host().optional(), {
-      description: "Members that vote across regions are reached at <node id>.<domain>, from every region.",
+      description:
+        "DNS domain of the members that vote across regions. Every region must be able to reach them at `<node id>.<domain>`.",
       apply: "migrate",
       example: "us-east-1.orders.internal",
     }),
     zones: option(z.array(topologyName()).max(16).default([]), {
-      description: "Its availability zones. They take the place of placement.zones.",
+      description: "Availability zones of the region. They override placement.zones.",
       apply: "rolling",
       example: ["us-east-1a", "us-east-1b", "us-east-1c"],
     }),
     networks: option(z.array(cidr()).max(16).default([]), {
-      description: "Addresses that other regions see it at. No two regions may overlap.",
+      description:
+        "Networks from which other regions see this region's traffic. They must not overlap with those of another region.",
       apply: "hot",
       onlyOn: "kubernetes",
       example: ["10.1.0.0/16"],
     }),
     roundTrips: option(z.record(dnsLabel(), duration({ min: "1ms", max: "2s" })).default({}), {
       description:
-        "Measured time to other regions and back, by their names; one of a pair is enough. Time limits of members follow from the longest.",
+        "Measured round-trip times to other regions, by region name. One direction of each pair is enough. The members' timeouts are derived from the longest.",
       apply: "rolling",
       example: { "us-west-2": "70ms" },
     }),
     exposure: option(z.enum(["public", "private"]).default("private"), {
-      description: "Whether other regions reach it over the internet or over a private network.",
+      description:
+        "Whether other regions reach this region over the internet (`public`) or over a private network (`private`).",
       apply: "rolling",
     }),
     jurisdictions: option(z.array(jurisdiction()).max(64).default([]), {
-      description: "Laws that data in the region is under, for data residency. Empty: not said.",
+      description:
+        "Jurisdictions that apply to data in this region, for data residency checks. Empty means unspecified.",
       apply: "hot",
       onlyChecked: true,
       example: ["EU"],
@@ -183,51 +187,53 @@ const region = section(
 const connectivity = section(
   {
     title: "Connections between regions",
-    description: "How regions talk to each other. It is always TLS with AES-256 or better.",
+    description: "Connections between regions. They always use TLS with AES-256 or stronger.",
     planned: true,
   },
   {
     mutualTls: option(z.boolean().default(true), {
-      description: "Both sides show a certificate.",
+      description: "Requires mutual TLS (mTLS) between regions.",
       apply: "rolling",
     }),
     vpnTunnels: option(z.boolean().default(false), {
-      description: "The regions are joined by VPN tunnels that exist already, and are reached at private addresses.",
+      description: "Declares that existing VPN tunnels connect the regions, which are reached at private addresses.",
       apply: "rolling",
     }),
   },
 );
 
 export const regions = section(
-  { title: "Regions", description: "The places that a multi-region cluster is deployed to." },
+  { title: "Regions", description: "The regions of a multi-region cluster, and failover between them." },
   {
     mode: option(z.enum(regionModes).optional(), {
       description:
-        "One quorum over three regions (stretched), or a cluster in each (standby), of which one takes writes. Without it the list is checked, and nothing is made of it.",
+        "Multi-region mode: one quorum across three regions (`stretched`), or one cluster per region, of which one accepts writes (`standby`). If unset, regions.list is validated but not deployed.",
       apply: "migrate",
       decides: ["kubernetes", "global"],
       example: "standby",
     }),
     here: option(dnsLabel().optional(), {
-      description: "The region that this stack makes. A stack without it is the global one, which joins the regions.",
+      description:
+        "Name of the region that this stack deploys. A stack without it is the global stack, which connects the regions.",
       apply: "migrate",
       decides: ["kubernetes"],
       example: "us-west-2",
     }),
     secret: option(token(32).optional(), {
       description:
-        "The same in the stack of each region: tokens and the authority of certificates that regions share are derived from it. Draw it: openssl rand -hex 32.",
+        "Secret from which the regions derive their shared tokens and CA. It must be the same in every region's stack. Generate it with `openssl rand -hex 32`.",
       apply: "rolling",
       secret: true,
     }),
     jurisdiction: option(jurisdiction().optional(), {
-      description: "Law that the data is under: every region that gets data or backups has to name it.",
+      description:
+        "Jurisdiction that the data must stay in. Every region that receives data or backups must list it in its jurisdictions.",
       apply: "hot",
       onlyChecked: true,
       example: "EU",
     }),
     list: option(z.array(region).max(32).default([]), {
-      description: "The regions. Empty: one, where the target is.",
+      description: "The regions of the cluster. If empty, the cluster runs in one region, wherever its target is.",
       apply: "rolling",
       decides: ["global"],
     }),

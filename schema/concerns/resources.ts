@@ -8,17 +8,16 @@ import { cpuQuantity } from "../kit/string-formats.ts";
 const memorySize = () => size({ min: "128Mi", max: "64Ti" });
 
 const requests = section(
-  { title: "Requests", description: "What a node is given in any case." },
+  { title: "Requests", description: "Resources that are reserved for each node." },
   {
     cpu: option(cpuQuantity().default("1"), {
-      description: "Cores.",
+      description: "CPU request of each node.",
       unit: "cores",
       apply: "rolling",
     }),
-    memory: option(memorySize().default("2Gi"), { description: "Memory.", apply: "rolling" }),
+    memory: option(memorySize().default("2Gi"), { description: "Memory request of each node.", apply: "rolling" }),
     storage: option(size({ min: "1Gi", max: "1000Ti" }).default("50Gi"), {
-      description:
-        "Size of the volume for the data directory, on targets that make volumes. They grow while nodes run, and never shrink.",
+      description: "Size of each node's data volume. Volumes can be expanded while the nodes run, but cannot shrink.",
       apply: "hot",
       onlyOn: "kubernetes",
     }),
@@ -28,27 +27,28 @@ const requests = section(
 const limits = section(
   {
     title: "Limits",
-    description: "What a node can't go beyond.",
+    description: "Resource limits of each node.",
   },
   {
     cpu: option(cpuQuantity().default("4"), {
-      description: "Cores; on Kubernetes members are held to it with target.kubernetes.limit_cpu alone.",
+      description:
+        "CPU limit of each node. On Kubernetes, it applies to members only if target.kubernetes.limit_cpu is true.",
       unit: "cores",
       apply: "rolling",
     }),
     memory: option(memorySize().default("8Gi"), {
-      description: "Memory; a node that takes more is killed.",
+      description: "Memory limit of each node. A node that exceeds it is OOM-killed.",
       apply: "rolling",
     }),
   },
 );
 
 const cpu = section(
-  { title: "CPU", description: "Placement on cores.", planned: true },
+  { title: "CPU", description: "CPU reservation and affinity.", planned: true },
   {
     // A default of 1 would take half of a two-core host.
     reserved: option(z.int().min(0).max(256).default(0), {
-      description: "Cores of the machine that are left to other processes.",
+      description: "Number of the host's CPU cores to reserve for other processes.",
       unit: "cores",
       apply: "rolling",
     }),
@@ -61,7 +61,7 @@ const cpu = section(
         )
         .optional(),
       {
-        description: "NUMA node or cores that the node runs on; all of them where none is given.",
+        description: "NUMA node or CPU cores to pin the node to. Defaults to all cores.",
         apply: "rolling",
         example: "numa-node-0",
       },
@@ -70,33 +70,33 @@ const cpu = section(
 );
 
 const memory = section(
-  { title: "Memory", description: "How memory is taken.", planned: true },
+  { title: "Memory", description: "Memory allocation settings.", planned: true },
   {
     // `hugepages` and `preferred` fail on hosts that are not configured for them.
     allocation: option(z.enum(["default", "hugepages"]).default("default"), {
-      description: "Page size; hugepages have to be set aside on the machine first.",
+      description: "Page size for memory allocation. Huge pages must be reserved on the host first.",
       apply: "rolling",
     }),
     numaPolicy: option(z.enum(["default", "preferred", "bind", "interleave"]).default("default"), {
-      description: "Which NUMA node's memory is used.",
+      description: "NUMA policy for memory allocation.",
       apply: "rolling",
     }),
   },
 );
 
 const disk = section(
-  { title: "Disk", description: "How the disk is used.", planned: true },
+  { title: "Disk", description: "Disk I/O settings.", planned: true },
   {
     type: option(z.enum(["nvme", "ssd", "hdd"]).default("ssd"), {
-      description: "Kind of disk under the data directory; decides how much is written at a time.",
+      description: "Type of the disk that holds the data directory. It determines how much is written at a time.",
       apply: "rolling",
     }),
     directIo: option(z.boolean().default(false), {
-      description: "Reads and writes bulk data (models, artifacts) past the page cache.",
+      description: "Bypasses the page cache for bulk data (models and artifacts).",
       apply: "rolling",
     }),
     readAhead: option(size({ min: "4KB", max: "64MB" }).optional(), {
-      description: "Read-ahead of bulk data; the system's own where none is given.",
+      description: "Read-ahead size for bulk data. Defaults to the operating system's setting.",
       apply: "rolling",
       example: "2MB",
     }),
@@ -104,7 +104,7 @@ const disk = section(
 );
 
 export const resources = section(
-  { title: "Resources", description: "Cores, memory and disk of a node." },
+  { title: "Resources", description: "CPU, memory and disk resources of each node." },
   {
     requests: requests.prefault({}),
     limits: limits.prefault({}),
@@ -122,16 +122,17 @@ export const gc = section(
   },
   {
     targetPercentage: option(z.int().min(10).max(1_000).default(75), {
-      description: "Heap growth at which engines written in Go (etcd, Weaviate, Ollama) collect garbage (GOGC).",
+      description:
+        "Heap growth that triggers garbage collection in the Go processes: etcd, Weaviate and Ollama (GOGC).",
       unit: "percent",
       apply: "rolling",
     }),
     maxPause: option(duration({ min: "1ms", max: "10s" }).default("10ms"), {
-      description: "Pauses of the node longer than this are logged and counted.",
+      description: "Garbage collection pauses longer than this are logged and counted.",
       apply: "hot",
     }),
     concurrentWorkers: option(z.int().min(1).max(256).default(4), {
-      description: "Threads that collect the node's garbage beside its work.",
+      description: "Number of threads for the node's concurrent garbage collection.",
       unit: "threads",
       apply: "rolling",
     }),

@@ -31,7 +31,7 @@ export const restore = section(
       example: "s3://acme-backups/orders",
     }),
     at: option(timeOrLatest.default("latest"), {
-      description: "The point in time to restore, or latest for everything that was backed up.",
+      description: "Target time for point-in-time recovery (PITR), or `latest` for everything that was backed up.",
       apply: "hot",
     }),
     revision: option(z.int().min(1).optional(), {
@@ -42,10 +42,11 @@ export const restore = section(
     timeline: option(
       z
         .string()
-        .regex(/^(?:[0-9a-f]{16}|legacy(?:-\d+)?)$/, "the id of a timeline")
+        .regex(/^(?:[0-9a-f]{16}|legacy(?:-\d+)?)$/, "a timeline ID")
         .optional(),
       {
-        description: "The timeline to restore; if not set, the newest one that reaches back to the target.",
+        description:
+          "ID of the timeline to restore. Defaults to the newest timeline that reaches back to the restore target.",
         apply: "hot",
         example: "9f2c41d07a3b55e1",
       },
@@ -62,13 +63,13 @@ export const restore = section(
       secret: true,
     }),
     region: option(z.string().min(1).max(63).optional(), {
-      description: "Region of the bucket, if it is not backup.storage.region.",
+      description: "Region of the bucket to restore from. Defaults to backup.storage.region.",
       apply: "hot",
       example: "us-east-2",
     }),
     copied: option(z.boolean().default(false), {
       description:
-        "The location is a replica whose objects arrive in any order, so latest means the newest complete state instead of an error at a gap.",
+        "Set this if the location is a replica whose objects can arrive out of order. `latest` then restores the newest complete state instead of failing at a gap.",
       apply: "hot",
     }),
     versionsAt: option(time.optional(), {

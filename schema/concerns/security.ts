@@ -22,17 +22,17 @@ const permission = () =>
       "a permission or role in lower case, for example *, read, data:write or cluster:*",
     );
 const taskType = () =>
-  z.string().regex(/^[A-Za-z0-9][A-Za-z0-9._:-]{0,62}$/, "the type of a task: up to 63 letters, digits and . _ : -");
+  z.string().regex(/^[A-Za-z0-9][A-Za-z0-9._:-]{0,62}$/, "a task type: up to 63 letters, digits and . _ : -");
 
 const rateLimit = () => ({
   requestsPerSecond: option(z.int().min(1).max(1_000_000).optional(), {
-    description: "Requests a second in the long run. Without it there is no limit.",
+    description: "Sustained request rate that each node allows. If unset, there is no limit.",
     unit: "requests per second",
     apply: "hot",
     example: 100,
   }),
   burstSize: option(z.int().min(1).max(1_000_000).optional(), {
-    description: "Requests taken at once. Without it, twice requests_per_second.",
+    description: "Maximum number of requests in a burst. Defaults to twice requests_per_second.",
     unit: "requests",
     apply: "hot",
     example: 200,
@@ -40,10 +40,10 @@ const rateLimit = () => ({
 });
 
 const user = section(
-  { title: "User", description: "Somebody who logs in with a password." },
+  { title: "User", description: "A user who logs in with a password." },
   {
     username: option(name(), {
-      description: "Name to log in with.",
+      description: "Login name of the user.",
       apply: "hot",
       example: "admin",
     }),
@@ -52,12 +52,16 @@ const user = section(
         .string()
         .regex(
           /^(?:\$2[aby]\$\d{2}\$[./A-Za-z0-9]{53}|\$scrypt\$ln=\d{1,2},r=\d{1,3},p=\d{1,3}\$[A-Za-z0-9+/=]{16,}\$[A-Za-z0-9+/=]{32,})$/,
-          "a whole bcrypt ($2b$…) or scrypt ($scrypt$ln=…) hash of the password",
+          "a complete bcrypt ($2b$…) or scrypt ($scrypt$ln=…) hash of the password",
         ),
-      { description: "Hash of the password, never the password.", apply: "hot", secret: true },
+      {
+        description: "Hash of the user's password (bcrypt or scrypt). Generate it with `quorumkit hash-password`.",
+        apply: "hot",
+        secret: true,
+      },
     ),
     roles: option(z.array(roleName()).max(32).default([]), {
-      description: "Roles of the user; without one the user may do nothing.",
+      description: "Roles of the user. A user without roles has no permissions.",
       apply: "hot",
       example: ["admin"],
     }),
@@ -70,7 +74,7 @@ const role = section(
     name: option(roleName(), { description: "Name of the role.", apply: "hot", example: "writer" }),
     permissions: option(z.array(permission()).max(128), {
       description:
-        "What the role may do: `*` is everything, `data:*` everything with data, `read` any reading, `tasks:work` claiming and ending tasks.",
+        "Permissions of the role. For example, `*` allows everything, `data:*` all data operations, `read` all reads, and `tasks:work` claiming and finishing tasks.",
       apply: "hot",
       example: ["data:write", "data:read", "search:execute"],
     }),
@@ -78,9 +82,13 @@ const role = section(
 );
 
 const apiKey = section(
-  { title: "API key", description: "A key of a program, with its permissions and limits." },
+  { title: "API key", description: "An API key for an application, with its permissions and limits." },
   {
-    key: option(token(16).optional(), { description: "The key itself.", apply: "hot", secret: true }),
+    key: option(token(16).optional(), {
+      description: "The API key in plain text. Set either key or key_hash.",
+      apply: "hot",
+      secret: true,
+    }),
     keyHash: option(
       z
         .string()
@@ -88,43 +96,47 @@ const apiKey = section(
         .optional(),
       {
         description:
-          "SHA-256 of the key, in its place: whoever reads the config then can't use it. Only for random keys, as `quorumkit hash-password --api-key` draws them; others can be guessed from it.",
+          "SHA-256 hash of the API key, instead of key, so that reading the config does not reveal the key. Use it only for random keys, such as those from `quorumkit hash-password --api-key`, because weak keys can be guessed from their hash.",
         apply: "hot",
         secret: true,
       },
     ),
     name: option(name(), {
-      description: "Name of the key, for logs and limits.",
+      description: "Name that identifies the API key in logs and limits.",
       apply: "hot",
       example: "API Service",
     }),
     permissions: option(z.array(permission()).max(128), {
-      description: "Roles and permissions of the key.",
+      description: "Roles and permissions of the API key.",
       apply: "hot",
       example: ["writer"],
     }),
     rateLimits: section(
-      { title: "Rate limits of a key", description: "How fast one node takes requests with the key." },
+      {
+        title: "API key rate limits",
+        description: "Rate limit for requests with this API key, enforced separately by each node.",
+      },
       rateLimit(),
     ).prefault({}),
     quotas: section(
-      { title: "Quotas of a key", description: "How much the whole cluster does for the key in a day (UTC)." },
+      { title: "API key quotas", description: "Daily quotas (UTC) for this API key, across the whole cluster." },
       {
         documentsPerDay: option(z.int().min(0).optional(), {
-          description: "Documents and key-value entries written in a day. Without it there is no limit.",
+          description:
+            "Maximum number of documents and key-value entries that the API key may write per day. If unset, there is no limit.",
           unit: "documents per day",
           apply: "hot",
           example: 1_000_000,
         }),
         searchesPerDay: option(z.int().min(0).optional(), {
-          description: "Searches made in a day. Without it there is no limit.",
+          description: "Maximum number of searches per day for the API key. If unset, there is no limit.",
           unit: "searches per day",
           apply: "hot",
           example: 10_000_000,
         }),
         tokensPerDay: option(z.int().min(0).optional(), {
           description:
-            "Tokens read and written by models in a day (system ollamamax). The request that uses the last of them is answered whole. Without it there is no limit.",
+            "Maximum number of model input and output tokens per day for the API key (system ollamamax). The request that exhausts the quota still completes. If unset, there is no limit.",
           unit: "tokens per day",
           apply: "hot",
           example: 1_000_000,
@@ -132,7 +144,10 @@ const apiKey = section(
       },
     ).prefault({}),
     inference: section(
-      { title: "Inference with a key", description: "Which models the key may use (system ollamamax)." },
+      {
+        title: "API key inference settings",
+        description: "Model access and priority of this API key (system ollamamax).",
+      },
       {
         models: option(
           z
@@ -141,47 +156,50 @@ const apiKey = section(
                 .string()
                 .regex(
                   /^[A-Za-z0-9*][A-Za-z0-9._/:*-]{0,254}$/,
-                  "a model name: up to 255 letters, digits and . _ / : -, where * stands for any characters",
+                  "a model name: up to 255 letters, digits and . _ / : -, with * as a wildcard",
                 ),
             )
             .max(256)
             .default([]),
           {
-            description: "Models that the key may see and use; * stands for any characters. Empty: every model.",
+            description:
+              "Models that the API key may list and use, with `*` as a wildcard. If empty, all models are allowed.",
             apply: "hot",
             example: ["llama3.2:*"],
           },
         ),
         priority: option(z.enum(["high", "normal", "low"]).default("normal"), {
-          description: "Highest priority that its requests wait with; X-Priority may ask for a lower one.",
+          description:
+            "Highest queue priority for requests with this API key. A request can choose a lower one with the X-Priority header.",
           apply: "hot",
         }),
       },
     ).prefault({}),
     taskTypes: option(z.array(taskType()).max(32).default([]), {
-      description: "Types of tasks that the key may submit, claim, read and change. Empty: every type.",
+      description: "Task types that the API key may submit, claim, read and change. If empty, all types are allowed.",
       apply: "hot",
       example: ["build"],
     }),
     keyValuePrefixes: option(z.array(z.string().min(1).max(512)).max(32).default([]), {
-      description: "Starts of the keys that the key may read, write, delete, list and watch. Empty: every key.",
+      description:
+        "Key prefixes in the key-value store that the API key may read, write, delete, list and watch. If empty, all keys are allowed.",
       apply: "hot",
       example: ["billing/"],
     }),
     repositories: option(repositoryPatterns(), {
       description:
-        "Artifact repositories that the key may use; a trailing * matches any rest. Empty: every repository.",
+        "Artifact repositories that the API key may use. A trailing `*` matches any suffix. If empty, all repositories are allowed.",
       apply: "hot",
       example: ["team-a/*"],
     }),
     ipAllowlist: option(z.array(cidr()).max(256).default([]), {
-      description: "Networks that the key may be used from. Empty: from anywhere.",
+      description: "Networks from which the API key may be used. If empty, all networks are allowed.",
       apply: "hot",
       example: ["10.0.0.0/8"],
     }),
     expiresAt: option(time.optional(), {
       description:
-        "Time from which the key is refused; a date alone is the start of that day in UTC. Without it the key doesn't expire.",
+        "Time at which the API key expires. A date without a time means the start of that day in UTC. If unset, the key never expires.",
       apply: "hot",
       example: "2027-12-31T23:59:59Z",
     }),
@@ -189,10 +207,11 @@ const apiKey = section(
 );
 
 const rbac = section(
-  { title: "Roles and permissions", description: "What those who got in may do." },
+  { title: "RBAC", description: "Role-based access control (RBAC) for authenticated clients." },
   {
     enabled: option(z.boolean().default(true), {
-      description: "Checks permissions. Off, whoever has a credential may do everything.",
+      description:
+        "Enforces role-based access control (RBAC). If false, every authenticated client has all permissions.",
       apply: "hot",
     }),
     roles: option(
@@ -206,7 +225,7 @@ const rbac = section(
           { name: "worker", permissions: ["tasks:work"] },
           { name: "submitter", permissions: ["tasks:submit", "tasks:read"] },
         ]),
-      { description: "The roles. A list of your own replaces all of these.", apply: "hot" },
+      { description: "Role definitions. Setting this list replaces all default roles.", apply: "hot" },
     ),
   },
 );
@@ -215,7 +234,7 @@ const audit = section(
   {
     title: "Audit log",
     description:
-      "Who did what: one line of JSON for every request that changes something or is refused. Of requests that are alike the first ten of a minute get one (100 of administrators), and one more has the count of the others.",
+      "Logs one JSON line for every request that changes something or is rejected. Of similar requests, the first 10 per minute are logged (100 for administrators), and one more line counts the rest.",
   },
   {
     enabled: option(z.boolean().default(true), {
@@ -223,27 +242,31 @@ const audit = section(
       apply: "hot",
     }),
     file: option(absolutePath().optional(), {
-      description: "File to write to. Without it the lines go into the node's log, marked as audit.",
+      description: "Path of the audit log file. If unset, the entries go to the node's log, marked as audit entries.",
       apply: "rolling",
       writes: "file",
       example: "/var/log/quorumkit/audit.log",
     }),
     reads: option(z.boolean().default(false), {
-      description: "Also writes down requests to admin paths that only read.",
+      description: "Also audits read-only requests to admin paths.",
       apply: "hot",
     }),
   },
 );
 
 const addressRateLimit = section(
-  { title: "Rate limit of an address", description: "How fast one node takes requests from one client address." },
+  {
+    title: "Rate limit per address",
+    description: "Rate limit for requests from one client address, enforced separately by each node.",
+  },
   rateLimit(),
 );
 
 const tls = section(
   {
     title: "TLS policy",
-    description: "What every TLS listener of the cluster speaks; certificates and versions stand with each listener.",
+    description:
+      "Settings for all TLS listeners of the cluster. Certificates and protocol versions are configured on each listener.",
   },
   {
     ciphers: option(
@@ -256,35 +279,35 @@ const tls = section(
         .max(64)
         .default([]),
       {
-        description: "Ciphers of TLS 1.2 in order of preference. Empty: those that OpenSSL thinks safe.",
+        description: "TLS 1.2 cipher suites, in order of preference. If empty, OpenSSL's secure defaults are used.",
         apply: "rolling",
         example: ["ECDHE-RSA-AES256-GCM-SHA384"],
       },
     ),
     names: option(z.array(host()).max(64).default([]), {
       description:
-        "Host names and addresses by which clients reach the cluster, for the certificate that the kit issues; localhost and the address that it is published on are in it anyway.",
+        "Host names and IP addresses that clients use to reach the cluster. They become subject alternative names (SANs) of the certificate that quorumkit issues. localhost and the published address are always included.",
       apply: "hot",
       example: ["orders.example.com"],
     }),
     preferServerCiphers: option(z.boolean().default(false), {
-      description: "Lets the server's order of ciphers win over the client's.",
+      description: "Prefers the server's cipher order to the client's.",
       apply: "rolling",
     }),
   },
 );
 
 export const security = section(
-  { title: "Security", description: "Credentials, permissions, audit and TLS policy." },
+  { title: "Security", description: "Authentication, RBAC, audit logging and TLS policy." },
   {
     adminToken: option(token(16).optional(), {
-      description: "Bearer token with every permission. Without any credential admin paths are closed.",
+      description: "Bearer token with all permissions. If no credential is configured at all, admin paths are closed.",
       apply: "hot",
       secret: true,
       env: ["QUORUMKIT_ADMIN_TOKEN"],
     }),
     adminTokenFile: option(absolutePath().optional(), {
-      description: "File that holds the admin token alone.",
+      description: "Path of a file that contains only the admin token.",
       apply: "hot",
       reads: "file",
       env: ["QUORUMKIT_ADMIN_TOKEN_FILE"],
@@ -292,26 +315,27 @@ export const security = section(
     }),
     localAdmin: option(z.boolean().optional(), {
       description:
-        "Admin paths without a credential for whoever is on the node's machine, while the API listens on its loopback address alone. Default: only where no credential is configured.",
+        "Allows unauthenticated access to admin paths from the node's own host, if the API listens only on a loopback address. Defaults to true only if no credential is configured.",
       apply: "hot",
       example: false,
     }),
     apiKeys: option(z.array(apiKey).max(1_000).default([]), {
-      description: "API keys.",
+      description: "API keys that clients can authenticate with.",
       apply: "hot",
     }),
     apiKeysFile: option(absolutePath().optional(), {
-      description: "YAML file with further API keys, a list of the same form. It is read again on a reload.",
+      description:
+        "Path of a YAML file with additional API keys, in the same format as api_keys. It is read again on each reload.",
       apply: "hot",
       reads: "file",
       example: "/etc/grape-vector-db/api_keys.yaml",
     }),
     users: option(z.array(user).max(1_000).default([]), {
-      description: "Users; they log in for a token, which needs a JWT provider with a secret.",
+      description: "Users who log in with a password to get a token. This requires a JWT provider with a secret.",
       apply: "hot",
     }),
     clientNetworks: option(z.array(cidr()).max(256).default([]), {
-      description: "Networks that may reach the API, for firewalls and network policies. Empty: every network.",
+      description: "Networks that may reach the API, for firewalls and network policies. If empty, all networks may.",
       apply: "hot",
       example: ["10.0.0.0/24"],
     }),

@@ -3,19 +3,23 @@ import { z } from "zod";
 import { duration } from "../kit/duration.ts";
 import { option, type TargetKind } from "../kit/option.ts";
 
-/** `subject` completes the sentence "How long `pulumi up` waits until … is ready". */
+/** `subject` completes the sentence "How long `pulumi up` waits for … to become ready". */
 export const startTimeout = (defaultValue: string, subject: string) =>
   option(duration({ min: "5s", max: "15m" }).default(defaultValue), {
-    description: `How long \`pulumi up\` waits until ${subject} is ready.`,
+    description: `How long \`pulumi up\` waits for ${subject} to become ready.`,
     apply: "hot",
   });
 
 export const stopTimeout = () =>
   option(duration({ min: "1s", max: "10m" }).default("30s"), {
-    description: "How long a node may take to stop before it is killed.",
+    description: "How long a node may take to shut down before it is killed.",
     apply: "hot",
   });
 
-/** `subject` completes the sentence "Keeps … on destroy". */
+/** `subject` completes the sentence "Keeps … when the stack is destroyed". */
 export const keepData = (subject: string, decides: readonly TargetKind[] = []) =>
-  option(z.boolean().default(true), { description: `Keeps ${subject} on destroy.`, apply: "hot", decides });
+  option(z.boolean().default(true), {
+    description: `Keeps ${subject} when the stack is destroyed.`,
+    apply: "hot",
+    decides,
+  });

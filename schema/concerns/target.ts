@@ -12,23 +12,24 @@ const account = () =>
     .string()
     .regex(
       /^[a-z_][a-z0-9_-]{0,31}$/,
-      "an account name: up to 32 lower-case letters, digits and _ -, a letter or _ first",
+      "a user name: up to 32 lower-case letters, digits and _ -, starting with a letter or _",
     );
 
 const container = section(
-  { title: "Container", description: "One container on a Docker host, through @pulumi/docker." },
+  { title: "Container", description: "Runs the node as a container on a Docker host, using @pulumi/docker." },
   {
     image: option(imageName().default("quorumkit/node:0.1.0"), {
-      description: "Image of the node; it has to be on the Docker host or in a registry that the host can reach.",
+      description:
+        "Container image of the node. It must be on the Docker host or in a registry that the host can reach.",
       apply: "rolling",
     }),
     publishAddress: option(host().default("127.0.0.1"), {
       description:
-        "Address of the host on which the node's API is published. Beyond this machine it asks for a credential and speaks TLS, unless security.auth or api.tls says otherwise.",
+        "Host address on which the node's API is published. A non-loopback address enables authentication and TLS, unless security.auth or api.tls overrides that.",
       apply: "rolling",
     }),
     dockerHost: option(z.string().min(1).default("unix:///var/run/docker.sock"), {
-      description: "Docker endpoint, as in DOCKER_HOST.",
+      description: "Docker endpoint, in the format of DOCKER_HOST.",
       apply: "migrate",
     }),
   },
@@ -37,44 +38,44 @@ const container = section(
 const systemd = section(
   {
     title: "systemd unit",
-    description: "A hardened unit on a host that is reached by the system's ssh.",
+    description: "Runs the node as a hardened systemd unit, installed with the system's ssh client.",
   },
   {
     host: option(host().default("127.0.0.1"), {
-      description: "Host to install on.",
+      description: "Host to install the node on.",
       apply: "migrate",
     }),
-    sshPort: option(port().default(22), { description: "Port of its ssh server.", apply: "hot" }),
+    sshPort: option(port().default(22), { description: "SSH port of the host.", apply: "hot" }),
     sshUser: option(z.string().min(1).default("root"), {
-      description: "User to log in as; it must be root or may use sudo without a password.",
+      description: "SSH user. It must be root or have passwordless sudo.",
       apply: "hot",
     }),
     identityFile: option(absolutePath().optional(), {
-      description: "Private key for ssh. Without it ssh decides (agent, ~/.ssh/config).",
+      description: "Path of the SSH private key. If unset, ssh uses its agent and ~/.ssh/config.",
       apply: "hot",
       example: "/home/ada/.ssh/id_ed25519",
     }),
     knownHostsFile: option(absolutePath().optional(), {
-      description: "Known hosts of ssh. An unknown host key is always refused.",
+      description: "Path of the SSH known_hosts file. Unknown host keys are always rejected.",
       apply: "hot",
       example: "/etc/ssh/ssh_known_hosts",
     }),
     serviceUser: option(account().default("quorumkit"), {
-      description: "Account that the node runs as; made as a system user where it is missing.",
+      description: "User account that runs the node. It is created as a system user if it does not exist.",
       apply: "rolling",
     }),
     installDirectory: option(absolutePath().default("/opt/quorumkit"), {
-      description: "Where the node runtime is installed on the host.",
+      description: "Directory on the host in which the node runtime is installed.",
       apply: "rolling",
     }),
     nodeBinary: option(absolutePath().optional(), {
       description:
-        "Node.js 24 on the host. Without it the Node that runs Pulumi is copied there, which needs a host of the same system and processor.",
+        "Path of Node.js 24 on the host. If unset, the Node.js binary that runs Pulumi is copied there, which requires the same operating system and CPU architecture.",
       apply: "rolling",
       example: "/usr/bin/node",
     }),
     restartDelay: option(duration({ min: "1s", max: "10m" }).default("5s"), {
-      description: "Wait before systemd restarts a failed node (RestartSec).",
+      description: "Delay before systemd restarts a failed node (RestartSec).",
       apply: "rolling",
     }),
     memoryMax: option(
@@ -82,7 +83,7 @@ const systemd = section(
         .string()
         .regex(
           /^(?:\d+(?:\.\d+)?[KMGT]?|(?:[1-9]\d?|100)%|infinity)$/,
-          "a size as systemd has it, for example 512M, 1.5G, 80% or infinity",
+          "a size in systemd's format, for example 512M, 1.5G, 80% or infinity",
         )
         .default("infinity"),
       {
@@ -94,10 +95,11 @@ const systemd = section(
 );
 
 const singleNode = section(
-  { title: "Single node", description: "One node on one machine." },
+  { title: "Single node", description: "Deploys one node on one host." },
   {
     runOn: option(z.enum(["process", "container", "systemd"]).default("process"), {
-      description: "A process of this machine, a container, or a systemd unit on a host over ssh.",
+      description:
+        "How the node runs: as a local process, as a Docker container, or as a systemd unit that is installed over SSH.",
       apply: "migrate",
       decides: ["single-node"],
     }),
@@ -110,13 +112,13 @@ const singleNode = section(
 );
 
 const localCluster = section(
-  { title: "Local cluster", description: "Several nodes as processes of this machine, for development and tests." },
+  { title: "Local cluster", description: "Runs several nodes as local processes, for development and tests." },
   {
     portStep: option(z.int().min(1).max(1_000).default(10), {
-      description: "Each further node listens on ports that are higher by this much.",
+      description: "Offset between the ports of consecutive nodes.",
       apply: "migrate",
     }),
-    startTimeout: startTimeout("60s", "a node, and then the whole cluster,"),
+    startTimeout: startTimeout("60s", "each node, and then the whole cluster,"),
     stopTimeout: stopTimeout(),
     keepData: keepData("the data directories"),
   },
@@ -125,44 +127,45 @@ const localCluster = section(
 const compose = section(
   {
     title: "Compose",
-    description: "A cluster with everything around it as containers of one Docker host.",
+    description: "Deploys a cluster and its supporting services as containers on one Docker host.",
   },
   {
     image: option(imageName().default("quorumkit/node:0.1.0"), {
-      description: "Image of the node; it has to be on the Docker host or in a registry that the host can reach.",
+      description:
+        "Container image of the node. It must be on the Docker host or in a registry that the host can reach.",
       apply: "rolling",
     }),
     dockerHost: option(z.string().min(1).default("unix:///var/run/docker.sock"), {
-      description: "Docker endpoint, as in DOCKER_HOST; it has to be that of this machine.",
+      description: "Docker endpoint, in the format of DOCKER_HOST. It must be on the local host.",
       apply: "migrate",
     }),
     publishAddress: option(host().default("127.0.0.1"), {
       description:
-        "Address of the host on which the load balancer is published. 0.0.0.0 is every address: then it asks for a credential and speaks TLS, unless security.auth or load_balancer.tls says otherwise.",
+        "Host address on which the load balancer is published. Use 0.0.0.0 for all interfaces. A non-loopback address enables authentication and TLS, unless security.auth or load_balancer.tls overrides that.",
       apply: "rolling",
     }),
     pagesAddress: option(host().optional(), {
       description:
-        "Address of the host on which the pages of Prometheus, Alertmanager and Grafana are published. What isn't this machine's own reaches them through the load balancer, with TLS and Grafana's password. Default: publish_address where that is a loopback address, else 127.0.0.1.",
+        "Host address on which the web UIs of Prometheus, Alertmanager and Grafana are published. On a non-loopback address, they are served through the load balancer, with TLS and Grafana's password. Defaults to publish_address if that is a loopback address, and otherwise to 127.0.0.1.",
       apply: "rolling",
       example: "0.0.0.0",
     }),
     nodePort: option(port().default(8080), {
       description:
-        "Port of the host, on its loopback address alone, for the API of the first node; further nodes have the next ones.",
+        "Host port for the API of the first node, published only on the loopback address. The other nodes use the following ports.",
       apply: "rolling",
     }),
     subnet: option(cidr().optional(), {
-      description: "Network of the containers. Docker chooses one where none is given.",
+      description: "Subnet of the container network. If unset, Docker chooses one.",
       apply: "migrate",
       example: "172.20.0.0/16",
     }),
-    startTimeout: startTimeout("90s", "a node, and then the whole cluster,"),
+    startTimeout: startTimeout("90s", "each node, and then the whole cluster,"),
     stopTimeout: stopTimeout(),
-    keepData: keepData("the volumes of the nodes", ["compose"]),
+    keepData: keepData("the nodes' volumes", ["compose"]),
     // Docker rejects a limit above its own, and engines that run in a container may have only 20,000.
     openFiles: option(z.int().min(1_024).max(1_048_576).default(16_384), {
-      description: "Files that a node may have open (ulimit nofile).",
+      description: "Maximum number of open files per node (ulimit nofile).",
       unit: "files",
       apply: "rolling",
     }),
@@ -174,7 +177,7 @@ export const target = section(
   {
     kind: option(z.enum(targetKinds).default("single-node"), {
       description:
-        "What `pulumi up` makes: a single node, a cluster of processes or of containers on one machine, or one on Kubernetes.",
+        "Deployment target: a single node, a cluster of local processes, a cluster of containers on one Docker host, or a cluster on Kubernetes.",
       apply: "migrate",
       decides: targetKinds,
     }),

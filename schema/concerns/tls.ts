@@ -19,37 +19,37 @@ export function tls(options: TlsSectionOptions) {
     { title: options.title, description: options.description },
     {
       enabled: option(z.boolean().default(false), {
-        description: "Turns TLS on.",
+        description: "Enables TLS.",
         apply: "rolling",
         ...(options.enabledDecides && { decides: options.enabledDecides }),
       }),
       certFile: option(absolutePath().optional(), {
-        description: "Certificate in PEM, with its intermediates.",
+        description: "Path of the PEM certificate, including any intermediate certificates.",
         apply: "rolling",
         reads: "file",
         example: "/etc/ssl/certs/node.crt",
       }),
       keyFile: option(absolutePath().optional(), {
-        description: "Private key of the certificate, in PEM.",
+        description: "Path of the certificate's PEM private key.",
         apply: "rolling",
         reads: "file",
         example: "/etc/ssl/private/node.key",
       }),
       caFile: option(absolutePath().optional(), {
-        description: "Authorities that sign the certificates of the other side; the system's own where none is given.",
+        description: "Path of the CA bundle that verifies the peer's certificate. Defaults to the system's CAs.",
         apply: "rolling",
         reads: "file",
         example: "/etc/ssl/certs/ca.crt",
       }),
       verifyPeer: option(z.boolean().default(options.verifyPeer), {
-        description: "Refuses whoever shows no certificate that an authority of ca_file signed.",
+        description: "Rejects peers that do not present a certificate signed by a CA in ca_file (mTLS).",
         apply: "rolling",
-        ...plannedIfClient("the certificate is always checked"),
+        ...plannedIfClient("the certificate is always verified"),
       }),
       minVersion: option(z.enum(["TLSv1.2", "TLSv1.3"]).default("TLSv1.2"), {
-        description: "Oldest protocol version that is spoken.",
+        description: "Minimum TLS protocol version.",
         apply: "rolling",
-        ...plannedIfClient("it is TLSv1.2"),
+        ...plannedIfClient("the minimum is always TLSv1.2"),
       }),
     },
   );

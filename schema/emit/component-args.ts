@@ -98,9 +98,9 @@ function documentation(field: z.core.$ZodType): string {
     value === undefined ? "" : `Default: ${JSON.stringify(value)}.`,
     range === undefined ? "" : `Range: ${range.min ?? ""} to ${range.max ?? ""}.`,
     details.unit === undefined ? "" : `Unit: ${details.unit}.`,
-    `A change is applied: ${details.apply}.`,
+    `Apply mode: ${details.apply}.`,
     details.secret === true ? "Secret." : "",
-    details.decides?.length ? `No Output on: ${details.decides.join(", ")}.` : "",
+    details.decides?.length ? `Must not be an Output on: ${details.decides.join(", ")}.` : "",
     `Since ${details.since ?? firstRelease}.`,
   ].filter((fact) => fact !== "");
   return `  /** ${describeOption(details).replaceAll("*/", "*\\/")} ${sentences.join(" ")} */\n`;

@@ -52,7 +52,7 @@ function referencePages(): [string, string][] {
     sectionPage(schema, [name]),
   ]);
   const topLevel = z.strictObject(Object.fromEntries([...leaves].map((name) => [name, shape[name] as z.ZodType])));
-  sectionDetails.add(topLevel, { title: "Top level", description: "Options outside any section." });
+  sectionDetails.add(topLevel, { title: "Top level", description: "Options at the top level of the spec." });
   const rules = [...new Map([...clusterRules, ...nodeRules].map((rule) => [rule.id, rule])).values()];
   const all: [string, string, string][] = [
     ["top-level.md", "Top level", sectionPage(topLevel, [])],

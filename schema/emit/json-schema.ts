@@ -102,7 +102,7 @@ export function stackFileSchema(cluster: JsonSchema): JsonSchema {
           "quorumkit:spec": {
             type: "string",
             minLength: 1,
-            description: "File of a spec that stacks share, from this file. quorumkit:cluster is laid over it.",
+            description: "Path of a shared spec file, relative to this file. Values in quorumkit:cluster override it.",
           },
           "quorumkit:cluster": allowEncrypted(clusterSchema),
         },

@@ -34,11 +34,11 @@ function optionTable(options: readonly OptionNode[]): string {
       defaultText(option),
       rangeText(option),
       option.details.apply,
-      `${describeOption(option.details, bold)}${option.details.unit === undefined ? "" : ` Unit: ${option.details.unit}.`}${option.details.secret === true ? " **Secret.**" : ""}${(option.details.env ?? []).length === 0 ? "" : ` Variables: ${(option.details.env ?? []).map((name) => `\`${name}\``).join(", ")}.`}`,
+      `${describeOption(option.details, bold)}${option.details.unit === undefined ? "" : ` Unit: ${option.details.unit}.`}${option.details.secret === true ? " **Secret.**" : ""}${(option.details.env ?? []).length === 0 ? "" : ` Environment variables: ${(option.details.env ?? []).map((name) => `\`${name}\``).join(", ")}.`}`,
       option.details.since ?? firstRelease,
     ].map(escapeCell),
   );
-  return table(["Option", "Type", "Default", "Range", "Apply", "Meaning", "Since"], rows);
+  return table(["Option", "Type", "Default", "Range", "Apply", "Description", "Since"], rows);
 }
 
 /** Returns the option's snake_case path. `[]` stands for a list index and `*` for a map key. */
@@ -61,7 +61,7 @@ function rangeText(option: OptionNode): string {
 
 export function rulesPage(rules: readonly Pick<Rule<never>, "id" | "severity" | "description">[]): string {
   const rows = rules.map((rule) => [`\`${rule.id}\``, rule.severity, rule.description].map(escapeCell));
-  return `${notice}# Rules\n\nAn error refuses the spec; a warning is printed and the plan goes on. A rule about a planned option refuses only where that option is set, and warns of nothing.\n\n${table(["Rule", "Severity", "Meaning"], rows)}`;
+  return `${notice}# Rules\n\nThese validation rules check combinations of options. An error rejects the spec. A warning is printed, and the deployment continues. A rule about a planned option reports an error only if that option is set, and never reports a warning.\n\n${table(["Rule", "Severity", "Description"], rows)}`;
 }
 
 /** Returns the page of environment variables that override a node's config file. */
@@ -74,7 +74,7 @@ export function environmentPage(options: readonly OptionNode[]): string {
     ),
   );
   rows.sort((a, b) => ((a[0] ?? "") < (b[0] ?? "") ? -1 : 1));
-  return `${notice}# Environment variables\n\nA variable takes precedence over the config file. For the admin token and the join token this includes the other form: \`QUORUMKIT_ADMIN_TOKEN\` overrides \`security.admin_token_file\`, with a warning if the tokens differ.\n\n${table(["Variable", "Option", "Type", "Meaning"], rows)}`;
+  return `${notice}# Environment variables\n\nEnvironment variables override a node's config file. For the admin token and the join token, a variable also overrides the alternative option: \`QUORUMKIT_ADMIN_TOKEN\` overrides \`security.admin_token_file\`, with a warning if the tokens differ.\n\n${table(["Variable", "Option", "Type", "Description"], rows)}`;
 }
 
 export function presetsPage(
@@ -86,12 +86,12 @@ export function presetsPage(
     );
     return `## ${title}\n\n${parts.join("\n")}`;
   });
-  return `${notice}# Presets\n\nLater layers win: schema defaults, system, preset, size, then the stack file.\n\n${body.join("\n")}`;
+  return `${notice}# Presets\n\nPresets are named sets of defaults. Values are merged in this order, and later ones take precedence: the schema's defaults, \`system\`, \`preset\`, \`size\`, and the stack file.\n\n${body.join("\n")}`;
 }
 
 export function indexPage(pages: readonly (readonly [file: string, title: string])[]): string {
   const list = pages.map(([file, title]) => `- [${title}](${file})`).join("\n");
-  return `${notice}# Reference\n\nWhat a change to an option does to a running node (column Apply):\n\n- **hot**: taken over by a reload, nothing restarts;\n- **rolling**: nodes restart one at a time, the leader last;\n- **restart**: all nodes stop first;\n- **migrate**: data has to be moved; \`pulumi up\` refuses it and names the procedure.\n\nAn option that is marked **Planned** is checked, and nothing acts on it yet. Where it differs from its default, previews, \`quorumkit validate\` and nodes warn of it. Previews warn too where an option is set that only another target acts on.\n\n${list}\n`;
+  return `${notice}# Option reference\n\nThese pages list every option of the cluster spec and the node config. Stack files use the snake_case names shown here, and TypeScript uses camelCase.\n\nThe Apply column shows how a change reaches a running cluster:\n\n- **hot**: The nodes reload the option without a restart.\n- **rolling**: The nodes restart one at a time, the leader last.\n- **restart**: All nodes stop before any of them starts again.\n- **migrate**: The change requires a data migration. \`pulumi up\` rejects it and names the procedure.\n\nAn option marked **Planned** is validated but has no effect yet. If you change it from its default, previews, \`quorumkit validate\` and the nodes print a warning. Previews also warn about options that apply only to a different target.\n\n${list}\n`;
 }
 
 function table(head: readonly string[], rows: readonly (readonly string[])[]): string {

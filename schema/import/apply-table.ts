@@ -20,7 +20,7 @@ interface WalkContext {
   positions: readonly number[];
 }
 
-/** Placeholders used in the guides: `NODE_1_IP`, `PEER_ID`, `$2b$12$...`. */
+/** Placeholders in the systems' example configs: `NODE_1_IP`, `PEER_ID`, `$2b$12$...`. */
 const placeholder = /(?:^|[^A-Za-z0-9])[A-Z][A-Z0-9]*(?:_[A-Z0-9]+)*_(?:IP|ID)(?:$|[^A-Za-z0-9])|\.\.\.$/;
 
 export function applyTable(format: Format, draft: Draft): void {
@@ -114,14 +114,14 @@ function apply(entry: Entry, value: unknown, context: WalkContext): void {
     return;
   }
   if (containsPlaceholder(value)) {
-    const message = `${leafName(context)} holds a placeholder of the guide, not a value`;
-    const want = "the value that belongs there";
+    const message = `${leafName(context)} contains a placeholder`;
+    const want = "the actual value";
     draft.problem({ path: from, message, got, want, rule: "placeholder", ruling: "import.placeholders" });
   }
   draft.set(to, converted, [from]);
   noteChange(entry, { changed: JSON.stringify(converted) !== JSON.stringify(value), draft });
   if (secret) {
-    const reason = "the file holds this secret in plain text; keep it with `pulumi config set --secret`";
+    const reason = "the file contains this secret in plain text; store it with `pulumi config set --secret`";
     draft.note({ kind: "secret", from: entry.from, to: entry.to, reason, ruling: "import.secrets" });
   }
 }
@@ -129,17 +129,17 @@ function apply(entry: Entry, value: unknown, context: WalkContext): void {
 function noteChange(entry: Entry, { changed, draft }: { changed: boolean; draft: Draft }): void {
   const to = entry.to ?? "";
   if (changed) {
-    const reason = entry.reason ?? "the same meaning in the form of the spec";
+    const reason = entry.reason ?? "converted to the spec's format";
     draft.note({ kind: "converted", from: entry.from, to, reason, ...rulingField(entry) });
   } else if (entry.group !== undefined) {
-    draft.note({ kind: "renamed", ...entry.group, reason: "the section stands here in a spec" });
+    draft.note({ kind: "renamed", ...entry.group, reason: "the section has a different path in the spec" });
   } else if (entry.action === "key" || entry.from !== to) {
-    draft.note({ kind: "renamed", from: entry.from, to, reason: "the option's name in a spec" });
+    draft.note({ kind: "renamed", from: entry.from, to, reason: "the option has a different name in the spec" });
   }
 }
 
 function noteEmpty({ draft, path }: WalkContext): void {
-  const reason = "there is no value; the option's default stands";
+  const reason = "the value is empty, so the default applies";
   draft.note({ kind: "dropped", from: formatPath(path), reason, ruling: "import.empty-values" });
 }
 
@@ -148,7 +148,7 @@ function reportUnknownKey(tree: MappingTree, name: string, { draft, path }: Walk
   const suggestion = nearest(name, known);
   const owner = path.length === 0 ? "the file" : formatPath(path);
   const message = `${name} is not a key of ${owner}${suggestion === undefined ? "" : `; did you mean ${suggestion}?`}`;
-  const want = suggestion ?? (known.length > 0 && known.length <= 12 ? `one of ${known.join(", ")}` : "it left out");
+  const want = suggestion ?? (known.length > 0 && known.length <= 12 ? `one of ${known.join(", ")}` : "it removed");
   draft.problem({ path: formatPath([...path, name]), message, got: hidden, want, rule: "unknown-key" });
 }
 

@@ -31,15 +31,15 @@ interface ImportHost {
 
 /** Adds the description, the options and the action to a command. */
 export function defineImportCommand<Option>(command: CommandBuilder<Option>, host: ImportHost): void {
-  const format = command.createOption("--format <system>", "what the file is; recognised by its keys where not given");
+  const format = command.createOption("--format <system>", "format of the file (default: detected from its keys)");
   command
     .description(
-      "Turn a config file of OllamaMax, Coordinator, Grape or MAIF into a stack file, and say what became of each key.",
+      "Convert an OllamaMax, Coordinator, Grape or MAIF config file to a stack file, and report what changed.",
     )
     .requiredOption("-c, --config <file>", "the config file (YAML or JSON)")
     .addOption(format.choices(importFormats))
-    .option("--name <name>", "name of the cluster, where the file has none")
-    .option("--members <number>", "number of members, where the file does not say", host.parseCount)
+    .option("--name <name>", "cluster name, if the file has none")
+    .option("--members <number>", "number of members, if the file does not specify it", host.parseCount)
     .option("--json", "print one JSON document", false)
     .action(async ({ config: file, json, ...options }) => {
       const { reportImport } = await import("./report.ts");

@@ -1,4 +1,4 @@
-/** Converts values from the guides' config files to the spec's formats: adds units to numbers and maps enum values. */
+/** Converts values from imported config files to the spec's formats: adds units to numbers and maps enum values. */
 import type { Conversion } from "./types.ts";
 
 const isCount = (value: unknown): value is number => typeof value === "number" && Number.isInteger(value) && value >= 0;
@@ -40,7 +40,7 @@ export function enumMapping(table: Readonly<Record<string, unknown>>): Conversio
   };
 }
 
-/** Maps the log levels of Python and the other guides. */
+/** Maps the log levels of Python and the other systems. */
 export const logLevel: Conversion = {
   wants: "one of DEBUG, INFO, WARNING, ERROR, CRITICAL",
   convert: (value) =>
@@ -64,7 +64,7 @@ export function fromBoolean(whenTrue: unknown, whenFalse: unknown): Conversion {
 }
 
 export const toList: Conversion = {
-  wants: "a text",
+  wants: "a string",
   convert: (value) => (typeof value === "string" ? [value] : undefined),
 };
 
@@ -114,6 +114,6 @@ export const multiaddrs: Conversion = {
 
 /** `coordinator.duckdb` -> `coordinator.db`. */
 export const sqliteFile: Conversion = {
-  wants: "the path of a file",
+  wants: "a file path",
   convert: (value) => (typeof value === "string" ? value.replace(/\.duckdb$/, ".db") : undefined),
 };

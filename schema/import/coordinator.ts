@@ -1,4 +1,4 @@
-/** Imports the Coordinator's JSON config files: the node config, recovery config and tuning blocks of guide 003. */
+/** Imports the Coordinator's JSON config files: the node config, recovery config and tuning blocks. */
 import { valueAt } from "../kit/problems.ts";
 import { parseSize } from "../kit/size.ts";
 import { bytes, logLevel, mebibytes, megabytes, milliseconds, seconds, sqliteFile } from "./conversions.ts";
@@ -7,10 +7,10 @@ import { addressReason, countPeers, identityReason, importCommonValue } from "./
 import { dropped, handled, option, type Format } from "./types.ts";
 
 const unit = "coordinator.shared_timeouts_units";
-const inMilliseconds = { conversion: milliseconds, reason: "milliseconds, written as a duration" };
+const inMilliseconds = { conversion: milliseconds, reason: "converted from milliseconds to a duration" };
 const inSeconds = {
   conversion: seconds,
-  reason: "the guide names no unit; seconds, written as a duration",
+  reason: "the value has no unit, and was read as seconds",
   ruling: unit,
 };
 /** The default of resources.requests.memory. */
@@ -24,21 +24,27 @@ export const coordinator: Format = {
     option("data_dir", "storage.data_dir"),
     option("db_path", "storage.database.path", {
       conversion: sqliteFile,
-      reason: "the database is SQLite, which can't open a DuckDB file; data has to be moved",
+      reason: "quorumkit uses SQLite, which cannot open a DuckDB file; you must migrate the data separately",
       ruling: "import.duckdb-file",
     }),
-    option("log_level", "monitoring.log_level", { conversion: logLevel, reason: "levels are lower-case words" }),
+    option("log_level", "monitoring.log_level", {
+      conversion: logLevel,
+      reason: "converted to quorumkit's lower-case log levels",
+    }),
     option("election_timeout_max", "consensus.election_timeout", inMilliseconds),
     dropped(
       "election_timeout_min",
       "import.election-timeout",
-      "etcd takes one election timeout and adds up to as much again by chance; it is the guide's maximum",
+      "etcd has one election timeout and randomizes it; election_timeout_max is used",
     ),
     option("heartbeat_interval", "consensus.heartbeat_interval", inMilliseconds),
     option("snapshot_threshold", "consensus.snapshot_threshold"),
     option("max_log_size", "consensus.max_log_size"),
     option("max_batch_size", "consensus.max_batch_size"),
-    option("max_memory_mb", "resources.limits.memory", { conversion: mebibytes, reason: "MiB, written as a size" }),
+    option("max_memory_mb", "resources.limits.memory", {
+      conversion: mebibytes,
+      reason: "converted from MiB to a size",
+    }),
     option("enable_prometheus", "monitoring.enabled"),
     option("prometheus_port", "monitoring.metrics_port"),
     option("enable_auth", "security.auth.enabled"),
@@ -54,14 +60,14 @@ export const coordinator: Format = {
     option("max_concurrent_connections", "network.max_concurrent_connections"),
     option("db_memory_limit", "storage.database.memory_limit", {
       conversion: megabytes,
-      reason: "the guide names no unit; MB, written as a size",
+      reason: "the value has no unit, and was read as MB",
       ruling: unit,
     }),
     option("db_pragma.journal_mode", "storage.database.journal_mode"),
     option("db_pragma.synchronous", "storage.database.synchronous"),
     option("db_pragma.cache_size", "storage.database.cache_size"),
     option("log_file", "monitoring.log_file"),
-    option("log_max_size", "monitoring.log_max_size", { conversion: bytes, reason: "bytes, written as a size" }),
+    option("log_max_size", "monitoring.log_max_size", { conversion: bytes, reason: "converted from bytes to a size" }),
     option("log_backup_count", "monitoring.log_backup_count"),
     option("log_raft_events", "monitoring.log_raft_events"),
     option("recovery_dir", "recovery.dir"),
@@ -86,7 +92,7 @@ function finishMembers(draft: Draft): void {
   const redundancy = draft.readBoolean("enable_redundancy");
   const { alone: isSingleNode } = countPeers(draft, ["peers"], redundancy);
   if (redundancy !== undefined) {
-    const reason = redundancy ? "a cluster is redundant when it has more members" : "the cluster has one member";
+    const reason = redundancy ? "a cluster is redundant if it has more than one member" : "the cluster has one member";
     const ruling = "coordinator.required_peers_vs_switch";
     draft.note({ kind: "dropped", from: "enable_redundancy", reason, ruling });
   }
@@ -94,9 +100,14 @@ function finishMembers(draft: Draft): void {
   if (host === undefined) return;
   if (isSingleNode) {
     draft.set("api.host", host, ["host"]);
-    draft.note({ kind: "renamed", from: "host", to: "api.host", reason: "the option's name in a spec" });
+    draft.note({
+      kind: "renamed",
+      from: "host",
+      to: "api.host",
+      reason: "the option has a different name in the spec",
+    });
   } else {
-    const reason = "the address of one node; the API of every node listens on api.host";
+    const reason = "this is the address of one node, but api.host applies to all nodes";
     draft.note({ kind: "dropped", from: "host", reason, ruling: "import.node-addresses" });
   }
 }
@@ -106,7 +117,13 @@ function finishNodes(draft: Draft): void {
   const nodes = valueAt(draft.source, ["nodes"]);
   if (!Array.isArray(nodes) || nodes.length === 0) return;
   draft.set("members", nodes.length, ["nodes"]);
-  draft.note({ kind: "converted", from: "nodes", to: "members", reason: "their number", ruling: "import.members" });
+  draft.note({
+    kind: "converted",
+    from: "nodes",
+    to: "members",
+    reason: "converted to the number of nodes",
+    ruling: "import.members",
+  });
   importCommonValue(draft, nodes, { path: ["port"], to: "api.port", ruling: "import.node-addresses" });
   importCommonValue(draft, nodes, {
     path: ["data_dir"],
@@ -124,7 +141,7 @@ function finishMemory(draft: Draft): void {
     kind: "added",
     from: "",
     to: "resources.requests.memory",
-    reason: `what a node is given is no more than its limit; the default is ${defaultMemoryRequest}`,
+    reason: `the default request of ${defaultMemoryRequest} would exceed the memory limit`,
     ruling: "import.memory-limit",
   });
 }

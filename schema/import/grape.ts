@@ -1,22 +1,22 @@
-/** Imports the Grape vector database's YAML config files: the node, TLS, role, API key and tuning files of guide 004. */
+/** Imports the Grape vector database's YAML config files: the node, TLS, role, API key and tuning files. */
 import { addressHost, addressPort, mebibytes, milliseconds, seconds, fromBoolean } from "./conversions.ts";
 import type { Draft } from "./draft.ts";
 import { addressReason, countPeers, identityReason } from "./nodes.ts";
 import { dropped, handled, option, options, type Format } from "./types.ts";
 
-const inMilliseconds = { conversion: milliseconds, reason: "milliseconds, written as a duration" };
-const inMebibytes = { conversion: mebibytes, reason: "MiB, written as a size" };
+const inMilliseconds = { conversion: milliseconds, reason: "converted from milliseconds to a duration" };
+const inMebibytes = { conversion: mebibytes, reason: "converted from MiB to a size" };
 
 export const grape: Format = {
   name: "grape",
   entries: [
     dropped("node.id", "import.node-identity", identityReason),
-    dropped("node.role", "grape.static_role", "which member leads is elected, not configured"),
-    option("node.listen_address", "api.host", { conversion: addressHost, reason: "the address without the port" }),
-    option("node.listen_address", "api.port", { conversion: addressPort, reason: "the port without the address" }),
+    dropped("node.role", "grape.static_role", "the leader is elected, not configured"),
+    option("node.listen_address", "api.host", { conversion: addressHost, reason: "the host part of the address" }),
+    option("node.listen_address", "api.port", { conversion: addressPort, reason: "the port of the address" }),
     option("node.raft_address", "consensus.peer_port", {
       conversion: addressPort,
-      reason: "the port alone; etcd's peers listen on the address of the API",
+      reason: "only the port is used; etcd binds to the same address as the API",
       ruling: "grape.peer_ports",
     }),
     option("node.data_dir", "storage.data_dir"),
@@ -37,11 +37,15 @@ export const grape: Format = {
     option("database.shard_count", "vectors.shards.count"),
     option("database.shard_size_limit_mb", "vectors.shards.size_limit", inMebibytes),
     option("database.enable_shard_compression", "vectors.shards.compression"),
-    dropped("database.shard_assignments", "grape.shard_numbers", "shards are spread evenly, never assigned by hand"),
+    dropped(
+      "database.shard_assignments",
+      "grape.shard_numbers",
+      "shards are placed automatically and cannot be assigned manually",
+    ),
     option("database.replication_factor", "vectors.replication_factor"),
     option("database.async_replication", "replication.mode", {
       conversion: fromBoolean("async", "sync"),
-      reason: "a mode with two words",
+      reason: "converted from a boolean to sync or async",
       ruling: "grape.async_vs_acid",
     }),
     option("database.replication_timeout_ms", "replication.timeout", inMilliseconds),
@@ -52,14 +56,14 @@ export const grape: Format = {
     option("index.rebuild_threshold", "vectors.index.rebuild_threshold"),
     option("index.construction_threads", "vectors.index.construction_threads"),
     option("index.pq_segments", "vectors.index.pq_segments"),
-    dropped("index.enable_graph_pruning", "import.graph-pruning", "the index prunes its graph by itself"),
+    dropped("index.enable_graph_pruning", "import.graph-pruning", "the index prunes its graph automatically"),
     option("performance.num_threads", "vectors.search.threads"),
     option("performance.max_batch_size", "vectors.writes.max_batch_size"),
     option("performance.query_timeout_ms", "vectors.search.timeout", inMilliseconds),
     option("performance.enable_query_cache", "vectors.cache.query_results"),
     option("performance.cache_ttl_seconds", "vectors.cache.query_ttl", {
       conversion: seconds,
-      reason: "seconds, written as a duration",
+      reason: "converted from seconds to a duration",
     }),
     option("monitoring.enable_metrics", "monitoring.enabled"),
     option("monitoring.enable_tracing", "monitoring.tracing.enabled"),
@@ -92,12 +96,12 @@ function finishMembers(draft: Draft): void {
   const enabled = draft.readBoolean("cluster.enabled");
   const { alone } = countPeers(draft, ["cluster", "peers"], enabled);
   if (enabled !== undefined) {
-    const reason = enabled ? "a cluster is one when it has more members" : "the cluster has one member";
+    const reason = enabled ? "clustering is enabled if there is more than one member" : "the cluster has one member";
     draft.note({ kind: "dropped", from: "cluster.enabled", reason, ruling: "import.members" });
   }
   if (!alone || draft.get("consensus.peer_port") === undefined) return;
   draft.unset("consensus.peer_port");
-  const reason = "a lone node keeps its state itself, so nothing would listen there";
+  const reason = "a single node uses the embedded store, which has no Raft port";
   draft.note({ kind: "dropped", from: "node.raft_address", reason, ruling: "import.members" });
 }
 
@@ -111,7 +115,7 @@ function finishQuantization(draft: Draft): void {
   const [chosen, second] = given.filter(({ on }) => on);
   if (given.length === 0) return;
   const to = "vectors.index.quantization";
-  const reason = "one option says which kind is used";
+  const reason = "one option selects the kind of quantization";
   draft.set(
     to,
     chosen?.name ?? "none",
@@ -121,7 +125,7 @@ function finishQuantization(draft: Draft): void {
   if (second === undefined) return;
   draft.problem({
     path: second.from,
-    message: "binary and product quantization exclude each other: a vector is shrunk one way",
+    message: "binary and product quantization are mutually exclusive",
     got: true,
     want: "false, or enable_binary_quantization: false",
     rule: "one-quantization",
@@ -137,9 +141,9 @@ function finishConstruction(draft: Draft): void {
   if (!parallel) {
     const to = "vectors.index.construction_threads";
     draft.set(to, 1, [from]);
-    draft.note({ kind: "converted", from, to, reason: "one thread builds the index serially" });
+    draft.note({ kind: "converted", from, to, reason: "serial construction means one thread" });
     return;
   }
-  const reason = "construction_threads says it: more than one thread builds in parallel";
+  const reason = "parallel construction is expressed by construction_threads";
   draft.note({ kind: "dropped", from, reason, ruling: "import.parallel-construction" });
 }

@@ -1,4 +1,4 @@
-/** Converts a config file from the guides to a cluster spec. */
+/** Converts another system's config file to a cluster spec. */
 import { readClusterSpec } from "../cluster-spec.ts";
 import type { Problem } from "../kit/problems.ts";
 import { applyTable, countKnown } from "./apply-table.ts";
@@ -42,7 +42,7 @@ export function importConfig(text: string, options: ImportOptions = {}): Importe
   format.finish?.(draft);
   completeMembers(draft, content, options.members);
   if (draft.get("name") === undefined) {
-    draft.add("name", options.name ?? format.name, "the file doesn't name the cluster", "import.cluster-name");
+    draft.add("name", options.name ?? format.name, "the file has no cluster name", "import.cluster-name");
   }
   const problems = [...draft.problems, ...validate(draft)];
   const valid = !problems.some(({ severity }) => severity === "error");
@@ -67,24 +67,37 @@ function detectFormat(config: Record<string, unknown>, requested: ImportFormat |
   const names = Object.keys(formats).join(", ");
   const message =
     maxKnown === 0
-      ? `the file has no key of any known format; at the top it has ${Object.keys(config).slice(0, 5).join(", ") || "none"}`
-      : "the file could be of several formats: all its keys are common to them";
-  return { severity: "error", path: "", message, want: `the format by name: one of ${names}`, rule: "unknown-format" };
+      ? `the file has no key of any known format; its top-level keys: ${Object.keys(config).slice(0, 5).join(", ") || "none"}`
+      : "the format is ambiguous: the file's keys match several formats equally well";
+  return {
+    severity: "error",
+    path: "",
+    message,
+    want: `an explicit --format: one of ${names}`,
+    rule: "unknown-format",
+  };
 }
 
 function completeMembers(draft: Draft, { replicas }: FileContent, requested: number | undefined): void {
   const add = (value: unknown, reason: string) => {
     draft.add("members", value, reason, "import.members");
   };
-  if (draft.get("members") === undefined && replicas !== undefined) add(replicas, "the replicas of the StatefulSet");
+  if (draft.get("members") === undefined && replicas !== undefined)
+    add(replicas, "taken from the replicas of the StatefulSet");
   const known = draft.get("members");
   if (requested === undefined || requested === known) return;
   if (known === undefined) {
-    add(requested, "as told beside the file");
+    add(requested, "taken from --members");
     return;
   }
   const message = `the file has ${JSON.stringify(known)} members, not ${requested}`;
-  draft.problem({ path: "members", message, got: requested, want: "the number in the file, or none", rule: "members" });
+  draft.problem({
+    path: "members",
+    message,
+    got: requested,
+    want: "the number in the file, or no --members",
+    rule: "members",
+  });
 }
 
 /** Validates the spec and maps problems back to paths in the file. Skips values that already have an error. */

@@ -1,15 +1,15 @@
-/** Mappings that depend on several keys of guide 002's classes (maif-sdk.ts). */
+/** Mappings that depend on several keys of MAIF's classes (maif-sdk.ts). */
 import { valueAt } from "../kit/problems.ts";
 import type { Draft } from "./draft.ts";
 
 /** Runs after the mapping tables. */
 export function finishSdk(draft: Draft): void {
   if (valueAt(draft.source, ["auto_scaler"]) !== undefined) {
-    const reason = "an AutoScaler that is started scales; here it scales gateways, never members";
+    const reason = "the file has an AutoScaler; quorumkit scales only gateways, never members";
     draft.add("autoscaling.enabled", true, reason, "ollamamax.hpa_even_members");
   }
   if (draft.get("backup.schedule") !== undefined) {
-    draft.add("backup.enabled", true, "a schedule means that backups are made", "maif.backup_mix");
+    draft.add("backup.enabled", true, "the file has a backup schedule", "maif.backup_mix");
   }
   finishBackupLocations(draft);
   finishReplicatedRegions(draft);
@@ -31,11 +31,11 @@ function finishBackupLocations(draft: Draft): void {
       kind: "renamed",
       from: `${from}[0].${name}`,
       to: `backup.storage.${name}`,
-      reason: "the first place",
+      reason: "the first backup location is used",
     });
   }
   locations.slice(1).forEach((_, index) => {
-    const reason = "backups go to one place; copies in further places have no option yet";
+    const reason = "a spec has only one backup location";
     draft.note({ kind: "dropped", from: `${from}[${index + 1}]`, reason, ruling: "import.backup-locations" });
   });
 }
@@ -61,7 +61,7 @@ function finishReplicatedRegions(draft: Draft): void {
     list.map(({ name }) => name),
     list.map(({ from }) => from),
   );
-  const reason = "regions are listed once, each with its role";
+  const reason = "converted to one list of regions with their roles";
   draft.note({ kind: "converted", from: base, to: "regions.list", reason });
 }
 
@@ -76,7 +76,7 @@ function finishCloudSize(draft: Draft): void {
   if (size === undefined) return;
   const from = "multi_cloud_deployer.cluster_size";
   for (let index = 0; index < regionCount(draft); index++) draft.set(`regions.list[${index}].members`, size, [from]);
-  draft.note({ kind: "converted", from, to: "regions.list[].members", reason: "the same for every region" });
+  draft.note({ kind: "converted", from, to: "regions.list[].members", reason: "applied to every region" });
 }
 
 /** `aws_us_east_1` means provider aws and region us-east-1. */
@@ -102,7 +102,7 @@ function finishLocations(draft: Draft): void {
       kind: "converted",
       from: "hybrid_cloud_manager.clusters.*.location",
       to,
-      reason: "provider and region apart",
+      reason: "split into a provider and a region",
     });
   });
 }
@@ -112,6 +112,6 @@ function finishPrimaryRegion(draft: Draft): void {
   const count = regionCount(draft);
   const roles = Array.from({ length: count }, (_, index) => draft.get(`regions.list[${index}].role`));
   if (count === 0 || roles.includes("primary")) return;
-  const reason = "the file names no primary region, and a spec has one: the first";
+  const reason = "the file has no primary region, so the first region is used";
   draft.add("regions.list[0].role", "primary", reason, "import.primary-region");
 }

@@ -1,5 +1,5 @@
 /**
- * Maps the classes of guide 002's Python SDK as file sections: `LoadBalancer(strategy=…)` is `load_balancer: {strategy: …}`.
+ * Maps the classes of MAIF's Python SDK as file sections: `LoadBalancer(strategy=…)` is `load_balancer: {strategy: …}`.
  * Arguments of its configure and register calls are in the same section, under the name of what they configure.
  */
 import { cpuQuantity, length, magnitude, fromBoolean, enumMapping } from "./conversions.ts";
@@ -18,7 +18,7 @@ const balancing: Entry[] = [
     dropped(
       `load_balancer.nodes[].${name}`,
       "import.load-balancer-nodes",
-      "the nodes behind it are those of the cluster",
+      "the load balancer always routes to the cluster's own nodes",
     ),
   ),
   option("geographic_load_balancer.geo_routing", "load_balancer.geographic.enabled"),
@@ -31,7 +31,7 @@ const balancing: Entry[] = [
   key("geographic_load_balancer.regions.*", `${regionList}.name`),
   option("geographic_load_balancer.regions.*.nodes", `${regionList}.members`, {
     conversion: length,
-    reason: "the number of its nodes",
+    reason: "converted to the number of nodes",
     ruling: "import.node-identity",
   }),
   option("geographic_load_balancer.regions.*.location.lat", `${regionList}.location.latitude`),
@@ -48,16 +48,16 @@ const scaling: Entry[] = [
   ...options("auto_scaler.policies[]", ["name", "metric", "threshold", "action", "duration"], "autoscaling.policies[]"),
   option("auto_scaler.policies[].adjustment", "autoscaling.policies[].adjustment", {
     conversion: magnitude,
-    reason: "the action says the direction",
+    reason: "the sign is dropped, because action sets the direction",
   }),
   option("vertical_auto_scaler.resource_optimization", "autoscaling.vertical.mode", {
     conversion: fromBoolean("auto", "recommend"),
-    reason: "auto applies what it recommends, recommend only says it",
+    reason: "auto applies recommendations, and recommend only publishes them",
   }),
   dropped(
     "vertical_auto_scaler.recommendation_engine",
     "import.vertical-switches",
-    "there are recommendations in every mode but off",
+    "recommendations are produced in every mode except off",
   ),
   option("vertical_auto_scaler.adjustment_interval", "autoscaling.vertical.interval"),
   option("vertical_auto_scaler.safety_margin", "autoscaling.vertical.safety_margin"),
@@ -79,25 +79,25 @@ const scaling: Entry[] = [
 
 const availability: Entry[] = [
   option("high_availability_manager.replication_factor", "artifacts.replication_factor"),
-  guaranteed("high_availability_manager.quorum_size", "a quorum is always the majority of the members"),
+  guaranteed("high_availability_manager.quorum_size", "the quorum is always a majority of the members"),
   dropped(
     "high_availability_manager.failure_detection_timeout",
     "import.failure-detection",
-    "it is the interval of artifacts.failure_detection times its threshold",
+    "the timeout is artifacts.failure_detection.interval multiplied by its threshold",
   ),
   option("high_availability_manager.automatic_failover", "fault_tolerance.self_healing.enable_failover"),
   option("high_availability_manager.replication.mode", "replication.mode", {
     conversion: enumMapping({ synchronous: "sync", asynchronous: "async" }),
-    reason: "the option's words",
+    reason: "converted to sync or async",
   }),
   option("high_availability_manager.replication.consistency", "artifacts.consistency_level", {
     conversion: enumMapping({ strong: "quorum", eventual: "one" }),
-    reason: "a quorum of copies is what makes reads strongly consistent",
+    reason: "strong becomes quorum, and eventual becomes one",
     ruling: "maif.consistency_mix",
   }),
   option("high_availability_manager.replication.backup_frequency", "backup.schedule", {
     conversion: enumMapping({ "1h": "0 * * * *", "24h": "0 2 * * *", "1d": "0 2 * * *" }),
-    reason: "a cron expression says when",
+    reason: "converted to a cron expression",
     ruling: "maif.backup_mix",
   }),
   option("high_availability_manager.replication.retention_period", "backup.retention"),
@@ -105,18 +105,22 @@ const availability: Entry[] = [
   option("high_availability_manager.failure_detection.failure_threshold", "artifacts.failure_detection.threshold"),
   guaranteed(
     "high_availability_manager.failure_detection.network_partition_detection",
-    "the minority side of a partition never takes writes",
+    "the minority side of a partition never accepts writes",
   ),
   option("high_availability_manager.recovery.auto_restart", "recovery.auto_restart"),
   option("high_availability_manager.recovery.data_recovery", "artifacts.repair.enabled"),
-  guaranteed("high_availability_manager.recovery.split_brain_protection", "a write always needs a majority"),
-  guaranteed("quorum_manager.required_nodes", "a quorum is always the majority of the members"),
-  guaranteed("quorum_manager.split_brain_protection", "a write always needs a majority"),
+  guaranteed("high_availability_manager.recovery.split_brain_protection", "a write always requires a majority"),
+  guaranteed("quorum_manager.required_nodes", "the quorum is always a majority of the members"),
+  guaranteed("quorum_manager.split_brain_protection", "a write always requires a majority"),
 ];
 
 const disaster = "regions.disaster_recovery";
 const disasterRecovery: Entry[] = [
-  dropped("disaster_recovery_manager.backup_strategy", "maif.backup_mix", "every backup holds only what is new"),
+  dropped(
+    "disaster_recovery_manager.backup_strategy",
+    "maif.backup_mix",
+    "quorumkit always combines full and incremental backups",
+  ),
   option("disaster_recovery_manager.cross_region_replication", "replication.cross_region.enabled"),
   ...options("disaster_recovery_manager", ["rto_target", "rpo_target"], disaster),
   ...handled(
@@ -124,14 +128,14 @@ const disasterRecovery: Entry[] = [
   ),
   option("disaster_recovery_manager.backup_schedule.incremental_backup", "backup.schedule", {
     conversion: enumMapping({ hourly: "0 * * * *", daily: "0 2 * * *", weekly: "0 2 * * 0" }),
-    reason: "a cron expression says when",
+    reason: "converted to a cron expression",
     ruling: "maif.backup_mix",
   }),
   ...["full_backup", "transaction_log_backup"].map((name) =>
     dropped(
       `disaster_recovery_manager.backup_schedule.${name}`,
       "maif.backup_mix",
-      "there is one kind of backup: incremental, and whole to whoever restores it",
+      "backup.schedule is taken from incremental_backup, and backup.delta covers the changes in between",
     ),
   ),
   ...handled("disaster_recovery_manager.replication.primary_region"),
@@ -154,7 +158,7 @@ const clouds: Entry[] = [
   ...handled("multi_cloud_deployer.cluster_size"),
   option("multi_cloud_deployer.data_sync.strategy", "replication.mode", {
     conversion: enumMapping({ eventual_consistency: "async", strong_consistency: "sync" }),
-    reason: "the option's words",
+    reason: "converted to sync or async",
     ruling: "maif.consistency_mix",
   }),
   option("multi_cloud_deployer.data_sync.conflict_resolution", "replication.conflict_resolution"),
@@ -163,7 +167,7 @@ const clouds: Entry[] = [
   ...handled("hybrid_cloud_manager.clusters.*.location"),
   option("hybrid_cloud_manager.clusters.*.nodes", `${regionList}.members`, {
     conversion: length,
-    reason: "the number of its nodes",
+    reason: "converted to the number of nodes",
     ruling: "import.node-addresses",
   }),
   option("hybrid_cloud_manager.clusters.*.endpoint", `${regionList}.endpoint`),
@@ -177,11 +181,11 @@ const clouds: Entry[] = [
   option("hybrid_cloud_manager.secure_connectivity.vpn_tunnels", "regions.connectivity.vpn_tunnels"),
   guaranteed(
     "hybrid_cloud_manager.secure_connectivity.encryption",
-    "connections between regions are TLS with AES-256 or better",
+    "connections between regions always use TLS with AES-256 or stronger",
   ),
   option("hybrid_cloud_manager.secure_connectivity.authentication", "regions.connectivity.mutual_tls", {
     conversion: enumMapping({ mutual_tls: true, tls: false }),
-    reason: "whether both sides show a certificate",
+    reason: "converted to a boolean for mutual TLS",
   }),
 ];
 
@@ -189,10 +193,10 @@ const monitor: Entry[] = [
   option("cluster_monitor.monitoring_interval", "monitoring.scrape_interval"),
   ...options("cluster_monitor", ["metrics_retention", "alerting_enabled"], "monitoring"),
   ...["node_metrics", "cluster_metrics"].map((name) =>
-    dropped(`cluster_monitor.metrics.${name}`, "import.metric-lists", "every metric of the registry is served"),
+    dropped(`cluster_monitor.metrics.${name}`, "import.metric-lists", "nodes always export all metrics"),
   ),
   ...["name", "condition", "duration", "severity"].map((name) =>
-    dropped(`cluster_monitor.alert_rules[].${name}`, "import.alert-rules", "alert rules are code, not config"),
+    dropped(`cluster_monitor.alert_rules[].${name}`, "import.alert-rules", "quorumkit provides its own alert rules"),
   ),
 ];
 

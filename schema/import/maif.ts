@@ -1,5 +1,5 @@
 /**
- * Imports MAIF's config files: guide 002's cluster.yaml, its cluster_config, and its Python classes as sections
+ * Imports MAIF's config files: its cluster.yaml, its cluster_config, and its Python classes as sections
  * (maif-sdk.ts).
  */
 import { valueAt } from "../kit/problems.ts";
@@ -16,14 +16,10 @@ export const maif: Format = {
     option("cluster.name", "name"),
     option("cluster.replication_factor", "artifacts.replication_factor"),
     option("cluster.consistency_level", "artifacts.consistency_level"),
-    dropped(
-      "storage.type",
-      "import.storage-type",
-      "artifacts are always spread over the nodes; the backend says where",
-    ),
+    dropped("storage.type", "import.storage-type", "artifacts.storage.backend determines how artifacts are stored"),
     option("storage.backend", "artifacts.storage.backend", {
       conversion: enumMapping({ "persistent-volume": "filesystem", s3: "s3" }),
-      reason: "a volume is a filesystem to the node",
+      reason: "a persistent volume is the filesystem backend",
     }),
     option("storage.size", "storage.max_size"),
     option("storage.size", "resources.requests.storage"),
@@ -60,7 +56,7 @@ function finishNodes(draft: Draft): void {
     }
     (role === "cache" ? gateways : members).push(index);
   });
-  const reason = "primaries and secondaries hold state and are members, caches are gateways";
+  const reason = "primary and secondary nodes become members, and cache nodes become gateways";
   const ruling = "maif.role_names_differ";
   draft.set(
     "members",

@@ -3,10 +3,10 @@ import { valueAt } from "../kit/problems.ts";
 import type { Draft } from "./draft.ts";
 
 /** Why node IDs and names are dropped. */
-export const identityReason = "one spec describes the whole cluster; nodes are named after it, one by one";
+export const identityReason = "a spec describes the whole cluster, and nodes are named after the cluster";
 
 /** Why node addresses are dropped. */
-export const addressReason = "nodes are placed by the target of the spec and find each other";
+export const addressReason = "the target assigns the nodes' addresses";
 
 /** A per-node value at `path` and the option that it maps to. */
 interface CommonValue {
@@ -29,9 +29,9 @@ export function importCommonValue(
   if (first !== undefined && values.every((value) => value === first)) {
     const from = nodes.map((_, index) => `nodes[${index}].${name}`);
     draft.set(to, write(first), from);
-    draft.note({ kind: "renamed", from: `nodes[].${name}`, to, reason: "the same on every node" });
+    draft.note({ kind: "renamed", from: `nodes[].${name}`, to, reason: "the value is the same on every node" });
   } else if (values.some((value) => value !== undefined)) {
-    const reason = "differs between the nodes, and the spec has one value for all";
+    const reason = "the value differs between nodes, but a spec has one value for all of them";
     draft.note({ kind: "dropped", from: `nodes[].${name}`, reason, ruling });
   }
 }
@@ -43,7 +43,9 @@ export function countPeers(draft: Draft, path: readonly string[], enabled: boole
   if (!Array.isArray(peers) || peers.length === 0) return { alone: true };
   const alone = enabled === false;
   draft.set("members", alone ? 1 : peers.length + 1, [from]);
-  const reason = alone ? "redundancy is off, so the peers don't count" : "the peers and the node itself";
+  const reason = alone
+    ? "clustering is disabled, so the peers are not counted"
+    : "counted as the peers plus the node itself";
   draft.note({ kind: "converted", from, to: "members", reason, ruling: "import.members" });
   return { alone };
 }

@@ -1,4 +1,4 @@
-/** Imports OllamaMax config files: the node files and blocks of guide 000, and the fault tolerance settings of guide 001. */
+/** Imports OllamaMax config files: node files, their sections, and fault tolerance settings. */
 import { faultTolerance } from "../concerns/fault-tolerance.ts";
 import { wirePath } from "../kit/naming.ts";
 import { valueAt } from "../kit/problems.ts";
@@ -9,13 +9,13 @@ import { dropped, option, options, type Entry, type Format } from "./types.ts";
 
 const faultTolerancePath = "inference.fault_tolerance";
 
-/** Guide 001 maps one-to-one to the `fault_tolerance` section. */
+/** These settings map one-to-one to the `fault_tolerance` section. */
 const faultToleranceEntries: Entry[] = listOptions(faultTolerance).map(({ path }) => ({
   ...option(`${faultTolerancePath}.${wirePath(path)}`, `fault_tolerance.${wirePath(path)}`),
   group: { from: faultTolerancePath, to: "fault_tolerance" },
 }));
 
-/** Sections that guide 001 also shows as standalone files. */
+/** Sections that are also accepted as standalone files. */
 const fragments = [
   "predictive_detection",
   "self_healing",
@@ -24,7 +24,7 @@ const fragments = [
   "config_adaptation",
 ] as const;
 
-const singleNodeReason = "the file is of one node; a spec lists the places of all, which the nodes take in turn";
+const singleNodeReason = "converted from one node's value to a list that is assigned to all nodes round-robin";
 
 export const ollamamax: Format = {
   name: "ollamamax",
@@ -47,7 +47,7 @@ export const ollamamax: Format = {
     option("p2p.listen_addr"),
     option("p2p.bootstrap_peers", "p2p.bootstrap_peers", {
       conversion: multiaddrs,
-      reason: "a name is no IP address, so the address is a /dns one",
+      reason: "a host name requires a /dns4 or /dns6 multiaddr",
       ruling: "ollamamax.multiaddr_hostname",
     }),
     ...options("p2p.discovery", ["mdns.enabled", "dht.enabled", "dht.mode"]),
@@ -88,7 +88,7 @@ export const ollamamax: Format = {
         kind: "renamed",
         from: "",
         to: "fault_tolerance",
-        reason: `the file is a fragment, read as if it stood under ${faultTolerancePath}`,
+        reason: `the file is a fragment, and was read as the content of ${faultTolerancePath}`,
         ruling: "import.fragments",
       },
     };
@@ -101,7 +101,7 @@ export const ollamamax: Format = {
       kind: "converted",
       from: "p2p.bootstrap_peers",
       to: "members",
-      reason: "without cluster_size the members are the bootstrap peers and the node itself",
+      reason: "cluster_size is not set, so members is the bootstrap peers plus the node itself",
       ruling: "import.members",
     });
   },

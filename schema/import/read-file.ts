@@ -30,7 +30,7 @@ export function readFile(text: string): FileContent {
     severity: "error",
     path: "",
     message: `line ${line}, column ${column}: ${message}`,
-    want: "YAML or JSON in which every key stands once",
+    want: "valid YAML or JSON without duplicate keys",
     rule: message === duplicateKey ? "duplicate-key" : "syntax",
   }));
   if (problems.length > 0) return { config: undefined, problems, notes: [] };
@@ -41,8 +41,8 @@ function readValues(values: readonly unknown[]): FileContent {
   const [first, ...others] = values;
   if (first === undefined) return fail("the file is empty", "a config file");
   if (values.some(isKubernetesObject)) return readManifest(values);
-  if (others.length > 0) return fail(`the file holds ${values.length} documents`, "one config in a file");
-  if (!isMap(first)) return fail("the file holds no section", "a map of options, in YAML or JSON");
+  if (others.length > 0) return fail(`the file contains ${values.length} documents`, "one config per file");
+  if (!isMap(first)) return fail("the top level of the file is not a map", "a map of options, in YAML or JSON");
   const deployment = deploymentFiles.find(({ key }) => Object.hasOwn(first, key));
   return deployment === undefined ? { config: first, problems: [], notes: [] } : rejectDeploymentFile(deployment.kind);
 }
@@ -53,14 +53,16 @@ function readManifest(objects: readonly unknown[]): FileContent {
   const [file, second] = files;
   if (file === undefined) return rejectDeploymentFile(`a Kubernetes manifest (${objects.map(getKind).join(", ")})`);
   if (second !== undefined)
-    return fail("the manifest holds more than one config file", "one ConfigMap with one config");
+    return fail("the manifest contains more than one config file", "one ConfigMap with one config");
   const inner = readFile(file.text);
   const notes = objects.map((object): ImportNote => {
     const isSource = object === file.object;
     return {
       kind: isSource ? "renamed" : "dropped",
       from: describe(object),
-      reason: isSource ? `the config is its ${file.name}` : "the objects around a config are made from the spec",
+      reason: isSource
+        ? `the config was read from its key ${file.name}`
+        : "quorumkit generates Kubernetes objects from the spec",
       ruling: "import.deployment-files",
     };
   });
@@ -81,8 +83,8 @@ function configFiles(object: unknown): { object: unknown; name: string; text: st
 }
 
 function rejectDeploymentFile(kind: string): FileContent {
-  const message = `the file is ${kind}, not the config of a node; what it describes is made from the spec`;
-  return fail(message, "a config file of one of the systems, or the ConfigMap that holds one", {
+  const message = `the file is ${kind}, not a node config; quorumkit generates its equivalent from the spec`;
+  return fail(message, "an OllamaMax, Coordinator, Grape or MAIF config file, or a ConfigMap that contains one", {
     rule: "deployment-file",
     ruling: "import.deployment-files",
   });

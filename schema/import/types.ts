@@ -2,7 +2,7 @@
 import type { Problem } from "../kit/problems.ts";
 import type { Draft } from "./draft.ts";
 
-/** The supported formats: the config files of the four guides, named after their systems. */
+/** The supported formats: the config files of the four systems. */
 export const importFormats = ["ollamamax", "coordinator", "grape", "maif"] as const;
 
 /** The name of a format. */

@@ -54,11 +54,11 @@ export function httpUrl(options: UrlOptions = {}) {
 function describeUrlRequirement(text: string, options: UrlOptions): string {
   const authority = /^https?:\/\/([^/?#]*)/.exec(text)?.[1];
   if (authority === undefined) return "";
-  if (authority.includes("@") && options.password !== true) return " without user name and password";
-  if (text.includes("?") && options.query !== true) return " without a query, since paths are added to it";
+  if (authority.includes("@") && options.password !== true) return " without a user name or password";
+  if (text.includes("?") && options.query !== true) return " without a query, because paths are appended to it";
   if (text.includes("#")) return " without a fragment (#), which is never sent";
   const [, host = "", port] = /^(?:.*@)?(\[.*\]|[^:]*)(?::(.*))?$/s.exec(authority) ?? [];
-  if (!anchored(hostBeforePort).test(host)) return " with a host name or an IP address, one of IPv6 in brackets";
+  if (!anchored(hostBeforePort).test(host)) return " with a host name or an IP address (IPv6 in brackets)";
   if (port !== undefined && !anchored(portPattern).test(port)) return " with a port from 1 to 65535";
   return " in which spaces and other special characters are percent-encoded";
 }
@@ -69,7 +69,7 @@ export const etcdUrl = () =>
     .string()
     .regex(
       anchored(`https?://${hostBeforePort}:${portPattern}`),
-      "an URL of scheme, host and port alone, for example https://etcd-1:2379",
+      "a URL with only a scheme, host and port, for example https://etcd-1:2379",
     );
 
 const imageHost = String.raw`[A-Za-z0-9-]+(?:\.[A-Za-z0-9-]+)+|localhost|\[${ipv6}\]|[A-Za-z0-9-]+(?=:)`;
@@ -83,5 +83,5 @@ export const imageName = () =>
       anchored(
         String.raw`(?:(?:${imageHost})(?::\d+)?/)?${imagePart}(?:/${imagePart})*(?::\w[\w.-]{0,127})?(?:@[a-z0-9]+:[0-9a-f]{32,})?`,
       ),
-      "the name of an image, [registry/]repository[:tag][@digest], without spaces, and without capitals in the repository",
+      "an image name, [registry/]repository[:tag][@digest], without spaces and with a lower-case repository",
     );

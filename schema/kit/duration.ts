@@ -13,7 +13,7 @@ export const durationBounds = z.registry<Bounds>();
 /** Parses a duration to milliseconds. Throws a RangeError if it is invalid. */
 export function parseDuration(text: string): number {
   if (!durationPattern.test(text)) {
-    throw new RangeError(`not a duration: ${JSON.stringify(text)}; write it like 150ms, 5s, 10m or 1h30m`);
+    throw new RangeError(`not a duration: ${JSON.stringify(text)}; use a value such as 150ms, 5s, 10m or 1h30m`);
   }
   let total = 0;
   for (const [, amount, unit] of text.matchAll(/(\d+(?:\.\d+)?)(ms|s|m|h|d|w)/g)) {

@@ -29,11 +29,11 @@ export function describeOption(
   emphasize = (mark: string) => mark,
 ): string {
   if (planned !== undefined) {
-    return `${emphasize("Planned, no effect yet:")} ${description}${planned === true ? "" : ` For now ${planned}.`}`;
+    return `${emphasize("Planned, no effect yet:")} ${description}${planned === true ? "" : ` Currently, ${planned}.`}`;
   }
   if (onlyOn !== undefined)
     return `${description} ${emphasize(`Only on target ${toTargetList(onlyOn).join(" or ")}.`)}`;
-  return onlyChecked === undefined ? description : `${description} ${emphasize("Only checked.")}`;
+  return onlyChecked === undefined ? description : `${description} ${emphasize("Used only for validation.")}`;
 }
 
 /**
@@ -135,8 +135,8 @@ function createWarning(
     planned === undefined
       ? [
           "other-target",
-          `${have} no effect on target ${String(target)}: only ${toTargetList(onlyOn).join(" or ")} acts on ${them}`,
+          `${have} no effect on target ${String(target)}: only ${toTargetList(onlyOn).join(" or ")} uses ${them}`,
         ]
       : ["planned", `${are} planned, and ${have} no effect yet${planned === true ? "" : `: ${planned}`}`];
-  return [{ severity: "warning", path, message: `${paths.join(", ")} ${predicate}`, want: `${them} left out`, rule }];
+  return [{ severity: "warning", path, message: `${paths.join(", ")} ${predicate}`, want: `${them} removed`, rule }];
 }

@@ -12,14 +12,19 @@ interface JsonSyntaxError {
 }
 
 /**
- * Returns a message such as `at line 1, column 6 : is expected`.
+ * Returns a message such as `expected ":" at line 1, column 6`.
  * @param text the input that `JSON.parse` rejected
  */
 export function describeJsonFault(text: string): string {
   const { position, expected } = findJsonSyntaxError(text);
   const lines = text.slice(0, position).split("\n");
   const location = `line ${lines.length}, column ${(lines.at(-1) ?? "").length + 1}`;
-  return `at ${location} ${expected} is expected${position < text.length ? "" : ", but it ends"}`;
+  return `expected ${describeToken(expected)} at ${location}${position < text.length ? "" : ", but the input ends"}`;
+}
+
+/** Quotes the punctuation in {@link JsonSyntaxError.expected}, so that it stands out in a sentence. */
+export function describeToken(expected: string): string {
+  return expected.replace(/[,:\]}]/g, '"$&"').replace(/^(?:value|key)/, "a $&");
 }
 
 export function findJsonSyntaxError(text: string): JsonSyntaxError {

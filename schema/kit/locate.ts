@@ -26,7 +26,7 @@ export function readLocated(text: string, prefix: readonly string[] = [], dialec
   const second = others.find((document) => document.value !== null);
   if (second !== undefined) {
     syntaxErrors.push({
-      message: "a second document begins here; want one",
+      message: "a second YAML document starts here; the file must contain only one",
       ...toLocation(second.tree.range?.[0] ?? 0),
     });
   }

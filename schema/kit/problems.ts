@@ -106,7 +106,7 @@ export function unknownKey(schema: z.core.$ZodType, path: Path, input?: unknown)
     path: owner === "" ? key : `${owner}.${key}`,
     message: `${key} is not an option of ${owner || "the spec"}${suggestion === undefined ? "" : `; did you mean ${suggestion}?`}`,
     got: hidden,
-    want: suggestion ?? (known.length > 0 && known.length <= 12 ? `one of ${known.join(", ")}` : "it left out"),
+    want: suggestion ?? (known.length > 0 && known.length <= 12 ? `one of ${known.join(", ")}` : "it removed"),
     rule: "unknown-key",
   };
 }

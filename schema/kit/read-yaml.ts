@@ -1,6 +1,6 @@
 /** Parses handwritten YAML and JSON. Errors report a location and never the content, which may be a secret. */
 import { type Document, type ErrorCode, isScalar, LineCounter, parseAllDocuments, visit } from "yaml";
-import { findJsonSyntaxError } from "./json-syntax-error.ts";
+import { describeToken, findJsonSyntaxError } from "./json-syntax-error.ts";
 import { pulumiScalar } from "./yaml-scalars.ts";
 
 /** A one-based position in a text. */
@@ -44,16 +44,16 @@ export function decodeText(bytes: Uint8Array): string | undefined {
 
 export const duplicateKey = "Map keys must be unique";
 
-const quoteHint = "a text with such characters needs quotes";
+const quoteHint = "quote strings that contain special characters";
 const reasons: Partial<Record<ErrorCode, string>> = {
-  BAD_DQ_ESCAPE: "a backslash in double quotes begins an escape, and this is none; single quotes keep it as it is",
-  BAD_INDENT: "the indentation doesn't fit, or a bracket before isn't closed",
-  BAD_SCALAR_START: `no value can begin with this character; ${quoteHint}`,
-  BLOCK_AS_IMPLICIT_KEY: `a second key in one line, or a line that is indented too far; ${quoteHint}`,
-  MISSING_CHAR: "something is missing: a closing quote or bracket, a comma, a colon or a space",
-  MULTILINE_IMPLICIT_KEY: "a key without its colon, or without the space after it",
-  RESOURCE_EXHAUSTION: "it is nested too deep",
-  TAB_AS_INDENT: "tabs can't indent; use spaces",
+  BAD_DQ_ESCAPE: "invalid escape sequence in double quotes; use single quotes to keep a backslash",
+  BAD_INDENT: "the indentation is wrong, or an earlier bracket is not closed",
+  BAD_SCALAR_START: `a value cannot start with this character; ${quoteHint}`,
+  BLOCK_AS_IMPLICIT_KEY: `the line has a second key or is indented too far; ${quoteHint}`,
+  MISSING_CHAR: "a closing quote or bracket, a comma, a colon or a space is missing",
+  MULTILINE_IMPLICIT_KEY: "a key is missing its colon, or the space after the colon",
+  RESOURCE_EXHAUSTION: "the document is nested too deeply",
+  TAB_AS_INDENT: "tabs are not allowed in indentation; use spaces",
 };
 
 /** Parses all documents of a text. Never throws. */
@@ -94,9 +94,7 @@ interface ParseError {
 function findSyntaxErrors(trees: readonly Document[]): ParseError[] {
   const [first] = trees.flatMap((tree) => tree.errors).sort((a, b) => a.pos[0] - b.pos[0]);
   if (first === undefined) return trees.flatMap(findDuplicateKeys).sort((a, b) => a.offset - b.offset);
-  return [
-    { message: reasons[first.code] ?? `YAML has no place for what stands here; ${quoteHint}`, offset: first.pos[0] },
-  ];
+  return [{ message: reasons[first.code] ?? `unexpected content in YAML; ${quoteHint}`, offset: first.pos[0] }];
 }
 
 /**
@@ -158,7 +156,7 @@ function toValue(tree: Document, dialect: Dialect): { value: unknown } | ParseEr
     },
   });
   if (unresolved !== undefined) {
-    return { message: `* begins an alias, and no anchor before it has that name; ${quoteHint}`, offset: unresolved };
+    return { message: `* starts an alias, but no earlier anchor has that name; ${quoteHint}`, offset: unresolved };
   }
   try {
     const value: unknown = tree.toJS({ maxAliasCount: 100 });
@@ -166,7 +164,8 @@ function toValue(tree: Document, dialect: Dialect): { value: unknown } | ParseEr
     if (anchors.size > 0) JSON.stringify(value);
     return { value };
   } catch {
-    const message = "its aliases can't be resolved: they unfold too far, hold themselves, or merge what is no map";
+    const message =
+      "the aliases cannot be resolved: they expand too far, are circular, or merge a value that is not a map";
     return { message, offset: 0 };
   }
 }
@@ -175,5 +174,10 @@ function findJsonErrors(text: string): ParseError[] {
   const { position, expected } = findJsonSyntaxError(text);
   const atEnd = position === text.length;
   if (atEnd && expected === "the end") return [];
-  return [{ message: `not JSON: ${expected} is expected${atEnd ? ", but it ends" : ""}`, offset: position }];
+  return [
+    {
+      message: `not JSON: expected ${describeToken(expected)}${atEnd ? ", but the input ends" : ""}`,
+      offset: position,
+    },
+  ];
 }

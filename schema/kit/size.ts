@@ -26,7 +26,7 @@ export const sizeBounds = z.registry<Bounds>();
 /** Parses a size to bytes. Throws a RangeError if it is invalid. */
 export function parseSize(text: string): number {
   if (!sizePattern.test(text)) {
-    throw new RangeError(`not a size: ${JSON.stringify(text)}; write it like 512Mi, 50Gi or 100GB`);
+    throw new RangeError(`not a size: ${JSON.stringify(text)}; use a value such as 512Mi, 50Gi or 100GB`);
   }
   const amount = Number.parseFloat(text);
   const unit = text.replace(/^[\d.]+/, "");

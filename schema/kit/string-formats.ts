@@ -26,13 +26,13 @@ export const isPath = (schema: z.core.$ZodType) => paths.has(unwrap(schema));
 /** A timestamp. A date alone means the start of that day in UTC, as in YAML and JavaScript. */
 export const time = z.union(
   [z.iso.datetime({ offset: true }), z.iso.date()],
-  "a date, or a time with its zone, for example 2027-12-31 or 2027-12-31T23:59:59Z",
+  "a date, or a time with a time zone, for example 2027-12-31 or 2027-12-31T23:59:59Z",
 );
 
 /** The target of a restore. */
 export const timeOrLatest = z.union(
   [z.literal("latest"), z.iso.datetime({ offset: true })],
-  "latest, or a time with its zone, for example 2026-11-21T08:00:00Z",
+  "latest, or a time with a time zone, for example 2026-11-21T08:00:00Z",
 );
 
 /** Whether a schema describes a timestamp. */
@@ -58,7 +58,7 @@ export const cron = () =>
       "a cron expression of five fields, for example 0 2 * * *",
     );
 
-const quantity = "a number of cores, or of thousandths of one with m, for example 2, 0.25 or 500m";
+const quantity = "a number of cores or millicores, for example 2, 0.25 or 500m";
 
 /** A Kubernetes CPU quantity. A number is normalized to a string with up to three decimals, so later code sees one form. */
 export const cpuQuantity = () =>
@@ -92,7 +92,7 @@ export const objectName = () =>
     .string()
     .regex(
       /^[a-z0-9]([-a-z0-9.]{0,251}[a-z0-9])?$/,
-      "a name of a Kubernetes object: up to 253 lower-case letters and digits, with . - inside",
+      "a Kubernetes object name: up to 253 lower-case letters and digits, with . - inside",
     );
 
 /** A secret used in a header or as a signing key. It has no example, because users would copy it. */
@@ -101,12 +101,15 @@ export const token = (minLength: number) =>
     .string()
     .regex(
       new RegExp(String.raw`^[\x21-\x7e]{${minLength},512}$`),
-      `${minLength} to 512 printable ASCII characters without spaces, as openssl rand -hex 32 draws them`,
+      `${minLength} to 512 printable ASCII characters without spaces, such as the output of openssl rand -hex 32`,
     );
 
 /** An IPv4 or IPv6 network, for example `10.0.0.0/8`. */
 export const cidr = () =>
-  z.union([z.cidrv4(), z.cidrv6()], "a network (/32 for one address), for example 10.0.0.0/8 or 10.0.0.7/32");
+  z.union(
+    [z.cidrv4(), z.cidrv6()],
+    "a network in CIDR notation (/32 for one address), for example 10.0.0.0/8 or 10.0.0.7/32",
+  );
 
 export const bucketName = () =>
   z

@@ -38,14 +38,14 @@ export function variableProblem(
   const filePath = toFilePath(schema, path, input);
   const [name] = (field === undefined ? undefined : findDetails(field)?.env) ?? [];
   const alternatives = [
-    secret ? undefined : "the path itself",
+    secret ? undefined : "the literal path",
     readBy === "node" && name !== undefined ? `the environment variable ${name}` : undefined,
     readBy === "pulumi" && secret ? `pulumi config set --secret --path 'quorumkit:cluster.${filePath}'` : undefined,
     secret ? fileOption(schema, path, input) : undefined,
   ].filter((alternative) => alternative !== undefined);
-  const want = alternatives.join(", or ") || "the secret itself, in a second config file that only the node may read";
+  const want = alternatives.join(", or ") || "the literal secret, in a second config file that only the node can read";
   const got = secret ? hidden : redactedValue(schema, path, input);
-  const message = `${leafName(schema, path, input)} has \${…} in it, but variables aren't put in, got ${show(got)}; use ${want}`;
+  const message = `${leafName(schema, path, input)} contains \${…}, but variables are not expanded, got ${show(got)}; use ${want}`;
   return { severity: "error", path: filePath, message, got, want, rule: "no-variables" };
 }
 
@@ -54,7 +54,5 @@ function fileOption(schema: z.core.$ZodType, path: Path, input: unknown): string
   if (path.length === 0) return undefined;
   const filePath = [...path.slice(0, -1), `${String(path.at(-1))}File`];
   const found = typeof path.at(-1) === "string" && schemaAt(schema, filePath, input) !== undefined;
-  return found
-    ? `a file that ${toFilePath(schema, filePath, input)} names`
-    : fileOption(schema, path.slice(0, -1), input);
+  return found ? `a file set in ${toFilePath(schema, filePath, input)}` : fileOption(schema, path.slice(0, -1), input);
 }

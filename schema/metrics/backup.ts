@@ -3,58 +3,58 @@ import { counter, gauge } from "./definition.ts";
 
 /** Part of the node metrics. Every node reports the cluster's backup state, regardless of which node took the backups. */
 export const backupMetrics = {
-  backupEnabled: gauge("backup_enabled", "1 where the config asks for backups, else 0."),
+  backupEnabled: gauge("backup_enabled", "1 if backups are enabled, otherwise 0."),
   backupLastSuccess: gauge(
     "backup_last_success_timestamp_seconds",
-    "When the latest full backup that was finished began, in seconds since the epoch; 0 before the first, absent while not known.",
+    "Unix time at which the latest completed full backup started; 0 before the first, absent if unknown.",
   ),
   backupCoveredUntil: gauge(
     "backup_covered_until_timestamp_seconds",
-    "Changes up to this time are in the storage, by full backups or backups of changes, in seconds since the epoch; 0 before the first, absent while not known.",
+    "Unix time up to which full and incremental backups cover all changes; 0 before the first backup, absent if unknown.",
   ),
   backupLastVerified: gauge(
     "backup_last_verified_timestamp_seconds",
-    "When a backup was last restored to check it, in seconds since the epoch; 0 before the first, absent while not known.",
+    "Unix time at which a backup was last verified by a restore; 0 before the first verification, absent if unknown.",
   ),
   backupTimelineConflict: gauge(
     "backup_timeline_conflict",
-    "1 if the backup location holds another timeline, so that the cluster writes no backups; 0 if not; absent while not known.",
+    "1 if backups are stopped because the backup location holds another timeline, otherwise 0; absent if unknown.",
   ),
   backupSize: gauge(
     "backup_size_bytes",
-    "Size of the latest backup as it is stored, by kind (full, delta); absent before the first.",
+    "Stored size of the latest backup, by kind (full, delta); absent before the first backup.",
     ["kind"],
   ),
   backupDuration: gauge(
     "backup_duration_seconds",
-    "Time that the latest backup took, by kind (full, delta); absent before the first.",
+    "Duration of the latest backup, by kind (full, delta); absent before the first backup.",
     ["kind"],
   ),
   backupCount: gauge(
     "backup_stored",
-    "Backups in the storage when they were last listed, by kind (full, delta); absent before.",
+    "Number of stored backups at the last listing, by kind (full, delta); absent before the first listing.",
     ["kind"],
   ),
   backupFailures: counter(
     "backup_failures_total",
-    "What failed on this node, by operation (full, delta, retention, drill, checkpoint).",
+    "Failed backup operations on this node, by operation (full, delta, retention, drill, checkpoint).",
     ["operation"],
   ),
   drillLastRun: gauge(
     "backup_drill_last_run_timestamp_seconds",
-    "When the latest restore drill began, in seconds since the epoch; 0 before the first, absent while not known.",
+    "Unix time at which the latest restore drill started; 0 before the first, absent if unknown.",
   ),
   drillSucceeded: gauge(
     "backup_drill_succeeded",
-    "1 if the latest restore drill gave back the same state, 0 if it failed; absent before the first.",
+    "1 if the latest restore drill reproduced the backed-up state, 0 if it failed; absent before the first drill.",
   ),
   drillRecoveryPoint: gauge(
     "backup_drill_recovery_point_seconds",
-    "RPO that the latest drill measured: how old the state was that it gave back; absent before the first.",
+    "RPO measured by the latest restore drill: the age of the restored state; absent before the first drill.",
   ),
   drillRecoveryTime: gauge(
     "backup_drill_recovery_time_seconds",
-    "RTO that the latest drill measured: from its start until the restored node was ready; absent before the first.",
+    "RTO measured by the latest restore drill: the time until the restored node was ready; absent before the first drill.",
   ),
-  checkpoints: gauge("recovery_checkpoints", "Checkpoints that this node keeps; absent where it keeps none."),
+  checkpoints: gauge("recovery_checkpoints", "Number of recovery checkpoints on this node; absent if it keeps none."),
 } as const;

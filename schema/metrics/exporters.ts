@@ -3,40 +3,44 @@ import { counter, gauge } from "./definition.ts";
 
 /** These have the exporters' names and no system prefix. All exist in the versions that quorumkit runs. */
 export const exporterMetrics = {
-  up: gauge("up", "1 while Prometheus can collect a target's metrics."),
-  machineCpu: counter("node_cpu_seconds_total", "Processor time of the machine.", ["cpu", "mode"]),
-  machineMemory: gauge("node_memory_MemTotal_bytes", "Memory of the machine."),
-  machineMemoryFree: gauge("node_memory_MemAvailable_bytes", "Memory of the machine that can be had."),
+  up: gauge("up", "1 if Prometheus can scrape the target."),
+  machineCpu: counter("node_cpu_seconds_total", "CPU time of the host.", ["cpu", "mode"]),
+  machineMemory: gauge("node_memory_MemTotal_bytes", "Total memory of the host."),
+  machineMemoryFree: gauge("node_memory_MemAvailable_bytes", "Available memory of the host."),
   machineDisk: gauge("node_filesystem_size_bytes", "Size of a file system.", ["device", "fstype", "mountpoint"]),
-  machineDiskFree: gauge("node_filesystem_avail_bytes", "Room on a file system.", ["device", "fstype", "mountpoint"]),
-  machineNetworkReceived: counter("node_network_receive_bytes_total", "Bytes received by the machine.", ["device"]),
-  machineNetworkSent: counter("node_network_transmit_bytes_total", "Bytes sent by the machine.", ["device"]),
-  nginxUp: gauge("nginx_up", "1 while nginx answers its exporter."),
-  nginxConnections: gauge("nginx_connections_active", "Open connections of nginx."),
-  nginxAccepted: counter("nginx_connections_accepted", "Connections that nginx took."),
+  machineDiskFree: gauge("node_filesystem_avail_bytes", "Available space on a file system.", [
+    "device",
+    "fstype",
+    "mountpoint",
+  ]),
+  machineNetworkReceived: counter("node_network_receive_bytes_total", "Bytes received by the host.", ["device"]),
+  machineNetworkSent: counter("node_network_transmit_bytes_total", "Bytes sent by the host.", ["device"]),
+  nginxUp: gauge("nginx_up", "1 if nginx responds to its exporter."),
+  nginxConnections: gauge("nginx_connections_active", "Active nginx connections."),
+  nginxAccepted: counter("nginx_connections_accepted", "Connections that nginx accepted."),
   nginxHandled: counter(
     "nginx_connections_handled",
-    "Connections that nginx served; fewer than it took where a limit was reached.",
+    "Connections that nginx handled; lower than the accepted count if a limit was reached.",
   ),
-  nginxRequests: counter("nginx_http_requests_total", "Requests of nginx."),
+  nginxRequests: counter("nginx_http_requests_total", "Requests that nginx received."),
   prometheusConfigReload: gauge(
     "prometheus_config_last_reload_successful",
-    "1 if Prometheus took over its latest config.",
+    "1 if the latest Prometheus config reload succeeded.",
   ),
-  prometheusRuleFailures: counter("prometheus_rule_evaluation_failures_total", "Rules that could not be evaluated.", [
+  prometheusRuleFailures: counter("prometheus_rule_evaluation_failures_total", "Failed rule evaluations.", [
     "rule_group",
   ]),
   prometheusNotificationsDropped: counter(
     "prometheus_notifications_dropped_total",
-    "Alerts that never came to an Alertmanager.",
+    "Alerts that were dropped before they reached an Alertmanager.",
   ),
   alertmanagerConfigReload: gauge(
     "alertmanager_config_last_reload_successful",
-    "1 if Alertmanager took over its latest config.",
+    "1 if the latest Alertmanager config reload succeeded.",
   ),
   alertmanagerNotificationsFailed: counter(
     "alertmanager_notifications_failed_total",
-    "Messages that a receiver did not take.",
+    "Notifications that could not be delivered to a receiver.",
     ["integration"],
   ),
 } as const;

@@ -10,101 +10,101 @@ const healingSeconds = [0.1, 0.25, 0.5, 1, 2.5, 5, 10, 30, 60, 300] as const;
 export const faultToleranceMetrics = {
   faultToleranceEnabled: gauge(
     "fault_tolerance_enabled",
-    "1 where this part of fault tolerance is on, by feature (circuit_breaker, predictive_detection, self_healing, redundancy, performance_tracking, config_adaptation), else 0.",
+    "1 if the feature is enabled, otherwise 0, by feature (circuit_breaker, predictive_detection, self_healing, redundancy, performance_tracking, config_adaptation).",
     ["feature"],
   ),
   healingAttempts: counter(
     "fault_tolerance_healing_attempts_total",
-    "Times that the node began to heal a part of itself or of the cluster, by part.",
+    "Self-healing attempts that this node started, by target.",
     ["target"],
   ),
   healingSuccesses: counter(
     "fault_tolerance_healing_successes_total",
-    "Attempts after which the part was well again.",
+    "Self-healing attempts after which the target was healthy again.",
     ["target"],
   ),
   healingSuccessRate: gauge(
     "fault_tolerance_healing_success_rate",
-    "Successes among the attempts of the performance tracking window, 0 to 1; absent without an attempt.",
+    "Fraction of self-healing attempts in the performance tracking window that succeeded; absent if there were none.",
   ),
   healingLatency: histogram(
     "fault_tolerance_healing_latency_seconds",
-    "Time that an attempt to heal took, by part.",
+    "Duration of self-healing attempts, by target.",
     ["target"],
     healingSeconds,
   ),
   healingRefused: counter(
     "fault_tolerance_healing_refused_total",
-    "Attempts that were due and not made, by reason (budget, cooldown, quorum, attempts, switched-off).",
+    "Self-healing attempts that were due but skipped, by reason (budget, cooldown, quorum, attempts, switched-off).",
     ["reason"],
   ),
   recoveryTime: histogram(
     "fault_tolerance_recovery_time_seconds",
-    "Time from a failure of a part until it was well again.",
+    "Time from the failure of a target until it was healthy again.",
     ["target"],
     healingSeconds,
   ),
   nodeFailures: counter(
     "fault_tolerance_node_failures_total",
-    "Times that another node was gone or started anew without having left, as this node saw it.",
+    "Times that this node saw another node disappear or restart without a graceful shutdown.",
   ),
   healthScore: gauge(
     "fault_tolerance_health_score",
-    "How well this node is, 0 to 1: below self_healing.healing_threshold it is healed.",
+    "Health score of this node, from 0 to 1. Self-healing starts below self_healing.healing_threshold.",
   ),
   suspicion: gauge(
     "fault_tolerance_suspicion",
-    "Suspicion (phi) that another node is gone, by node id: 1 means wrong once in ten times, 8 once in a hundred million.",
+    "Phi accrual suspicion that a peer has failed, by node ID. The chance of a false positive is 10% at 1, and one in 100 million at 8.",
     ["peer"],
   ),
   predictions: counter(
     "fault_tolerance_predictions_total",
-    "Predictions of trouble that were confident enough, by signal and detector (statistical, trend, pattern).",
+    "Failure predictions that reached the confidence threshold, by signal and detector (statistical, trend, pattern).",
     ["signal", "detector"],
   ),
   predictionConfidence: gauge(
     "fault_tolerance_prediction_confidence",
-    "Confidence of the latest round that a signal is in trouble or will be, 0 to 1, the highest of the detectors; absent while not known.",
+    "Highest confidence of any detector in the latest round that a signal is or will be at its limit, from 0 to 1; absent if unknown.",
     ["signal"],
   ),
   predictionOutcomes: counter(
     "fault_tolerance_prediction_outcomes_total",
-    "What became of predictions, by outcome (confirmed, false-alarm) and of trouble that nobody had predicted (missed).",
+    "Prediction results, by outcome (confirmed, false-alarm, and missed for failures that were not predicted).",
     ["outcome"],
   ),
   predictionAccuracy: gauge(
     "fault_tolerance_prediction_accuracy",
-    "Predictions that came true among those judged in the performance tracking window, 0 to 1; absent before the first.",
+    "Fraction of the predictions evaluated in the performance tracking window that came true; absent before the first.",
   ),
   predictionLatency: histogram(
     "fault_tolerance_prediction_latency_seconds",
-    "Time that a round of predictions took.",
+    "Duration of a prediction round.",
     [],
     roundSeconds,
   ),
   faultToleranceCpu: gauge(
     "fault_tolerance_cpu_usage_percent",
-    "Processor time of the node and its engine in the latest interval, 100 is one core used in full.",
+    "CPU usage of the node and its engine in the latest interval; 100 is one full core.",
   ),
-  faultToleranceMemory: gauge("fault_tolerance_memory_usage_bytes", "Memory in use by the node and its engine."),
+  faultToleranceMemory: gauge("fault_tolerance_memory_usage_bytes", "Memory used by the node and its engine."),
   retries: counter(
     "fault_tolerance_retries_total",
-    "Retries of calls to other nodes and storages, by operation and outcome (succeeded, failed, over-budget).",
+    "Retries of requests to other nodes and to storage, by operation and outcome (succeeded, failed, over-budget).",
     ["operation", "outcome"],
   ),
   redundancyCopies: gauge(
     "fault_tolerance_redundancy_copies",
-    "Copies of a critical component that are there, by component (state).",
+    "Available replicas of a critical component, by component (state).",
     ["component"],
   ),
   redundancyWanted: gauge(
     "fault_tolerance_redundancy_wanted",
-    "Copies of a critical component that are wanted, by component.",
+    "Desired replicas of a critical component, by component.",
     ["component"],
   ),
   wantedGateways: gauge(
     "fault_tolerance_wanted_gateways",
-    "Gateways that the load asks for, for whatever scales them; 0 where self_healing.enable_scaling is off.",
+    "Number of gateways recommended for the current load, as input for an autoscaler; 0 if self_healing.enable_scaling is false.",
   ),
   adaptations: counter(
     "fault_tolerance_adaptations_total",
@@ -113,12 +113,12 @@ export const faultToleranceMetrics = {
   ),
   adaptedValue: gauge(
     "fault_tolerance_adapted_value_seconds",
-    "Value in effect of an option that config adaptation may change, by option.",
+    "Effective value of an option that config adaptation can change, by option.",
     ["option"],
   ),
   recoveryConditions: gauge(
     "recovery_conditions",
-    "1 while this condition is found on the cluster, as this node sees it, else 0.",
+    "1 if this node currently detects the condition in the cluster, otherwise 0.",
     ["condition"],
   ),
 } as const;

@@ -3,17 +3,17 @@ import { counter, gauge } from "./definition.ts";
 
 /** These have the standard Prometheus client names and no system prefix. */
 export const processMetrics = {
-  residentMemory: gauge("process_resident_memory_bytes", "Memory of the process."),
-  cpuSeconds: counter("process_cpu_seconds_total", "Processor time."),
-  openFiles: gauge("process_open_fds", "Open files."),
-  maximumFiles: gauge("process_max_fds", "Files that may be open."),
-  startTime: gauge("process_start_time_seconds", "When the process started, in seconds since the epoch."),
-  eventLoopLag: gauge("nodejs_eventloop_lag_p99_seconds", "99th percentile of the delay of the event loop."),
-  heapUsed: gauge("nodejs_heap_size_used_bytes", "Heap in use."),
+  residentMemory: gauge("process_resident_memory_bytes", "Resident memory of the process."),
+  cpuSeconds: counter("process_cpu_seconds_total", "CPU time of the process."),
+  openFiles: gauge("process_open_fds", "Open file descriptors."),
+  maximumFiles: gauge("process_max_fds", "Maximum number of open file descriptors."),
+  startTime: gauge("process_start_time_seconds", "Unix time at which the process started."),
+  eventLoopLag: gauge("nodejs_eventloop_lag_p99_seconds", "99th percentile of the event loop lag."),
+  heapUsed: gauge("nodejs_heap_size_used_bytes", "Used size of the JavaScript heap."),
   garbageCollection: {
     name: "nodejs_gc_duration_seconds",
     type: "histogram",
-    help: "Time of a garbage collection.",
+    help: "Duration of garbage collections.",
     labels: ["kind"],
   },
 } as const;

@@ -3,12 +3,15 @@ import { gauge } from "./definition.ts";
 
 /** Part of the node metrics. */
 export const regionMetrics = {
-  regionPrimary: gauge("region_primary", "1 while this node's region takes writes, else 0."),
-  regionEpoch: gauge("region_epoch", "Number of the latest primary that this node knows of; each switch adds one."),
-  regionWitnessed: gauge("region_witnessed", "1 while the witnesses answer this node, else 0."),
+  regionPrimary: gauge("region_primary", "1 if this node's region is the primary and accepts writes, otherwise 0."),
+  regionEpoch: gauge(
+    "region_epoch",
+    "Latest primary epoch that this node knows of; it increases with each switchover or failover.",
+  ),
+  regionWitnessed: gauge("region_witnessed", "1 if the witnesses respond to this node, otherwise 0."),
   regionWitnessUp: gauge(
     "region_witness_up",
-    "1 if this node's latest probe read the primary's lease through this witness (its URL), else 0.",
+    "1 if this node's latest probe read the primary's lease through this witness (its URL), otherwise 0.",
     ["witness"],
   ),
   regionPrimaries: gauge(
@@ -17,33 +20,33 @@ export const regionMetrics = {
   ),
   regionPrimaryAlive: gauge(
     "region_primary_alive",
-    "1 while this node sees that some region renews the lease of the primary, else 0.",
+    "1 if this node sees a region renewing the primary lease, otherwise 0.",
   ),
   regionLag: gauge(
     "region_lag_seconds",
-    "Age of this region's copy: 0 in the primary, +Inf where a standby has no whole copy.",
+    "Replication lag of this region; 0 in the primary, +Inf if a standby has no complete copy.",
   ),
-  regionLagThreshold: gauge("region_lag_threshold_seconds", "replication_lag_threshold of the config."),
-  regionRtoTarget: gauge("region_rto_target_seconds", "rto_target of the config."),
-  regionRpoTarget: gauge("region_rpo_target_seconds", "rpo_target of the config."),
+  regionLagThreshold: gauge("region_lag_threshold_seconds", "The configured replication_lag_threshold."),
+  regionRtoTarget: gauge("region_rto_target_seconds", "The configured rto_target."),
+  regionRpoTarget: gauge("region_rpo_target_seconds", "The configured rpo_target."),
   regionSetAside: gauge(
     "region_set_aside_writes",
-    "Writes that a failover left behind in this region, until they are cleared.",
+    "Unreplicated writes that a failover left in this region and that have not been cleared.",
   ),
   regionDrillLastRun: gauge(
     "region_drill_last_run_timestamp_seconds",
-    "When the latest drill of a failover began, in seconds since the epoch; absent before the first.",
+    "Unix time at which the latest failover drill started; absent before the first drill.",
   ),
   regionDrillSucceeded: gauge(
     "region_drill_succeeded",
-    "1 if in the latest drill another region took over and gave the primary back, else 0; absent before the first.",
+    "1 if the latest drill failed over to a different region and switched back, otherwise 0; absent before the first drill.",
   ),
   regionDrillRecoveryTime: gauge(
     "region_drill_recovery_time_seconds",
-    "RTO that the latest drill measured; absent where it measured none.",
+    "RTO measured by the latest failover drill; absent if it measured none.",
   ),
   regionDrillRecoveryPoint: gauge(
     "region_drill_recovery_point_seconds",
-    "RPO that the latest drill measured; absent where it measured none.",
+    "RPO measured by the latest failover drill; absent if it measured none.",
   ),
 } as const;

@@ -10,20 +10,21 @@ export const autoscalingRules: readonly Rule<ClusterSpec>[] = [
   {
     id: "min-gateways-at-most-max",
     severity: "error",
-    description: "There are no more gateways at least than at most.",
+    description: "autoscaling.min_gateways must not exceed max_gateways.",
     reads: [`${base}.minGateways`, `${base}.maxGateways`],
     check: ({ autoscaling: { minGateways, maxGateways } }) =>
       violationIf(minGateways > maxGateways, {
         path: `${base}.minGateways`,
         message: "min_gateways must be at most max_gateways",
-        want: `at most the ${maxGateways} of autoscaling.max_gateways`,
+        want: `at most ${maxGateways} (autoscaling.max_gateways)`,
       }),
     counterexample: { autoscaling: { min_gateways: 11 } },
   },
   {
     id: "scaling-policies-leave-a-gap",
     severity: "error",
-    description: "What adds gateways starts above what takes them away, or they come and go forever.",
+    description:
+      "A scale_down threshold must be below the scale_up thresholds of the same metric, or the number of gateways oscillates.",
     reads: [`${base}.policies`],
     check: ({ autoscaling: { policies } }) =>
       policies.flatMap((down, index) => {
@@ -32,7 +33,7 @@ export const autoscalingRules: readonly Rule<ClusterSpec>[] = [
         const lowest = Math.min(...ups.map(({ threshold }) => threshold));
         return violationIf(down.threshold >= lowest, {
           path: `${base}.policies.${index}.threshold`,
-          message: "scale_down must start below scale_up of the same metric",
+          message: "the scale_down threshold must be below the scale_up threshold of the same metric",
           want: `below ${lowest}`,
         });
       }),
@@ -48,7 +49,7 @@ export const autoscalingRules: readonly Rule<ClusterSpec>[] = [
   {
     id: "vertical-min-at-most-max",
     severity: "error",
-    description: "The lower bound of CPU, memory and storage is no higher than the upper.",
+    description: "In autoscaling.vertical, min must not exceed max for CPU, memory or storage.",
     reads: [`${base}.vertical`],
     check: ({ autoscaling: { vertical } }) =>
       (["cpu", "memory", "storage"] as const).flatMap((name) => {
@@ -57,7 +58,7 @@ export const autoscalingRules: readonly Rule<ClusterSpec>[] = [
         return violationIf(parse(min) > parse(max), {
           path: `${base}.vertical.${name}.min`,
           message: "min must be at most max",
-          want: `at most the ${max} of autoscaling.vertical.${name}.max`,
+          want: `at most ${max} (autoscaling.vertical.${name}.max)`,
         });
       }),
     counterexample: { autoscaling: { vertical: { memory: { min: "128Gi" } } } },
@@ -65,12 +66,13 @@ export const autoscalingRules: readonly Rule<ClusterSpec>[] = [
   {
     id: "horizontal-and-vertical-fight",
     severity: "warning",
-    description: "Both kinds of autoscaling go by the same CPU and memory use, so each undoes what the other did.",
+    description:
+      "Horizontal and automatic vertical autoscaling should not be combined, because both react to CPU and memory usage.",
     reads: [`${base}.enabled`, `${base}.vertical.mode`],
     check: ({ autoscaling: { enabled, vertical } }) =>
       violationIf(enabled && vertical.mode === "auto", {
         path: `${base}.vertical.mode`,
-        message: "horizontal and vertical autoscaling both go by CPU and memory use and undo each other's work",
+        message: "horizontal and vertical autoscaling both react to CPU and memory usage and counteract each other",
         want: "recommend or off",
       }),
     counterexample: { autoscaling: { enabled: true, vertical: { mode: "auto" } } },

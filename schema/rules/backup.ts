@@ -21,20 +21,20 @@ export const backupRules: readonly Rule<Scope>[] = [
   {
     id: "s3-backups-need-a-bucket",
     severity: "error",
-    description: "Backups to S3 name their bucket, unless every region has its own.",
+    description: "Backups to S3 require a bucket, unless every region has its own.",
     reads: ["backup.enabled", "backup.storage.type", "backup.storage.bucket"],
     check: ({ backup: { enabled, storage }, regions }) =>
       violationIf(enabled && storage.type === "s3" && storage.bucket === undefined && !regionsHaveOwnBuckets(regions), {
         path: "backup.storage.bucket",
-        message: "backup.storage.type s3 needs backup.storage.bucket",
-        want: "the name of a bucket, or type: filesystem",
+        message: "backup.storage.type s3 requires backup.storage.bucket",
+        want: "a bucket name, or type: filesystem",
       }),
     counterexample: { backup: { enabled: true, storage: { type: "s3" } } },
   },
   {
     id: "s3-keys-come-in-pairs",
     severity: "error",
-    description: "access_key_id and secret_access_key are given together or not at all.",
+    description: "access_key_id and secret_access_key must be set together.",
     reads: ["backup.storage.accessKeyId", "backup.storage.secretAccessKey"],
     check: ({ backup: { storage } }) => {
       if ((storage.accessKeyId === undefined) === (storage.secretAccessKey === undefined)) return [];
@@ -42,8 +42,8 @@ export const backupRules: readonly Rule<Scope>[] = [
       return [
         {
           path: `backup.storage.${missing}`,
-          message: "backup.storage.access_key_id and backup.storage.secret_access_key belong together",
-          want: "both, or neither for the machine's role",
+          message: "backup.storage.access_key_id and backup.storage.secret_access_key must be set together",
+          want: "both, or neither to use the host's IAM role",
         },
       ];
     },
@@ -65,13 +65,13 @@ export const backupRules: readonly Rule<Scope>[] = [
   {
     id: "backups-outlive-the-data-directory",
     severity: "warning",
-    description: "A backup directory lies outside of data_dir, or it is lost together with what it backs up.",
+    description: "The backup directory should be outside storage.data_dir, or it is lost together with the data.",
     reads: ["backup.enabled", "backup.storage.type", "backup.storage.path", "storage.dataDir"],
     check: ({ backup: { enabled, storage: backupStorage }, storage: { dataDir } }) => {
       const directory = `${dataDir.replace(/\/+$/, "")}/`;
       const inside = backupStorage.path !== undefined && `${backupStorage.path}/`.startsWith(directory);
       if (!enabled || backupStorage.type !== "filesystem" || !inside) return [];
-      const message = `backups in ${backupStorage.path ?? ""} are lost together with storage.data_dir ${dataDir}`;
+      const message = `backups in ${backupStorage.path ?? ""} would be lost together with storage.data_dir ${dataDir}`;
       return [{ path: "backup.storage.path", message, want: "a directory on another disk" }];
     },
     counterexample: {
@@ -82,12 +82,13 @@ export const backupRules: readonly Rule<Scope>[] = [
   {
     id: "changes-are-kept-no-longer-than-backups",
     severity: "warning",
-    description: "Backed-up changes build on a full backup, so backup.retention ends them as well.",
+    description:
+      "backup.delta.retention should not exceed backup.retention, because incremental backups depend on a full backup.",
     reads: ["backup.enabled", "backup.retention", "backup.delta"],
     check: ({ backup: { enabled, retention, delta } }) =>
       violationIf(enabled && delta.enabled && parseDuration(delta.retention) > parseDuration(retention), {
         path: "backup.delta.retention",
-        message: `backup.delta.retention (${delta.retention}) is longer than backup.retention (${retention}), after which the full backups beneath the changes are removed`,
+        message: `backup.delta.retention (${delta.retention}) is longer than backup.retention (${retention}), which deletes the full backups that the incremental backups depend on`,
         want: `at most ${retention}, or a longer backup.retention`,
       }),
     counterexample: { backup: { enabled: true, delta: { retention: "60d" } } },
@@ -95,7 +96,8 @@ export const backupRules: readonly Rule<Scope>[] = [
   {
     id: "kept-backups-are-younger-than-retention",
     severity: "warning",
-    description: "backup.retention ends also those that backup.keep would keep.",
+    description:
+      "The periods in backup.keep should fit within backup.retention, which deletes older backups regardless.",
     reads: ["backup.enabled", "backup.retention", "backup.keep"],
     check: ({ backup: { enabled, retention, keep } }) => {
       const day = 86_400_000;
@@ -105,8 +107,8 @@ export const backupRules: readonly Rule<Scope>[] = [
         .filter(([, span]) => span > parseDuration(retention))
         .map(([name]) => ({
           path: `backup.keep.${name}`,
-          message: `backup.keep.${name} reaches further back than backup.retention (${retention}), which removes those backups`,
-          want: "fewer of them, or a longer backup.retention",
+          message: `backup.keep.${name} covers a longer period than backup.retention (${retention}), which deletes the older backups`,
+          want: "a lower number, or a longer backup.retention",
         }));
     },
     counterexample: { backup: { enabled: true, keep: { monthly: 12 } } },

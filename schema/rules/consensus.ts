@@ -23,7 +23,7 @@ export const consensusRules: readonly Rule<SharedScope>[] = [
   {
     id: "election-timeout-at-least-five-heartbeats",
     severity: "error",
-    description: "election_timeout is at least 5x heartbeat_interval; etcd refuses to start otherwise.",
+    description: "election_timeout must be at least 5x heartbeat_interval, or etcd does not start.",
     reads: [`${base}.electionTimeout`, `${base}.heartbeatInterval`],
     check: ({ consensus: { electionTimeout, heartbeatInterval } }) => {
       const min = 5 * parseDuration(heartbeatInterval);
@@ -41,7 +41,8 @@ export const consensusRules: readonly Rule<SharedScope>[] = [
   {
     id: "members-odd",
     severity: "error",
-    description: "There are 1, 3, 5 or 7 members: an even number survives no more failures than one member fewer.",
+    description:
+      "A cluster must have 1, 3, 5 or 7 members. An even number tolerates no more failures than the next lower odd number.",
     reads: ["members"],
     check: ({ members }) =>
       members === undefined || members % 2 === 1
@@ -49,8 +50,8 @@ export const consensusRules: readonly Rule<SharedScope>[] = [
         : [
             {
               path: "members",
-              message: `${members} members survive no more failures than ${members - 1} do, and a majority of them is larger`,
-              want: "1, 3, 5 or 7; nodes beyond that are gateways",
+              message: `${members} members tolerate no more failures than ${members - 1}, and need a larger quorum`,
+              want: "1, 3, 5 or 7; add further nodes as gateways",
             },
           ],
     counterexample: { members: 4 },
@@ -58,7 +59,7 @@ export const consensusRules: readonly Rule<SharedScope>[] = [
   {
     id: "cluster-size-is-members",
     severity: "error",
-    description: "cluster_size, where it is given, is the number of members.",
+    description: "If consensus.cluster_size is set, it must equal members.",
     reads: [`${base}.clusterSize`, "members"],
     check: ({ consensus: { clusterSize }, members }) =>
       clusterSize === undefined || members === undefined || clusterSize === members
@@ -75,12 +76,12 @@ export const consensusRules: readonly Rule<SharedScope>[] = [
   {
     id: "embedded-engine-needs-a-lone-node",
     severity: "error",
-    description: "The embedded engine serves one member and no gateways; more nodes need etcd.",
+    description: "The embedded engine supports only one member and no gateways. More nodes require etcd.",
     reads: [`${base}.engine`, ...nodeCounts],
     check: ({ consensus: { engine }, members = 1, gateways = 0 }) =>
       violationIf(engine === "embedded" && members + gateways > 1, {
         path: `${base}.engine`,
-        message: `engine embedded keeps the state in one node, but there are ${members} members and ${gateways} gateways`,
+        message: `the embedded engine supports only a single node, but there are ${members} members and ${gateways} gateways`,
         want: "etcd, or one member and no gateways",
       }),
     counterexample: { members: 3, consensus: { engine: "embedded" } },
@@ -88,12 +89,12 @@ export const consensusRules: readonly Rule<SharedScope>[] = [
   {
     id: "external-mode-is-etcd",
     severity: "error",
-    description: "Only etcd can be external.",
+    description: "External mode requires the etcd engine.",
     reads: [`${base}.engine`, `${base}.mode`],
     check: ({ consensus: { engine, mode } }) =>
       violationIf(mode === "external" && engine === "embedded", {
         path: `${base}.engine`,
-        message: "the embedded engine can't be external",
+        message: "the embedded engine cannot be external",
         want: "etcd, or mode: managed",
       }),
     counterexample: {
@@ -103,15 +104,15 @@ export const consensusRules: readonly Rule<SharedScope>[] = [
   {
     id: "external-mode-needs-endpoints",
     severity: "error",
-    description: "An external etcd is reached at endpoints, which a managed one must not have.",
+    description: "consensus.endpoints is required for an external etcd and not allowed for a managed one.",
     reads: [`${base}.mode`, `${base}.endpoints`],
     check: ({ consensus: { mode, endpoints } }) => {
       if (mode === "external" && endpoints.length === 0) {
         const want = "at least one client URL, for example https://etcd-1:2379";
-        return [{ path: `${base}.endpoints`, message: "mode external needs consensus.endpoints", want }];
+        return [{ path: `${base}.endpoints`, message: "external mode requires consensus.endpoints", want }];
       }
       if (mode === "managed" && endpoints.length > 0) {
-        const message = "consensus.endpoints are used in mode external only; a managed etcd is found by itself";
+        const message = "consensus.endpoints applies only to external mode; a managed etcd is found automatically";
         return [{ path: `${base}.endpoints`, message, want: "no endpoints, or mode: external" }];
       }
       return [];
@@ -121,7 +122,7 @@ export const consensusRules: readonly Rule<SharedScope>[] = [
   {
     id: "consensus-tls-matches-endpoints",
     severity: "error",
-    description: "consensus.tls is on exactly where the endpoints are https.",
+    description: "consensus.tls must be enabled if the endpoints use https, and disabled otherwise.",
     reads: [`${base}.tls.enabled`, `${base}.endpoints`],
     check: ({ consensus: { endpoints, tls } }) => {
       if (tls.enabled && endpoints.length === 0) {
@@ -131,7 +132,7 @@ export const consensusRules: readonly Rule<SharedScope>[] = [
       return endpoints.flatMap((url, position) =>
         violationIf(url.startsWith("https:") !== tls.enabled, {
           path: `${base}.endpoints.${position}`,
-          message: `consensus.tls.enabled is ${tls.enabled}, but the endpoint ${tls.enabled ? "isn't https" : "is https"}`,
+          message: `consensus.tls.enabled is ${tls.enabled}, but the endpoint ${tls.enabled ? "does not use https" : "uses https"}`,
           want: `${tls.enabled ? "https" : "http"}://…, or consensus.tls.enabled: ${!tls.enabled}`,
         }),
       );
@@ -141,13 +142,13 @@ export const consensusRules: readonly Rule<SharedScope>[] = [
   {
     id: "engine-ports-need-managed-etcd",
     severity: "error",
-    description: "client_port and peer_port are served by a managed etcd and by nothing else.",
+    description: "consensus.client_port and peer_port may be set only for a managed etcd.",
     reads: [`${base}.engine`, `${base}.mode`, `${base}.clientPort`, `${base}.peerPort`, ...nodeCounts],
     check: (scope) => {
       const { mode, clientPort, peerPort } = scope.consensus;
       const engine = knownEngine(scope);
       if (mode === "managed" && engine !== "embedded") return [];
-      const reason = mode === "external" ? "in mode external" : "with the embedded engine";
+      const reason = mode === "external" ? "in external mode" : "with the embedded engine";
       const given = Object.entries({ clientPort, peerPort }).filter(([, port]) => port !== undefined);
       return given.map(([name, port]) => ({
         path: `${base}.${name}`,
@@ -160,7 +161,8 @@ export const consensusRules: readonly Rule<SharedScope>[] = [
   {
     id: "log-holds-a-snapshot-interval",
     severity: "error",
-    description: "max_log_size is at least snapshot_threshold: entries are kept until a snapshot has them.",
+    description:
+      "max_log_size must be at least snapshot_threshold, because log entries are kept until a snapshot includes them.",
     reads: [`${base}.maxLogSize`, `${base}.snapshotThreshold`],
     check: ({ consensus: { maxLogSize, snapshotThreshold } }) =>
       violationIf(maxLogSize < snapshotThreshold, {

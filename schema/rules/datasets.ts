@@ -18,11 +18,11 @@ export function createDatasetRules(
   const common = {
     id: `${system}-has-no-standby-regions`,
     severity: "error",
-    description: `System ${system} does not support mode standby, because datasets are not replicated between regions.`,
+    description: `System ${system} does not support standby mode, because datasets are not replicated between regions.`,
   } as const;
   const check = (actualSystem: string, path: string, mode: string | undefined): Violation[] => {
     if (actualSystem !== system || mode !== "standby") return [];
-    const message = `system ${system} does not support mode standby: its files (${names.join(", ")}) are not replicated between regions, so a failover would lose them`;
+    const message = `system ${system} does not support standby mode: its files (${names.join(", ")}) are not replicated between regions, so a failover would lose them`;
     return [{ path, message, want: "a single region, with backups in a different region" }];
   };
   return {

@@ -27,7 +27,7 @@ function atLeast({ longer, factor, shorter, message }: MinimumRatio) {
     return violationIf(enabled && parseDuration(read(longer)) < factor * parseDuration(read(shorter)), {
       path: [base, ...longer].join("."),
       message,
-      want: `at least ${factor}x the ${read(shorter)} of ${wirePath(shorter)}`,
+      want: `at least ${factor}x ${wirePath(shorter)} (${read(shorter)})`,
     });
   };
 }
@@ -36,7 +36,7 @@ export const faultToleranceRules: readonly Rule<SharedConfig>[] = [
   {
     id: "predictive-healing-needs-detection",
     severity: "error",
-    description: "Healing on predictions needs predictive detection, where healing is on at all.",
+    description: "If self-healing is enabled, enable_predictive requires predictive detection.",
     reads: [`${base}.enabled`, `${base}.selfHealing`, `${base}.predictiveDetection.enabled`],
     check: ({ faultTolerance: tolerance }) =>
       violationIf(
@@ -55,7 +55,7 @@ export const faultToleranceRules: readonly Rule<SharedConfig>[] = [
   {
     id: "tracking-window-at-least-three-healing-intervals",
     severity: "error",
-    description: "The performance tracking window covers at least three healing intervals.",
+    description: "The performance tracking window must be at least 3x healing_interval.",
     reads: [`${base}.enabled`, `${base}.performanceTracking`, `${base}.selfHealing`],
     check: atLeast({
       longer: ["performanceTracking", "windowSize"],

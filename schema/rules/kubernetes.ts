@@ -12,7 +12,7 @@ export const kubernetesRules: readonly Rule<ClusterSpec>[] = [
     id: "kubernetes-stop-fits",
     severity: "warning",
     description:
-      "On Kubernetes stop_timeout has room for the last requests, api.drain_timeout and the stop of the node after that.",
+      "On Kubernetes, stop_timeout should cover the last incoming requests, api.drain_timeout and the node's shutdown.",
     reads: ["target.kind", `${base}.stopTimeout`, "api.drainTimeout"],
     check: ({ api, target: { kind, kubernetes } }) => {
       const min = parseDuration(api.drainTimeout) + (leastStopSeconds + stopPhasesSeconds) * 1_000;
@@ -20,7 +20,7 @@ export const kubernetesRules: readonly Rule<ClusterSpec>[] = [
       return [
         {
           path: `${base}.stopTimeout`,
-          message: `target.kubernetes.stop_timeout ${kubernetes.stopTimeout} may end while a node still stops: it is killed then`,
+          message: `target.kubernetes.stop_timeout ${kubernetes.stopTimeout} is too short: a node may be killed while it is still shutting down`,
           want: `at least ${formatDuration(min)}, or a shorter api.drain_timeout`,
         },
       ];
@@ -30,12 +30,12 @@ export const kubernetesRules: readonly Rule<ClusterSpec>[] = [
   {
     id: "cpu-limit-leaves-time-for-heartbeats",
     severity: "warning",
-    description: "Where limit_cpu holds members to a CPU limit, election_timeout is at least 1s.",
+    description: "If limit_cpu applies a CPU limit to members, election_timeout should be at least 1s.",
     reads: ["target.kind", `${base}.limitCpu`, "consensus.electionTimeout"],
     check: ({ consensus: { electionTimeout }, target: { kind, kubernetes } }) =>
       violationIf(kind === "kubernetes" && kubernetes.limitCpu && parseDuration(electionTimeout) < 1_000, {
         path: `${base}.limitCpu`,
-        message: `members that have used up their CPU limit send heartbeats late, and consensus.election_timeout is ${electionTimeout}: the leader may change under load`,
+        message: `CPU-throttled members send heartbeats late, and consensus.election_timeout is only ${electionTimeout}, so the leader may change under load`,
         want: "false, or an election_timeout of at least 1s",
       }),
     counterexample: {
@@ -46,7 +46,8 @@ export const kubernetesRules: readonly Rule<ClusterSpec>[] = [
   {
     id: "ingress-is-the-only-way-in",
     severity: "warning",
-    description: "What an Ingress or an HTTPRoute shows with TLS has no address of its own without it.",
+    description:
+      "An API that is exposed through an Ingress or HTTPRoute should not also have a LoadBalancer Service without TLS.",
     reads: ["api", "target", "loadBalancer.enabled", "loadBalancer.serviceType", "loadBalancer.tls.enabled"],
     check: (spec) =>
       violationIf(
@@ -56,7 +57,7 @@ export const kubernetesRules: readonly Rule<ClusterSpec>[] = [
           !spec[clientTlsOf(spec)].tls.enabled,
         {
           path: "loadBalancer.serviceType",
-          message: `beside the ${spec.target.kubernetes.ingress.kind}, a Service of type LoadBalancer takes credentials over plain HTTP`,
+          message: `a Service of type LoadBalancer bypasses the ${spec.target.kubernetes.ingress.kind} and accepts credentials over plain HTTP`,
           want: "ClusterIP",
         },
       ),

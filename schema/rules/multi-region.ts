@@ -20,7 +20,7 @@ export const multiRegionRules: readonly Rule<NodeConfig>[] = [
   {
     id: "own-region-is-listed",
     severity: "error",
-    description: "In mode standby the node's own region and the first primary are among the regions.",
+    description: "In standby mode, multi_region.regions must include the node's own region and the initial primary.",
     reads: ["multiRegion.mode", "multiRegion.region", "multiRegion.primary", "multiRegion.regions"],
     check: ({ multiRegion }) => {
       if (multiRegion?.mode !== "standby") return [];
@@ -30,7 +30,7 @@ export const multiRegionRules: readonly Rule<NodeConfig>[] = [
         .map((option) => ({
           path: `multiRegion.${option}`,
           message: `there is no region ${JSON.stringify(multiRegion[option])} in multi_region.regions`,
-          want: "an item with its name and url there",
+          want: "an entry with that name and its url",
         }));
     },
     counterexample: { security, multi_region: { ...standby, region: "east" } },
@@ -38,21 +38,21 @@ export const multiRegionRules: readonly Rule<NodeConfig>[] = [
   {
     id: "standby-needs-witnesses",
     severity: "error",
-    description: "In mode standby a node knows the witnesses, and their token.",
+    description: "In standby mode, a node requires the witnesses' URLs and their token.",
     reads: ["multiRegion"],
     check: ({ multiRegion }) => {
       if (multiRegion?.mode !== "standby") return [];
-      const message = "the witnesses say who the primary is, and without them no region takes writes";
+      const message = "standby mode requires access to the witnesses, which decide which region accepts writes";
       return [
         ...violationIf(multiRegion.witnesses.length === 0, {
           path: "multiRegion.witnesses",
           message,
-          want: "the address of the API of each",
+          want: "the API URL of each witness",
         }),
         ...violationIf(multiRegion.witnessToken === undefined, {
           path: "multiRegion.witnessToken",
           message,
-          want: "their admin token",
+          want: "the witnesses' admin token",
         }),
       ];
     },
@@ -61,12 +61,12 @@ export const multiRegionRules: readonly Rule<NodeConfig>[] = [
   {
     id: "standby-needs-an-admin-token",
     severity: "error",
-    description: "In mode standby regions call each other with the admin token.",
+    description: "Standby mode requires an admin token, which the regions use to call each other.",
     reads: ["multiRegion", "security.adminToken", "security.adminTokenFile"],
     check: ({ multiRegion, security: { adminToken, adminTokenFile } }) =>
       violationIf(multiRegion?.mode === "standby" && adminToken === undefined && adminTokenFile === undefined, {
         path: "security.adminTokenFile",
-        message: "regions call each other with the admin token, which is the same in all of them",
+        message: "standby mode requires an admin token that all regions share, so that they can call each other",
         want: "security.admin_token_file, security.admin_token or QUORUMKIT_ADMIN_TOKEN",
       }),
     counterexample: { multi_region: standby },

@@ -52,7 +52,7 @@ export const networkingRules: readonly Rule<SharedScope>[] = [
   {
     id: "ports-differ",
     severity: "error",
-    description: "No two listeners of a node share a port.",
+    description: "Each listener of a node must have a different port.",
     reads: [
       "api",
       "p2p",
@@ -74,8 +74,8 @@ export const networkingRules: readonly Rule<SharedScope>[] = [
         return [
           {
             path,
-            message: `port ${port} of ${toWirePath(path)} is already that of ${toWirePath(owner)}`,
-            want: "a port of its own",
+            message: `port ${port} of ${toWirePath(path)} is already used by ${toWirePath(owner)}`,
+            want: "an unused port",
           },
         ];
       });
@@ -85,7 +85,7 @@ export const networkingRules: readonly Rule<SharedScope>[] = [
   {
     id: "tls-port-needs-tls",
     severity: "error",
-    description: "api.tls_port is served while api.tls is on, and is refused otherwise.",
+    description: "api.tls_port may be set only if api.tls is enabled.",
     reads: ["api.tlsPort", "api.tls.enabled"],
     check: ({ api }) =>
       api.tlsPort === undefined || api.tls.enabled
@@ -93,7 +93,7 @@ export const networkingRules: readonly Rule<SharedScope>[] = [
         : [
             {
               path: "api.tlsPort",
-              message: `nothing listens on api.tls_port ${api.tlsPort} while api.tls is off`,
+              message: `nothing listens on api.tls_port ${api.tlsPort} while api.tls is disabled`,
               want: "no tls_port, or api.tls.enabled: true",
             },
           ],
@@ -103,7 +103,7 @@ export const networkingRules: readonly Rule<SharedScope>[] = [
     id: "tls-needs-certificate-and-key",
     severity: "error",
     description:
-      "A listener with TLS needs its certificate and the key to it. For the API of a cluster the kit issues them where none are given.",
+      "A TLS listener requires a certificate and its key. For the API of a cluster, quorumkit issues them if neither is set.",
     reads: tlsGroups.map((group) => `${group}.tls`),
     check: (scope) =>
       tlsGroups.flatMap((group) => {
@@ -115,7 +115,7 @@ export const networkingRules: readonly Rule<SharedScope>[] = [
           : Object.entries({ certFile, keyFile }).filter(([, file]) => enabled && file === undefined);
         return missing.map(([name]) => ({
           path: `${group}.tls.${name}`,
-          message: `${group}.tls is on, but ${toWirePath(`${group}.tls.${name}`)} is missing`,
+          message: `${group}.tls is enabled, but ${toWirePath(`${group}.tls.${name}`)} is missing`,
           want: `the path of a PEM file, or ${group}.tls.enabled: false`,
         }));
       }),
@@ -124,12 +124,12 @@ export const networkingRules: readonly Rule<SharedScope>[] = [
   {
     id: "client-certificates-need-authorities",
     severity: "error",
-    description: "An API that asks its clients for certificates needs the authorities that sign them.",
+    description: "api.tls.verify_peer requires the CA that signs the client certificates.",
     reads: ["api.tls"],
     check: ({ api: { tls } }) =>
       violationIf(tls.enabled && tls.verifyPeer && tls.caFile === undefined, {
         path: "api.tls.caFile",
-        message: "api.tls.verify_peer refuses every client while api.tls.ca_file is missing",
+        message: "api.tls.verify_peer rejects every client unless api.tls.ca_file is set",
         want: "the path of a PEM file, or api.tls.verify_peer: false",
       }),
     counterexample: {
@@ -139,14 +139,14 @@ export const networkingRules: readonly Rule<SharedScope>[] = [
   {
     id: "discovery-port-needs-p2p",
     severity: "error",
-    description: "p2p.discovery.port is served by the libp2p host, and is refused while that is off.",
+    description: "p2p.discovery.port must not be set if p2p is disabled.",
     reads: ["p2p.enabled", "p2p.discovery.port"],
     check: ({ p2p }) =>
       p2p.enabled === false && p2p.discovery.port !== undefined
         ? [
             {
               path: "p2p.discovery.port",
-              message: `nothing listens on p2p.discovery.port ${p2p.discovery.port} while p2p is off`,
+              message: `nothing listens on p2p.discovery.port ${p2p.discovery.port} while p2p is disabled`,
               want: "no port, or p2p.enabled: true",
             },
           ]
@@ -156,13 +156,13 @@ export const networkingRules: readonly Rule<SharedScope>[] = [
   {
     id: "bootstrap-peer-names-are-dns",
     severity: "error",
-    description: "A bootstrap peer with a host name is a /dns4 address; /ip4 and /ip6 take IP addresses.",
+    description: "A bootstrap peer with a host name must use /dns4. /ip4 and /ip6 accept only IP addresses.",
     reads: ["p2p.bootstrapPeers"],
     check: ({ p2p }) =>
       p2p.bootstrapPeers.flatMap((address, position): Violation[] => {
         const name = findHostnameInIpAddr(address);
         if (name === undefined) return [];
-        const message = `${name} is a name, not an IP address`;
+        const message = `${name} is a host name, not an IP address`;
         const want = `/dns4/${address.split("/").slice(2).join("/")}`;
         return [{ path: `p2p.bootstrapPeers.${position}`, message, want }];
       }),
@@ -173,13 +173,14 @@ export const networkingRules: readonly Rule<SharedScope>[] = [
   {
     id: "bootstrap-peers-have-ids",
     severity: "warning",
-    description: "A bootstrap peer is given with its peer id; whoever answers at the address is asked otherwise.",
+    description:
+      "A bootstrap peer should include its peer ID. Otherwise the node dials any peer that listens at the address.",
     reads: ["p2p.bootstrapPeers"],
     check: ({ p2p }) =>
       p2p.bootstrapPeers.flatMap((address, position) =>
         violationIf(!address.includes("/p2p/"), {
           path: `p2p.bootstrapPeers.${position}`,
-          message: "a bootstrap peer without /p2p/<id> can be anyone who answers at its address",
+          message: "without /p2p/<id>, any peer that listens at this address can act as the bootstrap peer",
           want: `${address}/p2p/<id>`,
         }),
       ),
@@ -188,7 +189,7 @@ export const networkingRules: readonly Rule<SharedScope>[] = [
   {
     id: "pool-idle-timeout-within-lifetime",
     severity: "warning",
-    description: "idle_timeout of the connection pool is at most max_lifetime, or it has no effect.",
+    description: "The connection pool's idle_timeout should not exceed max_lifetime, or it has no effect.",
     reads: ["network.connectionPool"],
     check: ({ network: { connectionPool: pool } }) =>
       violationIf(parseDuration(pool.idleTimeout) > parseDuration(pool.maxLifetime), {

@@ -8,7 +8,7 @@ export const observabilityRules: readonly Rule<ClusterSpec>[] = [
   {
     id: "receiver-has-its-destination",
     severity: "error",
-    description: "A receiver of type webhook or slack has a url, one of type pagerduty a key.",
+    description: "A webhook or slack receiver requires url, and a pagerduty receiver requires key.",
     reads: [receivers],
     check: ({ observability: { alertmanager } }) =>
       alertmanager.receivers.flatMap((receiver, index) => {
@@ -22,14 +22,14 @@ export const observabilityRules: readonly Rule<ClusterSpec>[] = [
   {
     id: "receiver-names-differ",
     severity: "error",
-    description: "Every receiver has a name of its own.",
+    description: "Receiver names must be unique.",
     reads: [receivers],
     check: ({ observability: { alertmanager } }) =>
       alertmanager.receivers.flatMap(({ name }, index) => {
         const first = alertmanager.receivers.findIndex((other) => other.name === name);
         if (first === index) return [];
-        const message = `receivers ${first + 1} and ${index + 1} are both called ${name}`;
-        return [{ path: `${receivers}[${index}].name`, message, want: "another name" }];
+        const message = `receivers ${first + 1} and ${index + 1} are both named ${name}`;
+        return [{ path: `${receivers}[${index}].name`, message, want: "a unique name" }];
       }),
     counterexample: {
       observability: {

@@ -31,27 +31,27 @@ export const exposureRules: readonly Rule<Scope>[] = [
   {
     id: "reachable-api-needs-authentication",
     severity: "warning",
-    description: "An API that others than this machine reach asks for credentials.",
+    description: "An API that other hosts can reach should require authentication.",
     reads,
     check: (scope) =>
       violationIf(isExposed(scope) && !scope.security.auth.enabled, {
         path: "security.auth.enabled",
         message:
-          "anybody who reaches the API may read and write all data" +
+          "any client that can reach the API can read and write all data" +
           (scope.target === undefined && !hasCredential(scope.security) ? "; its admin paths are closed" : ""),
-        want: "true, or an API that only this machine reaches",
+        want: "true, or an API that listens only on localhost",
       }),
     counterexample: { api: { host: "0.0.0.0" }, security: { auth: { enabled: false } } },
   },
   {
     id: "reachable-api-needs-tls",
     severity: "warning",
-    description: "Clients on other machines speak TLS, with the API or with what stands in front of it.",
+    description: "Clients on other hosts should use TLS, either to the API or to a proxy in front of it.",
     reads: [...reads, "loadBalancer.tls.enabled"],
     check: (scope) => {
       const path = missingTls(scope);
-      const message = "credentials and data can be read on their way to the API";
-      return path === undefined ? [] : [{ path, message, want: "true, or an API that only this machine reaches" }];
+      const message = "credentials and data are sent to the API unencrypted";
+      return path === undefined ? [] : [{ path, message, want: "true, or an API that listens only on localhost" }];
     },
     counterexample: { api: { host: "0.0.0.0", tls: { enabled: false } } },
   },
@@ -62,12 +62,12 @@ export const nodeExposureRules: readonly Rule<NodeConfig>[] = [
   {
     id: "authentication-needs-a-credential",
     severity: "error",
-    description: "Where authentication is on, there is some credential to get in with.",
+    description: "If authentication is enabled, at least one credential must be configured.",
     reads: ["security"],
     check: ({ security: value }) =>
       violationIf(value.auth.enabled && !hasCredential(value), {
         path: "security.auth.enabled",
-        message: "authentication is on, but nobody can get in",
+        message: "authentication is enabled, but no credential is configured",
         want: "a jwt or oauth2 provider, an API key or an admin token; or false",
       }),
     counterexample: { security: { auth: { enabled: true } } },

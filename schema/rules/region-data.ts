@@ -7,7 +7,7 @@ import { inEachRegion, withMode } from "./region-modes.ts";
 import { type Rule, violationIf } from "./rule.ts";
 
 const describeJurisdictions = ({ name, jurisdictions }: Region) =>
-  `${name} (${jurisdictions.length === 0 ? "no law named" : jurisdictions.join(", ")})`;
+  `${name} (${jurisdictions.length === 0 ? "no jurisdiction" : jurisdictions.join(", ")})`;
 
 /** Whether a region is in the data's jurisdiction: the spec's if it has one, and otherwise all those of the source region. */
 function mayReceiveData(destination: Region, from: Region, jurisdiction: string | undefined): boolean {
@@ -20,19 +20,19 @@ const eu = { jurisdictions: ["EU"] };
 export const regionDataRules: readonly Rule<ClusterSpec>[] = [
   withMode({
     id: "standby-needs-backups",
-    description: "Mode standby has backups: a copy follows every mistake within seconds.",
+    description: "Standby mode requires backups, because replication copies an accidental deletion within seconds.",
     reads: ["backup.enabled"],
     check: ({ regions, backup }) =>
       violationIf(regions.mode === "standby" && !backup.enabled, {
         path: "backup.enabled",
-        message: "mode standby needs backups: what is deleted by mistake is gone from every copy within seconds",
+        message: "standby mode requires backups: an accidental deletion reaches every replica within seconds",
         want: "true, with a bucket for each region in regions.list[].backups.bucket",
       }),
     counterexample: threeRegions("standby", [], { backup: { enabled: false } }),
   }),
   withMode({
     id: "standby-regions-have-own-buckets",
-    description: "In mode standby no two regions write their backups to one bucket and prefix.",
+    description: "In standby mode, two regions must not write backups to the same bucket and prefix.",
     reads: ["regions.list", "backup.enabled", "backup.storage"],
     check: ({ regions: { mode, list }, backup: { enabled, storage } }) => {
       if (mode !== "standby" || !enabled || storage.type !== "s3") return [];
@@ -44,8 +44,8 @@ export const regionDataRules: readonly Rule<ClusterSpec>[] = [
         return (
           duplicate !== undefined && {
             path: "backups.bucket",
-            message: `${region.name} and ${duplicate.name} would write to one prefix of ${bucket ?? ""}, and remove each other's backups`,
-            want: "a bucket of its own, in the region",
+            message: `${region.name} and ${duplicate.name} would write to the same prefix of ${bucket ?? ""} and delete each other's backups`,
+            want: "a separate bucket in each region",
           }
         );
       });
@@ -83,7 +83,7 @@ export const regionDataRules: readonly Rule<ClusterSpec>[] = [
   withMode({
     id: "data-stays-under-its-law",
     description:
-      "Every region with data names regions.jurisdiction; without that, all name the same laws. A witness has no data.",
+      "Every region with data must list regions.jurisdiction. If that is unset, they must all list the same jurisdictions. Witnesses store no data and are exempt.",
     reads: ["regions.list", "regions.jurisdiction"],
     check: ({ regions }) => {
       const { list, jurisdiction } = regions;
@@ -91,10 +91,10 @@ export const regionDataRules: readonly Rule<ClusterSpec>[] = [
       if (primary === undefined) return [];
       if (jurisdiction !== undefined && !list.some(({ jurisdictions }) => jurisdictions.includes(jurisdiction))) {
         const want = `${jurisdiction} in regions.list[].jurisdictions of each region with data, or no regions.jurisdiction`;
-        return [{ path: "regions.jurisdiction", message: `no region is under the law of ${jurisdiction}`, want }];
+        return [{ path: "regions.jurisdiction", message: `no region is in the jurisdiction ${jurisdiction}`, want }];
       }
       const withData = regionsWithData(regions);
-      const witness = regions.mode === "standby" ? ", or role: witness, which holds no data" : "";
+      const witness = regions.mode === "standby" ? ", or role: witness, which stores no data" : "";
       // Any region may become the primary, so data flows in both directions.
       const fits = (region: Region) =>
         mayReceiveData(region, primary, jurisdiction) &&
@@ -107,9 +107,9 @@ export const regionDataRules: readonly Rule<ClusterSpec>[] = [
             path: "jurisdictions",
             message:
               jurisdiction === undefined
-                ? `every key is copied between ${describeJurisdictions(primary)} and ${describeJurisdictions(region)}`
-                : `data under the law of ${jurisdiction} (regions.jurisdiction) is copied to ${describeJurisdictions(region)}`,
-            want: `a region under the same law${witness}; data under another law gets a spec and a host name of its own`,
+                ? `all data is replicated between ${describeJurisdictions(primary)} and ${describeJurisdictions(region)}`
+                : `data that must stay in ${jurisdiction} (regions.jurisdiction) is replicated to ${describeJurisdictions(region)}`,
+            want: `a region in the same jurisdiction${witness}; use a separate spec and host name for data in a different jurisdiction`,
           },
       );
     },
@@ -117,7 +117,7 @@ export const regionDataRules: readonly Rule<ClusterSpec>[] = [
   }),
   withMode({
     id: "backups-stay-under-their-law",
-    description: "Backups are copied only to regions under the law of their data.",
+    description: "Backups may be copied only to regions in the same jurisdiction as their data.",
     reads: ["regions.list", "regions.jurisdiction"],
     check: ({ regions: { list, jurisdiction } }) =>
       inEachRegion(list, (region) => {
@@ -127,7 +127,7 @@ export const regionDataRules: readonly Rule<ClusterSpec>[] = [
           !mayReceiveData(target, region, jurisdiction) && {
             path: "backups.copyTo",
             message: `the backups of ${describeJurisdictions(region)} are copied to ${describeJurisdictions(target)}`,
-            want: "a region under the same law",
+            want: "a region in the same jurisdiction",
           }
         );
       }),

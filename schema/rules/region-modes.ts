@@ -34,31 +34,32 @@ const joinNames = (list: readonly Region[]) => list.map(({ name }) => name).join
 const topologyRules: readonly Rule<ClusterSpec>[] = [
   withMode({
     id: "regions-are-on-kubernetes",
-    description: "With a mode each region is made on Kubernetes.",
+    description: "regions.mode requires the Kubernetes target.",
     reads: ["target.kind"],
     check: ({ target: { kind } }) =>
       violationIf(kind !== "kubernetes", {
         path: "target.kind",
-        message: `regions.mode makes regions on Kubernetes, and ${kind} is one machine`,
+        message: `regions.mode requires Kubernetes, but target ${kind} runs on one host`,
         want: "kubernetes, or no regions.mode",
       }),
     counterexample: threeRegions("standby", [], { target: { kind: "compose" } }),
   }),
   withMode({
     id: "here-is-a-region",
-    description: "The region that a stack makes is in the list.",
+    description: "regions.here must name a region in regions.list.",
     reads: ["regions.here", "regions.list"],
     check: ({ regions: { here, list } }) =>
       violationIf(here !== undefined && !list.some(({ name }) => name === here), {
         path: "regions.here",
         message: `there is no region ${JSON.stringify(here)} in regions.list`,
-        want: `one of ${joinNames(list)}; or none, for the global stack`,
+        want: `one of ${joinNames(list)}; or no value, for the global stack`,
       }),
     counterexample: threeRegions("standby", [], { regions: { here: "north" } }),
   }),
   withMode({
     id: "standby-needs-three-places",
-    description: "In mode standby a majority of three places says who the primary is, and two of them have data.",
+    description:
+      "Standby mode requires at least three regions, so that a majority can choose the primary. At least two must store data.",
     reads: ["regions.list"],
     check: ({ regions }) => {
       if (regions.mode !== "standby") return [];
@@ -66,16 +67,28 @@ const topologyRules: readonly Rule<ClusterSpec>[] = [
       const withData = regionsWithData(regions).length;
       if (regions.list.length < 3) {
         const message =
-          "with fewer than three places there is no automatic failover: a region can't tell whether the other is lost or " +
-          "only the link is, so both would take writes";
-        return [{ path, message, want: "a third place; one with role: witness holds no data, and is one small node" }];
+          "automatic failover requires at least three regions: with fewer, a region cannot tell an outage from " +
+          "a network partition, so both would accept writes";
+        return [
+          {
+            path,
+            message,
+            want: "a third region; one with role: witness stores no data and needs only one small node",
+          },
+        ];
       }
       if (withData < 2) {
-        return [{ path, message: "no region could take over", want: "at least one region with role: secondary" }];
+        return [
+          {
+            path,
+            message: "there is no standby region to fail over to",
+            want: "at least one region with role: secondary",
+          },
+        ];
       }
       return violationIf(regions.list.length - withData > 3, {
         path,
-        message: "only three places have a witness",
+        message: "only three regions run a witness",
         want: "at most three with role: witness",
       });
     },
@@ -83,17 +96,18 @@ const topologyRules: readonly Rule<ClusterSpec>[] = [
   }),
   withMode({
     id: "stretched-needs-three-regions",
-    description: "In mode stretched 3, 5 or 7 members are spread over exactly three regions, all of them with data.",
+    description: "Stretched mode requires 3, 5 or 7 members across exactly three regions, all of which store data.",
     reads: ["regions.list", "members"],
     check: ({ regions: { mode, list }, members }) => {
       if (mode !== "stretched") return [];
-      const reason = list.length < 3 ? "one of them would have half of the votes or more, and take the rest along" : "";
+      const reason =
+        list.length < 3 ? "one region would have at least half of the votes, so losing it would lose the quorum" : "";
       const count = {
         path: "regions.list",
-        message: `mode stretched spreads its members over three regions, not ${list.length}${reason && `: ${reason}`}`,
+        message: `stretched mode requires three regions, not ${list.length}${reason && `: ${reason}`}`,
         want: "exactly three regions",
       };
-      const tooFewMembers = { path: "members", message: "each of three regions needs a member", want: "3, 5 or 7" };
+      const tooFewMembers = { path: "members", message: "each of the three regions needs a member", want: "3, 5 or 7" };
       return [
         ...(list.length === 3 ? [] : [count]),
         ...(members === 1 ? [tooFewMembers] : []),
@@ -102,7 +116,7 @@ const topologyRules: readonly Rule<ClusterSpec>[] = [
           ({ role }) =>
             role === "witness" && {
               path: "role",
-              message: "in mode stretched every member that votes has all data, so there is no witness",
+              message: "stretched mode has no witnesses, because every voting member stores all data",
               want: "secondary, or regions.mode: standby",
             },
         ),
@@ -112,7 +126,7 @@ const topologyRules: readonly Rule<ClusterSpec>[] = [
   }),
   withMode({
     id: "regions-name-other-regions",
-    description: "round_trips and backups.copy_to name other regions of the list.",
+    description: "round_trips and backups.copy_to must refer to other regions in regions.list.",
     reads: ["regions.list"],
     check: ({ regions: { list } }) =>
       inEachRegion(list, (region) => {
@@ -136,25 +150,27 @@ const topologyRules: readonly Rule<ClusterSpec>[] = [
 const connectivityRules: readonly Rule<ClusterSpec>[] = [
   withMode({
     id: "regions-have-endpoints",
-    description: "Each region that other regions or checks of DNS call has an https endpoint under a name of its own.",
+    description:
+      "A region that other regions or DNS health checks connect to must have an https endpoint with a unique host name.",
     reads: ["regions.list", "regions.dns"],
     check: ({ regions: { mode, list, dns } }) =>
       inEachRegion(list, ({ name, role, endpoint }, earlier) => {
         const violation = (message: string) => ({
           path: "endpoint",
           message,
-          want: `https and a name of its own, for example https://${name}.example.com`,
+          want: `an https URL that is unique to the region, for example https://${name}.example.com`,
         });
         if (endpoint === undefined) {
-          const callers = mode === "standby" ? "other regions" : "the checks of regions.dns";
+          const callers = mode === "standby" ? "other regions" : "the health checks of regions.dns";
           const called = role !== "witness" && (mode === "standby" || dns !== undefined);
-          return called && violation(`${callers} need the address of the load balancer of ${name}`);
+          return called && violation(`${callers} need the URL of the load balancer of ${name}`);
         }
         const url = URL.canParse(endpoint) ? new URL(endpoint) : undefined;
-        if (url === undefined) return violation("it is no address that can be called");
+        if (url === undefined) return violation("the endpoint is not a valid URL");
         if (url.protocol !== "https:")
-          return violation("over plain http the admin token and all data would be readable");
-        if (url.hostname === dns?.host) return violation("regions.dns.host leads to any region, not to this one");
+          return violation("plain HTTP would send the admin token and all data unencrypted");
+        if (url.hostname === dns?.host)
+          return violation("regions.dns.host can resolve to any region, not only to this one");
         const duplicate = earlier.find((other) => other.endpoint === endpoint);
         return duplicate !== undefined && violation(`${duplicate.name} has the same endpoint`);
       }),
@@ -162,7 +178,7 @@ const connectivityRules: readonly Rule<ClusterSpec>[] = [
   }),
   withMode({
     id: "voting-regions-have-domains",
-    description: "Each region with a member or witness that votes across regions has a domain.",
+    description: "A region with a member or witness that votes across regions must have a domain.",
     reads: ["regions.list"],
     check: ({ regions }) => {
       const voting = regions.mode === "stretched" ? regions.list : witnessesOf(regions);
@@ -173,8 +189,8 @@ const connectivityRules: readonly Rule<ClusterSpec>[] = [
           voting.includes(region) &&
           region.domain === undefined && {
             path: "domain",
-            message: `names of Kubernetes end at its edge, and other regions have to find the ${voters} of ${region.name}`,
-            want: `a domain that all regions resolve, for example ${region.name}.internal.example.com`,
+            message: `other regions must reach the ${voters} of ${region.name}, but Kubernetes DNS names resolve only inside their own cluster`,
+            want: `a domain that all regions can resolve, for example ${region.name}.internal.example.com`,
           },
       );
     },
@@ -182,7 +198,7 @@ const connectivityRules: readonly Rule<ClusterSpec>[] = [
   }),
   withMode({
     id: "networks-of-regions-are-apart",
-    description: "No two regions have an address in common.",
+    description: "The networks of different regions must not overlap.",
     reads: ["regions.list"],
     check: ({ regions: { list } }) =>
       inEachRegion(list, ({ networks }, earlier) =>
@@ -192,8 +208,8 @@ const connectivityRules: readonly Rule<ClusterSpec>[] = [
               .filter((other) => containsNetwork(other, network) || containsNetwork(network, other))
               .map((other) => ({
                 path: `networks.${index}`,
-                message: `it overlaps ${other} of ${name}, so packets between the two have no route`,
-                want: "a network that no other region has",
+                message: `the network overlaps ${other} of ${name}, so traffic between the two regions cannot be routed`,
+                want: "a network that no other region uses",
               })),
           ),
         ),
@@ -216,7 +232,7 @@ function containsNetwork(network: string, other: string): boolean {
 const timingRules: readonly Rule<ClusterSpec>[] = [
   withMode({
     id: "lease-outlasts-an-election",
-    description: "The primary's lease is at least three election timeouts of the witnesses.",
+    description: "The primary's lease must be at least three times the witnesses' election timeout.",
     reads: ["regions.list", "regions.disasterRecovery.lease"],
     check: (spec) => {
       const { election } = timingOf(spec);
@@ -224,7 +240,7 @@ const timingRules: readonly Rule<ClusterSpec>[] = [
         spec.regions.mode === "standby" && parseDuration(spec.regions.disasterRecovery.lease) < 3 * election,
         {
           path: "regions.disasterRecovery.lease",
-          message: `an election among the witnesses takes up to ${inSeconds(2 * election)}, and the primary would stop writes in each`,
+          message: `an election among the witnesses takes up to ${inSeconds(2 * election)}, so each election would interrupt the primary's writes`,
           want: `at least ${formatDuration(3 * election)}`,
         },
       );
@@ -233,19 +249,19 @@ const timingRules: readonly Rule<ClusterSpec>[] = [
   }),
   withMode({
     id: "failover-within-rto",
-    description: "Taking over, the checks of DNS and its TTL together take no longer than rto_target.",
+    description: "Failover, DNS health checks and the DNS TTL together must not take longer than rto_target.",
     reads: ["regions.list", "regions.disasterRecovery", "regions.dns", "consensus.electionTimeout"],
     check: (spec) => {
       const { mode, dns, disasterRecovery } = spec.regions;
       const { takeOver, detection, ttl, total } = failoverTimesOf(spec);
       if (total <= parseDuration(disasterRecovery.rtoTarget)) return [];
-      const parts = ` (take-over ${inSeconds(takeOver)}, checks of DNS ${inSeconds(detection)}, TTL ${inSeconds(ttl)})`;
+      const parts = ` (failover ${inSeconds(takeOver)}, DNS health checks ${inSeconds(detection)}, TTL ${inSeconds(ttl)})`;
       const shorter = mode === "standby" ? "regions.disaster_recovery.lease" : "consensus.election_timeout";
       return [
         {
           path: "regions.disasterRecovery.rtoTarget",
-          message: `after the loss of a region writes take up to ${inSeconds(total)} to come back${dns === undefined ? "" : parts}`,
-          want: `at least that, or a shorter ${shorter}${dns === undefined ? "" : ", or shorter times in regions.dns"}`,
+          message: `after the loss of a region, writes take up to ${inSeconds(total)} to resume${dns === undefined ? "" : parts}`,
+          want: `at least that long, or a shorter ${shorter}${dns === undefined ? "" : ", or shorter times in regions.dns"}`,
         },
       ];
     },

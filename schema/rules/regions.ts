@@ -15,14 +15,14 @@ export const regionsRules: readonly Rule<ClusterSpec>[] = [
   {
     id: "unique-regions",
     severity: "error",
-    description: "No two regions have the same name.",
+    description: "Region names must be unique.",
     reads: ["regions.list"],
     check: ({ regions: { list } }) =>
       list.flatMap(({ name }, index) =>
         violationIf(list.findIndex((region) => region.name === name) !== index, {
           path: `regions.list.${index}.name`,
           message: `there are two regions named ${JSON.stringify(name)}`,
-          want: "a name of its own",
+          want: "a unique name",
         }),
       ),
     counterexample: { regions: { list: [{ name: "us-east-1", role: "primary" }, { name: "us-east-1" }] } },
@@ -30,13 +30,13 @@ export const regionsRules: readonly Rule<ClusterSpec>[] = [
   {
     id: "one-primary-region",
     severity: "error",
-    description: "Of several regions exactly one is the primary.",
+    description: "Exactly one region in regions.list must be the primary.",
     reads: ["regions.list"],
     check: ({ regions: { list } }) => {
       const primaries = list.filter(({ role }) => role === "primary").length;
       return violationIf(list.length > 0 && primaries !== 1, {
         path: "regions.list",
-        message: `exactly one region must be the primary, not ${primaries === 0 ? "none" : String(primaries)}`,
+        message: `exactly one region must be the primary, not ${primaries === 0 ? "zero" : String(primaries)}`,
         want: "one region with role: primary",
       });
     },
@@ -45,7 +45,8 @@ export const regionsRules: readonly Rule<ClusterSpec>[] = [
   {
     id: "named-regions-exist",
     severity: "error",
-    description: "Regions that replication and placement name are in the list, where there is one.",
+    description:
+      "If regions.list is set, it must include every region that replication and placement options refer to.",
     reads: ["regions.list", ...regionOptions],
     check: (spec) => {
       const known = spec.regions.list.map(({ name }) => name);
@@ -69,7 +70,7 @@ export const regionsRules: readonly Rule<ClusterSpec>[] = [
   {
     id: "geographic-balancing-needs-locations",
     severity: "error",
-    description: "Geographic balancing has at least two regions, each with its location.",
+    description: "Geographic balancing requires at least two regions, each with a location.",
     reads: ["regions.list", "loadBalancer.geographic.enabled"],
     check: ({ regions: { list }, loadBalancer: { geographic } }) => {
       if (!geographic.enabled) return [];
@@ -77,7 +78,7 @@ export const regionsRules: readonly Rule<ClusterSpec>[] = [
         return [
           {
             path: "loadBalancer.geographic.enabled",
-            message: "geographic balancing needs at least two regions to choose from",
+            message: "geographic balancing requires at least two regions",
             want: "false, or two regions in regions.list",
           },
         ];
@@ -85,7 +86,7 @@ export const regionsRules: readonly Rule<ClusterSpec>[] = [
       return list.flatMap((region, index) =>
         violationIf(region.location === undefined, {
           path: `regions.list.${index}.location`,
-          message: "geographic balancing needs to know where the region is",
+          message: "geographic balancing requires the location of each region",
           want: "latitude and longitude",
         }),
       );
@@ -95,14 +96,14 @@ export const regionsRules: readonly Rule<ClusterSpec>[] = [
   {
     id: "public-regions-need-mutual-tls",
     severity: "error",
-    description: "Regions that are reached over the internet show each other certificates.",
+    description: "Regions that are reached over the internet require mutual TLS.",
     reads: ["regions.list", "regions.connectivity"],
     check: ({ regions: { list, connectivity } }) =>
       violationIf(
         !connectivity.mutualTls && !connectivity.vpnTunnels && list.some(({ exposure }) => exposure === "public"),
         {
           path: "regions.connectivity.mutualTls",
-          message: "without it anybody on the internet can pose as a region",
+          message: "without mutual TLS, any host on the internet can impersonate a region",
           want: "true, or VPN tunnels, or private exposure of every region",
         },
       ),
@@ -116,20 +117,21 @@ export const regionsRules: readonly Rule<ClusterSpec>[] = [
   {
     id: "replication-lag-within-rpo",
     severity: "error",
-    description: "An alert about replication lag comes before more is at stake than rpo_target allows.",
+    description:
+      "replication_lag_threshold must not exceed rpo_target, so that the alert fires before the RPO is at risk.",
     reads: ["regions.disasterRecovery"],
     check: ({ regions: { disasterRecovery } }) =>
       violationIf(parseDuration(disasterRecovery.replicationLagThreshold) > parseDuration(disasterRecovery.rpoTarget), {
         path: "regions.disasterRecovery.replicationLagThreshold",
         message: "replication_lag_threshold must be at most rpo_target",
-        want: `at most the ${disasterRecovery.rpoTarget} of regions.disaster_recovery.rpo_target`,
+        want: `at most ${disasterRecovery.rpoTarget} (regions.disaster_recovery.rpo_target)`,
       }),
     counterexample: { regions: { disaster_recovery: { replication_lag_threshold: "10m" } } },
   },
   {
     id: "region-sync-within-rpo",
     severity: "warning",
-    description: "Changes are sent to other regions often enough to keep rpo_target.",
+    description: "The cross-region sync_interval should not exceed rpo_target.",
     reads: ["regions.disasterRecovery.rpoTarget", "replication.crossRegion"],
     check: ({ regions: { disasterRecovery }, replication: { crossRegion } }) =>
       violationIf(
@@ -137,7 +139,7 @@ export const regionsRules: readonly Rule<ClusterSpec>[] = [
         {
           path: "replication.crossRegion.syncInterval",
           message: "changes are sent to other regions less often than rpo_target allows",
-          want: `at most the ${disasterRecovery.rpoTarget} of regions.disaster_recovery.rpo_target`,
+          want: `at most ${disasterRecovery.rpoTarget} (regions.disaster_recovery.rpo_target)`,
         },
       ),
     counterexample: {

@@ -46,29 +46,29 @@ function duplicates<Key extends string>(path: string, key: Key, items: readonly 
   return names.flatMap((name, index) =>
     violationIf(names.indexOf(name) !== index, {
       path: `${path}.${index}.${key}`,
-      message: `${JSON.stringify(name)} is there twice`,
-      want: "a name of its own",
+      message: `the name ${JSON.stringify(name)} is used twice`,
+      want: "a unique name",
     }),
   );
 }
 
 const formatRoles = (names: readonly string[]) =>
-  names.length === 0 ? "none, since there are no roles" : names.join(", ");
+  names.length === 0 ? "the roles in security.rbac.roles, which is empty" : names.join(", ");
 
 export const securityRules: readonly Rule<SharedConfig>[] = [
   ...tokenRules,
   {
     id: "no-published-secrets",
     severity: "error",
-    description: "A secret that stands in a published deployment guide is no secret.",
+    description: "Example secrets from published documentation are not allowed.",
     reads: ["security"],
     check: ({ security: value }) =>
       listSecrets(value)
         .filter(({ secret }) => isPublished(secret))
         .map(({ path }) => ({
           path,
-          message: "this secret stands in a deployment guide, so everybody has it",
-          want: "a random secret of your own",
+          message: "this secret is a publicly known example value",
+          want: "a newly generated random secret",
         })),
     counterexample: {
       security: {
@@ -79,27 +79,28 @@ export const securityRules: readonly Rule<SharedConfig>[] = [
   {
     id: "one-admin-token",
     severity: "error",
-    description: "The admin token is given as itself or as a file, not both.",
+    description: "security.admin_token and admin_token_file are mutually exclusive.",
     reads: ["security.adminToken", "security.adminTokenFile"],
     check: ({ security: { adminToken, adminTokenFile } }) =>
       violationIf(adminToken !== undefined && adminTokenFile !== undefined, {
         path: "security.adminTokenFile",
-        message: "admin_token and admin_token_file exclude each other",
-        want: "one of the two",
+        message: "admin_token and admin_token_file are mutually exclusive",
+        want: "exactly one of them",
       }),
     counterexample: { security: { admin_token: "T6b1uJ0aVq8Zc3Xe", admin_token_file: "/etc/quorumkit/admin-token" } },
   },
   {
     id: "api-key-or-its-hash",
     severity: "error",
-    description: "An API key is given as itself or as its hash, not both.",
+    description: "An API key must have either key or key_hash, but not both.",
     reads: ["security.apiKeys"],
     check: ({ security: { apiKeys } }) =>
       apiKeys.flatMap(({ key, keyHash }, index) =>
         violationIf((key === undefined) === (keyHash === undefined), {
           path: `security.apiKeys.${index}.key`,
-          message: key === undefined ? "there is neither key nor key_hash" : "key and key_hash exclude each other",
-          want: "one of the two",
+          message:
+            key === undefined ? "an API key requires key or key_hash" : "key and key_hash are mutually exclusive",
+          want: "exactly one of them",
         }),
       ),
     counterexample: { security: { api_keys: [{ name: "API Service", permissions: ["admin"] }] } },
@@ -107,7 +108,8 @@ export const securityRules: readonly Rule<SharedConfig>[] = [
   {
     id: "key-limits-need-authentication",
     severity: "warning",
-    description: "Limits of API keys to task types, key prefixes and repositories need authentication.",
+    description:
+      "Restricting API keys to task types, key prefixes or repositories has an effect only if authentication is enabled.",
     reads: ["security.apiKeys", "security.auth.enabled"],
     check: ({ security: { apiKeys, auth } }) =>
       violationIf(
@@ -116,7 +118,7 @@ export const securityRules: readonly Rule<SharedConfig>[] = [
         {
           path: "security.auth.enabled",
           message:
-            "task_types, key_value_prefixes and repositories of API keys have no effect: without any key all data is open",
+            "task_types, key_value_prefixes and repositories of API keys have no effect: clients can access all data without a key",
           want: "true",
         },
       ),
@@ -129,7 +131,8 @@ export const securityRules: readonly Rule<SharedConfig>[] = [
   {
     id: "roles-exist",
     severity: "error",
-    description: "Roles of users, and roles and plain permissions of API keys, are those of rbac.roles.",
+    description:
+      "The roles of users, and the roles and unscoped permissions of API keys, must be defined in rbac.roles.",
     reads: ["security.users", "security.apiKeys", "security.rbac"],
     check: ({ security: { users, apiKeys, rbac } }) => {
       if (!rbac.enabled) return [];
@@ -160,7 +163,7 @@ export const securityRules: readonly Rule<SharedConfig>[] = [
   {
     id: "unique-security-names",
     severity: "error",
-    description: "No two users, API keys or roles have the same name.",
+    description: "The names of users, of API keys and of roles must be unique.",
     reads: ["security.users", "security.apiKeys", "security.rbac.roles"],
     check: ({ security: { users, apiKeys, rbac } }) => [
       ...duplicates("security.users", "username", users),
@@ -181,7 +184,8 @@ export const securityRules: readonly Rule<SharedConfig>[] = [
   {
     id: "password-hashes-are-slow",
     severity: "warning",
-    description: "Hashes of passwords are slow to guess from: bcrypt has a cost of 10 at least, scrypt ln=14.",
+    description:
+      "Password hashes should resist brute force: a bcrypt cost of at least 10, or an scrypt ln of at least 14.",
     reads: ["security.users"],
     check: ({ security: { users } }) =>
       users.flatMap(({ passwordHash }, index) => {
@@ -190,8 +194,8 @@ export const securityRules: readonly Rule<SharedConfig>[] = [
         return [
           {
             path: `security.users.${index}.passwordHash`,
-            message: `whoever gets this hash can soon guess the password: ${bcrypt === undefined ? `ln is ${scrypt ?? 0}` : `its cost is ${Number(bcrypt)}`}`,
-            want: "a hash that `quorumkit hash-password` makes",
+            message: `this hash is too weak to resist brute force: ${bcrypt === undefined ? `ln is ${scrypt ?? 0}` : `its cost is ${Number(bcrypt)}`}`,
+            want: "a hash from `quorumkit hash-password`",
           },
         ];
       }),
@@ -205,7 +209,7 @@ export const securityRules: readonly Rule<SharedConfig>[] = [
   {
     id: "users-need-a-jwt-provider",
     severity: "warning",
-    description: "Users log in for a token, which a JWT provider signs with its secret.",
+    description: "Users can log in only if there is an HS256 JWT provider to sign their tokens.",
     reads: ["security.users", "security.auth.providers"],
     check: ({ security: { users, auth } }) =>
       violationIf(
@@ -213,7 +217,7 @@ export const securityRules: readonly Rule<SharedConfig>[] = [
           !auth.providers.some((provider) => provider.type === "jwt" && provider.algorithm === "HS256"),
         {
           path: "security.users",
-          message: "users can't log in without a jwt provider of HS256, which signs their tokens",
+          message: "users cannot log in without an HS256 jwt provider to sign their tokens",
           want: "no users, or a provider of type jwt with a secret",
         },
       ),

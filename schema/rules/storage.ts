@@ -19,12 +19,13 @@ export const storageRules: readonly Rule<SharedScope>[] = [
   {
     id: "acknowledged-writes-reach-the-disk",
     severity: "error",
-    description: "database.synchronous is FULL or EXTRA, so that an acknowledged write survives a power cut.",
+    description:
+      "storage.database.synchronous must be FULL or EXTRA, so that acknowledged writes survive a power failure.",
     reads: ["storage.database.synchronous"],
     check: ({ storage: { database } }) =>
       violationIf(database.synchronous === "NORMAL", {
         path: "storage.database.synchronous",
-        message: "synchronous NORMAL loses acknowledged writes when the machine fails",
+        message: "synchronous NORMAL can lose acknowledged writes if the host fails",
         want: "FULL or EXTRA",
       }),
     counterexample: { storage: { database: { synchronous: "NORMAL" } } },
@@ -33,7 +34,7 @@ export const storageRules: readonly Rule<SharedScope>[] = [
     id: "temporary-directory-holds-no-data",
     severity: "error",
     description:
-      "data_dir, wal_dir and the database lie outside of temp_dir, where files are removed when a node starts.",
+      "data_dir, wal_dir and the database must be outside temp_dir, where a node deletes files when it starts.",
     reads: ["storage.dataDir", "storage.walDir", "storage.tempDir", "storage.database.path"],
     check: ({ storage: { dataDir, walDir, tempDir, database } }) =>
       Object.entries({ dataDir, walDir, "database.path": database.path }).flatMap(([name, directory]): Violation[] =>
@@ -42,8 +43,8 @@ export const storageRules: readonly Rule<SharedScope>[] = [
           : [
               {
                 path: `storage.${name}`,
-                message: `${directory} lies in temp_dir ${tempDir}, where files are removed when a node starts`,
-                want: "a path outside of temp_dir",
+                message: `${directory} is inside temp_dir ${tempDir}, where a node deletes files when it starts`,
+                want: "a path outside temp_dir",
               },
             ],
       ),
@@ -52,12 +53,12 @@ export const storageRules: readonly Rule<SharedScope>[] = [
   {
     id: "wal-directory-needs-etcd",
     severity: "warning",
-    description: "wal_dir is etcd's; SQLite keeps its log beside the database.",
+    description: "wal_dir applies only to etcd. SQLite keeps its log next to the database.",
     reads: ["storage.walDir", "consensus.engine", "consensus.mode", "members", "gateways"],
     check: ({ storage: { walDir }, consensus, members, gateways }) => {
       const engine = members === undefined ? consensus.engine : engineOf(consensus, members, gateways);
       if (walDir === undefined || engine !== "embedded") return [];
-      const message = "wal_dir has no effect with the embedded engine: SQLite keeps its log beside the database";
+      const message = "wal_dir has no effect with the embedded engine: SQLite keeps its log next to the database";
       return [{ path: "storage.walDir", message, want: "no wal_dir, or engine: etcd" }];
     },
     counterexample: { storage: { wal_dir: "/var/lib/quorumkit-wal" } },
@@ -66,12 +67,12 @@ export const storageRules: readonly Rule<SharedScope>[] = [
     id: "max-size-fits-the-volume",
     severity: "warning",
     description:
-      "storage.max_size is at most resources.requests.storage, or the disk is full before the limit is reached.",
+      "storage.max_size should not exceed resources.requests.storage, or the disk fills up before the limit is reached.",
     reads: ["storage.maxSize", "resources.requests.storage"],
     check: ({ storage: { maxSize }, resources: { requests } }) =>
       violationIf(parseSize(maxSize) > parseSize(requests.storage), {
         path: "storage.maxSize",
-        message: `storage.max_size ${maxSize} is more than the volume of resources.requests.storage ${requests.storage}`,
+        message: `storage.max_size ${maxSize} exceeds the volume size, resources.requests.storage ${requests.storage}`,
         want: `at most ${requests.storage}, or a larger volume`,
       }),
     counterexample: { resources: { requests: { storage: "20Gi" } } },
@@ -79,7 +80,7 @@ export const storageRules: readonly Rule<SharedScope>[] = [
   {
     id: "min-replicas-at-most-members",
     severity: "error",
-    description: "A write waits for no more copies than there are members.",
+    description: "replication.min_replicas must not exceed the number of members.",
     reads: ["replication.mode", "replication.minReplicas", "members"],
     check: ({ replication, members }) =>
       replication.mode === "async" || members === undefined || getMinReplicas(replication, members) <= members
@@ -87,7 +88,7 @@ export const storageRules: readonly Rule<SharedScope>[] = [
         : [
             {
               path: "replication.minReplicas",
-              message: `a write that waits for ${getMinReplicas(replication, members)} copies is never acknowledged by a cluster with members: ${members}`,
+              message: `a write that waits for ${getMinReplicas(replication, members)} replicas can never be acknowledged with members: ${members}`,
               want: `at most ${members}, or more members`,
             },
           ],
@@ -96,7 +97,7 @@ export const storageRules: readonly Rule<SharedScope>[] = [
   {
     id: "min-replicas-at-most-replication-factor",
     severity: "error",
-    description: "A write waits for no more copies than are made.",
+    description: "replication.min_replicas must not exceed fault_tolerance.replication_factor.",
     reads: ["replication.mode", "replication.minReplicas", "faultTolerance.replicationFactor"],
     check: ({ replication: { mode, minReplicas }, faultTolerance: { replicationFactor } }) =>
       mode === "async" || minReplicas === undefined || minReplicas <= replicationFactor
@@ -104,7 +105,7 @@ export const storageRules: readonly Rule<SharedScope>[] = [
         : [
             {
               path: "replication.minReplicas",
-              message: `min_replicas ${minReplicas} is more than the copies of fault_tolerance.replication_factor ${replicationFactor}`,
+              message: `min_replicas ${minReplicas} exceeds fault_tolerance.replication_factor ${replicationFactor}`,
               want: `at most ${replicationFactor}, or a higher replication_factor`,
             },
           ],
@@ -113,25 +114,25 @@ export const storageRules: readonly Rule<SharedScope>[] = [
   {
     id: "asynchronous-replication-can-lose-writes",
     severity: "warning",
-    description: "In mode async a failing node takes along what it had acknowledged and not yet copied.",
+    description: "With async replication, a node failure loses the acknowledged writes that were not replicated yet.",
     reads: ["replication.mode"],
     check: ({ replication: { mode } }) =>
       violationIf(mode === "async", {
         path: "replication.mode",
-        message: "in mode async a failing node loses the data that it acknowledged and had not yet copied",
-        want: "sync, unless the data can be made again",
+        message: "in async mode, a node failure loses the acknowledged writes that were not replicated yet",
+        want: "sync, unless the data can be recreated",
       }),
     counterexample: { replication: { mode: "async" } },
   },
   {
     id: "cross-region-needs-two-regions",
     severity: "error",
-    description: "Cross-region replication names at least two different regions.",
+    description: "Cross-region replication requires at least two different regions.",
     reads: ["replication.crossRegion"],
     check: ({ replication: { crossRegion } }) =>
       violationIf(crossRegion.enabled && new Set(crossRegion.regions).size < 2, {
         path: "replication.crossRegion.regions",
-        message: "cross-region replication needs at least two different regions",
+        message: "cross-region replication requires at least two different regions",
         want: "two or more regions, or cross_region.enabled: false",
       }),
     counterexample: { replication: { cross_region: { enabled: true, regions: ["us-west-2"] } } },
@@ -140,7 +141,7 @@ export const storageRules: readonly Rule<SharedScope>[] = [
     id: "requests-within-limits",
     severity: "error",
     description:
-      "What a node is given in any case is no more than its limit. A request that isn't written follows a lower limit.",
+      "A resource request must not exceed its limit. A default request is lowered to the limit automatically.",
     reads: ["resources.requests", "resources.limits"],
     check: ({ resources: { requests, limits } }) => {
       const exceeding = capRequestsToLimits({ requests, limits }).requests;
@@ -148,7 +149,7 @@ export const storageRules: readonly Rule<SharedScope>[] = [
         .filter((name) => name in exceeding)
         .map((name) => ({
           path: `resources.requests.${name}`,
-          message: `resources.requests.${name} ${requests[name]} is more than resources.limits.${name} ${limits[name]}`,
+          message: `resources.requests.${name} ${requests[name]} exceeds resources.limits.${name} ${limits[name]}`,
           want: `at most ${limits[name]}, or a higher limit`,
         }));
     },
@@ -157,7 +158,8 @@ export const storageRules: readonly Rule<SharedScope>[] = [
   {
     id: "database-memory-within-limit",
     severity: "error",
-    description: "storage.database.memory_limit is less than resources.limits.memory, at which the node is killed.",
+    description:
+      "storage.database.memory_limit must be less than resources.limits.memory, at which the node is OOM-killed.",
     reads: ["storage.database.memoryLimit", "resources.limits.memory"],
     check: ({ storage: { database }, resources: { limits } }) =>
       violationIf(parseSize(database.memoryLimit) >= parseSize(limits.memory), {

@@ -6,7 +6,8 @@ export const tokenRules: readonly Rule<SharedConfig>[] = [
   {
     id: "jwt-provider-needs-a-public-key",
     severity: "error",
-    description: "A JWT provider of RS256 has one place that its public key comes from, and one of HS256 has none.",
+    description:
+      "An RS256 JWT provider must have exactly one source of public keys, and an HS256 provider must have none.",
     reads: ["security.auth.providers"],
     check: ({ security: { auth } }) =>
       auth.providers.flatMap((provider, index) => {
@@ -16,9 +17,11 @@ export const tokenRules: readonly Rule<SharedConfig>[] = [
         return [
           {
             path: `security.auth.providers.${index}.publicKeyFile`,
-            message: `a jwt provider of ${provider.algorithm} has ${given} sources of public keys`,
+            message: `an ${provider.algorithm} jwt provider cannot have ${given} public key ${given === 1 ? "source" : "sources"}`,
             want:
-              provider.algorithm === "RS256" ? "public_key_file or jwks_url" : "neither public_key_file nor jwks_url",
+              provider.algorithm === "RS256"
+                ? "either public_key_file or jwks_url"
+                : "neither public_key_file nor jwks_url",
           },
         ];
       }),
@@ -27,13 +30,13 @@ export const tokenRules: readonly Rule<SharedConfig>[] = [
   {
     id: "jwt-provider-needs-secret",
     severity: "error",
-    description: "A JWT provider of HS256 has a secret to check signatures with.",
+    description: "An HS256 JWT provider requires a secret to verify signatures.",
     reads: ["security.auth.providers"],
     check: ({ security: { auth } }) =>
       auth.providers.flatMap((provider, index) =>
         violationIf(provider.type === "jwt" && provider.algorithm === "HS256" && provider.secret === undefined, {
           path: `security.auth.providers.${index}.secret`,
-          message: "a jwt provider needs a secret to check signatures with",
+          message: "a jwt provider requires a secret to verify signatures",
           want: "a random secret of at least 32 bytes",
         }),
       ),
@@ -43,7 +46,7 @@ export const tokenRules: readonly Rule<SharedConfig>[] = [
     id: "jwt-secret-at-least-32-bytes",
     severity: "error",
     description:
-      "The secret of HS256 signatures has at least 32 bytes (RFC 7518, section 3.2); a shorter one can be guessed.",
+      "An HS256 secret must have at least 32 bytes (RFC 7518, section 3.2), because a shorter one can be guessed.",
     reads: ["security.auth.providers"],
     check: ({ security: { auth } }) =>
       auth.providers.flatMap((provider, index) =>
@@ -64,7 +67,7 @@ export const tokenRules: readonly Rule<SharedConfig>[] = [
     id: "jwt-provider-needs-an-audience",
     severity: "warning",
     description:
-      "A JWT provider with public keys names an audience or an issuer; without them it takes tokens made for other services.",
+      "A JWT provider with public keys should set audience or issuer. Otherwise it accepts tokens that were issued for other services.",
     reads: ["security.auth.providers"],
     check: ({ security: { auth } }) =>
       auth.providers.flatMap((provider, index) =>
@@ -74,8 +77,8 @@ export const tokenRules: readonly Rule<SharedConfig>[] = [
             (provider.audience ?? provider.issuer) === undefined,
           {
             path: `security.auth.providers.${index}.audience`,
-            message: "tokens that were made for other services, and signed with the same keys, open this API",
-            want: "the audience that tokens for this cluster name, or at least their issuer",
+            message: "this API accepts tokens that were issued for other services and signed with the same keys",
+            want: "the audience of the tokens for this cluster, or at least their issuer",
           },
         ),
       ),

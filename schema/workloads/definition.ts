@@ -15,8 +15,6 @@ export interface SystemDefinition<Name extends string = string> {
   title: string;
   /** A short description for `quorumkit init --help`. */
   summary: string;
-  /** The number of its guide in docs/migration.md, if it has one. */
-  guide?: string;
   /** Lists the system before the others, which follow the order of the registry. */
   listedFirst?: true;
   /** Whether nodes transfer files to each other over libp2p. */

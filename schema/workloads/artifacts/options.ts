@@ -19,7 +19,7 @@ const s3 = section(
   { title: "S3 bucket", description: "Any S3-compatible bucket. Each cluster needs its own bucket or prefix." },
   {
     bucket: option(bucketName().optional(), {
-      description: "Name of the bucket.",
+      description: "Name of the bucket that stores the artifacts.",
       apply: "migrate",
       example: "maif-artifacts",
     }),
@@ -40,7 +40,7 @@ const s3 = section(
         .string()
         .regex(
           /^(?:[A-Za-z0-9._-]+\/)*$/,
-          "nothing, or a path of letters, digits and . _ - that ends with a slash and begins with none",
+          "an empty string, or a relative path of letters, digits and . _ - that ends with a slash",
         )
         .default(""),
       {
@@ -60,12 +60,12 @@ const s3 = section(
       example: true,
     }),
     accessKeyId: option(z.string().min(1).optional(), {
-      description: "Access key. If it is not set, the AWS SDK's default credential chain is used.",
+      description: "Access key ID for the bucket. If unset, the AWS SDK's default credential chain is used.",
       apply: "rolling",
       secret: true,
     }),
     secretAccessKey: option(z.string().min(1).optional(), {
-      description: "Secret of the access key.",
+      description: "Secret access key that belongs to access_key_id.",
       apply: "rolling",
       secret: true,
     }),
@@ -168,7 +168,7 @@ const garbageCollection = section(
       apply: "hot",
     }),
     interval: option(duration({ min: "1s", max: "7d" }).default("10m"), {
-      description: "Time between two runs.",
+      description: "Time between two garbage collection runs.",
       apply: "hot",
     }),
     gracePeriod: option(duration({ min: "1s", max: "30d" }).default("12h"), {
@@ -209,7 +209,7 @@ export const artifacts = section(
   {
     role: option(z.enum(["primary", "secondary", "cache"]).optional(), {
       description:
-        "Accepted for compatibility. `node.role` decides: every member accepts writes and stores copies, and a gateway is a cache node.",
+        "Accepted only for compatibility with MAIF. The actual role follows from `node.role`: every member accepts writes and stores copies, and a gateway is a cache node.",
       apply: "rolling",
       onlyChecked: true,
       example: "cache",

@@ -15,12 +15,12 @@ export const rules: readonly Rule<SharedConfig>[] = [
   {
     id: "artifact-bucket-is-named",
     severity: "error",
-    description: "Backend s3 names its bucket.",
+    description: "The s3 backend requires a bucket.",
     reads: ["artifacts.storage"],
     check: ({ artifacts: { storage } }) =>
       violationIf(storage.backend === "s3" && storage.s3.bucket === undefined, {
         path: "artifacts.storage.s3.bucket",
-        message: "backend s3 needs the name of a bucket",
+        message: "the s3 backend requires a bucket name",
         want: "a bucket, or artifacts.storage.backend: filesystem",
       }),
     counterexample: { artifacts: { storage: { backend: "s3" } } },
@@ -28,12 +28,12 @@ export const rules: readonly Rule<SharedConfig>[] = [
   {
     id: "artifact-access-key-is-whole",
     severity: "error",
-    description: "An access key has its secret, and the other way round.",
+    description: "access_key_id and secret_access_key of the artifact storage must be set together.",
     reads: ["artifacts.storage.s3"],
     check: ({ artifacts: { storage } }) =>
       violationIf((storage.s3.accessKeyId === undefined) !== (storage.s3.secretAccessKey === undefined), {
         path: `artifacts.storage.s3.${storage.s3.accessKeyId === undefined ? "accessKeyId" : "secretAccessKey"}`,
-        message: "access_key_id and secret_access_key belong together",
+        message: "access_key_id and secret_access_key must be set together",
         want: "both or neither",
       }),
     counterexample: { artifacts: { storage: { s3: { access_key_id: "AKIAEXAMPLE" } } } },
@@ -41,13 +41,13 @@ export const rules: readonly Rule<SharedConfig>[] = [
   {
     id: "specific-regions-are-named",
     severity: "error",
-    description: "A placement in specific regions says which.",
+    description: "The placement specific_region requires at least one region in specific_regions.",
     reads: ["artifacts.placement"],
     check: ({ artifacts: { placement } }) => {
       const isUsed = placementOptions.some((name) => placement[name] === "specific_region");
       return violationIf(placement.specificRegions.length === 0 && isUsed, {
         path: "artifacts.placement.specificRegions",
-        message: "a placement is specific_region, but no region is named",
+        message: "a placement is specific_region, but specific_regions is empty",
         want: "at least one region",
       });
     },
@@ -56,12 +56,12 @@ export const rules: readonly Rule<SharedConfig>[] = [
   {
     id: "consistency-all-stops-at-one-failure",
     severity: "warning",
-    description: "With consistency all, one node that is down stops writes to the blocks it holds.",
+    description: "With consistency_level all, one unavailable node blocks writes to the blocks that it stores.",
     reads: ["artifacts.consistencyLevel"],
     check: ({ artifacts: { consistencyLevel } }) =>
       violationIf(consistencyLevel === "all", {
         path: "artifacts.consistencyLevel",
-        message: "one node that is down stops writes to the blocks it holds",
+        message: "one unavailable node blocks writes to the blocks that it stores",
         want: "quorum",
       }),
     counterexample: { artifacts: { consistency_level: "all" } },
@@ -97,7 +97,7 @@ export const rules: readonly Rule<SharedConfig>[] = [
   {
     id: "artifact-role-follows-node-role",
     severity: "warning",
-    description: "node.role decides what a node does for artifacts.",
+    description: "artifacts.role has no effect, because node.role determines a node's role.",
     reads: ["artifacts.role"],
     check: ({ artifacts: { role } }) =>
       violationIf(role !== undefined, {
@@ -128,7 +128,7 @@ export const clusterRules: readonly Rule<ClusterSpec>[] = [
   {
     id: "placement-needs-regions-and-disks",
     severity: "warning",
-    description: "Placement chooses among the disks of several regions.",
+    description: "Artifact placement requires regions.list and the filesystem backend.",
     reads: ["system", "regions.list", "artifacts.placement", "artifacts.storage.backend"],
     check: ({ system, regions, artifacts: { placement, storage } }) => {
       const name = placementOptions.find((each) => isRestricted(placement[each]));
@@ -146,7 +146,7 @@ export const clusterRules: readonly Rule<ClusterSpec>[] = [
   {
     id: "artifact-copies-within-members",
     severity: "error",
-    description: "Every copy of a block is on another member. A bucket makes its own copies.",
+    description: "With the filesystem backend, artifacts.replication_factor must not exceed the number of members.",
     reads: ["system", "members", "artifacts.replicationFactor", "artifacts.storage.backend"],
     check: ({ system, members, artifacts: { replicationFactor, storage } }) =>
       violationIf(
@@ -156,7 +156,8 @@ export const clusterRules: readonly Rule<ClusterSpec>[] = [
           replicationFactor > members,
         {
           path: "artifacts.replicationFactor",
-          message: "there are fewer members than copies of a block",
+          message:
+            "replication_factor exceeds the number of members, but each copy of a block needs a different member",
           want: `at most ${members}, the number of members`,
         },
       ),
@@ -165,7 +166,7 @@ export const clusterRules: readonly Rule<ClusterSpec>[] = [
   {
     id: "artifact-cache-fits-volume",
     severity: "warning",
-    description: "On Kubernetes, the cache leaves a tenth of the node's volume for its other files.",
+    description: "On Kubernetes, the artifact cache should leave 10% of the node's volume for other files.",
     reads: [
       "system",
       "gateways",

@@ -4,8 +4,7 @@ import type { SystemDefinition } from "../definition.ts";
 export const system: SystemDefinition<"maif"> = {
   name: "maif",
   title: "MAIF",
-  summary: "artifacts",
-  guide: "002",
+  summary: "artifact store and OCI registry",
   movesFiles: true,
   metricPrefix: "maif_",
   job: "maif",

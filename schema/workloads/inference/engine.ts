@@ -86,8 +86,9 @@ function validate({ inference }: ClusterSpec): Problem[] {
   return inference.backends.flatMap(({ name, url, modelsDirectory }, index) => {
     if (name !== localBackend || (localUrls.includes(url) && modelsDirectory === undefined)) return [];
     const path = `inference.backends.${index}.${modelsDirectory === undefined ? "url" : "models_directory"}`;
-    const reason = "local is the model server that the target makes beside the node; give another one another name";
-    return [engineProblem(ollama, path, modelsDirectory ?? url, "left out", reason)];
+    const reason =
+      "the name local is reserved for the model server that the target deploys with the node; give other backends a different name";
+    return [engineProblem(ollama, path, modelsDirectory ?? url, "unset", reason)];
   });
 }
 

@@ -24,12 +24,12 @@ const genAiTokenSeconds = [0.01, 0.025, 0.05, 0.075, 0.1, 0.15, 0.2, 0.3, 0.4, 0
 export const inferenceMetrics = {
   requests: counter(
     "inference_requests_total",
-    "Requests answered, by operation (generate, chat, embed), model, code of the answer, and node that worked on it (empty: none).",
+    "Completed requests, by operation (generate, chat, embed), model, status code and serving node (empty if there was none).",
     ["operation", "model", "code", "node"],
   ),
   requestSeconds: histogram(
     "inference_request_seconds",
-    "Time from a request to the end of its answer.",
+    "Request latency, until the end of the response.",
     ["operation", "model"],
     responseSeconds,
   ),
@@ -41,73 +41,75 @@ export const inferenceMetrics = {
   ),
   firstTokenSeconds: histogram(
     "inference_first_token_seconds",
-    "Time from a request to the first part of its answer.",
+    "Time to first token: from the request to the first chunk of the response.",
     ["model"],
     responseSeconds,
   ),
   tokenSeconds: histogram(
     "inference_output_token_seconds",
-    "Time for each token after the first.",
+    "Time per output token after the first.",
     ["model"],
     tokenSeconds,
   ),
   overheadSeconds: histogram(
     "inference_overhead_seconds",
-    "Time that the gateway itself added before the request went out.",
+    "Latency that the gateway added before it forwarded the request.",
     [],
     overheadSeconds,
   ),
-  inputTokens: counter("inference_input_tokens_total", "Tokens of prompts, as model servers counted them.", ["model"]),
-  outputTokens: counter("inference_output_tokens_total", "Tokens written, as model servers counted them.", ["model"]),
-  inFlight: gauge("inference_in_flight", "Requests of this node that a model server works on.", ["backend"]),
-  queued: gauge("inference_queued", "Requests of this node that wait for a model server."),
-  queueLimit: gauge("inference_queue_limit", "Requests that may wait on this node."),
+  inputTokens: counter("inference_input_tokens_total", "Prompt tokens, as counted by the model servers.", ["model"]),
+  outputTokens: counter("inference_output_tokens_total", "Generated tokens, as counted by the model servers.", [
+    "model",
+  ]),
+  inFlight: gauge("inference_in_flight", "Requests from this node that are in flight on a model server.", ["backend"]),
+  queued: gauge("inference_queued", "Requests on this node that are waiting for a model server."),
+  queueLimit: gauge("inference_queue_limit", "Maximum number of queued requests on this node."),
   refused: counter(
     "inference_refused_total",
-    "Requests refused before a model server had them, by reason (queue-full, queue-timeout, no-backend, unknown-model, quota, not-allowed, too-large, invalid).",
+    "Requests rejected before they reached a model server, by reason (queue-full, queue-timeout, no-backend, unknown-model, quota, not-allowed, too-large, invalid).",
     ["reason"],
   ),
   retries: counter(
     "inference_retries_total",
-    "Requests sent to another model server, by reason (unreachable, error-answer, busy).",
+    "Requests retried on a different model server, by reason (unreachable, error-answer, busy).",
     ["reason"],
   ),
-  retriesDenied: counter("inference_retries_denied_total", "Retries that the budget did not allow."),
+  retriesDenied: counter("inference_retries_denied_total", "Retries denied by the retry budget."),
   hedges: counter(
     "inference_hedges_total",
-    "Second requests for embeddings, by which of the two answered first (first, second).",
+    "Hedged embedding requests, by which attempt responded first (first, second).",
     ["won"],
   ),
-  cutStreams: counter("inference_cut_streams_total", "Answers that a model server broke off after they had begun.", [
-    "node",
-  ]),
-  backendHealthy: gauge("inference_backend_healthy", "1 for a model server that answers.", ["backend"]),
+  cutStreams: counter("inference_cut_streams_total", "Responses that a model server aborted mid-stream.", ["node"]),
+  backendHealthy: gauge("inference_backend_healthy", "1 if the model server responds.", ["backend"]),
   backendDraining: gauge(
     "inference_backend_draining",
-    "1 for a model server that gets no further requests because somebody drains it.",
+    "1 if the model server is draining and receives no new requests.",
     ["backend"],
   ),
   breakerOpen: gauge(
     "inference_breaker_open",
-    "1 while a breaker keeps requests away from a model server, 0.5 while it, or a model on it, gets single trials.",
+    "1 if the model server's circuit breaker is open, 0.5 if it is half-open for the server or one of its models.",
     ["backend"],
   ),
   modelLoaded: gauge("inference_model_loaded", "1 for each model that a model server has loaded.", [
     "backend",
     "model",
   ]),
-  modelLoads: counter("inference_model_loads_total", "Loads of models that this node saw on its own model servers.", [
+  modelLoads: counter("inference_model_loads_total", "Model loads that this node observed on its own model servers.", [
     "model",
   ]),
-  modelCopies: gauge("inference_model_copies", "Model servers of the cluster that have a model.", ["model"]),
+  modelCopies: gauge("inference_model_copies", "Number of model servers in the cluster that have the model.", [
+    "model",
+  ]),
   modelCopiesWanted: gauge(
     "inference_model_copies_wanted",
-    "Model servers that should have a model: redundancy, or as many as there are.",
+    "Desired number of model servers with the model: the redundancy factor, capped at the number of servers.",
     ["model"],
   ),
   transfers: counter(
     "inference_model_transfers_total",
-    "Copies of models that this node fetched, by way (blocks, pull) and outcome (done, failed).",
+    "Model copies that this node fetched, by way (blocks, pull) and outcome (done, failed).",
     ["way", "outcome"],
   ),
   transferBytes: counter(
@@ -124,25 +126,25 @@ export const inferenceMetrics = {
 export const genAiMetrics = {
   tokenUsage: histogram(
     "gen_ai_client_token_usage",
-    "Tokens of requests, by gen_ai_token_type (input, output).",
+    "Tokens per request, by gen_ai_token_type (input, output).",
     [...genAiLabels, "gen_ai_token_type"],
     genAiTokens,
   ),
   requestDuration: histogram(
     "gen_ai_server_request_duration_seconds",
-    "Time from a request to the end of its answer.",
+    "Request latency, until the end of the response.",
     genAiLabels,
     genAiSeconds,
   ),
   timeToFirstToken: histogram(
     "gen_ai_server_time_to_first_token_seconds",
-    "Time from a request to the first part of its answer.",
+    "Time to first token: from the request to the first chunk of the response.",
     genAiLabels,
     genAiSeconds,
   ),
   timePerOutputToken: histogram(
     "gen_ai_server_time_per_output_token_seconds",
-    "Time for each token after the first.",
+    "Time per output token after the first.",
     genAiLabels,
     genAiTokenSeconds,
   ),

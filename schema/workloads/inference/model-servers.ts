@@ -11,10 +11,10 @@ import { type EngineDeployment, isDeployed } from "../engine.ts";
 import type { SystemName } from "../index.ts";
 
 const gpus = section(
-  { title: "GPUs", description: "What each model server gets of its machine's GPUs." },
+  { title: "GPUs", description: "GPU allocation of each model server." },
   {
     count: option(z.int().min(0).max(64).default(0), {
-      description: "GPUs for each model server; 0 runs models on the processor.",
+      description: "Number of GPUs for each model server. With 0, models run on the CPU.",
       unit: "GPUs",
       apply: "rolling",
     }),
@@ -23,10 +23,14 @@ const gpus = section(
         .string()
         .regex(
           /^[a-z0-9][a-z0-9.-]{0,200}\/[A-Za-z0-9][A-Za-z0-9._-]{0,62}$/,
-          "the name of a resource of Kubernetes: a domain, a slash and a name",
+          "a Kubernetes resource name: a domain, a slash and a name",
         )
         .default("nvidia.com/gpu"),
-      { description: "Name under which Kubernetes gives them out.", apply: "rolling", onlyOn: "kubernetes" },
+      {
+        description: "Name of the Kubernetes extended resource that represents a GPU.",
+        apply: "rolling",
+        onlyOn: "kubernetes",
+      },
     ),
     driver: option(
       z
@@ -34,18 +38,18 @@ const gpus = section(
         .regex(/^[a-z0-9][a-z0-9.-]{0,62}$/, "a driver name: up to 63 lower-case letters, digits and . -")
         .default("nvidia"),
       {
-        description: "Driver of the device request on a Docker host.",
+        description: "Device driver for Docker's GPU request.",
         apply: "rolling",
         onlyOn: "compose",
       },
     ),
     deviceIds: option(z.array(z.string().min(1).max(128)).max(64).default([]), {
-      description: "Certain devices of a Docker host, by number or UUID, in place of count.",
+      description: "Specific GPUs of the Docker host, by index or UUID. Use it instead of count.",
       apply: "rolling",
       example: ["0"],
     }),
     runtimeClass: option(objectName().optional(), {
-      description: "Runtime class of the pods, where GPUs need one.",
+      description: "RuntimeClass of the pods, if the GPUs require one.",
       apply: "rolling",
       onlyOn: "kubernetes",
       example: "nvidia",
@@ -54,16 +58,20 @@ const gpus = section(
 );
 
 const requests = section(
-  { title: "Requests", description: "What a model server is given in any case." },
+  { title: "Requests", description: "Resources that are reserved for each model server." },
   {
-    cpu: option(cpuQuantity().default("1"), { description: "Cores.", unit: "cores", apply: "rolling" }),
+    cpu: option(cpuQuantity().default("1"), {
+      description: "CPU request of each model server.",
+      unit: "cores",
+      apply: "rolling",
+    }),
     memory: option(size({ min: "64Mi", max: "64Ti" }).default("2Gi"), {
-      description: "Memory.",
+      description: "Memory request of each model server.",
       apply: "rolling",
     }),
     storage: option(size({ min: "100Mi", max: "1000Ti" }).default("50Gi"), {
       description:
-        "Size of the volume for its models, on targets that make volumes. They grow in place, and never shrink.",
+        "Size of each model server's volume for models. Volumes can be expanded in place, but cannot shrink.",
       apply: "hot",
       onlyOn: "kubernetes",
     }),
@@ -71,11 +79,15 @@ const requests = section(
 );
 
 const limits = section(
-  { title: "Limits", description: "What a model server can't go beyond." },
+  { title: "Limits", description: "Resource limits of each model server." },
   {
-    cpu: option(cpuQuantity().default("8"), { description: "Cores.", unit: "cores", apply: "rolling" }),
+    cpu: option(cpuQuantity().default("8"), {
+      description: "CPU limit of each model server.",
+      unit: "cores",
+      apply: "rolling",
+    }),
     memory: option(size({ min: "64Mi", max: "64Ti" }).default("16Gi"), {
-      description: "Memory; a model server that takes more is killed.",
+      description: "Memory limit of each model server. A model server that exceeds it is OOM-killed.",
       apply: "rolling",
     }),
   },
@@ -84,24 +96,24 @@ const limits = section(
 export const modelServers = section(
   {
     title: "Model servers",
-    description: "The Ollamas that a target makes beside the nodes of system ollamamax.",
+    description: "The Ollama servers that the target deploys with the nodes of system ollamamax.",
   },
   {
     placement: option(z.enum(["auto", "beside", "external"]).default("auto"), {
       description:
-        "Who makes them. beside: the target, one for each member. external: nobody, those of inference.backends are there already. auto: beside on compose and kubernetes, external on processes of a machine.",
+        "Whether the target deploys model servers. `beside` deploys one with each member. `external` uses the existing servers in inference.backends. `auto` means `beside` on Compose and Kubernetes, and `external` on other targets.",
       apply: "migrate",
       decides: ["compose"],
     }),
     image: option(imageName().default("ollama/ollama:0.9.6"), {
-      description: "Image of the model server, where it is a container.",
+      description: "Container image of the model server, if it runs as a container.",
       apply: "rolling",
     }),
     requests: requests.prefault({}),
     limits: limits.prefault({}),
     gpus: gpus.prefault({}),
     keepModels: option(z.boolean().default(true), {
-      description: "Keeps the volumes with models on destroy.",
+      description: "Keeps the model volumes when the stack is destroyed.",
       apply: "hot",
       decides: ["compose"],
     }),

@@ -22,25 +22,32 @@ const origin = () =>
     );
 
 const backend = section(
-  { title: "Model server", description: "An Ollama that the node sends requests to." },
+  { title: "Model server", description: "An Ollama server that the node sends requests to." },
   {
-    name: option(dnsLabel(), { description: "Name of the model server on this node.", example: "local", apply: "hot" }),
+    name: option(dnsLabel(), {
+      description: "Name of the model server, unique on this node.",
+      example: "local",
+      apply: "hot",
+    }),
     url: option(httpUrl(), {
       description:
-        "Where it is reached. A path is a prefix of every request. On a loopback address it is reached through its node; any other address is called by every node itself.",
+        "Base URL of the model server. Its path is prepended to every request. Other nodes reach a loopback URL through this node, and connect to any other URL directly.",
       example: "http://127.0.0.1:11434",
       apply: "hot",
     }),
-    weight: option(z.int().min(1).max(100).default(1), { description: "Share of the requests it gets.", apply: "hot" }),
+    weight: option(z.int().min(1).max(100).default(1), {
+      description: "Relative share of the requests that the model server receives.",
+      apply: "hot",
+    }),
     maxConcurrent: option(z.int().min(1).max(1_000).default(2), {
       description:
-        "Requests it works on at the same time: its OLLAMA_NUM_PARALLEL. Ollama takes more without a word, and lets them wait.",
+        "Maximum number of concurrent requests to the model server. Set it to the server's OLLAMA_NUM_PARALLEL, because Ollama silently queues any excess.",
       unit: "requests",
       apply: "hot",
     }),
     modelsDirectory: option(absolutePath().optional(), {
       description:
-        "Where this node sees its models (OLLAMA_MODELS). With it copies of models come from other nodes; without it they are pulled.",
+        "Path at which this node can access the server's models (OLLAMA_MODELS). If set, models are copied from other nodes. Otherwise they are pulled from a registry.",
       example: "/var/lib/ollama/models",
       apply: "hot",
     }),
@@ -49,25 +56,25 @@ const backend = section(
 
 const modelServer = section(
   {
-    title: "Model server of the node",
-    description: "An Ollama that the node starts and keeps running beside itself, as the backend `local`.",
+    title: "Managed model server",
+    description: "An Ollama process that the node starts and supervises as the backend `local`.",
   },
   {
     managed: option(z.boolean().default(false), {
-      description: "Starts `ollama serve` with the node. Off: the model servers are there already.",
+      description: "Starts `ollama serve` with the node. If false, the model servers must already be running.",
       apply: "rolling",
     }),
     binary: option(absolutePath().optional(), {
-      description: "The program. Without it QUORUMKIT_OLLAMA, else ollama on PATH.",
+      description: "Path of the Ollama executable. Defaults to QUORUMKIT_OLLAMA, then to `ollama` on the PATH.",
       apply: "rolling",
       example: "/usr/local/bin/ollama",
     }),
     port: option(port().default(11_434), {
-      description: "Port it listens on, on 127.0.0.1 alone.",
+      description: "Port of the managed Ollama, which listens only on 127.0.0.1.",
       apply: "rolling",
     }),
     startTimeout: option(duration({ min: "1s", max: "10m" }).default("60s"), {
-      description: "How long it may take to answer after a start.",
+      description: "How long the managed Ollama may take to respond after it starts.",
       apply: "hot",
     }),
     environment: option(
@@ -77,13 +84,14 @@ const modelServer = section(
             .string()
             .regex(
               /^(?:OLLAMA|CUDA|ROCR|HIP|HSA|GGML|GPU)_[A-Z0-9_]{1,60}$/,
-              "a variable of Ollama or its GPU, in capitals, that begins with OLLAMA_, CUDA_, ROCR_, HIP_, HSA_, GGML_ or GPU_",
+              "an upper-case Ollama or GPU variable that starts with OLLAMA_, CUDA_, ROCR_, HIP_, HSA_, GGML_ or GPU_",
             ),
           z.string(),
         )
         .default({}),
       {
-        description: "Further variables of it, for example OLLAMA_NUM_PARALLEL or CUDA_VISIBLE_DEVICES.",
+        description:
+          "Additional environment variables for Ollama, for example OLLAMA_NUM_PARALLEL or CUDA_VISIBLE_DEVICES.",
         apply: "rolling",
         example: { OLLAMA_NUM_PARALLEL: "4" },
       },
@@ -92,33 +100,34 @@ const modelServer = section(
 );
 
 const queue = section(
-  { title: "Queue", description: "Requests that wait for a model server." },
+  { title: "Queue", description: "The queue of requests that are waiting for a model server." },
   {
     maxLength: option(z.int().min(0).max(100_000).default(256), {
-      description: "Requests that may wait on one node; another one gets 503 with Retry-After.",
+      description: "Maximum number of queued requests per node. Further requests get status 503 with Retry-After.",
       unit: "requests",
       apply: "hot",
     }),
     timeout: option(duration({ min: "100ms", max: "10m" }).default("30s"), {
-      description: "How long a request waits before it gets 503 with Retry-After.",
+      description: "How long a request may wait in the queue before it gets status 503 with Retry-After.",
       apply: "hot",
     }),
   },
 );
 
 const affinity = section(
-  { title: "Affinity", description: "What draws a request to one model server rather than another." },
+  { title: "Affinity", description: "Session affinity: routes related requests to the same model server." },
   {
     prefix: option(z.boolean().default(true), {
-      description: "Sends further requests of a conversation to the server that has its beginning in its cache.",
+      description: "Routes follow-up requests of a conversation to the server that has its prompt prefix cached.",
       apply: "hot",
     }),
     prefixLifetime: option(duration({ min: "10s", max: "24h" }).default("10m"), {
-      description: "How long it is remembered which server had a conversation last.",
+      description: "How long the node remembers which server last handled a conversation.",
       apply: "hot",
     }),
     slack: option(z.int().min(0).max(1_000).default(2), {
-      description: "Requests more than the least loaded server that affinity may cost.",
+      description:
+        "How many more requests than the least loaded server a server may have and still be chosen for affinity.",
       unit: "requests",
       apply: "hot",
     }),
@@ -126,25 +135,34 @@ const affinity = section(
 );
 
 const latency = section(
-  { title: "Latency", description: "How much the time to the first token counts where servers are equally loaded." },
   {
-    enabled: option(z.boolean().default(true), { description: "Prefers servers that answer sooner.", apply: "hot" }),
+    title: "Latency",
+    description: "Latency-aware routing: uses the time to first token to choose among equally loaded servers.",
+  },
+  {
+    enabled: option(z.boolean().default(true), {
+      description: "Prefers model servers with a lower time to first token.",
+      apply: "hot",
+    }),
     halfLife: option(duration({ min: "1s", max: "1h" }).default("30s"), {
-      description: "After which an observation counts half.",
+      description: "Half-life of a latency observation in the moving average.",
       apply: "hot",
     }),
   },
 );
 
 const retries = section(
-  { title: "Retries", description: "Requests that are sent to another server before anything was answered." },
+  {
+    title: "Retries",
+    description: "Budget for retrying requests on a different server before the response has started.",
+  },
   {
     budgetRatio: option(z.number().min(0).max(1).default(0.2), {
-      description: "Retries may be this share of requests, so that an outage isn't made worse.",
+      description: "Maximum ratio of retries to requests, so that retries do not amplify an outage.",
       apply: "hot",
     }),
     budgetMinimum: option(z.int().min(0).max(1_000).default(10), {
-      description: "Retries a second that are allowed in any case.",
+      description: "Retry rate that is always allowed, regardless of budget_ratio.",
       unit: "retries per second",
       apply: "hot",
     }),
@@ -154,56 +172,59 @@ const retries = section(
 const breaker = section(
   {
     title: "Circuit breaker",
-    description:
-      "Keeps requests away from a model server that fails; fault_tolerance.circuit_breaker_enabled turns it on.",
+    description: "Stops requests to a failing model server. It is enabled by fault_tolerance.circuit_breaker_enabled.",
   },
   {
     failures: option(z.int().min(1).max(100).default(3), {
       description:
-        "Failures of a model in a row after which it gets only single trials on that server. A server that can't be reached is left at once.",
+        "Consecutive failures of a model on a server after which it gets only single trial requests there. An unreachable server is skipped immediately.",
       unit: "failures",
       apply: "hot",
     }),
     openFor: option(duration({ min: "100ms", max: "10m" }).default("5s"), {
-      description: "How long until the first probe.",
+      description: "How long the circuit breaker stays open before the first probe.",
       apply: "hot",
     }),
     silence: option(duration({ min: "1s", max: "1h" }).default("30s"), {
       description:
-        "How long a server may have requests without sending a byte before others are asked first; longer where its answers have taken longer.",
+        "How long a server with requests in flight may send no data before other servers are preferred. It is extended if the server's responses have taken longer.",
       apply: "hot",
     }),
     slowStart: option(duration({ min: "0s", max: "10m" }).default("30s"), {
-      description: "Time over which a server that came back gets its whole share again.",
+      description: "Period over which a recovered server ramps up to its full share of requests.",
       apply: "hot",
     }),
   },
 );
 
 const hedging = section(
-  { title: "Hedging", description: "A second request for embeddings where the first one takes long." },
+  { title: "Hedging", description: "Sends a second, hedged request if an embedding request is slow." },
   {
-    enabled: option(z.boolean().default(false), { description: "Sends one; the first answer counts.", apply: "hot" }),
+    enabled: option(z.boolean().default(false), {
+      description: "Enables hedged embedding requests. The first response is used.",
+      apply: "hot",
+    }),
     delay: option(duration({ min: "1ms", max: "1m" }).default("500ms"), {
-      description: "After which it is sent.",
+      description: "How long to wait for a response before the hedged request is sent.",
       apply: "hot",
     }),
   },
 );
 
 const limits = section(
-  { title: "Limits", description: "What a request may ask for." },
+  { title: "Limits", description: "Limits for a single inference request." },
   {
     maxBody: option(size({ min: "1Ki", max: "1Gi" }).default("32Mi"), {
-      description: "Body of a request: prompt, images, history.",
+      description: "Maximum size of a request body, including the prompt, images and history.",
       apply: "hot",
     }),
     maxPrompt: option(size({ min: "1Ki", max: "1Gi" }).default("1Mi"), {
-      description: "Text of a request without its images.",
+      description: "Maximum size of a request's text, excluding images.",
       apply: "hot",
     }),
     maxOutputTokens: option(z.int().min(1).max(10_000_000).optional(), {
-      description: "Tokens that a request may ask for (num_predict, max_tokens). Without it there is no limit.",
+      description:
+        "Maximum number of output tokens that a request may ask for (num_predict, max_tokens). If unset, there is no limit.",
       unit: "tokens",
       apply: "hot",
     }),
@@ -211,10 +232,10 @@ const limits = section(
 );
 
 const pulls = section(
-  { title: "Pulls", description: "Where models may come from." },
+  { title: "Pulls", description: "Controls model management and the registries that it may use." },
   {
     enabled: option(z.boolean().default(true), {
-      description: "Lets clients pull, push, create, copy and delete models.",
+      description: "Allows clients to pull, push, create, copy and delete models.",
       apply: "hot",
     }),
     registries: option(z.array(registryHost()).max(64).default(["registry.ollama.ai"]), {
@@ -233,7 +254,7 @@ export const inference = section(
   {
     title: "Inference",
     description:
-      "The workload of system ollamamax: requests routed over model servers. Copies of models follow fault_tolerance.redundancy.",
+      "The workload of system ollamamax: a gateway that routes requests to model servers. fault_tolerance.redundancy sets the number of copies of each model.",
   },
   {
     backends: option(
@@ -242,30 +263,30 @@ export const inference = section(
         .max(64)
         .default([{ name: "local", url: "http://127.0.0.1:11434", weight: 1, maxConcurrent: 2 }]),
       {
-        description: "The model servers of this node. By default the Ollama of the host.",
+        description: "The model servers of this node. Defaults to the Ollama on the same host.",
         apply: "hot",
       },
     ),
     modelServer: modelServer.prefault({}),
     scheduling: option(z.enum(["model_affinity", "least_loaded", "round_robin"]).default("model_affinity"), {
       description:
-        "Which model server gets a request: one that has the model loaded (the least loaded of them), the least loaded, or the next one.",
+        "How a model server is chosen. `model_affinity` picks the least loaded server that has the model loaded, `least_loaded` the least loaded server overall, and `round_robin` each server in turn.",
       apply: "hot",
     }),
     affinity: affinity.prefault({}),
     latency: latency.prefault({}),
     requestTimeout: option(duration({ min: "1s", max: "24h" }).default("10m"), {
-      description: "Time limit of a request, its whole answer included.",
+      description: "Timeout of an inference request, including the entire response.",
       apply: "hot",
     }),
     firstTokenTimeout: option(duration({ min: "1s", max: "1h" }).default("6m"), {
       description:
-        "Time limit for the first part of a stream. It has to outlast a load: Ollama drops a half-loaded model when its client leaves.",
+        "Timeout for the first chunk of a streamed response. It must exceed the model load time, because Ollama aborts a load if its client disconnects.",
       apply: "hot",
     }),
     keepAlive: option(duration({ min: "0s", max: "24h" }).default("5m"), {
       description:
-        "How long the model servers that the kit runs keep a model loaded after its last request (OLLAMA_KEEP_ALIVE), where no request says.",
+        "How long the model servers that quorumkit runs keep a model loaded after its last request (OLLAMA_KEEP_ALIVE). A request can override it.",
       apply: "rolling",
     }),
     preload: option(z.array(modelName()).max(64).default([]), {
@@ -280,12 +301,13 @@ export const inference = section(
     limits: limits.prefault({}),
     pulls: pulls.prefault({}),
     allowedOrigins: option(z.array(origin()).max(64).default([]), {
-      description: "Sites whose pages may ask models from a browser (CORS), beside those of localhost; `*` for all.",
+      description:
+        "Origins that may call the inference API from a browser (CORS), in addition to localhost. `*` allows all origins.",
       apply: "hot",
       example: ["https://chat.example.com"],
     }),
     genAiMetrics: option(z.boolean().default(false), {
-      description: "Also gives metrics by the names of OpenTelemetry's conventions for generative AI.",
+      description: "Also exports metrics that follow the OpenTelemetry semantic conventions for generative AI.",
       apply: "hot",
     }),
   },

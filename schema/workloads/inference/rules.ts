@@ -8,7 +8,8 @@ export const rules: readonly Rule<SharedConfig>[] = [
   {
     id: "managed-model-server-is-local",
     severity: "error",
-    description: "The model server that the node starts is its backend local, and no other one has that name or port.",
+    description:
+      "The managed model server must be the backend named local, and no other backend may use its name or port.",
     reads: ["inference.backends", "inference.modelServer"],
     check: ({ inference: { backends, modelServer } }) =>
       !modelServer.managed
@@ -16,7 +17,7 @@ export const rules: readonly Rule<SharedConfig>[] = [
         : backends.flatMap(({ name, url }, index) =>
             violationIf((name === "local") !== (url === `http://127.0.0.1:${modelServer.port}`), {
               path: `inference.backends.${index}.url`,
-              message: "the model server that the node starts is the backend local, and no other one",
+              message: "the managed model server must be the backend named local, and no other backend may use its URL",
               want: `{name: local, url: http://127.0.0.1:${modelServer.port}}`,
             }),
           ),
@@ -25,14 +26,14 @@ export const rules: readonly Rule<SharedConfig>[] = [
   {
     id: "unique-inference-backends",
     severity: "error",
-    description: "No two model servers have the same name.",
+    description: "Model server names must be unique.",
     reads: ["inference.backends"],
     check: ({ inference: { backends } }) =>
       backends.flatMap(({ name }, index) =>
         violationIf(backends.findIndex((backend) => backend.name === name) !== index, {
           path: `inference.backends.${index}.name`,
           message: `there are two model servers named ${JSON.stringify(name)}`,
-          want: "a name of its own",
+          want: "a unique name",
         }),
       ),
     counterexample: {
@@ -47,13 +48,13 @@ export const rules: readonly Rule<SharedConfig>[] = [
   {
     id: "first-token-within-request-timeout",
     severity: "error",
-    description: "The time limit for the first part of an answer is no longer than that of the whole.",
+    description: "inference.first_token_timeout must not exceed request_timeout.",
     reads: ["inference.firstTokenTimeout", "inference.requestTimeout"],
     check: ({ inference: { firstTokenTimeout, requestTimeout } }) =>
       violationIf(parseDuration(firstTokenTimeout) > parseDuration(requestTimeout), {
         path: "inference.firstTokenTimeout",
         message: "first_token_timeout must be at most request_timeout",
-        want: `at most the ${requestTimeout} of inference.request_timeout`,
+        want: `at most ${requestTimeout} (inference.request_timeout)`,
       }),
     counterexample: { inference: { first_token_timeout: "15m" } },
   },
@@ -63,12 +64,12 @@ export const clusterRules: readonly Rule<ClusterSpec>[] = [
   {
     id: "model-servers-are-for-inference",
     severity: "error",
-    description: "Model servers stand beside nodes of the workload inference alone.",
+    description: "Model servers can be deployed only for system ollamamax.",
     reads: ["system", "modelServers.placement"],
     check: ({ system, modelServers: { placement } }) =>
       violationIf(system !== "ollamamax" && placement === "beside", {
         path: "modelServers.placement",
-        message: `nodes of system ${system} use no model server`,
+        message: `system ${system} does not use model servers`,
         want: "auto, or system: ollamamax",
       }),
     counterexample: { system: "coordinator", model_servers: { placement: "beside" } },

@@ -4,8 +4,7 @@ import type { SystemDefinition } from "../definition.ts";
 export const system: SystemDefinition<"ollamamax"> = {
   name: "ollamamax",
   title: "OllamaMax",
-  summary: "inference, by the Ollama beside each node",
-  guide: "000",
+  summary: "inference gateway for Ollama",
   listedFirst: true,
   movesFiles: true,
   metricPrefix: "ollama_",

@@ -7,32 +7,33 @@ import { size } from "../../kit/size.ts";
 const priority = (defaultValue: number) => z.int().min(-1000).max(1000).default(defaultValue);
 
 const priorities = section(
-  { title: "Priorities", description: "Tasks of a higher priority are claimed first." },
+  { title: "Priorities", description: "Task priorities. Tasks with a higher priority are claimed first." },
   {
     lowest: option(priority(0), { description: "The lowest priority that a task may have.", apply: "hot" }),
     highest: option(priority(9), { description: "The highest priority that a task may have.", apply: "hot" }),
-    default: option(priority(5), { description: "Priority of a task that names none.", apply: "hot" }),
+    default: option(priority(5), { description: "Priority of a task that does not specify one.", apply: "hot" }),
   },
 );
 
 const retry = section(
-  { title: "Retries", description: "What happens to a task that failed or whose worker went silent." },
+  { title: "Retries", description: "Retry policy for tasks that fail or whose worker stops sending heartbeats." },
   {
     maxAttempts: option(z.int().min(1).max(100).default(3), {
-      description: "Attempts, the first included, after which a task has failed for good. A task may ask for fewer.",
+      description:
+        "Maximum number of attempts, including the first, after which a task fails permanently. A task can specify fewer.",
       unit: "attempts",
       apply: "hot",
     }),
     delay: option(duration({ min: "0s", max: "1h" }).default("1s"), {
-      description: "Wait before the second attempt.",
+      description: "Delay before the first retry of a task.",
       apply: "hot",
     }),
     backoff: option(z.number().min(1).max(10).default(2), {
-      description: "Factor by which the wait grows with every further attempt.",
+      description: "Factor by which the retry delay grows with each attempt.",
       apply: "hot",
     }),
     maxDelay: option(duration({ min: "0s", max: "24h" }).default("5m"), {
-      description: "The longest wait between two attempts.",
+      description: "Maximum delay between two attempts of a task.",
       apply: "hot",
     }),
   },
@@ -41,7 +42,7 @@ const retry = section(
 const retention = section(
   {
     title: "Retention",
-    description: "How long finished tasks and old operations can be looked up.",
+    description: "Retention of finished tasks and of the operations log.",
   },
   {
     finishedTasks: option(duration({ min: "1m", max: "365d" }).default("7d"), {
@@ -49,12 +50,12 @@ const retention = section(
       apply: "hot",
     }),
     maxFinishedTasks: option(z.int().min(0).max(10_000_000).default(100_000), {
-      description: "Finished tasks kept at most; the oldest go first.",
+      description: "Maximum number of finished tasks to keep. The oldest are deleted first.",
       unit: "tasks",
       apply: "hot",
     }),
     maxOperations: option(z.int().min(1_000).max(100_000_000).default(1_000_000), {
-      description: "Entries of the operations log kept at most; the oldest go first.",
+      description: "Maximum number of entries in the operations log. The oldest are deleted first.",
       unit: "operations",
       apply: "hot",
     }),
@@ -62,14 +63,14 @@ const retention = section(
 );
 
 const keyValue = section(
-  { title: "Key-value space", description: "JSON values with compare-and-set and watch." },
+  { title: "Key-value store", description: "A store for JSON values, with compare-and-set and watches." },
   {
     maxValueSize: option(size({ min: "1Ki", max: "1Mi" }).default("256Ki"), {
-      description: "Largest value; etcd takes 1.5 MiB in one request.",
+      description: "Maximum size of a value. etcd accepts at most 1.5 MiB per request.",
       apply: "hot",
     }),
     maxWatchers: option(z.int().min(1).max(100_000).default(1_000), {
-      description: "Watches open on one node at the same time; another one gets 503.",
+      description: "Maximum number of concurrent watches per node. Further watches get status 503.",
       unit: "watches",
       apply: "hot",
     }),
@@ -79,44 +80,45 @@ const keyValue = section(
 export const tasks = section(
   {
     title: "Tasks",
-    description: "The workload of system coordinator: tasks that workers claim, run and complete.",
+    description:
+      "The workload of system coordinator: a replicated queue of tasks that workers claim, run and complete.",
   },
   {
     heartbeatTimeout: option(duration({ min: "1s", max: "1h" }).default("30s"), {
       description:
-        "A claim expires after this long without a heartbeat, and the task is retried. Downtime of the cluster does not count.",
+        "Time without a heartbeat after which a claim expires and the task is retried. Cluster downtime does not count.",
       apply: "hot",
     }),
     sweepInterval: option(duration({ min: "100ms", max: "1m" }).default("1s"), {
-      description: "How often lost claims, passed deadlines and due retries are looked for.",
+      description: "How often the cluster checks for expired claims, missed deadlines and due retries.",
       apply: "hot",
     }),
     defaultDeadline: option(duration({ min: "1s", max: "365d" }).optional(), {
       description:
-        "Time from submission after which an unfinished task fails, for tasks that name none. Without it there is none.",
+        "Time after submission at which an unfinished task fails, unless it specifies its own deadline. If unset, there is no default deadline.",
       example: "1h",
       apply: "hot",
     }),
     maxQueued: option(z.int().min(1).max(10_000_000).default(100_000), {
-      description: "Tasks that may wait at the same time; another one gets 429 with Retry-After.",
+      description: "Maximum number of queued tasks. Further submissions get status 429 with Retry-After.",
       unit: "tasks",
       apply: "hot",
     }),
     maxClaim: option(z.int().min(1).max(1_000).default(100), {
-      description: "Tasks that one claim request may take.",
+      description: "Maximum number of tasks that one request may claim.",
       unit: "tasks",
       apply: "hot",
     }),
     maxPayloadSize: option(size({ min: "1Ki", max: "1Mi" }).default("256Ki"), {
-      description: "Largest payload of a task; etcd takes 1.5 MiB in one request.",
+      description: "Maximum size of a task's payload. etcd accepts at most 1.5 MiB per request.",
       apply: "hot",
     }),
     maxResultSize: option(size({ min: "1Ki", max: "1Mi" }).default("256Ki"), {
-      description: "Largest result of a task.",
+      description: "Maximum size of a task's result.",
       apply: "hot",
     }),
     maintenanceRetryAfter: option(duration({ min: "1s", max: "1h" }).default("30s"), {
-      description: "Retry-After of the 503 that new tasks get in maintenance mode.",
+      description: "Retry-After value of the 503 response to submissions in maintenance mode.",
       apply: "hot",
     }),
     priorities: priorities.prefault({}),

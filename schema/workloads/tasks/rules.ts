@@ -8,12 +8,12 @@ export const rules: readonly Rule<SharedConfig>[] = [
   {
     id: "task-priorities-in-order",
     severity: "error",
-    description: "The default priority lies between the lowest and the highest.",
+    description: "The default task priority must be between the lowest and the highest priority.",
     reads: ["tasks.priorities"],
     check: ({ tasks: { priorities } }) =>
       violationIf(priorities.default < priorities.lowest || priorities.default > priorities.highest, {
         path: "tasks.priorities.default",
-        message: "the default priority must lie between the lowest and the highest",
+        message: "the default priority must be between the lowest and the highest priority",
         want: `between ${priorities.lowest} and ${priorities.highest}`,
       }),
     counterexample: { tasks: { priorities: { default: 10 } } },
@@ -21,33 +21,34 @@ export const rules: readonly Rule<SharedConfig>[] = [
   {
     id: "task-retry-delay-at-most-max-delay",
     severity: "error",
-    description: "The first wait between attempts is no longer than the longest.",
+    description: "tasks.retry.delay must not exceed max_delay.",
     reads: ["tasks.retry"],
     check: ({ tasks: { retry } }) =>
       violationIf(parseDuration(retry.delay) > parseDuration(retry.maxDelay), {
         path: "tasks.retry.delay",
         message: "delay must be at most max_delay",
-        want: `at most the ${retry.maxDelay} of tasks.retry.max_delay`,
+        want: `at most ${retry.maxDelay} (tasks.retry.max_delay)`,
       }),
     counterexample: { tasks: { retry: { delay: "10m" } } },
   },
   {
     id: "task-sweep-within-heartbeat-timeout",
     severity: "warning",
-    description: "Lost claims are looked for at least as often as they can get lost.",
+    description:
+      "tasks.sweep_interval should not exceed heartbeat_timeout, so that expired claims are detected promptly.",
     reads: ["tasks.sweepInterval", "tasks.heartbeatTimeout"],
     check: ({ tasks: { sweepInterval, heartbeatTimeout } }) =>
       violationIf(parseDuration(sweepInterval) > parseDuration(heartbeatTimeout), {
         path: "tasks.sweepInterval",
         message: "sweep_interval should be at most heartbeat_timeout",
-        want: `at most the ${heartbeatTimeout} of tasks.heartbeat_timeout`,
+        want: `at most ${heartbeatTimeout} (tasks.heartbeat_timeout)`,
       }),
     counterexample: { tasks: { sweep_interval: "1m" } },
   },
   {
     id: "task-sizes-within-body-limit",
     severity: "error",
-    description: "The largest payload, result and value of system coordinator fit into a request.",
+    description: "For system coordinator, the maximum payload, result and value sizes must not exceed api.body_limit.",
     reads: ["system", "api.bodyLimit", "tasks.maxPayloadSize", "tasks.maxResultSize", "tasks.keyValue.maxValueSize"],
     check: ({ system, api: { bodyLimit }, tasks: { maxPayloadSize, maxResultSize, keyValue } }) =>
       system !== "coordinator"
@@ -60,8 +61,8 @@ export const rules: readonly Rule<SharedConfig>[] = [
             .filter(({ size }) => parseSize(size) > parseSize(bodyLimit))
             .map(({ path }) => ({
               path,
-              message: "this is more than the API takes in one request",
-              want: `at most the ${bodyLimit} of api.body_limit`,
+              message: "the size exceeds the API's request body limit",
+              want: `at most ${bodyLimit} (api.body_limit)`,
             })),
     counterexample: { api: { body_limit: "512Ki" }, tasks: { max_payload_size: "1Mi" } },
   },

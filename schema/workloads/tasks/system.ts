@@ -4,8 +4,7 @@ import type { SystemDefinition } from "../definition.ts";
 export const system: SystemDefinition<"coordinator"> = {
   name: "coordinator",
   title: "Coordinator",
-  summary: "replicated task coordination",
-  guide: "003",
+  summary: "replicated task queue",
   movesFiles: false,
   metricPrefix: "coordinator_",
   job: "coordinator",

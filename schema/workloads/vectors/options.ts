@@ -38,7 +38,7 @@ const cache = section(
       apply: "hot",
     }),
     queryTtl: option(duration({ min: "1s", max: "24h" }).default("10m"), {
-      description: "How long a cached result is used.",
+      description: "How long a cached search result is served.",
       apply: "hot",
     }),
   },
@@ -180,7 +180,7 @@ const search = section(
       example: 8,
     }),
     timeout: option(duration({ min: "10ms", max: "10m" }).default("10s"), {
-      description: "Time limit of a search. `api.request_timeout` applies too.",
+      description: "Timeout of a search. `api.request_timeout` applies too.",
       apply: "hot",
     }),
     maxResults: option(z.int().min(1).max(10_000).default(1_000), {
@@ -199,12 +199,13 @@ const embedding = section(
   },
   {
     url: option(httpUrl().optional(), {
-      description: "Base URL of the endpoint, without `/embeddings`. If it is unset, text is searched by keyword only.",
+      description:
+        "Base URL of the embedding endpoint, without `/embeddings`. If unset, text is searched by keyword only.",
       apply: "hot",
       example: "http://127.0.0.1:11434/v1",
     }),
     model: option(z.string().min(1).max(256).optional(), {
-      description: "The model for new collections. A collection keeps the model that it was created with.",
+      description: "Embedding model for new collections. A collection keeps the model that it was created with.",
       apply: "hot",
       example: "all-minilm",
     }),
@@ -213,7 +214,7 @@ const embedding = section(
         .string()
         .regex(/^[!-~]+$/, "printable ASCII characters without spaces")
         .optional(),
-      { description: "Sent to the endpoint as a bearer token.", apply: "hot", secret: true },
+      { description: "API key that is sent to the embedding endpoint as a bearer token.", apply: "hot", secret: true },
     ),
     caCertificate: option(
       z
@@ -232,7 +233,7 @@ const embedding = section(
       apply: "hot",
     }),
     timeout: option(duration({ min: "100ms", max: "10m" }).default("1m"), {
-      description: "Time limit of one request to the endpoint.",
+      description: "Timeout of one request to the embedding endpoint.",
       apply: "hot",
     }),
   },
@@ -252,21 +253,21 @@ const weaviate = section(
     }),
     binary: option(absolutePath().optional(), {
       description:
-        "The executable. The default is QUORUMKIT_WEAVIATE, or else `weaviate` on the PATH. The node image contains it, and `pulumi up` provides it for local processes.",
+        "Path of the Weaviate executable. Defaults to QUORUMKIT_WEAVIATE, then to `weaviate` on the PATH. The node image contains it, and `pulumi up` provides it for local processes.",
       apply: "rolling",
       example: "/usr/local/bin/weaviate",
     }),
     port: option(z.int().min(1).max(65_532).default(8380), {
-      description: "The first of four consecutive ports: HTTP, gRPC, gossip and replication.",
+      description: "The first of Weaviate's four consecutive ports: HTTP, gRPC, gossip and replication.",
       apply: "rolling",
     }),
     raftPort: option(z.int().min(1).max(65_534).default(8300), {
-      description: "The first of two consecutive ports for Weaviate's Raft. All members must use the same.",
+      description: "The first of two consecutive ports for Weaviate's Raft. All members must use the same ports.",
       apply: "restart",
     }),
     startTimeout: option(duration({ min: "1s", max: "1h" }).default("5m"), {
       description:
-        "How long the process may take to accept connections. Loading the shards afterwards has no time limit.",
+        "How long Weaviate may take to accept connections after it starts. Loading the shards afterwards has no time limit.",
       apply: "rolling",
     }),
     offloadAfter: option(duration({ min: "1s", max: "10m" }).default("1m"), {

@@ -10,7 +10,7 @@ export const rules: readonly Rule<SharedConfig>[] = [
   {
     id: "vector-caches-fit",
     severity: "error",
-    description: "The parts of the cache together are no larger than the whole.",
+    description: "The vector, metadata and query caches together must not exceed vectors.cache.size.",
     reads: ["vectors.cache"],
     check: ({ vectors: { cache } }) => {
       const parts = [cache.vectors, cache.metadata, cache.queries].map((part) =>
@@ -18,7 +18,7 @@ export const rules: readonly Rule<SharedConfig>[] = [
       );
       return violationIf(parts.reduce((sum, part) => sum + part, 0) > parseSize(cache.size), {
         path: "vectors.cache.size",
-        message: "the caches for vectors, metadata and queries don't fit into the whole",
+        message: "the vector, metadata and query caches together exceed the total cache size",
         want: "at least the sum of vectors, metadata and queries",
       });
     },
@@ -27,7 +27,7 @@ export const rules: readonly Rule<SharedConfig>[] = [
   {
     id: "pq-segments-divide-dimension",
     severity: "error",
-    description: "Product quantization cuts a vector into parts of equal length.",
+    description: "With product quantization, pq_segments must divide the vector dimension.",
     reads: ["vectors.dimension", "vectors.index"],
     check: ({ vectors: { dimension, index } }) =>
       violationIf(index.quantization === "product" && dimension % index.pqSegments !== 0, {
@@ -40,12 +40,13 @@ export const rules: readonly Rule<SharedConfig>[] = [
   {
     id: "binary-quantization-needs-dimensions",
     severity: "warning",
-    description: "Binary quantization keeps one bit a dimension, which is too little to tell short vectors apart.",
+    description:
+      "Binary quantization should be used only with 512 or more dimensions, because it keeps one bit per dimension.",
     reads: ["vectors.dimension", "vectors.index.quantization"],
     check: ({ vectors: { dimension, index } }) =>
       violationIf(index.quantization === "binary" && dimension < 512, {
         path: "vectors.index.quantization",
-        message: "binary quantization misses many neighbours of vectors with few dimensions",
+        message: "binary quantization has poor recall for vectors with few dimensions",
         want: "none or product, or a dimension of at least 512",
       }),
     counterexample: { vectors: { dimension: 128, index: { quantization: "binary" } } },
@@ -53,7 +54,8 @@ export const rules: readonly Rule<SharedConfig>[] = [
   {
     id: "hnsw-construction-at-least-m",
     severity: "warning",
-    description: "A vector can't be linked to more candidates than are looked at.",
+    description:
+      "HNSW's ef_construction should be at least m, because a vector can link only to the candidates that were considered.",
     reads: ["vectors.index.hnsw"],
     check: ({ vectors: { index } }) =>
       violationIf(index.hnsw.efConstruction < index.hnsw.m, {
@@ -99,7 +101,7 @@ export const rules: readonly Rule<SharedConfig>[] = [
   {
     id: "vectors-fit-memory",
     severity: "warning",
-    description: "If vectors.max_documents is set, the index of that many vectors fits into the memory limit.",
+    description: "If vectors.max_documents is set, the index for that many vectors should fit within the memory limit.",
     reads: ["system", "vectors.maxDocuments", "vectors.dimension", "vectors.index", "resources.limits.memory"],
     check: ({ system, vectors: { maxDocuments, dimension, index }, resources }) => {
       const perVector = estimateVectorMemory(dimension, index.hnsw.m, index.quantization === "binary");
@@ -119,12 +121,13 @@ export const clusterRules: readonly Rule<ClusterSpec>[] = [
   {
     id: "vector-copies-within-members",
     severity: "error",
-    description: "Every copy of a shard is on another member.",
+    description: "vectors.replication_factor must not exceed the number of members.",
     reads: ["system", "members", "vectors.replicationFactor"],
     check: ({ system, members, vectors: { replicationFactor } }) =>
       violationIf(system === "grape" && replicationFactor !== undefined && replicationFactor > members, {
         path: "vectors.replicationFactor",
-        message: "there are fewer members than copies of a shard",
+        message:
+          "replication_factor exceeds the number of members, but each replica of a shard needs a different member",
         want: `at most ${members}, the number of members`,
       }),
     counterexample: { system: "grape", vectors: { replication_factor: 3 } },

@@ -4,8 +4,7 @@ import type { SystemDefinition } from "../definition.ts";
 export const system: SystemDefinition<"grape"> = {
   name: "grape",
   title: "Grape Vector Database",
-  summary: "vectors",
-  guide: "004",
+  summary: "vector database",
   movesFiles: false,
   metricPrefix: "grape_",
   job: "grape-cluster",
