@@ -92,10 +92,11 @@ test("GitLab: the branch is merged first", (t) => {
 });
 
 test("the docs explain each verdict, worst first", () => {
-  const [, table = ""] = readFileSync(join(root, "docs/pull-requests.md"), "utf8").split("\n## ");
-  const rows = [...table.matchAll(/^\| (.+?) +\|/gm)].map(([, title]) => title);
+  const page = readFileSync(join(root, "docs/pull-requests.md"), "utf8");
+  const [table = ""] = /^\| Verdict .*(?:\n\|.*)+/m.exec(page) ?? [];
+  const rows = [...table.matchAll(/^\| (.+?) +\| (.+?) +\|/gm)].map(([, title, value]) => [title, value]);
   assert.deepEqual(
     rows.slice(2),
-    verdicts.map((verdict) => verdictTitles[verdict]),
+    verdicts.map((verdict) => [verdictTitles[verdict], `\`${verdict}\``]),
   );
 });
