@@ -19,7 +19,7 @@ function parseTable(page: string, heading: string): string[][] {
 test("docs/security.md lists the permissions of all operations and the default roles that have them", async () => {
   const [[, , ...names] = [], , ...lines] = parseTable(
     await readFile(new URL("../../docs/security.md", import.meta.url), "utf8"),
-    "permission",
+    "Permission",
   );
   const told = lines.map(([permission = "", , ...marks]) => [
     permission.replaceAll("`", ""),

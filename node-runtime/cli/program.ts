@@ -78,11 +78,10 @@ export function buildProgram(output: Output): Command {
       `config file of the node, used to find its API${layeredConfigHelp}`,
       collectValues,
     )
-    .option(
-      "--timeout <duration>",
-      "maximum time to wait before failing with the unmet condition",
-      parseDurationArg,
-      100_000,
+    .addOption(
+      new Option("--timeout <duration>", "maximum time to wait before failing with the unmet condition")
+        .argParser(parseDurationArg)
+        .default(100_000, "100s"),
     )
     .option(
       "--grace-period <duration>",
