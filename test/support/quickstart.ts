@@ -1,6 +1,6 @@
 /** Runs the commands of a page as a new user would: unchanged, in order, in one shell, in a copy of this checkout. */
 import assert from "node:assert/strict";
-import { existsSync, readFileSync } from "node:fs";
+import { existsSync, globSync, readFileSync } from "node:fs";
 import { mkdir, writeFile } from "node:fs/promises";
 import { delimiter, join } from "node:path";
 import type { TestContext } from "node:test";
@@ -73,7 +73,9 @@ async function createClone(home: string): Promise<string> {
   await Promise.all([copyCheckout(clone), ensurePackages(), ensureTools()]);
   // With a symlink, the workspace packages would resolve to this checkout instead of the clone.
   const copy = 'cp -a --link "$1" "$2" 2>/dev/null || { rm -rf "$2" && cp -a "$1" "$2"; }';
-  await run("sh", ["-c", copy, "sh", join(root, "node_modules"), join(clone, "node_modules")]);
+  for (const folder of globSync("{,*/}node_modules", { cwd: root })) {
+    await run("sh", ["-c", copy, "sh", join(root, folder), join(clone, folder)]);
+  }
   return clone;
 }
 
