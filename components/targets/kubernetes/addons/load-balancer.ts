@@ -31,7 +31,7 @@ export function balancerPorts(spec: ClusterSpec): Record<string, number> {
 
 /**
  * Returns all ports in the pod's shared network: first the fixed ones, labelled with a phrase for error messages (`the
- * status of nginx has`), then the configurable ones, labelled with their option.
+ * nginx status endpoint`), then the configurable ones, labelled with their option.
  */
 export function balancerListeners(spec: ClusterSpec): { option: string; port: number }[] {
   const { http = 0, https, metrics = 0, nginx } = balancerPorts(spec);
