@@ -94,7 +94,7 @@ for (const [title, { make, args, child, plain }] of Object.entries(components)) 
         const name = path.join(".") || "args";
         assert.equal(lines.length, 1, `${form} for ${name}: ${lines.join("\n")}`);
         assert.ok(lines[0]?.startsWith(`${name}: `), `${form} for ${name}: ${lines[0]}`);
-        assert.match(lines[0] ?? "", /must be known beforehand/);
+        assert.match(lines[0] ?? "", /must be a plain value/);
       }
     }
   });
@@ -115,7 +115,7 @@ test("members-as-output: planning functions report an Output in their input", as
   assert.equal(names.length, 13);
   for (const name of names) {
     const lines = await getRejection(() => (kit[name as keyof typeof kit] as (given: unknown) => unknown)(spec));
-    assert.match(lines.join("\n"), /^members: .*must be known beforehand/, name);
+    assert.match(lines.join("\n"), /^members: .*must be a plain value/, name);
   }
 });
 
@@ -157,7 +157,7 @@ test("members-as-output: KubernetesCluster reports an Output that has no placeho
   const lines = await getRejection(
     () => new kit.KubernetesCluster("orders", { ...cluster("kubernetes"), consensus } as never),
   );
-  assert.match(lines.join("\n"), /^consensus\.electionTimeout: .*must be known beforehand/);
+  assert.match(lines.join("\n"), /^consensus\.electionTimeout: .*must be a plain value/);
 });
 
 test("detects structural args under their snake_case names too", async () => {

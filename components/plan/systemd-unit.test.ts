@@ -109,6 +109,6 @@ test("unit-dollar-path: systemd reads directories and the executable unchanged, 
 test("unit-dollar-path: rejects a line break in a path, so that it cannot inject a line", () => {
   assert.throws(
     () => renderUnit({ ...options, writable: ["/srv/a\nUser=root"] }),
-    /systemd can't use the path "\/srv\/a\\nUser/,
+    /systemd cannot use the path "\/srv\/a\\nUser/,
   );
 });

@@ -199,7 +199,7 @@ describe("a standalone Grafana", () => {
     };
     assert.throws(() => {
       planWithUids(["shop", "shop"]);
-    }, /uid "shop": another dashboard has it/);
+    }, /uid "shop": another dashboard has the same uid/);
     assert.throws(() => {
       planWithUids([undefined]);
     }, /uid "": it must be 1 to 40 letters/);

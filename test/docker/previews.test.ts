@@ -68,16 +68,13 @@ test("a missing image: only the update can determine whether it exists", async (
   };
   const { verdict, reason, unchecked } = await preview(changes, "--look");
   assert.equal(verdict, "rolls-nodes", reason);
-  assert.match(reason, /one at a time, and the others serve on: the image changes\./);
-  assert.match(
-    unchecked.join("\n"),
-    /Whether there is such an image: .*quorumkit\/node:none is not on the Docker host/,
-  );
+  assert.match(reason, /one at a time while the other nodes keep serving\. Cause: the image changes\./);
+  assert.match(unchecked.join("\n"), /Whether the image exists: .*quorumkit\/node:none is not on the Docker host/);
   assert.match(await compose.failingUp(changes), /target\.compose\.image/);
 });
 
 test("the verdict is unknown if Docker is unreachable", async () => {
   const { verdict, reason } = await preview({ target: { compose: { docker_host: "unix:///nowhere/docker.sock" } } });
   assert.equal(verdict, "unknown", reason);
-  assert.match(reason, /Docker can't be reached from here/);
+  assert.match(reason, /Docker is unreachable from this host/);
 });

@@ -66,10 +66,10 @@ async function output(name: string): Promise<string> {
 
 test("a preview lists what is exposed to whom, and how to keep it open", async () => {
   const text = await compose.preview(changes());
-  assert.match(text, /others than this machine reach it:/);
-  assert.match(text, new RegExp(`load-balancer on ${address}:${https} for others: a credential, TLS`));
-  assert.match(text, new RegExp(`prometheus on ${address}:\\d+ for others: a password, TLS`));
-  assert.match(text, /security\.auth\.enabled and load_balancer\.tls\.enabled say what is asked for/);
+  assert.match(text, /the cluster is reachable from other hosts:/);
+  assert.match(text, new RegExp(`load-balancer on ${address}:${https} for other hosts: authentication required, TLS`));
+  assert.match(text, new RegExp(`prometheus on ${address}:\\d+ for other hosts: password required, TLS`));
+  assert.match(text, /security\.auth\.enabled and load_balancer\.tls\.enabled control authentication and TLS/);
 });
 
 test("remote clients need a credential and TLS, and nodes see their real addresses", async () => {
@@ -116,7 +116,7 @@ test("explicitly requested open access works, and is reported", async () => {
     security: { auth: { enabled: false } },
   };
   const text = await compose.up({ ...changes(), ...open });
-  assert.match(text, /anybody who reaches the API may read and write all data/);
+  assert.match(text, /any client that can reach the API can read and write all data/);
   const url = `http://${address}:${compose.ports.http}`;
   assert.equal((await fetch(`${url}/api/v1/kv`)).status, 200);
   assert.equal((await fetch(`${url}/api/debug/raft_log`)).status, 401);

@@ -198,7 +198,7 @@ test("a lost state is detected before anything is overwritten", async () => {
   const state = await stack.exportStack();
   const deployment = { ...(state.deployment as object), resources: [] };
   await stack.importStack({ ...state, deployment });
-  assert.match(await failingPreview({ wrapped: true }), /If the state of this stack was lost, remove the containers/);
+  assert.match(await failingPreview({ wrapped: true }), /If the stack's state was lost, remove the containers/);
   await stack.importStack(state);
   assert.deepEqual(await up({ wrapped: true, aliases: true }), ["same"]);
 });
@@ -224,7 +224,7 @@ test("an explicit provider is used if it points to the spec's engine", async () 
   const program = { wrapped: true, aliases: true };
   assert.match(
     await failingPreview({ ...program, provider: `unix://${home}/nowhere.sock` }),
-    /the Docker provider that the component is given leads to unix:.*nowhere\.sock, while target\.\S+docker_host is/,
+    /the component's Docker provider points to unix:.*nowhere\.sock, but target\.\S+docker_host is/,
   );
   await up({ ...program, provider: engine.host });
   assert.deepEqual(await ids(), originalIds);
@@ -241,7 +241,7 @@ test("a DOCKER_CONTEXT that points elsewhere is rejected", async () => {
   stack.workspace.envVars["DOCKER_CONTEXT"] = "other";
   assert.match(
     await failingPreview({ wrapped: true, aliases: true }),
-    /the context other of DOCKER_CONTEXT leads to unix:.*nowhere\.sock/,
+    /Pulumi's Docker provider uses the context other from DOCKER_CONTEXT, which points to unix:.*nowhere\.sock/,
   );
   delete stack.workspace.envVars["DOCKER_CONTEXT"];
   await stack.destroy({ color: "never" });

@@ -92,7 +92,7 @@ test("pulumi up applies a renewed certificate while clients keep working", async
   const before = await Promise.all(serving.map(getPid));
   await underLoad(t, compose.balancer, async () => {
     await renew(2);
-    assert.match(await compose.up(changes), /fullchain\.pem: is new, reloaded without a restart/);
+    assert.match(await compose.up(changes), /fullchain\.pem: has changed, reloaded without a restart/);
     await until(
       "it is shown",
       10_000,
@@ -105,9 +105,9 @@ test("pulumi up applies a renewed certificate while clients keep working", async
 test("the preview rejects what cannot change in place, and nothing is touched", async () => {
   const before = await compose.states();
   const renamed = await compose.failingPreview({ ...changes, name: "shop" });
-  assert.match(renamed, /name can't change from "coordinator" to "shop" in place \(migrate\)/);
+  assert.match(renamed, /name cannot change from "coordinator" to "shop" in place \(migrate\)/);
   const subnet = await compose.failingPreview({ ...changes, target: { compose: { subnet: "10.213.86.0/24" } } });
-  assert.match(subnet, /target\.compose\.subnet can't change from 10\.213\.85\.0\/24 to 10\.213\.86\.0\/24/);
+  assert.match(subnet, /target\.compose\.subnet cannot change from 10\.213\.85\.0\/24 to 10\.213\.86\.0\/24/);
   assert.doesNotMatch(await compose.preview(changes), /replace/);
   assert.deepEqual(await compose.states(), before);
 });

@@ -228,7 +228,7 @@ test("reports an unreachable engine with its option, in a preview and in an upda
   dockerHost = `unix://${home}/nowhere.sock`;
   for (const operation of [() => preview(service()), () => up(service())]) {
     const text = await expectFailure(operation);
-    assert.match(text, /target\.compose\.docker_host: no Docker engine answers at unix:.*nowhere\.sock/);
+    assert.match(text, /target\.compose\.docker_host: cannot connect to Docker at unix:.*nowhere\.sock/);
     assert.match(text, /systemctl start docker/);
     assert.doesNotMatch(text, /Error pinging/);
   }
@@ -245,11 +245,11 @@ test("reports a used port, a used name and a missing host file before creating a
       const text = await expectFailure(operation);
       assert.match(
         text,
-        new RegExp(`observability\\.prometheus\\.port: port ${port} of 127\\.0\\.0\\.1 is already in use`),
+        new RegExp(`observability\\.prometheus\\.port: port ${port} on 127\\.0\\.0\\.1 is already in use`),
       );
       assert.match(text, new RegExp(`\\(process ${process.pid}\\)`));
-      assert.match(text, new RegExp(`a container ${container} exists already .*not made by quorumkit`));
-      assert.match(text, /none\.crt does not exist on this machine/);
+      assert.match(text, new RegExp(`a container named ${container} already exists .*not created by quorumkit`));
+      assert.match(text, /none\.crt does not exist on this host/);
     }
   } finally {
     server.close();
@@ -260,11 +260,11 @@ test("reports a used port, a used name and a missing host file before creating a
 
 test("reports a nonexistent image before creating anything", async () => {
   const missing = service({ image: { name: "127.0.0.1:1/none:1", option: "observability.prometheus.image" } });
-  assert.match(await preview(missing), /127\.0\.0\.1:1\/none:1 is not on the Docker host, it will be pulled/);
+  assert.match(await preview(missing), /127\.0\.0\.1:1\/none:1 is not on the Docker host and will be pulled/);
   const text = await expectFailure(() => up(missing));
   assert.match(
     text,
-    /observability\.prometheus\.image: the image 127\.0\.0\.1:1\/none:1 is not on .* and can't be pulled/,
+    /observability\.prometheus\.image: the image 127\.0\.0\.1:1\/none:1 is not on .* and cannot be pulled/,
   );
   await assertNothingExists();
 });
@@ -325,12 +325,12 @@ test("a changed checksum replaces the container", async () => {
 test("detects and rewrites files that were changed or removed manually", async () => {
   const file = join(home, "files", "teller", "etc-teller", "text");
   await writeFile(file, "by hand");
-  assert.match(await preview(planned), /text: was changed by somebody, it will be written again/);
+  assert.match(await preview(planned), /text: was changed outside Pulumi and will be rewritten/);
   await up(planned);
   assert.equal(await readFile(file, "utf8"), "two");
   assert.equal((await waitForLines(5)).at(-1), "reload two swordfish colder");
   await rm(join(home, "files", "teller", "etc-cold", "text"));
-  assert.match(await preview(planned), /text: was removed by somebody/);
+  assert.match(await preview(planned), /text: was removed outside Pulumi/);
   const { Id: id } = await inspect();
   await up(planned);
   assert.equal(await readFile(join(home, "files", "teller", "etc-cold", "text"), "utf8"), "colder");
@@ -350,7 +350,7 @@ test("files still exist after a forced replacement", async () => {
 test("the next up starts a container that was stopped manually", async () => {
   const { Id: id } = await inspect();
   await docker.docker("stop", "--time", "1", container);
-  assert.match(await preview(planned), /the container is not healthy \(it is exited/);
+  assert.match(await preview(planned), /the container is not healthy \(its status is exited/);
   await up(planned);
   const now = await inspect();
   assert.deepEqual([now.Id, now.State.Health.Status], [id, "healthy"]);
@@ -364,7 +364,7 @@ test("a container that does not become healthy fails the update, with its output
   startTimeout = "8s";
   const text = await expectFailure(() => up(broken));
   assert.match(text, new RegExp(`container ${container} was not healthy within 8 s`));
-  assert.match(text, /Its health check said: not today/);
+  assert.match(text, /Health check output: not today/);
   startTimeout = "60s";
   await up({ ...broken, checksum, healthCheck: service().healthCheck });
   assert.equal((await inspect()).State.Health.Status, "healthy");

@@ -173,14 +173,14 @@ test("rejects two members or overlapping ports and creates nothing", async () =>
   await project.write(name, cluster(2));
   assert.match(
     await failingUp(),
-    /stacks\/Pulumi\.grow\.yaml:\d+:\d+ members: 2 members survive no more failures than 1 do/,
+    /stacks\/Pulumi\.grow\.yaml:\d+:\d+ members: 2 members tolerate no more failures than 1,/,
   );
   const colliding = cluster(3, { api: { port: base }, monitoring: { metrics_port: base + step } });
   await project.write(name, colliding);
   assert.match(
     await failingUp(),
     new RegExp(
-      `with a port_step of ${step}, api\\.port of ${name}-2 is port ${base + step}, which is monitoring\\.metrics_port of ${name}-1`,
+      `with a port_step of ${step}, api\\.port of ${name}-2 is port ${base + step}, which conflicts with monitoring\\.metrics_port of ${name}-1`,
     ),
   );
   assert.deepEqual((await findNodes(nodeFile(`${name}-1`, "node.yaml"))).length, 0);
@@ -276,7 +276,7 @@ test("rewrites a lost certificate and reloads it without a restart", async () =>
   const file = nodeFile(`${name}-2`, "node.crt");
   const certificate = await readFile(file, "utf8");
   await rm(file);
-  assert.match(await preview(), /node\.crt: written beside the config, reloaded without a restart/);
+  assert.match(await preview(), /node\.crt: written next to the config file, reloaded without a restart/);
   await up();
   assert.equal(await readFile(file, "utf8"), certificate);
   assert.deepEqual(await pids(3), before);
@@ -306,7 +306,7 @@ test("rejects a restart that would lose the quorum, and starts stopped members f
   await project.write(name, cluster(3, { consensus: { snapshot_threshold: 3_000 } }));
   assert.match(
     await failingUp(),
-    /grow-1, grow-2 can't be restarted: .* 1 of 3 would be ready, and a quorum is 2; not ready: grow-3\. Nothing was changed/,
+    /cannot restart grow-1, grow-2: .* 1 of 3 members would be ready, but a quorum needs 2; not ready: grow-3\. Nothing was changed/,
   );
   assert.deepEqual(await pids(2), before);
   await project.write(name, cluster(3, { consensus: { snapshot_threshold: 2_000 } }));

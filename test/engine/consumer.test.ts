@@ -271,10 +271,7 @@ test("explains the fix if Node.js is too old or the Pulumi home is not writable"
     await mkdir(join(home, "plugins"), { recursive: true });
     await writeFile(join(home, "plugins", "resource-quorumkit-v0.1.0"), "");
     const refused = await preview(project, { PULUMI_HOME: home });
-    assert.match(
-      refused,
-      /home\/plugins can't be written.*\(E[A-Z]+\).*add this line to Pulumi\.yaml: (plugins: .*\})/,
-    );
+    assert.match(refused, /home\/plugins is not writable.*\(E[A-Z]+\).*add this line to Pulumi\.yaml: (plugins: .*\})/);
     const [, line = ""] = /Pulumi\.yaml: (plugins: .*\})/.exec(refused) ?? [];
     await writeFile(join(project.directory, "Pulumi.yaml"), `${commonJs["Pulumi.yaml"]}${line}\n`);
     const found = await preview(project, { PULUMI_HOME: home });

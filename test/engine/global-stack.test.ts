@@ -32,7 +32,7 @@ test("the preview of prod-global reports missing credentials and how to provide 
   const { pulumi } = await withoutAccount(t, "prod-global");
   const { code, text } = await pulumi("preview");
   assert.notEqual(code, 0);
-  assert.match(text, /has 1 problem:\s+aws:profile: there are no credentials for AWS.*aws configure sso/);
+  assert.match(text, /has 1 problem:\s+aws:profile: no AWS credentials were found.*aws configure sso/);
   assert.doesNotMatch(text, /plugin.*aws|aws.*plugin/i);
 });
 
@@ -53,7 +53,10 @@ new FixedOptions("fixed", { values: { "aws:region": new Config("aws").require("r
   assert.equal(created.code, 0, created.text);
   const moved = await inRegion("us-east-1", "preview");
   assert.notEqual(moved.code, 0);
-  assert.match(moved.text, /aws:region was us-west-2 and is now us-east-1, .* Set it back\. Add a region\./);
+  assert.match(
+    moved.text,
+    /aws:region cannot change from us-west-2 to us-east-1 .* Revert the change\. Add a region\./,
+  );
   const back = await inRegion("us-west-2", "preview", "--expect-no-changes");
   assert.equal(back.code, 0, back.text);
 });

@@ -145,7 +145,7 @@ test("a preview shows the effect of each changed option and changes nothing", as
     text,
     new RegExp(`monitoring\\.metrics_port: rolling, restarts the node \\(${metricsPort} -> ${otherPort}\\)`),
   );
-  assert.match(text, /monitoring\.log_level: hot, taken over by the restart \("info" -> "debug"\)/);
+  assert.match(text, /monitoring\.log_level: hot, applied by the restart \("info" -> "debug"\)/);
   assert.match(text, /~ log_level +: "info" => "debug"/);
   assert.equal((await node()).pid, pid);
   assert.equal(await readFile(configFile, "utf8"), file);
@@ -186,8 +186,8 @@ test("rejects a change that requires moving data, and explains the alternative",
   });
   const { code, text } = await project.pulumi("preview", "--stack", name);
   assert.notEqual(code, 0);
-  assert.match(text, /storage\.data_dir can't change from ".*" to "\/somewhere\/else" in place \(migrate\)/);
-  assert.match(text, /cluster\.name can't change from "life" to "renamed" in place/);
+  assert.match(text, /storage\.data_dir cannot change from ".*" to "\/somewhere\/else" in place \(migrate\)/);
+  assert.match(text, /cluster\.name cannot change from "life" to "renamed" in place/);
   assert.match(text, /1\. pulumi destroy .*; 2\. mv .* \/somewhere\/else; 3\. pulumi up/);
   assert.equal((await node()).pid, pid);
 });
@@ -202,10 +202,10 @@ test("rolls back to the old config if the node cannot start with the new one", a
     assert.match(
       text,
       new RegExp(
-        `monitoring\\.metrics_port: port ${taken} is already in use on 127\\.0\\.0\\.1\\. Stop what listens there, or set monitoring\\.metrics_port to another port`,
+        `monitoring\\.metrics_port: port ${taken} is already in use on 127\\.0\\.0\\.1\\. Stop the process that uses it, or set monitoring\\.metrics_port to a different port`,
       ),
     );
-    assert.match(text, /started again with the old config/);
+    assert.match(text, /restarted with the previous config/);
   } finally {
     await close(server);
   }

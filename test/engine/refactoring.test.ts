@@ -125,7 +125,7 @@ test("rejects two resources for the same node in the preview, by name", async ()
   const text = await expectRejection(stack.preview());
   assert.match(
     text,
-    /node orders-1 (would share (api\.port \d+|the config file \S+) with node orders-1 of|runs already for) urn:\S+::(orders|twin)-process/,
+    /node orders-1 (would share (api\.port \d+|the config file \S+) with node orders-1 of|is already running for) urn:\S+::(orders|twin)-process/,
   );
   assert.ok(await nodeWith("a", "b"));
 });

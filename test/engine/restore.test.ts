@@ -69,7 +69,7 @@ test("disaster recovery on processes", async (t) => {
       [{ from, password: "wrong" }, {}, /restore\.password is not the password of the backups/],
       [{ from }, {}, /need the password of the cluster that wrote them/],
       [{ from: "s3://acme-backups/empty", password }, {}, /there are no backups in s3:\/\/acme-backups\/empty/],
-      [{ from, password, at: "2020-01-01T00:00:00Z" }, {}, /the earliest time that can be restored is/],
+      [{ from, password, at: "2020-01-01T00:00:00Z" }, {}, /the earliest restorable time is/],
       [{ from, password }, { system: "grape" }, /is a backup of the system coordinator/],
     ] as const) {
       await scenario.write("prod", "Processes", { ...changes, ...more, restore });
@@ -84,7 +84,7 @@ test("disaster recovery on processes", async (t) => {
     const before = await objects();
     await scenario.write("prod", "Processes", changes);
     const { text } = await project.pulumi("up", "--stack", "prod", "--yes");
-    assert.match(text, /holds the backups of an earlier cluster.*restore\.from.*backup\.storage\.prefix/s);
+    assert.match(text, /contains the backups of an earlier cluster.*restore\.from.*backup\.storage\.prefix/s);
     for (const url of addresses) {
       await until(`${url} reports the conflict`, 30_000, async () => {
         const health = (await (await fetch(`${url}/api/v1/health`)).json()) as { status: string; reasons: string[] };

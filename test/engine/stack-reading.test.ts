@@ -67,7 +67,7 @@ test("date-without-quotes: accepts an unquoted date as a timestamp and rejects i
   );
   const { code, text } = await project.pulumi("preview", "--stack", "dates");
   assert.notEqual(code, 0);
-  assert.match(text, /stacks\/Pulumi\.dates\.yaml:7:\d+ backup\.storage\.prefix: .* want it in quotes: "2027-01-01"/);
+  assert.match(text, /stacks\/Pulumi\.dates\.yaml:7:\d+ backup\.storage\.prefix: .* want a quoted date: "2027-01-01"/);
 });
 
 test("config-file-option: errors point to that file, and the stack needs no file of its own", async () => {

@@ -23,6 +23,10 @@ const withDocker = ["coordinator-compose", "ollamamax-compose", "grape-compose",
 /** These need a Kubernetes cluster, and are previewed and deployed in test/kubernetes. */
 const withKubernetes = "prod-us-west";
 const alsoWithKubernetes = [
+  "coordinator-kubernetes",
+  "local-west",
+  "local-east",
+  "local-north",
   "ollamamax-kubernetes",
   "grape-kubernetes",
   "maif-kubernetes",
@@ -124,7 +128,7 @@ test("a stack file without a cluster reports what is missing", async () => {
   assert.notEqual(code, 0);
   assert.match(
     text,
-    /stacks\/Pulumi\.empty\.yaml:1:1 quorumkit:cluster: quorumkit:cluster is required: name and system at least/,
+    /stacks\/Pulumi\.empty\.yaml:1:1 quorumkit:cluster: quorumkit:cluster is required: set at least name and system/,
   );
 });
 
@@ -151,5 +155,5 @@ test("applies overrides from a stack file, and warns if they change a field that
   assert.equal(code, 0, text);
   assert.match(text, /startTimeout *: "90s"/);
   assert.match(text, /configFile *: "\/tmp\/mine\.yaml"/);
-  assert.match(text, /warning: overrides\.process\.configFile: the kit decides this by itself/);
+  assert.match(text, /warning: overrides\.process\.configFile: quorumkit manages this property/);
 });

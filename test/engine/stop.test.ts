@@ -141,7 +141,7 @@ test("start asks before it replaces a foreign resource, or if the preview fails;
   await withoutTerminal("start");
   assert.equal((await onTerminal("start")).code, 0, "an update without deletions does not ask");
   await writeProgram('throw new Error("broken");');
-  assertIncludes((await onTerminal("start")).text, "it is not known whether this update deletes data");
+  assertIncludes((await onTerminal("start")).text, "it is unknown whether this update deletes data");
   await writeProgram(configMap("second"));
   const declined = await onTerminal("start");
   assert.equal(declined.code, 1, declined.text);
@@ -163,7 +163,7 @@ test("replace-keys rejects a key that would stay the same", async () => {
   await writeProgram(`import { RandomToken } from "@quorumkit/components";
 new RandomToken("orders-token", { given: "${"x".repeat(32)}" });`);
   await stack.up();
-  assert.match((await withoutTerminal("replace-keys", 1)).stderr, /would stay the same:\n +- orders-token /);
+  assert.match((await withoutTerminal("replace-keys", 1)).stderr, /so it cannot rotate them:\n +- orders-token /);
 });
 
 test("with a protected resource, stop deletes nothing", async () => {

@@ -44,7 +44,7 @@ async function status(path: string, headers: Record<string, string> = {}): Promi
 
 test("clients need a credential and TLS, and a preview reports this", async () => {
   const preview = await stack.preview({});
-  assert.match(preview, /LoadBalancer Service on coordinator-public:443 for others: a credential, TLS/);
+  assert.match(preview, /LoadBalancer Service on coordinator-public:443 for other hosts: authentication required, TLS/);
   await stack.up();
   const authorization = `Bearer ${await output("adminToken")}`;
   assert.equal(await status("/api/v1/kv"), 401);

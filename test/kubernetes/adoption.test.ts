@@ -158,10 +158,7 @@ new KubernetesCluster("orders", {
   target: { kind: "kubernetes", kubernetes: { ...shop, createNamespace: true } },
 }, { provider: shopTeam });
 `);
-  await assert.rejects(
-    stack.preview({ color: "never" }),
-    /namespace shop is there already[^]*create_namespace to false/,
-  );
+  await assert.rejects(stack.preview({ color: "never" }), /namespace shop already exists[^]*create_namespace to false/);
 });
 
 test("a preview reads an existing join token, and reports a missing one", async () => {

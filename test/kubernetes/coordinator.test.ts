@@ -67,7 +67,7 @@ test("a preview detects what cannot be created, and nothing is created", async (
     for (const pattern of patterns) assert.match(text, pattern, JSON.stringify(changes));
   }
   const cut = await stack.failingPreview({}, { "policy-members": { merge: { spec: { ingress: [] } } } });
-  assert.match(cut, /no policy lets coordinator-2 receive/);
+  assert.match(cut, /no policy allows ingress to coordinator-2/);
   const namespaces = await kubernetes.kubectl("get", "namespaces", "--output", "name");
   assert.ok(!namespaces.includes(clusterName), namespaces);
 });

@@ -46,7 +46,7 @@ async function succeed(...args: string[]): Promise<string> {
 async function fail(...args: string[]): Promise<string> {
   const { code, text } = await pulumi(...args);
   assert.notEqual(code, 0, text);
-  assert.doesNotMatch(text, /has no address|<nil>/);
+  assert.doesNotMatch(text, /has no external address|<nil>/);
   return text;
 }
 

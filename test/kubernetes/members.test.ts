@@ -92,7 +92,10 @@ test("a change that needs a restart replaces unhealthy pods first, then one at a
     await until(`${frozen} is not ready`, 60_000, async () => {
       return (await stack.pods()).find(({ name }) => name === frozen)?.ready === false ? true : undefined;
     });
-    assert.match(await stack.preview(rolling), new RegExp(`rolls ${frozen}, ${other}, ${leader} one at a time`));
+    assert.match(
+      await stack.preview(rolling),
+      new RegExp(`rolling update: restarts ${frozen}, ${other}, ${leader} one at a time`),
+    );
     await timed(t, "rolling three members", () => stack.up(rolling));
   });
   const order = (await stack.pods()).toSorted((a, b) => a.createdAt - b.createdAt).map(({ name }) => name);

@@ -139,7 +139,7 @@ test("port: writes fail until the pods listen on the port that the network polic
 
 test("rename: the data belongs to the old name", async () => {
   await stack.write({ ...applied, name: "store" });
-  assert.match((await assertPrediction("rename", "refused")).reason, /can't change .*in place/);
+  assert.match((await assertPrediction("rename", "refused")).reason, /cannot (be changed|change .*) in place/);
 });
 
 test("corrupted secret", async () => {
@@ -164,5 +164,5 @@ test("members: two more join", async () => {
 
 test("a violation of a mandatory policy is rejected", async () => {
   await stack.write(applied, { nodes: { merge: { spec: { template: { spec: { hostNetwork: true } } } } } });
-  assert.match((await assertPrediction("policy", "refused")).reason, /quorumkit forbids it/);
+  assert.match((await assertPrediction("policy", "refused")).reason, /Policy pack quorumkit: \S+ violates /);
 });

@@ -38,12 +38,15 @@ test("a preview shows the plan, the planner's table, and one line for what it co
   const { code, text } = await project.pulumi("preview", "--stack", stack, "--policy-pack", pack);
   assert.equal(code, 0, text);
   assert.match(text, /StatefulSet cluster-nodes create/);
-  assert.match(text, /region us-west \(primary\) +pause, up to 80 s +stale meanwhile +the lag, up to 5m/);
+  assert.match(
+    text,
+    /region us-west \(primary\) +pause, up to 80 s +stale during failover +unreplicated writes lost, up to 5m/,
+  );
   const diagnostics = text.slice(text.indexOf("Diagnostics:"));
   const unseen = diagnostics.split("\n").filter((line) => line.includes("kubeconfig"));
   assert.equal(unseen.length, 1, text);
-  assert.match(unseen.join(), /warning: The Kubernetes cluster was not looked at: .* there is no kubeconfig.* Fix: /);
-  assert.match(diagnostics, /warning: regions\.secret is not set: this preview has a stand-in/);
+  assert.match(unseen.join(), /warning: The Kubernetes cluster was not inspected: .* no kubeconfig found.* Fix: /);
+  assert.match(diagnostics, /warning: regions\.secret is not set: this preview uses a placeholder/);
   assert.doesNotMatch(text, /bears?-a-zone/);
 });
 
@@ -52,7 +55,7 @@ test("an error in the shared spec is reported with its location in that file", a
   assert.notEqual(code, 0);
   assert.match(
     text,
-    /stacks\/prod\.yaml:\d+:\d+ regions\.list\[1\]\.networks\[0\]: it overlaps 10\.1\.0\.0\/16 of us-west/,
+    /stacks\/prod\.yaml:\d+:\d+ regions\.list\[1\]\.networks\[0\]: the network overlaps 10\.1\.0\.0\/16 of us-west/,
   );
 });
 
@@ -78,7 +81,7 @@ test("with the secret, an update reports the missing cluster and never prints th
   assert.equal((await project.pulumi("config", "set", "--stack", stack, "--secret", "--path", path, secret)).code, 0);
   const { code, text } = await project.pulumi("up", "--yes", "--diff", "--stack", stack);
   assert.notEqual(code, 0);
-  assert.match(text, /error: target\.kubernetes\.kubeconfig: there is no kubeconfig.* Fix: /);
+  assert.match(text, /error: target\.kubernetes\.kubeconfig: no kubeconfig found.* Fix: /);
   assert.doesNotMatch(text, /stand-in/);
   assert.ok(!text.includes(secret));
   await assertNothingCreated();
@@ -100,6 +103,6 @@ test("an update of a region whose cluster does not respond fails in its preview,
   const section = "  kubernetes:\n";
   const { code, text } = await withSpec(section, `${section}    kubeconfig: ${kubeconfig}\n`, "up", "--yes");
   assert.notEqual(code, 0);
-  assert.match(text, /error: target\.kubernetes\.context: .* context west did not answer within 5 s\. Fix: /);
+  assert.match(text, /error: target\.kubernetes\.context: .* context west did not respond within 5 s\. Fix: /);
   assert.doesNotMatch(text, /Updating \(/);
 });

@@ -44,7 +44,7 @@ test("a region starts before any other exists, and reports the peers that its wi
   const endpoints = ["us-east", "eu-west"].map(
     (region) => `coordinator-witness-${region}-1.${region}.internal.example.com (TCP 8443, 2380)`,
   );
-  assert.ok(output.includes(`coordinator-witness-us-west-1 waits for ${endpoints.join(" and ")}`), output);
+  assert.ok(output.includes(`coordinator-witness-us-west-1 is waiting for ${endpoints.join(" and ")}`), output);
   assert.ok(!output.includes(secret));
   assert.ok(!(await west.kubectl("get", "configmaps,statefulsets", "--output", "yaml")).includes(secret));
   const pods = (await west.kubectl("get", "pods", "--selector", "quorumkit.io/node", "--output", "name")).trim();

@@ -49,7 +49,7 @@ test("each region starts independently, and then they form one cluster", async (
   const [output] = await Promise.all([west.up(), east.up(), eu.up()]);
   assert.match(
     output,
-    /coordinator-us-west-1 waits for .*coordinator-eu-west-1\.eu-west\.internal\.example\.com \(TCP \d+, 2380\)/,
+    /coordinator-us-west-1 is waiting for .*coordinator-eu-west-1\.eu-west\.internal\.example\.com \(TCP \d+, 2380\)/,
   );
   await names.publish();
   await waitForUnreachable(0);
@@ -62,8 +62,8 @@ test("each region starts independently, and then they form one cluster", async (
 
 test("a region does a rolling update of its members, and reads the cluster ID", async () => {
   const output = await west.up(memoryLimit("900Mi"));
-  assert.match(output, /replaces coordinator-us-west-1/);
-  assert.match(output, /replaces coordinator-us-west-2/);
+  assert.match(output, /replacing pod coordinator-us-west-1/);
+  assert.match(output, /replacing pod coordinator-us-west-2/);
   assert.match(await getOutput(west, "clusterId"), /^[0-9a-f]+$/);
 });
 
@@ -71,6 +71,9 @@ test("while a region is down, a rollout that would lose the quorum is rejected, 
   await east.kubectl("scale", "statefulset", "coordinator-us-east", "--replicas", "0");
   await waitForUnreachable(2);
   const output = await west.failingUp(memoryLimit("800Mi"));
-  assert.match(output, /the regions can't do without coordinator-us-west-1 now: 2 of 5 would vote, and a quorum is 3/);
+  assert.match(
+    output,
+    /restarting coordinator-us-west-1 would lose the cross-region quorum: 2 of 5 voting members would remain, but a quorum needs 3/,
+  );
   assert.equal((await (await createRegionClient(west))("/api/v1/kv/later", { value: "still" })).status, 200);
 });

@@ -315,7 +315,7 @@ test("a different host is rejected, because the node would start empty there", a
   const text = await failingUp({ systemd: { host: "other.invalid" } });
   assert.match(
     text,
-    /host can't change from \S+ to other\.invalid in place: the data of orders-1 are in \/var\/lib\/coord/,
+    /host cannot change from \S+ to other\.invalid in place: the data of orders-1 is in \/var\/lib\/coord/,
   );
 });
 

@@ -225,16 +225,16 @@ test("applies an override of a bucket setting to both buckets", async () => {
 test("reports invalid args with a fix", async () => {
   const getErrors = (changes: object) => getRejection(() => new BackupBucket("b", { ...baseArgs, ...changes }));
   assert.deepEqual(await getErrors({ kmsKeyArn: keyIn("us-east-1"), copy: { bucket: "west", region: "us-west-2" } }), [
-    `kmsKeyArn: ${keyIn("us-east-1")} is no key of the bucket's region; want arn:aws:kms:us-west-2:<account>:key/<id>`,
-    "copy.bucket: the copy has the name of the bucket; want another name",
-    "copy.region: a copy in us-west-2 is lost with the bucket; want another region",
-    "copy.kmsKeyArn: only one of the two buckets has a key; want a key for each, or for neither",
+    `kmsKeyArn: ${keyIn("us-east-1")} is not a KMS key in the bucket's region; want arn:aws:kms:us-west-2:<account>:key/<id>`,
+    "copy.bucket: the replica bucket has the same name as the source bucket; want a different name",
+    "copy.region: a replica in us-west-2 would be lost together with the source bucket; want a different region",
+    "copy.kmsKeyArn: only one of the two buckets has a KMS key; want a KMS key for both buckets or for neither",
   ]);
   assert.deepEqual(await getErrors({ region: "west", prefix: "*", lockDays: 0 }), [
-    'region: region must be a commercial region of AWS, for example us-west-2, got "west"',
+    'region: region must be a commercial AWS region, for example us-west-2, got "west"',
     'prefix: prefix must be a prefix without *, ? and $, got "*"',
     "lockDays: lock_days must be between 1 and 3650, got 0",
   ]);
-  assert.match((await getErrors({ region: pulumi.output("us-west-2") })).join(), /^region: .* known beforehand/);
+  assert.match((await getErrors({ region: pulumi.output("us-west-2") })).join(), /^region: .* must be a plain value/);
   assert.match((await getErrors({ overrides: { locks: {} } })).join(), /did you mean lock\?/);
 });

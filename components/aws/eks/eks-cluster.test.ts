@@ -186,9 +186,9 @@ test("reports invalid args with a fix", async () => {
     access: { deployRoleArn: roleArn("one"), emergencyRoleArn: roleArn("one") },
   };
   assert.deepEqual(await getRejection(() => new EksCluster("e", { ...args, ...changes })), [
-    "zones: got us-west-2a, us-west-2a, us-east-1c; want three different zones of the region, like us-west-2a",
-    "network: got 10.1.0.0/24; want a network of /16 to /20 by its first address, like 10.1.0.0/16",
-    "access.emergencyRoleArn: it is the role that runs Pulumi, and is lost with it; want another role",
+    "zones: got us-west-2a, us-west-2a, us-east-1c; want three different availability zones in the region, such as us-west-2a",
+    "network: got 10.1.0.0/24; want a /16 to /20 CIDR block that starts at its network address, such as 10.1.0.0/16",
+    "access.emergencyRoleArn: the emergency role is the role that runs Pulumi, so it cannot help if that role is unavailable; want a different role",
   ]);
   assert.deepEqual(await getRejection(() => new EksCluster("e", { ...args, zones: zones.slice(1) })), [
     "zones: zones must be a list of string with at least 3 items, got a list of 2",

@@ -170,7 +170,7 @@ test("rejects a secret value that would be published in a DNS record", async () 
 test("lists the missing account settings before creating anything", async () => {
   const [region, credentials] = await getRejection(() => joinRegions("g", createArgs(), { config: {}, env: {}, home }));
   assert.match(region ?? "", /^aws:region: .*pulumi config set aws:region us-west-2$/);
-  assert.match(credentials ?? "", /^aws:profile: there are no credentials for AWS.*AWS_ACCESS_KEY_ID/);
+  assert.match(credentials ?? "", /^aws:profile: no AWS credentials were found.*AWS_ACCESS_KEY_ID/);
 });
 
 test("finds credentials in environment variables, settings and files", () => {

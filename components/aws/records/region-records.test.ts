@@ -88,12 +88,12 @@ test("reports invalid args with a fix", async () => {
   const second = (changes: object) => getErrors({ regions: [west, { ...east, ...changes }] });
   assert.deepEqual(await getErrors({ ttl: "5m" }), ["ttl: ttl must be between 1s and 1m0s, got 5m"]);
   assert.deepEqual(await getErrors({ host: "example.com" }), [
-    "host: example.com is the top of its zone, where no CNAME may be; want a name like api.example.com",
+    "host: example.com is a zone apex, which cannot have a CNAME record; want a subdomain such as api.example.com",
   ]);
   assert.deepEqual(await second({ name: "west", region: "us-west-2", endpoint: "https://orders.example.com" }), [
-    "regions[1].name: two regions are called west; want a name of its own",
-    "regions[1].region: Route 53 takes one latency record for us-west-2, and west is the second; want another region",
-    "regions[1].endpoint: a check of orders.example.com may be answered by another region; want a name that leads to west alone",
+    "regions[1].name: two regions are named west; want a unique name",
+    "regions[1].region: Route 53 allows only one latency record for us-west-2, and west would be the second; want a different region",
+    "regions[1].endpoint: a health check of orders.example.com could reach a different region; want a host name that resolves only to west",
   ]);
   for (const host of ["192.0.2.1", "east.internal", "east"]) {
     assert.match((await second({ endpoint: `https://${host}` })).join(), /want a public host name$/);

@@ -80,10 +80,10 @@ describe("patch", () => {
       { op: "set" as "add", path: "/name" },
     );
     assert.deepEqual(problems, [
-      'patch remove: there is nothing at "/nothing"',
-      'patch replace: there is nothing at "/labels/7"',
+      'patch remove: the path "/nothing" does not exist',
+      'patch replace: the path "/labels/7" does not exist',
       'patch test: /name is not "b"',
-      'patch: a path starts with /, got "name"',
+      'patch: a path must start with /, got "name"',
       'patch: op must be one of add, remove, replace, move, copy, test, got "set"',
     ]);
   });
@@ -93,10 +93,10 @@ test("validates the structure of overrides", () => {
   const children = ["process", "container"];
   assert.deepEqual(checkOverrides({ process: { merge: {}, patch: [] } }, children), []);
   assert.deepEqual(checkOverrides({ proces: {}, container: { merge: 1, patch: {}, set: 1 }, process: "x" }, children), [
-    { path: "overrides.proces", message: "there is no child proces; did you mean process?" },
+    { path: "overrides.proces", message: "unknown child resource proces; did you mean process?" },
     { path: "overrides.container.merge", message: "merge must be a map" },
     { path: "overrides.container.patch", message: "patch must be a list of operations" },
-    { path: "overrides.container.set", message: "set is neither merge nor patch" },
-    { path: "overrides.process", message: "an override is a map with merge, patch or both" },
+    { path: "overrides.container.set", message: "unknown key set: an override accepts only merge and patch" },
+    { path: "overrides.process", message: "an override must be a map with merge, patch or both" },
   ]);
 });

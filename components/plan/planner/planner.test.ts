@@ -43,10 +43,10 @@ test("treats the zones of nodes on one host as labels", () => {
 
 test("five members in two zones tolerate losing only the smaller zone", () => {
   assert.deepEqual(rows({ ...kubernetes, members: 5, gateways: 2, placement: { region: "west", zones: ["a", "b"] } }), [
-    "a member | pause, up to 4 s | go on | kept | 1 member",
-    "a gateway | go on | go on | kept | -",
+    "a member | pause, up to 4 s | continue | kept | 1 member",
+    "a gateway | continue | continue | kept | -",
     "zone a | stop | stale only | latest writes at risk | none",
-    "zone b | pause, up to 4 s | go on | kept | none",
+    "zone b | pause, up to 4 s | continue | kept | none",
     "region west | stop | stop | lost with the disk: no backups | none",
   ]);
 });
@@ -54,7 +54,7 @@ test("five members in two zones tolerate losing only the smaller zone", () => {
 test("counts unnamed zones as one and adds a note", () => {
   const planned = plan({ ...kubernetes, members: 3 });
   assert.equal(getIntolerableZoneLosses(planned).length, 1);
-  assert.deepEqual(planned.notes, ["Where placement.zones names no zones, members count as standing in one."]);
+  assert.deepEqual(planned.notes, ["If placement.zones lists no zones, all members are assumed to be in one zone."]);
 });
 
 for (const [members, spares] of [
@@ -74,26 +74,29 @@ for (const [members, spares] of [
 test("stretched: a write reaches the leader and its nearest majority; an election takes twice ten round trips", () => {
   const trips = [{ round_trips: { east: "70ms", eu: "140ms" } }, { round_trips: { eu: "300ms" } }];
   assert.deepEqual(plan(threeRegions("stretched", trips, { members: 5 })).notes.slice(0, 3), [
-    "Stretched: one quorum (west 2, east 2, eu 1). A write is answered when two regions have it, so no region takes one along.",
-    "A write spends on the way between regions, from: west 70 ms, east 140 ms, eu 210 ms.",
-    "Without the leader's region: election 6 s, and what clients need to find another (there is no regions.dns); rto_target is 15m.",
+    "Stretched: one quorum (west 2, east 2, eu 1). A write is acknowledged once two regions have it, so losing one region loses no writes.",
+    "Cross-region latency added to each write, by origin: west 70 ms, east 140 ms, eu 210 ms.",
+    "Recovery time if the leader's region is lost: election 6 s, plus the time that clients need to find another region (regions.dns is not set); rto_target is 15m.",
   ]);
-  assert.match(plan(threeRegions("stretched")).notes[1] ?? "", /not known: measure regions\.list\[\]\.round_trips/);
+  assert.match(
+    plan(threeRegions("stretched")).notes[1] ?? "",
+    /unknown: measure the round-trip times and set regions\.list\[\]\.round_trips/,
+  );
 });
 
 test("standby: losing the primary region loses the lag and pauses writes for failover, DNS checks and TTL", () => {
   const spec = threeRegions("standby", zones, { regions: { dns: { host: "orders.example.com" } } });
   assert.deepEqual(rows(spec), [
-    "a member | pause, up to 4 s | go on | kept | none",
-    "a witness | go on | go on | kept | no witness",
-    "any zone | pause, up to 4 s | go on | kept | none",
-    "region west (primary) | pause, up to 80 s | stale meanwhile | the lag, up to 5m | no witness",
-    "region east or eu | go on | go on | kept | no witness",
+    "a member | pause, up to 4 s | continue | kept | none",
+    "a witness | continue | continue | kept | no witness",
+    "any zone | pause, up to 4 s | continue | kept | none",
+    "region west (primary) | pause, up to 80 s | stale during failover | unreplicated writes lost, up to 5m | no witness",
+    "region east or eu | continue | continue | kept | no witness",
     "two witnesses | stop | stale only | kept | none",
   ]);
   assert.equal(
     plan(spec).notes.at(-1),
-    "Without the primary's region: take-over 20 s + checks of DNS 30 s + TTL 30 s = 80 s; rto_target is 15m.",
+    "Recovery time if the primary's region is lost: failover 20 s + DNS health checks 30 s + TTL 30 s = 80 s; rto_target is 15m.",
   );
 });
 
@@ -105,7 +108,7 @@ test("standby: a zone failure that takes down its region causes a failover and i
     rows(spec).filter((row) => row.includes("until")),
     ["a member of east", "a zone of east", "region west (primary)"].map(
       (lost, index) =>
-        `${lost} | stop until fail-over | stale meanwhile | the lag | ${index === 2 ? "no witness" : "-"}`,
+        `${lost} | stop until failover | stale during failover | unreplicated writes lost | ${index === 2 ? "no witness" : "-"}`,
     ),
   );
   assert.equal(getIntolerableZoneLosses(plan(spec)).length, 1);

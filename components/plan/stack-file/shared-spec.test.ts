@@ -61,12 +61,12 @@ test("rejects plain or encrypted secrets in a shared spec without revealing them
 });
 
 test("rejects a shared file that is missing, empty, invalid YAML or a stack file", () => {
-  const missing = { path: "stacks/prod.yaml", unreadable: "there is no such file" };
+  const missing = { path: "stacks/prod.yaml", unreadable: "no such file" };
   assert.throws(
     () => read(missing),
     /Pulumi\.eu\.yaml:2:3 quorumkit:spec: stacks\/prod\.yaml can't be read: there is no/,
   );
   assert.deepEqual(getProblemLocations(""), ["stacks/prod.yaml:1:1 quorumkit:spec"]);
   assert.deepEqual(getProblemLocations("name: a\nname: b\n"), ["stacks/prod.yaml:2:1 quorumkit:spec"]);
-  assert.throws(() => read("config: {}\n"), /holds the options of a cluster at its top/);
+  assert.throws(() => read("config: {}\n"), /must have the cluster options at its top level/);
 });

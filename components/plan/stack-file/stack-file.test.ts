@@ -119,11 +119,11 @@ test("date-without-quotes: restores a timestamp and rejects a string that Pulumi
     const text = `name: a\nsystem: coordinator\nbackup:\n  storage:\n    type: s3\n    bucket: copies\n    prefix: ${prefix}`;
     assert.throws(
       () => read(text, { name: "a", system: "coordinator", backup }),
-      /has 1 problem:\n.*:9:9 backup\.storage\.prefix: Pulumi takes a date .*; want it in quotes: "2027-01-01"$/,
+      /has 1 problem:\n.*:9:9 backup\.storage\.prefix: Pulumi parses an unquoted date .*; want a quoted date: "2027-01-01"$/,
     );
   }
   const overrides = { process: { merge: { labels: { [backup.storage.prefix]: "a" } } } };
-  assert.throws(() => read("{}", cluster, { "quorumkit:overrides": JSON.stringify(overrides) }), /without quotes/);
+  assert.throws(() => read("{}", cluster, { "quorumkit:overrides": JSON.stringify(overrides) }), /unquoted date/);
 });
 
 /** Sets up the runtime as a stack's program in a project with these files. */
@@ -205,7 +205,7 @@ test("config-file-option: locates a problem in the file that contains it, and gi
   configure({ api: { port: 0 } });
   assert.throws(loadStack, /\n {2}stacks\/Pulumi\.wrong\.yaml:6:12 api\.port: /);
   configure({ api: { port: -1 } });
-  assert.throws(loadStack, /: the config of the stack has 1 problem:\n {2}api\.port: /);
+  assert.throws(loadStack, /: the stack config has 1 problem:\n {2}api\.port: /);
 });
 
 test("values are accepted in the types that pulumi config set --path writes", () => {

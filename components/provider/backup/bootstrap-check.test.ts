@@ -34,7 +34,7 @@ test("reports the backup that a new cluster will restore, or fails with the caus
 
 test("only warns if the backups cannot be read from this host", async () => {
   const [line = ""] = await check(empty, rejected, { ...restoring, unreachable: "/mnt is not on this host" });
-  assert.match(line, /^warning: the backups could not be checked from here: \/mnt is not on this host/);
+  assert.match(line, /^warning: the backups could not be checked from this host: \/mnt is not on this host/);
 });
 
 test("does not fail because of restore if the cluster has data", async () => {
@@ -45,5 +45,8 @@ test("does not fail because of restore if the cluster has data", async () => {
 test("warns about a running cluster's backup conflict, and rejects adding restore to it", async () => {
   const blocked = { hasData: true, reasons: [backupConflict] };
   assert.match((await check(blocked, rejected, plain, plain)).join(), /^warning: backups are stopped/);
-  assert.match((await check(blocked, rejected, restoring, plain)).join(), /^error: restore cannot replace a cluster/);
+  assert.match(
+    (await check(blocked, rejected, restoring, plain)).join(),
+    /^error: restore cannot replace a running cluster/,
+  );
 });

@@ -12,7 +12,7 @@ test("rejects a changed value and reports the option, both values and the altern
     {
       property: "values",
       reason:
-        "aws:region was us-west-2 and is now us-east-1, but what exists can't follow. Set it back. Make a new stack.",
+        "aws:region cannot change from us-west-2 to us-east-1 because existing resources depend on it. Revert the change. Make a new stack.",
     },
   ]);
 });

@@ -93,12 +93,12 @@ describe("create", () => {
     model.up.delete("n2");
     await assert.rejects(
       handler.create(context, inputsFor(3)),
-      /not one cluster within 0\.2 s.*\nn2 does not answer at http:\/\/127/,
+      /did not form a cluster within 0\.2 s.*\nn2 does not respond at http:\/\/127/,
     );
     model.up.add("n2");
     model.voters = ["n1", "n3"];
     model.learners = ["n2"];
-    await assert.rejects(handler.create(context, inputsFor(3)), /n1 does not see n2 vote/);
+    await assert.rejects(handler.create(context, inputsFor(3)), /n1 does not list n2 among the voting members/);
   });
 });
 
@@ -119,7 +119,7 @@ describe("scaling down", () => {
   test("uses a different member if the first is down", async () => {
     model.up.delete("n1");
     model.leader = "n2";
-    await assert.rejects(update(5, 3), /n1 does not answer/);
+    await assert.rejects(update(5, 3), /n1 does not respond/);
     assert.deepEqual(model.removed, [
       ["n2", "n5"],
       ["n2", "n4"],
@@ -130,14 +130,14 @@ describe("scaling down", () => {
     model.up = new Set(["n1", "n4", "n5"]);
     await assert.rejects(
       update(5, 3),
-      /n4 and n5 can't be removed: without n5 there is no quorum.*not ready: n2, n3\. Nothing was removed/,
+      /cannot remove n4 and n5: removing n5 would lose the quorum.*not ready: n2, n3\. Nothing was removed/,
     );
     assert.deepEqual(model.removed, []);
   });
 
   test("removes no member if no remaining member is ready", async () => {
     model.up = new Set(["n4", "n5"]);
-    await assert.rejects(update(5, 3), /none of the members that stay \(n1, n2, n3\) is ready/);
+    await assert.rejects(update(5, 3), /none of the remaining members \(n1, n2, n3\) is ready/);
   });
 
   test("removes members once a briefly unready member is ready", async () => {
@@ -160,7 +160,7 @@ describe("scaling down", () => {
   });
 
   test("fails if the node rejects the removal", async () => {
-    model.objection = "n1 refused to remove n5: it is the last copy";
+    model.objection = "n1 rejected the removal of n5: it is the last copy";
     await assert.rejects(update(5, 3), /it is the last copy/);
   });
 

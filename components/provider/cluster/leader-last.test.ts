@@ -140,7 +140,7 @@ describe("update", () => {
     model.ready.delete("n2");
     await assert.rejects(
       update(),
-      /^Error: n1, n2, n3 can't be restarted: .* 1 of 3 would be ready, and a quorum is 2; not ready: n2\. Nothing was changed\. Fix: /,
+      /^Error: cannot restart n1, n2, n3: .* 1 of 3 members would be ready, but a quorum needs 2; not ready: n2\. Nothing was changed\. Fix: /,
     );
     assert.deepEqual(model.transfers, []);
   });
@@ -168,14 +168,17 @@ describe("update", () => {
   });
 
   test("fails with the node's error", async () => {
-    model.objection = "n1 refused to hand the leadership to n3: n3 can't lead now";
+    model.objection = "n1 rejected the leadership transfer to n3: n3 can't lead now";
     await assert.rejects(update(), /n3 can't lead now/);
   });
 
   test("counts leaving and unknown members towards the quorum", async () => {
     model.voters = ids(5);
     // The two leaving members are down: three of five voters are ready, and all three are needed.
-    await assert.rejects(update(3, inputs(5, "a")), /2 of 5 would be ready, and a quorum is 3; not ready: n4, n5/);
+    await assert.rejects(
+      update(3, inputs(5, "a")),
+      /2 of 5 members would be ready, but a quorum needs 3; not ready: n4, n5/,
+    );
     await assert.rejects(update(3), /not ready: n4, n5/);
     model.ready = new Set(ids(5));
     await update(3, inputs(5, "a"));
@@ -210,7 +213,9 @@ describe("preview", () => {
 
   test("lists the members to restart", async () => {
     const { notes, changes } = await diff(inputs(3, "a"), inputs(3));
-    assert.deepEqual(notes, ["rolls n1, n2, n3 one at a time; n3 (then the leader) last"]);
+    assert.deepEqual(notes, [
+      "rolling update: restarts n1, n2, n3 one at a time; leadership moves to n3, which restarts last",
+    ]);
     assert.equal(changes.length, 1);
     assert.deepEqual(model.transfers, []);
   });
@@ -218,7 +223,7 @@ describe("preview", () => {
   test("announces that the rollout will be rejected", async () => {
     model.ready.delete("n2");
     const { notes } = await diff(inputs(3, "a"), inputs(3));
-    assert.match(notes.join("\n"), /as it is now this will be refused: the cluster can't do without/);
+    assert.match(notes.join("\n"), /the update would currently be rejected: restarting a member would lose the quorum/);
   });
 
   test("detects the pending restarts of an interrupted update", async () => {
@@ -236,7 +241,7 @@ describe("preview", () => {
 test("rejects a change of the cluster name", async () => {
   const check = (olds: Properties | undefined, news: Properties) => handler.check?.(context, olds, news);
   const [failure] = (await check(inputs(3), { ...inputs(3), cluster: "shop" })) ?? [];
-  assert.match(failure?.reason ?? "", /^cluster\.name can't change from "orders" to "shop" in place \(migrate\)/);
+  assert.match(failure?.reason ?? "", /^cluster\.name cannot change from "orders" to "shop" in place \(migrate\)/);
   assert.deepEqual(await check(inputs(3), inputs(3)), []);
   assert.deepEqual(await check(undefined, inputs(3)), []);
 });
@@ -273,7 +278,7 @@ test("signs each transfer request individually, and reports a rejection with the
     status = 409;
     await assert.rejects(
       real.transfer(node, "n3", context.signal),
-      /^Error: n1 refused to hand the leadership to n3: n3 is a learner$/,
+      /^Error: n1 rejected the leadership transfer to n3: n3 is a learner$/,
     );
   } finally {
     server.close();

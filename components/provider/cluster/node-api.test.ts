@@ -61,7 +61,7 @@ test("reports a rejection with the node's message", async () => {
   await withServer(409, rejection, (node) =>
     assert.rejects(
       nodeApi("orders", token).remove(node, "orders-3", signal),
-      /^Error: orders-1 refused to remove orders-3: of the 2 voters that it leaves 1 would be healthy$/,
+      /^Error: orders-1 rejected the removal of orders-3: of the 2 voters that it leaves 1 would be healthy$/,
     ),
   );
 });

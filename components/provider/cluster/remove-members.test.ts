@@ -29,15 +29,15 @@ describe("rejected removals", () => {
       "where one of those that stay is down",
       "+ - + + +",
       ["n5", "n4", "n3"],
-      /without n\d there is no quorum: 1 of 2 members/,
+      /removing n\d would lose the quorum: 1 of 2 members/,
     ],
     [
       "where there is no quorum",
       "+ - -",
       ["n3"],
-      /there is no quorum now: 1 of 3 members are ready, and 2 have to be; not ready: n2, n3/,
+      /the cluster has no quorum: 1 of 3 members are ready, but a quorum needs 2; not ready: n2, n3/,
     ],
-    ["where nobody would be left", "+", ["n1"], /no member would be left/],
+    ["where nobody would be left", "+", ["n1"], /no members would remain/],
   ];
   for (const [name, marks, dropped, refusal] of cases) {
     test(name, () => {

@@ -48,7 +48,7 @@ test("rejects a rollout if one restart would lose the quorum, and lists the unre
   assert.deepEqual(chooseRolloutAction(members("rrR"), "n1"), {
     kind: "refuse",
     reason:
-      "the cluster can't do without any of its members now: 1 of 3 would be ready, and a quorum is 2; not ready: n3",
+      "restarting a member would lose the quorum: 1 of 3 members would be ready, but a quorum needs 2; not ready: n3",
   });
   assert.equal(chooseRolloutAction(members("rr"), "n1").kind, "refuse");
 });
@@ -88,9 +88,9 @@ test("never loses the quorum, and never transfers leadership to a member that re
 test("the preview lists the members to restart and the leader during the rollout", () => {
   assert.equal(
     describeRollout(["orders-1", "orders-2", "orders-3"], 3),
-    "rolls orders-1, orders-2, orders-3 one at a time; orders-3 (then the leader) last",
+    "rolling update: restarts orders-1, orders-2, orders-3 one at a time; leadership moves to orders-3, which restarts last",
   );
-  assert.match(describeRollout(["orders-1", "orders-2"], 3), /a member that does not roll leads meanwhile$/);
-  assert.match(describeRollout(["orders-2"], 3), /^rolls orders-2; another member leads/);
+  assert.match(describeRollout(["orders-1", "orders-2"], 3), /while an unchanged member is the leader$/);
+  assert.match(describeRollout(["orders-2"], 3), /^restarts orders-2 while another member is the leader/);
   assert.match(describeRollout(["orders-1"], 1), /the only member/);
 });

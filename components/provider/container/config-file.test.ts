@@ -73,7 +73,7 @@ describe("preview", () => {
   test("describes the effect of changed files", async () => {
     const { changes, notes } = await diff(await create(), { files: { "join-token": "T", "node.key": "k" } });
     assert.deepEqual(changes, [{ path: 'files["join-token"]', kind: "update", input: true }]);
-    assert.deepEqual(notes, ["join-token: written beside the config, reloaded without a restart"]);
+    assert.deepEqual(notes, ["join-token: written next to the config file, reloaded without a restart"]);
   });
 
   test("describes the effect of changed options, including on files", async () => {
@@ -81,7 +81,7 @@ describe("preview", () => {
     const { notes } = await diff(await create(), { config, files: { "join-token": "t" } });
     assert.deepEqual(notes, [
       "api.port: rolling, replaces the container (8080 -> 8090)",
-      "node.key: written beside the config, taken over by the new container",
+      "node.key: written next to the config file, applied by the new container",
     ]);
   });
 
@@ -104,7 +104,7 @@ test("copies a file that the config references, and copies it again after renewa
   await writeFile(certificate, "second");
   assert.deepEqual(await nodeConfigFile.diff(context, path, state, named), {
     changes: [{ path: "copies", kind: "update", input: false }],
-    notes: [`${certificate}: is new, reloaded without a restart`],
+    notes: [`${certificate}: has changed, reloaded without a restart`],
   });
   await nodeConfigFile.update(context, path, state, named);
   assert.equal(await copied(), "second");
@@ -179,15 +179,15 @@ describe("a new resource whose container exists", () => {
   test("is rejected if the node runs as a process, whose data would be left behind", async () => {
     await mkdir(join(home, "orders-1"));
     await writeFile(join(home, "orders-1", "node.yaml"), "");
-    assert.match(await check(), /target\.kind and target\.single_node\.run_on can't change in place/);
+    assert.match(await check(), /target\.kind and target\.single_node\.run_on cannot change in place/);
     assert.equal(await check({ recorded: true }), "");
   });
 
   test("is rejected if the state was lost, so that the secrets differ or are unknown", async () => {
     await nodeConfigFile.create({ ...context, urn }, inputs());
     assert.equal(await check(), "");
-    assert.match(await check({}, { files: { "join-token": "other" } }), /If the state of this stack was lost/);
-    assert.match(await check({ unknowns: new Set(["files"]) }), /If the state of this stack was lost/);
+    assert.match(await check({}, { files: { "join-token": "other" } }), /If the stack's state was lost/);
+    assert.match(await check({ unknowns: new Set(["files"]) }), /If the stack's state was lost/);
   });
 
   test("is created if the files were removed", async () => {

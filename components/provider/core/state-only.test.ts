@@ -53,7 +53,8 @@ test("reports a changed runtime", async () => {
 });
 
 test("rejects every change", async () => {
-  const rejection = /QUORUMKIT_PREVIEW_BY_STATE is set, which is for previews: nothing was changed\. Unset it/;
+  const rejection =
+    /QUORUMKIT_PREVIEW_BY_STATE is set, but it is only for previews\. Nothing was changed\. Fix: unset it/;
   await assert.rejects(Promise.resolve(handler.create(context, inputs("info"))), rejection);
   await assert.rejects(Promise.resolve(handler.update(context, "id", recorded, inputs("info"))), rejection);
   await assert.rejects(Promise.resolve(handler.delete(context, "id", recorded)), rejection);

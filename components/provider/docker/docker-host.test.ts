@@ -118,14 +118,14 @@ describe("an unusable engine", () => {
     assert.deepEqual(others, []);
     assert.match(
       reason,
-      /^dockerHost: target\.compose\.docker_host: no Docker engine answers at unix:\/\/\/run\/docker\.sock: Cannot connect.*systemctl start docker.*set target\.compose\.docker_host/,
+      /^dockerHost: target\.compose\.docker_host: cannot connect to Docker at unix:\/\/\/run\/docker\.sock: Cannot connect.*systemctl start docker.*set target\.compose\.docker_host/,
     );
     assert.deepEqual(calls, []);
   });
 
   test("suggests the docker group if permission is denied", async () => {
     model.trouble = "permission denied while trying to connect to the Docker daemon socket";
-    assert.match((await reasons(inputs())).join(), /add the account to the group docker/);
+    assert.match((await reasons(inputs())).join(), /add the user to the docker group/);
   });
 });
 
@@ -137,7 +137,7 @@ describe("an engine that differs from the docker command's", () => {
     assert.deepEqual(await reasons(defaultInputs, { recorded: false }), []);
     assert.match(
       lines.join(),
-      /^warning: your docker command leads to unix:\/\/\/run\/user.*set target\.compose\.docker_host to/,
+      /^warning: your Docker CLI uses unix:\/\/\/run\/user.*set target\.compose\.docker_host to/,
     );
     lines = [];
     await reasons(defaultInputs);
@@ -161,7 +161,7 @@ describe("a port", () => {
     assert.match(
       reason,
       new RegExp(
-        `^ports\\[0\\]: observability\\.prometheus\\.port: port ${port} of 127\\.0\\.0\\.1 is already in use by \\S.* \\(process ${process.pid}\\)\\. Stop what listens there, or set observability\\.prometheus\\.port to another port$`,
+        `^ports\\[0\\]: observability\\.prometheus\\.port: port ${port} on 127\\.0\\.0\\.1 is already in use by \\S.* \\(process ${process.pid}\\)\\. Stop the process that uses it, or set observability\\.prometheus\\.port to a different port$`,
       ),
     );
     assert.equal((await reasons(inputs({ ports: [requestPort(port, "stack-prometheus", "0.0.0.0")] }))).length, 1);
@@ -192,7 +192,7 @@ describe("a port", () => {
 
   test("on an address that the host does not have is reported", async () => {
     const ports = [requestPort(8080, "stack-prometheus", "203.0.113.7")];
-    assert.match((await reasons(inputs({ ports }))).join(), /this machine has no address 203\.0\.113\.7/);
+    assert.match((await reasons(inputs({ ports }))).join(), /203\.0\.113\.7, which is not an address of this host/);
   });
 
   test("requested by two containers is reported once", async () => {
@@ -213,12 +213,12 @@ describe("a container name", () => {
     model.containers = [{ ...other, labels: { "quorumkit.stack": "shop/stack" } }];
     assert.match(
       (await reasons(inputs())).join(),
-      /^containers\[0\]: a container stack-orders-1 exists already.*of the stack shop\/stack/,
+      /^containers\[0\]: a container named stack-orders-1 already exists.*belongs to the stack shop\/stack/,
     );
     model.containers = [{ ...other, labels: {} }];
     assert.match(
       (await reasons(inputs())).join(),
-      /not made by quorumkit\. Remove it \(docker rm --force stack-orders-1\)/,
+      /not created by quorumkit\. Remove it \(docker rm --force stack-orders-1\)/,
     );
     model.containers = [{ ...other, labels: stackLabels }];
     assert.deepEqual(await reasons(inputs()), []);
@@ -255,7 +255,7 @@ test("reports an unreadable key that must be copied, with the account", async ()
   const { stdout } = await promisify(execFile)(process.execPath, ["--input-type=module", "--eval", program]);
   assert.match(
     stdout,
-    /^undefined \S+\/privkey\.pem can't be read by the account that runs Pulumi \(uid \d+\), and container/,
+    /^undefined \S+\/privkey\.pem is not readable by the user that runs Pulumi \(uid \d+\), but container/,
   );
 });
 
@@ -272,7 +272,10 @@ describe("while the containers exist", () => {
   test("rejects a new cluster name, even if the state lacks the old one", async () => {
     for (const olds of [clusterInputs(), inputs()]) {
       const [reason = "", ...others] = await reasons(clusterInputs({ cluster: "shop", containers: [] }), {}, olds);
-      assert.match(reason, /^cluster: name can't change from orders to shop in place \(migrate\): .* Set it back\./);
+      assert.match(
+        reason,
+        /^cluster: name cannot change from orders to shop in place \(migrate\): .* Revert the change\./,
+      );
       assert.deepEqual(others, []);
       assert.deepEqual(await reasons(clusterInputs(), {}, olds), []);
     }
@@ -284,10 +287,10 @@ describe("while the containers exist", () => {
       reasons(clusterInputs({ subnet: to }), {}, clusterInputs({ subnet: from }));
     assert.match(
       (await change("10.78.0.0/24", subnet)).join(),
-      /^subnet: target\.compose\.subnet can't change from 10\.77\.0\.0\/24 to 10\.78\.0\.0\/24 in place .* 1\. pulumi destroy/,
+      /^subnet: target\.compose\.subnet cannot change from 10\.77\.0\.0\/24 to 10\.78\.0\.0\/24 in place .* 1\. pulumi destroy/,
     );
     assert.match((await change("10.78.0.0/24")).join(), /^subnet: /);
-    assert.match((await change(undefined, subnet)).join(), /to one that Docker chooses/);
+    assert.match((await change(undefined, subnet)).join(), /to a subnet chosen by Docker/);
     assert.deepEqual(await change(subnet), []);
     model.networks = { "stack-orders": ["172.18.0.0/16", "fd00:1:0::/64"] };
     assert.deepEqual(await change("fd00:1::/64"), []);
@@ -301,7 +304,7 @@ describe("while the containers exist", () => {
     model.containers = [];
     assert.match(
       (await reasons(moved, {}, clusterInputs())).join(),
-      /^dockerHost: target\.compose\.docker_host can't change from unix:\/\/\/run\/docker\.sock to unix:\/\/\/run\/other\.sock/,
+      /^dockerHost: target\.compose\.docker_host cannot change from unix:\/\/\/run\/docker\.sock to unix:\/\/\/run\/other\.sock/,
     );
   });
 });
@@ -328,7 +331,7 @@ describe("a missing image", () => {
     assert.deepEqual(await reasons(inputs()), []);
     assert.deepEqual(await handler.completeInputs?.(context, undefined, inputs()), { imageIds: {} });
     assert.deepEqual(lines, [
-      "info: target.compose.image: quorumkit/node:0.1.0 is not on the Docker host, it will be pulled",
+      "info: target.compose.image: quorumkit/node:0.1.0 is not on the Docker host and will be pulled",
     ]);
     assert.deepEqual(calls, ["containers"]);
   });
@@ -355,7 +358,7 @@ describe("a missing image", () => {
       assert.match(error.message, /observability\.prometheus\.image: the image prom\/none:1/);
       assert.match(
         error.message,
-        /target\.container\.image: .* Build it there: DOCKER_HOST=\S+ npx quorumkit images, or set/,
+        /target\.container\.image: .* Build it on that host: DOCKER_HOST=\S+ npx quorumkit images, or set/,
       );
       return true;
     });
@@ -374,7 +377,7 @@ test("reports a rebuilt image as a changed ID", async () => {
   const rebuilt = { ...next, imageIds: { "quorumkit/node:0.1.0": "sha256:other" } };
   assert.deepEqual(await handler.diff(context, "id", state, rebuilt), {
     changes: [{ path: 'imageIds["quorumkit/node:0.1.0"]', kind: "update", input: true }],
-    notes: ["quorumkit/node:0.1.0 was built or pulled anew: containers of the old one are replaced"],
+    notes: ["quorumkit/node:0.1.0 was rebuilt or pulled again: containers that use the old image will be replaced"],
   });
 });
 

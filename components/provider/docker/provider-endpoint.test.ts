@@ -21,7 +21,7 @@ test("requires DOCKER_CONTEXT to point to the same engine", async () => {
   assert.equal(await find({}, { DOCKER_CONTEXT: "same" }), undefined);
   assert.match(
     (await find({}, { DOCKER_CONTEXT: "other" })) ?? "",
-    /^the context other of DOCKER_CONTEXT leads to unix:\/\/\/srv\/other\.sock.*docker_host is unix:\/\/\/srv\/docker\.sock\. Run pulumi without DOCKER_CONTEXT, or set target\.compose\.docker_host to unix:\/\/\/srv\/other\.sock$/,
+    /^Pulumi's Docker provider uses the context other from DOCKER_CONTEXT, which points to unix:\/\/\/srv\/other\.sock.*docker_host is unix:\/\/\/srv\/docker\.sock\. Unset DOCKER_CONTEXT, or set target\.compose\.docker_host to unix:\/\/\/srv\/other\.sock$/,
   );
   assert.match((await find({}, { DOCKER_CONTEXT: "none" })) ?? "", /none of DOCKER_CONTEXT does not exist/);
 });
@@ -44,7 +44,7 @@ test("warns if the engine is too new for a locally built provider", async () => 
     findOutdatedPlugin({ getMinApiVersion: () => Promise.resolve(oldest) }, dockerHost, { PATH: `/nowhere:${path}` });
   assert.equal(await warn("1.44"), undefined);
   await writeFile(join(folder.path, "pulumi-resource-docker"), "");
-  assert.match((await warn("1.44")) ?? "", /^the Docker engine takes no API before 1\.44, and \S+, .* speaks 1\.41/);
+  assert.match((await warn("1.44")) ?? "", /^Docker Engine requires API version 1\.44 or later, but \S+ uses 1\.41/);
   assert.equal(await warn("1.24"), undefined);
 });
 

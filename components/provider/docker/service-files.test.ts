@@ -155,7 +155,7 @@ describe("a file that the spec references through a certbot-style symlink", () =
       await renew(text);
       assert.deepEqual(await handler.diff(context, directory, old, named()), {
         changes: [{ path: "copies", kind: "update", input: false }],
-        notes: [`${join(home, "live.pem")}: is new, reloaded without a restart (SIGHUP)`],
+        notes: [`${join(home, "live.pem")}: has changed, reloaded without a restart (SIGHUP)`],
       });
       const state = await handler.update(context, directory, old, named());
       assert.equal(await readFile(copy(), "utf8"), text);
@@ -204,10 +204,7 @@ describe("preview", () => {
     ]);
     assert.deepEqual(
       await notes(old, inputs({ reload: { kind: "watches" }, files: { ...files, "rules/cluster.yaml": "b" } })),
-      [
-        "new: added, taken over by the running container",
-        "prometheus.yml: changed, taken over by the running container",
-      ],
+      ["new: added, picked up by the running container", "prometheus.yml: changed, picked up by the running container"],
     );
     const cold = inputs({ reload: undefined, files: { "prometheus.yml": "A", "rules/cluster.yaml": "b" } });
     assert.deepEqual(await notes(old, cold), ["prometheus.yml: changed, replaces the container"]);
@@ -225,8 +222,8 @@ describe("preview", () => {
     assert.deepEqual(await handler.diff(context, directory, old, inputs()), {
       changes: [{ path: "files", kind: "update", input: false }],
       notes: [
-        "prometheus.yml: was changed by somebody, it will be written again",
-        "token: was removed by somebody, it will be written again",
+        "prometheus.yml: was changed outside Pulumi and will be rewritten",
+        "token: was removed outside Pulumi and will be rewritten",
       ],
     });
   });
@@ -261,7 +258,7 @@ test("rejects names that escape the directory, and duplicate files", async () =>
   for (const name of ["../a", "/a", "a/../b", "a//b", ".a", "a/", ""]) {
     assert.match((await check({ files: { [name]: "" } })).join(), /^files\S* /, name);
   }
-  assert.deepEqual(await check({ files: { token: "" } }), ["secretFiles token is both a file and a secret one"]);
+  assert.deepEqual(await check({ files: { token: "" } }), ["secretFiles token is in both files and secretFiles"]);
   assert.deepEqual(await check({}), []);
 });
 

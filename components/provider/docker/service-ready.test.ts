@@ -56,7 +56,7 @@ test("reports why a container is unhealthy, with its health check output and log
   healths = [stopped];
   await assert.rejects(
     handler.create(context, inputs()),
-    /^Error: container stack-prometheus was not healthy within 0\.3 s .*: it is exited \(exit code 2\)\nIts health check said: connection refused\nThe last that it wrote:\nbad config$/,
+    /^Error: container stack-prometheus was not healthy within 0\.3 s .*: its status is exited \(exit code 2\)\nHealth check output: connection refused\nLast log lines:\nbad config$/,
   );
   healths = [starting];
   await assert.rejects(handler.create(context, inputs()), /its health check has not passed yet/);
@@ -76,7 +76,7 @@ describe("preview", () => {
     healths = [{ ...stopped, status: "running" }];
     const { changes, notes } = await handler.diff(context, "id", state, inputs());
     assert.deepEqual(changes, [{ path: "status", kind: "update", input: false }]);
-    assert.match(notes.join(), /its health check calls it unhealthy/);
+    assert.match(notes.join(), /its health status is unhealthy/);
   });
 
   test("waits for a new container", async () => {

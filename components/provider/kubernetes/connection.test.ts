@@ -60,7 +60,7 @@ describe("kubeconfig", () => {
   test("reports a missing file and where its path came from", async () => {
     await assert.rejects(
       connectKubernetes({ kubeconfig: join(directory, "none") }),
-      /^Error: target\.kubernetes\.kubeconfig: there is no kubeconfig: \S+\/none \(the option\) does not exist\. Fix: set target\.kubernetes\.kubeconfig/,
+      /^Error: target\.kubernetes\.kubeconfig: no kubeconfig found: \S+\/none \(from the option\) does not exist\. Fix: set target\.kubernetes\.kubeconfig/,
     );
     process.env["KUBECONFIG"] = join(directory, "elsewhere");
     await assert.rejects(connectKubernetes({}), /elsewhere \(KUBECONFIG\) does not exist/);
@@ -69,11 +69,11 @@ describe("kubeconfig", () => {
   test("reports an invalid file without quoting its contents", async () => {
     const path = await file("bad", "a: [secret-word");
     await assert.rejects(connectKubernetes({ kubeconfig: path }), (error: Error) => {
-      assert.match(error.message, /bad \(the option\) can't be read as a kubeconfig\. Fix: /);
+      assert.match(error.message, /cannot read \S+bad \(from the option\) as a kubeconfig\. Fix: /);
       assert.ok(!error.message.includes("secret-word"));
       return true;
     });
-    await assert.rejects(connectKubernetes({ kubeconfig: "{broken\n" }), /can't be read as a kubeconfig/);
+    await assert.rejects(connectKubernetes({ kubeconfig: "{broken\n" }), /is not a valid kubeconfig/);
   });
 
   test("accepts several files, or inline content", async () => {
@@ -90,17 +90,20 @@ describe("context", () => {
   test("reports an unknown context and lists the existing ones", async () => {
     await assert.rejects(
       connectKubernetes({ kubeconfig: kubeconfig(["east", "west"]), context: "north" }),
-      /^Error: target\.kubernetes\.context: the kubeconfig has no context north\. There are: east, west\. Fix: set target\.kubernetes\.context/,
+      /^Error: target\.kubernetes\.context: the kubeconfig has no context north\. Available contexts: east, west\. Fix: set target\.kubernetes\.context/,
     );
   });
 
   test("requires a context if none is current", async () => {
     await assert.rejects(
       connectKubernetes({ kubeconfig: kubeconfig(["east"], undefined, null) }),
-      /has no current context\. There are: east\. Fix: /,
+      /has no current context\. Available contexts: east\. Fix: /,
     );
     const gone = kubeconfig(["east"], undefined, "gone");
-    await assert.rejects(connectKubernetes({ kubeconfig: gone }), /no context gone, which is its current one/);
+    await assert.rejects(
+      connectKubernetes({ kubeconfig: gone }),
+      /no context gone, although that is its current-context/,
+    );
   });
 });
 
@@ -129,11 +132,11 @@ describe("API", () => {
     const { connection } = await api(t, { "/version": { message: "Unauthorized" } }, 401);
     await assert.rejects(
       discoverKubernetes(connection),
-      /^Error: target\.kubernetes\.context: .* of the context lab \(.*\) does not know its user \(Unauthorized\)\. Fix: log in again/,
+      /^Error: target\.kubernetes\.context: .* of the context lab \(.*\) rejected the credentials \(Unauthorized\)\. Fix: log in again/,
     );
     await assert.rejects(
       discoverKubernetes({ kubeconfig: kubeconfig(["lab"]) }),
-      /of the context lab \(http:\/\/127\.0\.0\.1:1\) does not answer: .*ECONNREFUSED.*Fix: start it/,
+      /of the context lab \(http:\/\/127\.0\.0\.1:1\) is unreachable: .*ECONNREFUSED.*Fix: start it/,
     );
   });
 
@@ -145,6 +148,6 @@ describe("API", () => {
     });
     assert.deepEqual(await discoverKubernetes(connection), { version: "1.33.3", operator: true, certManager: false });
     const { connection: other } = await api(t, { "/version": { nothing: 1 } });
-    await assert.rejects(discoverKubernetes(other), /what answers there is no Kubernetes/);
+    await assert.rejects(discoverKubernetes(other), /the context's server is not a Kubernetes API server/);
   });
 });

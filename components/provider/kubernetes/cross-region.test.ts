@@ -70,7 +70,7 @@ test("completes the update if a member waits for other regions, and reports both
   assert.deepEqual(
     lines.filter((line) => line.startsWith("warning")),
     [
-      "warning: orders-west-1 waits for eu.internal (TCP 8080, 2380), and goes on by itself when they answer: orders-eu-1: the connection was refused",
+      "warning: orders-west-1 is waiting for eu.internal (TCP 8080, 2380), and continues automatically once they respond: orders-eu-1: the connection was refused",
     ],
   );
 });
@@ -100,7 +100,8 @@ test("restarts a member if the other regions form a quorum", async () => {
 test("neither starts nor continues a rollout if the other regions lack a quorum without the member", async () => {
   pod({ revision: "r0", rolls: "old" });
   unreachableIds = ["orders-eu-1"];
-  const reason = /can't do without orders-west-1 now: 1 of 3 would vote, and a quorum is 2; not reached: orders-eu-1/;
+  const reason =
+    /restarting orders-west-1 would lose the cross-region quorum: 1 of 3 voting members would remain, but a quorum needs 2; unreachable: orders-eu-1/;
   await assert.rejects(before.create(context, { ...inputs, patience: "10ms" }), reason);
   await assert.rejects(ready.create(context, { ...inputs, readyTimeout: "100ms" }), reason);
   assert.deepEqual(kubernetes.removed, []);
@@ -118,5 +119,8 @@ test("restarts a member anyway if the quorum is already lost", async () => {
 test("rejects a change in the number of voters", async () => {
   const nodes = [...inputs.nodes, { id: "orders-west-2", port: 8080, secure: false }];
   const failures = await before.check?.(context, inputs, { ...inputs, nodes });
-  assert.match(failures?.[0]?.reason ?? "", /can't change from orders-west-1 to orders-west-1, orders-west-2 in place/);
+  assert.match(
+    failures?.[0]?.reason ?? "",
+    /cannot change from orders-west-1 to orders-west-1, orders-west-2 in place/,
+  );
 });

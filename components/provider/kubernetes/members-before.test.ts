@@ -78,10 +78,10 @@ test("rejects changes that would leave the data behind: a new name, namespace or
   const olds = inputs(3, "a", { config });
   const reasons = async (more: Properties) =>
     ((await handler.check?.(context, olds, inputs(3, "a", { config, ...more }))) ?? []).map(({ reason }) => reason);
-  assert.match((await reasons({ cluster: "shop" })).join(), /^cluster\.name can't change from "orders" to "shop"/);
+  assert.match((await reasons({ cluster: "shop" })).join(), /^cluster\.name cannot change from "orders" to "shop"/);
   assert.match(
     (await reasons({ namespace: "b" })).join(),
-    /^target\.kubernetes\.namespace can't change from default to b/,
+    /^target\.kubernetes\.namespace cannot change from default to b/,
   );
   const other = { ...config, node: { id: "orders-1", address: "b" }, system: "maif" };
   const options = (await reasons({ config: other })).map((reason) => reason.slice(0, reason.indexOf(" ")));
@@ -119,7 +119,7 @@ describe("a rollout", () => {
     const update = handler.update(context, "id", await recorded(3), inputs(3, "b"));
     await assert.rejects(
       update,
-      /orders-2, orders-3 can't be restarted: .*not ready: orders-1\. Nothing was changed\. Fix: /,
+      /cannot restart orders-2, orders-3: .*not ready: orders-1\. Nothing was changed\. Fix: /,
     );
     assert.deepEqual(actions, []);
   });
@@ -130,7 +130,7 @@ describe("a rollout", () => {
     await handler.update(context, "id", await recorded(3, "b"), inputs(3, "b"));
     assert.deepEqual(await handler.diff(context, "id", await recorded(3, "b"), inputs(3, "b")), {
       changes: [{ path: "rolls", kind: "update", input: false }],
-      notes: ["rolls orders-2, orders-1 one at a time; a member that does not roll leads meanwhile"],
+      notes: ["rolling update: restarts orders-2, orders-1 one at a time while an unchanged member is the leader"],
     });
   });
 
@@ -171,12 +171,12 @@ describe("scaling down", () => {
     model.ready = new Set(["orders-1", "orders-4", "orders-5"]);
     await assert.rejects(
       handler.update(context, "id", await recorded(5), inputs(3)),
-      /can't be removed: .*Nothing was removed/,
+      /cannot remove .*: .*Nothing was removed/,
     );
     createPods(5);
     kubernetes.objects.delete("/api/v1/namespaces/default/pods/orders-1");
     model.ready.delete("orders-1");
-    await assert.rejects(handler.update(context, "id", await recorded(5), inputs(3, "b")), /can't be restarted/);
+    await assert.rejects(handler.update(context, "id", await recorded(5), inputs(3, "b")), /cannot restart/);
     assert.deepEqual(actions, []);
   });
 });
@@ -203,7 +203,7 @@ describe("scaling up", () => {
     const old = await recorded(3);
     assert.deepEqual(await handler.diff(context, "id", old, inputs(3)), {
       changes: [{ path: "admissions", kind: "update", input: false }],
-      notes: ["lets orders-3 in, which is no member now"],
+      notes: ["readmits orders-3, which is currently not a member"],
     });
     const state = await handler.update(context, "id", old, inputs(3));
     assert.deepEqual(Object.keys(state["admissions"] as object), ["orders-3"]);
@@ -215,10 +215,10 @@ describe("preview", () => {
 
   test("lists the members to restart, in order", async () => {
     assert.deepEqual(await notes(await recorded(3), inputs(3, "b")), [
-      "rolls orders-2, orders-1, orders-3 one at a time; orders-3 (then the leader) last",
+      "rolling update: restarts orders-2, orders-1, orders-3 one at a time; leadership moves to orders-3, which restarts last",
     ]);
     assert.deepEqual(await notes(await recorded(3), inputs(5, "b")), [
-      "rolls orders-2, orders-1, orders-3 one at a time; orders-3 (then the leader) last",
+      "rolling update: restarts orders-2, orders-1, orders-3 one at a time; leadership moves to orders-3, which restarts last",
     ]);
     assert.deepEqual(actions, []);
   });
@@ -228,7 +228,7 @@ describe("preview", () => {
     assert.deepEqual(await notes(await recorded(5), inputs(3)), ["removes member orders-5", "removes member orders-4"]);
     model.ready = new Set(["orders-5"]);
     const actualNotes = await notes(await recorded(5), inputs(3));
-    assert.match(actualNotes.join(), /^as it is now this will be refused: none of the members that stay/);
+    assert.match(actualNotes.join(), /^the update would currently be rejected: none of the remaining members/);
   });
 
   test("detects the pending restarts of an interrupted update", async () => {

@@ -114,7 +114,7 @@ describe("waits", () => {
     };
     await patientHandler.update(context, "id", {}, inputs());
     assert.deepEqual(lines, [
-      "info: waits: orders-3: ImagePullBackOff: Back-off (image quorumkit/node:9); orders-2: its pod is still the old one",
+      "info: waiting: orders-3: ImagePullBackOff: Back-off (image quorumkit/node:9); orders-2: its pod has not been replaced yet",
     ]);
     assert.ok(polls > 1);
   });
@@ -125,14 +125,14 @@ describe("waits", () => {
     const wait = handler.update(context, "id", {}, inputs({ readyTimeout: "50ms" }));
     await assert.rejects(
       wait,
-      /^Error: the members of orders were not one healthy cluster within 50ms \(target\.kubernetes\.start_timeout\):\norders-2: not ready: the store is not open\nFix: /,
+      /^Error: the members of orders did not form a healthy cluster within 50ms \(target\.kubernetes\.start_timeout\):\norders-2: not ready: the store is not open\nFix: /,
     );
   });
 
   test("for a config, after triggering the kubelet to sync it", async () => {
     responses.set("orders-2", { checksum: "old" });
     const wait = handler.update(context, "id", {}, inputs({ readyTimeout: "40ms" }));
-    await assert.rejects(wait, /orders-2 runs another config than the planned one/);
+    await assert.rejects(wait, /orders-2 is not running the desired config/);
     const [[path, part] = ["", {}], ...others] = kubernetes.patches;
     assert.equal(path, "/api/v1/namespaces/default/pods/orders-2");
     assert.match(JSON.stringify(part), /^{"metadata":{"annotations":{"quorumkit\.io\/config-nudge":"2/);
@@ -148,7 +148,7 @@ describe("waits", () => {
       ],
     });
     const wait = handler.update(context, "id", {}, inputs({ readyTimeout: "20ms" }));
-    await assert.rejects(wait, /orders-3: its pod is not there yet: FailedCreate: exceeded quota/);
+    await assert.rejects(wait, /orders-3: its pod does not exist yet: FailedCreate: exceeded quota/);
   });
 });
 
@@ -242,7 +242,7 @@ test("reports an unreachable Kubernetes node, with the fix", async () => {
   const wait = handler.update(context, "id", {}, inputs());
   await assert.rejects(
     wait,
-    /orders-2: its machine worker-2 has not answered since 2026-11-21T08:00:00Z.*out-of-service/,
+    /orders-2: its Kubernetes node worker-2 has been NotReady since 2026-11-21T08:00:00Z.*out-of-service/,
   );
 });
 
@@ -252,7 +252,10 @@ test("warns if losing one Kubernetes node would lose the quorum", async () => {
     object.spec.nodeName = index === 0 ? "worker-1" : "worker-2";
   }
   await handler.create(context, inputs());
-  assert.match(lines.join(), /^warning: orders-2 and orders-3 are on machine worker-2: the quorum is lost with it/);
+  assert.match(
+    lines.join(),
+    /^warning: orders-2 and orders-3 run on the same Kubernetes node, worker-2: if that node fails, the cluster loses its quorum/,
+  );
 });
 
 test("deletes files that no pod references and keeps the others", async () => {
@@ -279,7 +282,7 @@ describe("fails early", () => {
     pod("orders-3", noImage);
     await assert.rejects(
       handler.update(context, "id", {}, inputs()),
-      /^Error: the members of orders can't become ready as they are:\norders-3: ImagePullBackOff: Back-off \(image quorumkit\/node:9\)\norders-1: .*old one\norders-2: .*old one\nThe old pods still serve: orders-1, orders-2\..*\nFix: /,
+      /^Error: the members of orders cannot become ready without intervention:\norders-3: ImagePullBackOff: Back-off \(image quorumkit\/node:9\)\norders-1: .*not been replaced yet\norders-2: .*not been replaced yet\nThe old pods are still serving: orders-1, orders-2\..*\nFix: /,
     );
   });
 
@@ -322,10 +325,10 @@ describe("fails early", () => {
     await update({ statefulSetUid: "s1" });
     await assert.rejects(
       update({ statefulSetUid: "s2" }),
-      /the StatefulSet default\/orders isn't in the cluster of target\.kubernetes\.context \(test\); another one of this name is there \(s1, not s2\)\. Fix: /,
+      /the StatefulSet default\/orders was not found in the cluster of target\.kubernetes\.context \(test\); a different StatefulSet has that name \(UID s1, expected s2\)\. Fix: /,
     );
     kubernetes.objects.delete(setPath);
-    await assert.rejects(update({}), /isn't in the cluster of target\.kubernetes\.context \(test\)\. Fix: /);
+    await assert.rejects(update({}), /was not found in the cluster of target\.kubernetes\.context \(test\)\. Fix: /);
   });
 });
 
@@ -354,10 +357,13 @@ describe("preview", () => {
     pod("orders-2", crashed(7));
     const { changes, notes } = await handler.diff(context, "id", state(), inputs());
     assert.deepEqual(changes, [{ path: "clusterId", kind: "update", input: false }]);
-    assert.match(notes.join(), /^waits for the members, which are not well: orders-2: CrashLoopBackOff/);
+    assert.match(notes.join(), /^waits for the members to become healthy: orders-2: CrashLoopBackOff/);
     assert.deepEqual(kubernetes.patches, []);
     kubernetes.objects.delete(setPath);
-    assert.match((await handler.diff(context, "id", state(), inputs())).notes.join(), /isn't in the cluster of/);
+    assert.match(
+      (await handler.diff(context, "id", state(), inputs())).notes.join(),
+      /was not found in the cluster of/,
+    );
   });
 });
 

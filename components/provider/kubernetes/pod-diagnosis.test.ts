@@ -43,8 +43,13 @@ const unschedulable = {
 describe("diagnoses why a pod is not ready", () => {
   const cases: [string, PodOptions, string | undefined, string | undefined][] = [
     ["nothing", {}, undefined, undefined],
-    ["that it is an old one", { revision: "r0" }, "its pod is still the old one", "passing"],
-    ["that it is made from something else", { rolls: "b", ready: false }, "its pod is still the old one", "passing"],
+    ["that it is an old one", { revision: "r0" }, "its pod has not been replaced yet", "passing"],
+    [
+      "that it is made from something else",
+      { rolls: "b", ready: false },
+      "its pod has not been replaced yet",
+      "passing",
+    ],
     ["no room", unschedulable, "Pending: 0/3 nodes are available: 3 Insufficient cpu.", "stuck"],
     [
       "an image that can't be pulled",
@@ -64,19 +69,19 @@ describe("diagnoses why a pod is not ready", () => {
         restartCount: 1,
         lastState: terminated(78, "quorumkit-node: api.port: …\n"),
       }),
-      "CrashLoopBackOff: node ended with exit code 78, 1 restarts: quorumkit-node: api.port: …",
+      "CrashLoopBackOff: node exited with code 78, 1 restarts: quorumkit-node: api.port: …",
       "never",
     ],
     [
       "an end that may not be the last",
       container(waiting("CrashLoopBackOff"), { restartCount: 2, lastState: terminated(1, "no") }),
-      "CrashLoopBackOff: node ended with exit code 1, 2 restarts: no",
+      "CrashLoopBackOff: node exited with code 1, 2 restarts: no",
       "waits",
     ],
     [
       "ends without end",
       container(waiting("CrashLoopBackOff"), { restartCount: 3, lastState: terminated(137, "", "OOMKilled") }),
-      "CrashLoopBackOff: node ended with exit code 137 (OOMKilled), 3 restarts",
+      "CrashLoopBackOff: node exited with code 137 (OOMKilled), 3 restarts",
       "never",
     ],
     ["the node", container({ running: {} }), "not ready", "waits"],
@@ -109,7 +114,7 @@ test("waits for a missing or terminating pod", async () => {
   assert.equal(diagnosePod(undefined, desired, 0)?.hope, "waits");
   const object = await pod({});
   const stopping = { ...object, metadata: { ...object.metadata, deletionTimestamp: "2026-11-21T08:00:00Z" } };
-  assert.deepEqual(diagnosePod(stopping, desired, 0), { text: "its pod is stopping", hope: "passing" });
+  assert.deepEqual(diagnosePod(stopping, desired, 0), { text: "its pod is terminating", hope: "passing" });
 });
 
 test("shows only the errors from a running node's log", () => {

@@ -55,7 +55,7 @@ test("reports a version that is too old, with the minimum", async () => {
   kubernetes.objects.set("/version", { gitVersion: "v1.30.9+k3s1" });
   assert.match(
     (await reasons()).join(),
-    /of the context test is version 1\.30\.9, and has to be at least 1\.31\. Fix: /,
+    /of the context test runs version 1\.30\.9, but 1\.31 or later is required\. Fix: /,
   );
 });
 
@@ -72,16 +72,16 @@ describe("missing objects", () => {
       definitions: [
         {
           ...{ name: "certificates.cert-manager.io", version: "v1", option: "target.kubernetes.certificates.from" },
-          ...{ value: "cert-manager", remedy: "install cert-manager, or set it to kit" },
+          ...{ value: "cert-manager", remedy: "install cert-manager, or set the option to kit" },
         },
       ],
     });
     assert.deepEqual(found, [
-      "definitions[0]: resource definition certificates.cert-manager.io (v1) isn't there (target.kubernetes.certificates.from: cert-manager). Fix: install cert-manager, or set it to kit",
-      "defaultStorageClass: there is no default storage class (target.kubernetes.storage_class is not set). There are: standard. Fix: set target.kubernetes.storage_class to one of them, or annotate one with storageclass.kubernetes.io/is-default-class=true",
-      "objects[0]: storage class fast-ssd isn't there (target.kubernetes.storage_class). There are: standard. Fix: make it, or set target.kubernetes.storage_class to one that is there",
-      "objects[1]: service account runner isn't there (target.kubernetes.service_account). There are: build, default. Fix: make it, or set target.kubernetes.service_account to one that is there",
-      "objects[2]: secret api-certificate isn't there (target.kubernetes.mounts[0].secret). Fix: make it",
+      "definitions[0]: the CRD certificates.cert-manager.io (v1) is not installed (target.kubernetes.certificates.from: cert-manager). Fix: install cert-manager, or set the option to kit",
+      "defaultStorageClass: there is no default storage class (target.kubernetes.storage_class is not set). Available: standard. Fix: set target.kubernetes.storage_class to one of them, or annotate one with storageclass.kubernetes.io/is-default-class=true",
+      "objects[0]: storage class fast-ssd does not exist (target.kubernetes.storage_class). Available: standard. Fix: create it, or set target.kubernetes.storage_class to an existing one",
+      "objects[1]: service account runner does not exist (target.kubernetes.service_account). Available: build, default. Fix: create it, or set target.kubernetes.service_account to an existing one",
+      "objects[2]: secret api-certificate does not exist (target.kubernetes.mounts[0].secret). Fix: create it",
     ]);
   });
 
@@ -103,7 +103,7 @@ describe("missing objects", () => {
     kubernetes.forbidden.add("/apis/scheduling.k8s.io/v1/priorityclasses/high");
     const objects = [{ kind: "PriorityClass", name: "high", option: "target.kubernetes.scheduling.priority_class" }];
     assert.deepEqual(await reasons({ objects }), []);
-    assert.match(lines.join(), /^info: it could not be looked whether PriorityClass high is there: /);
+    assert.match(lines.join(), /^info: could not check for PriorityClass high: /);
   });
 });
 
@@ -111,7 +111,7 @@ describe("an adopted namespace", () => {
   const pods = [{ metadata: { name: "orders-1" }, spec: { serviceAccountName: "orders", containers: [] } }];
 
   test("must exist", async () => {
-    assert.match((await reasons({ createNamespace: false })).join(), /^namespace: namespace orders isn't there/);
+    assert.match((await reasons({ createNamespace: false })).join(), /^namespace: namespace orders does not exist/);
   });
 
   test("is checked for pod admission with a dry run", async () => {
@@ -123,7 +123,7 @@ describe("an adopted namespace", () => {
     kubernetes.refusal = new KubernetesError(403, `POST ${path}: pods "orders-1" is forbidden: violates PodSecurity`);
     assert.match(
       (await reasons({ createNamespace: false, pods })).join(),
-      /^pods\[0\]: namespace orders doesn't take the pods \(target\.kubernetes\.namespace\): pods "orders-1" is forbidden: violates PodSecurity\. Fix: /,
+      /^pods\[0\]: namespace orders rejects the pods \(target\.kubernetes\.namespace\): pods "orders-1" is forbidden: violates PodSecurity\. Fix: /,
     );
     kubernetes.refusal = new KubernetesError(403, 'x: User "u" cannot create resource "pods"');
     assert.deepEqual(await reasons({ createNamespace: false, pods }), []);
@@ -153,7 +153,7 @@ describe("an adopted namespace", () => {
     const [service = "", ...others] = await reasons(adopting);
     assert.match(
       service,
-      /^made\[0\]: service orders is in namespace orders already, and wasn't made for cluster orders\. Fix: /,
+      /^made\[0\]: service orders already exists in namespace orders and was not created for cluster orders\. Fix: /,
     );
     assert.deepEqual(
       others.map((reason) => reason.slice(0, 35)),
@@ -171,10 +171,10 @@ describe("an adopted namespace", () => {
       return lines.join();
     };
     const enforce = "pod-security.kubernetes.io/enforce";
-    assert.match(await getLogLines({}), /^info: namespace orders enforces no pod security of its own: /);
+    assert.match(await getLogLines({}), /^info: namespace orders does not enforce a Pod Security Standard: /);
     assert.match(
       await getLogLines({ [enforce]: "baseline" }),
-      /^info: namespace orders enforces pod security baseline only: /,
+      /^info: namespace orders enforces only the Pod Security Standard baseline: /,
     );
     assert.equal(await getLogLines({ [enforce]: "restricted" }), "");
     assert.equal(await getLogLines({}, inputs(adopting)), "");
@@ -191,7 +191,7 @@ describe("a created namespace", () => {
   test("is rejected if it belongs to others, since it would be deleted with the cluster", async () => {
     for (const labels of [{}, made("stock")]) {
       kubernetes.objects.set("/api/v1/namespaces/orders", { metadata: { name: "orders", labels } });
-      const rejection = /^namespace: namespace orders is there already, .*Fix: set create_namespace to false/;
+      const rejection = /^namespace: namespace orders already exists .*Fix: set create_namespace to false/;
       assert.match((await reasons(orders)).join(), rejection);
       assert.match((await reasons(orders, inputs({ ...orders, createNamespace: false }))).join(), rejection);
       assert.deepEqual(await reasons(orders, inputs(orders)), []);
@@ -221,7 +221,7 @@ describe("the Kubernetes cluster's UID", () => {
     const [reason = "", ...others] = await reasons({ createNamespace: false }, inputs({ clusterUid: "one" }));
     assert.match(
       reason,
-      /^connection: target\.kubernetes\.context: the context test leads to another Kubernetes cluster/,
+      /^connection: target\.kubernetes\.context: the context test points to a different Kubernetes cluster/,
     );
     assert.match(reason, /pulumi up --refresh --replace urn /);
     assert.deepEqual(others, []);
@@ -245,11 +245,11 @@ test("warns when keep_data is turned off, listing what a destroy will delete", a
   assert.deepEqual(
     lines.filter((line) => line.startsWith("warning")),
     [
-      "volumes of cluster orders with all data, and namespace orders with everything in it",
-      "volumes of cluster orders with all data",
+      "volumes of cluster orders with all their data, and namespace orders with everything in it",
+      "volumes of cluster orders with all their data",
     ].map(
       (all) =>
-        `warning: from this update on pulumi destroy deletes the ${all} (target.kubernetes.keep_data is false). Fix: set it to true to keep them`,
+        `warning: after this update, pulumi destroy will delete the ${all} (target.kubernetes.keep_data is false). Fix: set it to true to keep them`,
     ),
   );
 });
@@ -258,11 +258,11 @@ test("only warns about a missing optional API, including while it is down", asyn
   const definitions = [
     {
       ...{ name: "pods.metrics.k8s.io", version: "v1beta1", option: "autoscaling.enabled", value: "true" },
-      ...{ remedy: "install metrics-server, or set it to false", loss: "gateways aren't scaled by load" },
+      ...{ remedy: "install metrics-server, or set the option to false", loss: "gateways are not autoscaled" },
     },
   ];
   const warning =
-    "warning: pods.metrics.k8s.io (v1beta1) isn't served, and gateways aren't scaled by load (autoscaling.enabled: true). Fix: install metrics-server, or set it to false";
+    "warning: the API pods.metrics.k8s.io (v1beta1) is not available, so gateways are not autoscaled (autoscaling.enabled: true). Fix: install metrics-server, or set the option to false";
   assert.deepEqual(await reasons({ definitions }), []);
   kubernetes.onGet = (path) => {
     if (path.startsWith("/apis/metrics")) throw new KubernetesError(503, "service unavailable");
@@ -351,7 +351,7 @@ test("rejects an existing cluster for a new component, but not for its owner", a
   });
   assert.match(
     (await reasons({ statefulSet: "orders" })).join(),
-    /^statefulSet: cluster orders is in namespace orders already.*aliases/,
+    /^statefulSet: cluster orders already exists in namespace orders.*aliases/,
   );
   assert.deepEqual(await handler.check?.(context, inputs(), inputs({ statefulSet: "orders" })), []);
 });

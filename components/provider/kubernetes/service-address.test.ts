@@ -42,7 +42,7 @@ test("a deleted Service fails without waiting, with the command that recreates i
 test("warns if no address is assigned, and checks again on the next update", async () => {
   const { state } = await handler.create(context, inputs);
   assert.equal(state["host"], "");
-  assert.match(lines.join(), /^warning: service orders-public has no address after 50ms: .*Fix: /);
+  assert.match(lines.join(), /^warning: Service orders-public has no external address after 50ms: .*Fix: /);
   assert.deepEqual((await handler.diff(context, "id", state, inputs)).changes, []);
   service({ hostname: "orders.example.com", ip: "192.0.2.7" });
   assert.deepEqual((await handler.diff(context, "id", state, inputs)).changes, [

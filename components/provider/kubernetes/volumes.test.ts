@@ -46,7 +46,7 @@ describe("larger volumes", () => {
 
   test("are listed in the preview", async () => {
     assert.deepEqual(await describeVolumes(kubernetes, withSize("20Gi"), signal), [
-      "grows volume data-orders-1 from 10Gi to 20Gi",
+      "expands PVC data-orders-1 from 10Gi to 20Gi",
     ]);
   });
 
@@ -58,7 +58,7 @@ describe("larger volumes", () => {
     const [problem, ...others] = await checkVolumes(kubernetes, withSize("20Gi"), signal);
     assert.match(
       problem?.reason ?? "",
-      /^resources\.requests\.storage: .* standard can't grow from 10Gi to 20Gi .*Fix: set it back to 10Gi/,
+      /^resources\.requests\.storage: .* standard cannot be expanded from 10Gi to 20Gi .*Fix: set it back to 10Gi/,
     );
     assert.deepEqual(others, []);
   });
@@ -75,7 +75,7 @@ test("rejects a different storage class once for all volumes", async () => {
   assert.deepEqual(
     problems.map(({ reason }) => reason),
     [
-      "target.kubernetes.storage_class: the volumes of the members are of class standard, which can't become fast. Fix: set it back to standard",
+      "target.kubernetes.storage_class: the members' PVCs use storage class standard, which cannot change to fast. Fix: set it back to standard",
     ],
   );
   assert.deepEqual(await checkVolumes(kubernetes, withSize("10Gi", "standard"), signal), []);

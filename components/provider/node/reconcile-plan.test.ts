@@ -85,7 +85,7 @@ describe("planReconcile", () => {
       observed(undefined, config),
       config,
       ["restart"],
-      "the node runs but does not answer",
+      "the node is running but does not respond",
     ],
     ["a file changed by hand", config, observed(config, hot), config, ["write-config"], "the config file was changed"],
     [
@@ -102,7 +102,7 @@ describe("planReconcile", () => {
       observed(hot),
       config,
       ["write-config", "reload"],
-      "the node runs a config that was changed by hand",
+      "the node is running a config that was changed outside Pulumi",
     ],
     [
       "a restart by hand",
@@ -110,7 +110,7 @@ describe("planReconcile", () => {
       observed(cold),
       config,
       ["write-config", "restart"],
-      "the node runs a config that was changed by hand",
+      "the node is running a config that was changed outside Pulumi",
     ],
     ["by hand what was wanted", config, observed(hot), hot, [], undefined],
     [
@@ -119,7 +119,7 @@ describe("planReconcile", () => {
       observed(cold, config),
       hot,
       ["write-config", "restart"],
-      "the node runs another config than the one recorded",
+      "the node is running a config that differs from the recorded one",
     ],
     ["lost state", undefined, observed(config), config, [], undefined],
     [
@@ -128,7 +128,7 @@ describe("planReconcile", () => {
       observed(config),
       hot,
       ["write-config", "reload"],
-      "the node runs a config that was changed by hand",
+      "the node is running a config that was changed outside Pulumi",
     ],
     ["another runtime", config, { ...observed(config), runtime: "outdated" }, config, ["restart"], undefined],
     [
@@ -159,21 +159,21 @@ describe("describeReconcilePlan", () => {
     ]);
     assert.deepEqual(lines(config, observed(config), both), [
       "api.port: rolling, restarts the node (8080 -> 8090)",
-      'monitoring.log_level: hot, taken over by the restart ("info" -> "debug")',
+      'monitoring.log_level: hot, applied by the restart ("info" -> "debug")',
     ]);
     assert.deepEqual(lines(config, gone, hot), [
-      'monitoring.log_level: hot, taken over when the node starts ("info" -> "debug")',
+      'monitoring.log_level: hot, applied when the node starts ("info" -> "debug")',
       "the node is not running: it will be started",
     ]);
   });
 
   test("names files that are written, not their contents", () => {
     assert.deepEqual(lines(config, withFiles(observed(config)), config), [
-      "node.crt, node.key: written beside the config, reloaded without a restart",
+      "node.crt, node.key: written next to the config file, reloaded without a restart",
     ]);
     assert.deepEqual(
       lines(config, withFiles(observed(config)), cold).at(-1),
-      "node.crt, node.key: written beside the config, taken over by the restart",
+      "node.crt, node.key: written next to the config file, applied by the restart",
     );
   });
 
@@ -209,8 +209,8 @@ describe("rejectMigrations", () => {
       {
         path: "storage.data_dir",
         reason:
-          `storage.data_dir can't change from "${config.storage.dataDir}" to "/data" in place (migrate): the data belongs to the old value. ` +
-          `Set it back, or: 1. pulumi destroy (keeps the data unless keep_data is false); 2. mv ${config.storage.dataDir} /data; 3. pulumi up.`,
+          `storage.data_dir cannot change from "${config.storage.dataDir}" to "/data" in place (migrate): the existing data depends on the old value. ` +
+          `Revert the change, or: 1. pulumi destroy (keeps the data unless keep_data is false); 2. mv ${config.storage.dataDir} /data; 3. pulumi up.`,
       },
     ]);
   });
@@ -223,7 +223,10 @@ describe("rejectMigrations", () => {
       createConfig({ cluster: { join_token: "t".repeat(40) }, consensus: engine });
     const [grown] = rejectMigrations(singleNode(), multiNode());
     assert.equal(grown?.path, "consensus.engine");
-    assert.match(grown.reason, /from embedded to etcd with the number of nodes.*starts with consensus\.engine: etcd/);
+    assert.match(
+      grown.reason,
+      /number of nodes would change consensus\.engine from embedded to etcd.*must be created with consensus\.engine: etcd/,
+    );
     assert.match(rejectMigrations(multiNode(), singleNode())[0]?.reason ?? "", /Set consensus\.engine to etcd/);
     assert.deepEqual(rejectMigrations(singleNode({ engine: "etcd" }), multiNode({ engine: "etcd" })), []);
     assert.deepEqual(rejectMigrations(multiNode(), singleNode({ engine: "etcd" })), []);
@@ -259,5 +262,5 @@ test("lists the added, dropped and changed items of a list with IDs", () => {
   assert.equal(describeChange({ before: list(a, b), after: list(b, c) }), "adds c; drops a");
   assert.equal(describeChange({ before: list(), after: list(b, c) }), "adds b, c");
   assert.equal(describeChange({ before: list(a, b), after: list(a, { ...b, port: 2 }) }), "changes b");
-  assert.equal(describeChange({ before: list(a, b), after: list(b, a) }), "in another order");
+  assert.equal(describeChange({ before: list(a, b), after: list(b, a) }), "reordered");
 });

@@ -57,7 +57,7 @@ test("rejects a cluster rename up front, and allows reverting a partially applie
   await writeNodeConfig("dev", "orders", "orders-1");
   assert.match(
     (await handler.check?.(context("orders"), first, other))?.[0]?.reason ?? "",
-    /cluster\.name can't change/,
+    /cluster\.name cannot change/,
   );
   assert.equal((await settle("orders", inputs("orders"), half))["cluster"], "orders");
 });
@@ -112,7 +112,7 @@ test("fails and lists both if two directories match", async () => {
   const asked = handler.completeInputs?.(context("c"), undefined, inputs("c"));
   await assert.rejects(
     asked ?? Promise.resolve(),
-    /cluster orders has files in \S+ and in \S+, and nothing says which/,
+    /cluster orders has files in \S+ and in \S+, and it is unclear which/,
   );
 });
 
@@ -138,5 +138,5 @@ test("rejects up front a directory that this account cannot create", async () =>
     const first = ${JSON.stringify(first)};
     console.log(JSON.stringify(await clusterPlace().check({}, first, first)));`;
   const { stdout } = await promisify(execFile)(process.execPath, ["--input-type=module", "--eval", program]);
-  assert.match(stdout, /dev\/orders, which this account may not write/);
+  assert.match(stdout, /dev\/orders, which this user cannot write to/);
 });

@@ -65,13 +65,13 @@ describe("otherwise rejects the restart with a reason", () => {
   const cases: [string, RegExp][] = [
     [
       "+.",
-      /^Error: n1 is not restarted: without it 1 of 3 members would be left, and a quorum is 2\. Not ready: n3 \(does not answer\)\. Nothing was changed\. Fix: /,
+      /^Error: cannot restart n1: 1 of 3 members would be ready, but a quorum needs 2\. Not ready: n3 \(does not respond\)\. Nothing was changed\. Fix: /,
     ],
     ["-+", /Not ready: n2 \(starting: store\)/],
-    ["+?", /Not ready: n3 \(does not answer\)/],
+    ["+?", /Not ready: n3 \(does not respond\)/],
     [
       "+.-+",
-      /2 of 5 members would be left, and a quorum is 3\. Not ready: n3 \(does not answer\); n4 \(starting: store\)/,
+      /2 of 5 members would be ready, but a quorum needs 3\. Not ready: n3 \(does not respond\); n4 \(starting: store\)/,
     ],
   ];
   for (const [others, reason] of cases) {

@@ -132,7 +132,7 @@ describe("update", () => {
   test("drops the certificate of a removed node", async () => {
     const before = await create(["node-1", "node-2", "node-3"]);
     const { notes, state } = await change(before, inputsFor(["node-1", "node-2"]));
-    assert.deepEqual(notes, ["drops the certificate of node-3"]);
+    assert.deepEqual(notes, ["removes the certificate of node-3"]);
     assert.deepEqual(Object.keys(state["certificates"] as object), ["node-1", "node-2"]);
     assert.deepEqual(getCertificate(state, "node-1"), getCertificate(before, "node-1"));
   });
@@ -156,7 +156,10 @@ describe("update", () => {
     now = start + (365 - 29) * day;
     const { changes, notes, state } = await change(before, inputsFor(["node-1"]));
     assert.deepEqual(changes, [{ path: 'issued["node-1"].ends', kind: "update", input: false }]);
-    assert.match(notes[0] ?? "", /^issues a certificate for node-1: the one it has ends on \d{4}-\d\d-\d\d$/);
+    assert.match(
+      notes[0] ?? "",
+      /^issues a certificate for node-1: its current certificate expires on \d{4}-\d\d-\d\d$/,
+    );
     const renewed = new X509Certificate(getCertificate(state, "node-1").certificate);
     assert.equal(Math.round((Date.parse(renewed.validTo) - now) / day), 365);
     assert.deepEqual((await handler.diff(context, "id", state, inputsFor(["node-1"]))).changes, []);
@@ -166,7 +169,7 @@ describe("update", () => {
     const before = await create(["node-1", "node-2"]);
     now = start + (3_650 - 300) * day;
     const { notes, state } = await change(before, inputsFor(["node-1", "node-2"]));
-    assert.match(notes[0] ?? "", /^renews the authority/);
+    assert.match(notes[0] ?? "", /^renews the CA certificate/);
     assert.notEqual(state["caCertificate"], before["caCertificate"]);
     const [old, renewed] = [before["caCertificate"] as string, state["caCertificate"] as string];
     const signed = new X509Certificate(getCertificate(state, "node-1").certificate);
@@ -207,7 +210,7 @@ test("reports the path of an invalid input", async () => {
   const failures = async (inputs: Properties) =>
     ((await handler.check?.(context, undefined, inputs)) ?? []).map(({ property, reason }) => `${property}: ${reason}`);
   assert.deepEqual(await failures(inputsFor(["node-1"])), []);
-  assert.deepEqual(await failures(inputsFor(["node-1", "node-1"])), ["nodes: must have ids that differ"]);
+  assert.deepEqual(await failures(inputsFor(["node-1", "node-1"])), ["nodes: must have unique ids"]);
   assert.deepEqual(await failures(inputsFor(["node-1"], { validity: "1h" })), [
     "validity: must be between 1d and 1825d",
   ]);
@@ -224,7 +227,7 @@ test("reports the path of an invalid input", async () => {
     const news = inputsFor(["n1", "n2"], { generation: 2 });
     const { changes, notes } = await handler.diff(context, "id", state, news);
     assert.deepEqual(changes, [{ path: "generation", kind: "add", input: true }]);
-    assert.match(notes.join(), /drop the old one last/);
+    assert.match(notes.join(), /then stop trusting the old one/);
     assert.deepEqual(handler.predictOutputs?.(state, news), {});
     const next = await handler.update(context, "id", state, news);
     assert.notEqual(next["caCertificate"], state["caCertificate"]);

@@ -71,7 +71,10 @@ test("after a failed update or adoption, the resource in the state still stops t
     () => handler.create(context("urn:renamed"), inputs()),
   ]) {
     await createExistingUnit();
-    await assert.rejects(fail(), /has failed\nThe last it said:\na bad config\nThe old config and unit were put back/);
+    await assert.rejects(
+      fail(),
+      /has failed\nLast log lines:\na bad config\nThe previous config and unit were restored/,
+    );
     assert.equal(await readFile(join(root, "etc/systemd/system/quorumkit-orders-1.service"), "utf8"), "[Unit]");
     await handler.delete(context(), "id", inputs());
     assert.ok(!existsSync(join(root, "active")));
@@ -90,7 +93,7 @@ test("adopts a running unit only together with its data", async () => {
 test("leaves a starting unit running with the new config if the user cancels", async () => {
   await createExistingUnit();
   const cancelled = { ...context(), signal: AbortSignal.abort(new Error("cancelled")) };
-  await assert.rejects(handler.update(cancelled, "id", inputs(), inputs()), /orders-1 .* it goes on/);
+  await assert.rejects(handler.update(cancelled, "id", inputs(), inputs()), /orders-1 .* the node continues/);
   assert.match(await readFile(join(root, "etc/quorumkit/orders-1/node.yaml"), "utf8"), /id: orders-1/);
   assert.ok(existsSync(join(root, "active")));
 });
@@ -111,7 +114,7 @@ test("reports a Node.js binary that does not run on the host, and the option tha
   process.execPath = join(root, "foreign");
   await writeFile(process.execPath, "of another machine");
   const created = handler.create(context(), inputs({ nodeBinary: undefined }));
-  await assert.rejects(created, /sending Node\.js [^]*target\.single_node\.systemd\.node_binary/);
+  await assert.rejects(created, /uploading Node\.js [^]*target\.single_node\.systemd\.node_binary/);
   assert.deepEqual(await readdir(join(root, "opt/quorumkit/bin")), []);
 });
 

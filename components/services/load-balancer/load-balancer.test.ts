@@ -85,7 +85,7 @@ test("the balancer config has the nodes, the health check and a keep-alive short
 
 test("rejects a path that nginx would misread and names its option", () => {
   const spec = createSpec({ access: { admin_password_file: "/etc/$name" } });
-  assert.throws(() => planLoadBalancer(spec, nodes), /load_balancer\.access\.admin_password_file: nginx can't use/);
+  assert.throws(() => planLoadBalancer(spec, nodes), /load_balancer\.access\.admin_password_file: nginx cannot use/);
 });
 
 test("derives admin routes from the system's paths", () => {

@@ -177,7 +177,7 @@ test("exporters write nothing and mount only the host paths that they measure", 
 });
 
 describe("enabled monitoring services", () => {
-  const prometheus = "it needs Prometheus, and ";
+  const prometheus = "it requires Prometheus, but ";
   const noMetrics = "monitoring.enabled is false: the nodes have no metrics to collect";
   const off = "observability.prometheus.enabled is false";
 
@@ -217,7 +217,7 @@ describe("enabled monitoring services", () => {
     [
       "without nginx no exporter of it",
       { load_balancer: { enabled: false } },
-      { nginxExporter: "load_balancer.enabled is false: there is no nginx" },
+      { nginxExporter: "load_balancer.enabled is false: nginx is not deployed" },
     ],
     [
       "each can be switched off",

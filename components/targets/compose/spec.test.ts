@@ -86,7 +86,7 @@ test("rejects two services on the same host port", () => {
   const [problem] = getErrors({ target: { kind: "compose", compose: { nodePort: 9089 } } });
   assert.deepEqual(problem, [
     "observability.prometheus.port",
-    "observability.prometheus.port gives prometheus port 9090 of the host, which target.compose.node_port gives to orders-2",
+    "observability.prometheus.port publishes prometheus on host port 9090, which target.compose.node_port already uses for orders-2",
   ]);
 });
 

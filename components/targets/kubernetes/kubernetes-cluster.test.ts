@@ -154,7 +154,7 @@ describe("as part of a larger program", () => {
           ...args,
           overrides: { "policy-members": { merge: { spec: { ingress: [] } } } },
         }),
-      /no policy lets orders-2 receive .* take back the override of policy-\*/,
+      /no policy allows ingress to orders-2 .* revert the override of policy-\*/,
     );
   });
 
@@ -215,10 +215,13 @@ describe("args with Outputs", () => {
   test("structural args must be plain", () => {
     assert.throws(
       () => new KubernetesCluster("orders", { ...args, members: pulumi.output(5) as never }),
-      /members: members decides what exists, so it must be known beforehand, got an Output/,
+      /members: members must be a plain value because it determines which resources are created, got an Output/,
     );
     const target = { kind: "kubernetes" as const, kubernetes: pulumi.output({ namespace: "a" }) as never };
-    assert.throws(() => new KubernetesCluster("orders", { ...args, target }), /target\.kubernetes decides what exists/);
+    assert.throws(
+      () => new KubernetesCluster("orders", { ...args, target }),
+      /target\.kubernetes must be a plain value/,
+    );
   });
 });
 

@@ -90,7 +90,7 @@ test("checks for the metrics API, as a warning, if gateways are autoscaled", () 
   const { definitions } = getPreflightInputs(createPlan({ autoscaling: { enabled: true } }));
   assert.deepEqual(
     definitions.map(({ name, version, option, loss }) => [name, version, option, loss]),
-    [["pods.metrics.k8s.io", "v1beta1", "autoscaling.enabled", "gateways aren't scaled by load"]],
+    [["pods.metrics.k8s.io", "v1beta1", "autoscaling.enabled", "gateways are not autoscaled"]],
   );
 });
 

@@ -294,14 +294,14 @@ describe("problems", () => {
   };
 
   test("two members", () => {
-    assertRejected({ members: 2 }, /members: 2 members survive no more failures than 1 do/);
+    assertRejected({ members: 2 }, /members: 2 members tolerate no more failures than 1,/);
   });
 
   test("reports gateways and an external etcd together", () => {
     const consensus = { mode: "external" as const, endpoints: ["http://127.0.0.1:2379"] };
     assertRejected(
       { gateways: 1, consensus },
-      /has 2 problems:\n {2}gateways: gateways must be 0 where target\.kind is local-cluster, got 1.*\n {2}consensus\.mode: consensus\.mode must be managed/,
+      /has 2 problems:\n {2}gateways: gateways must be 0 if target\.kind is local-cluster, got 1.*\n {2}consensus\.mode: consensus\.mode must be managed/,
     );
   });
 
@@ -333,7 +333,7 @@ describe("problems", () => {
   test("one file for several nodes", () => {
     assertRejected(
       { p2p: { identityFile: "/etc/p2p.key" } },
-      /p2p\.identityFile: p2p\.identity_file is one place, and 3 nodes of this machine would share it/,
+      /p2p\.identityFile: p2p\.identity_file is a single path, which all 3 nodes on this host would share/,
     );
   });
 

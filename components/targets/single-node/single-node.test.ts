@@ -177,7 +177,7 @@ describe("problems", () => {
   test("rejects more than one node", () => {
     assert.throws(
       () => new SingleNode("orders", { ...args, members: 3, gateways: 1 }),
-      /members must be 1 where target\.kind is single-node, got 3\n.*gateways must be 0/,
+      /members must be 1 if target\.kind is single-node, got 3\n.*gateways must be 0/,
     );
   });
 
@@ -201,7 +201,7 @@ describe("problems", () => {
   test("overrides of unknown children", () => {
     assert.throws(
       () => new SingleNode("orders", { ...args, overrides: { proces: {} } as SingleNodeArgs["overrides"] & object }),
-      /overrides\.proces: there is no child proces; did you mean process\?/,
+      /overrides\.proces: unknown child resource proces; did you mean process\?/,
     );
   });
 });

@@ -106,7 +106,7 @@ test("Swarm rejects device ids", () => {
     [
       [
         "model_servers.gpus.device_ids",
-        "model_servers.gpus.device_ids must be left out; use count: a swarm chooses the devices",
+        "model_servers.gpus.device_ids must be unset (use count instead): Swarm assigns the devices",
       ],
     ],
   );

@@ -143,7 +143,7 @@ describe("rejects a model server", () => {
       assert.deepEqual(getProblems({ target: { kind }, inference }), [
         [
           "inference.model_server.managed",
-          "inference.model_server.managed must be false where nodes are containers, got true: the node's image has no model server",
+          "inference.model_server.managed must be false if nodes run in containers, got true: the node image does not include a model server",
         ],
       ]);
     }
@@ -182,7 +182,7 @@ describe("rejects a model server", () => {
     assert.deepEqual(getProblems({ name: "a".repeat(58) }), [
       [
         "name",
-        `name must be at most 54 characters, got "${"a".repeat(58)}": model servers are named after their nodes, in at most 63 characters`,
+        `name must be at most 54 characters, got "${"a".repeat(58)}": model server names are derived from node names and are limited to 63 characters`,
       ],
     ]);
     assert.deepEqual(getProblems({ name: "a".repeat(54) }), []);
@@ -197,8 +197,8 @@ describe("rejects a model server", () => {
       }).map(([, message]) => message);
     for (const [kind, section, because] of [
       ["kubernetes", "kubernetes", "Kubernetes keeps or deletes all volumes of a StatefulSet together"],
-      ["local-cluster", "local_cluster", "the models lie in the data directories"],
-      ["single-node", "single_node", "the models lie in the data directory"],
+      ["local-cluster", "local_cluster", "the models are stored in the data directories"],
+      ["single-node", "single_node", "the models are stored in the data directory"],
     ] as const) {
       assert.deepEqual(problemsFor(kind, section, true, true), []);
       assert.deepEqual(problemsFor(kind, section, false, false), []);

@@ -159,12 +159,15 @@ describe("rejects invalid plans", () => {
   });
 
   test("a missing material", () => {
-    assert.throws(() => composeFile(fullPlan, { texts: {} }), /^Error: nothing was made for join-token, .*orders-1$/);
+    assert.throws(
+      () => composeFile(fullPlan, { texts: {} }),
+      /^Error: no value was generated for join-token \(.*orders-1\)$/,
+    );
   });
 
   test("a path that escapes the directory", () => {
-    assert.throws(() => composeFile(withFiles("/etc/../..", "a"), materials), /not a path to write/);
-    assert.throws(() => composeFile(withFiles("/etc", "../../../../a"), materials), /not a path to write/);
+    assert.throws(() => composeFile(withFiles("/etc/../..", "a"), materials), /invalid output path/);
+    assert.throws(() => composeFile(withFiles("/etc", "../../../../a"), materials), /invalid output path/);
   });
 
   test("two files with the same path", () => {
@@ -173,7 +176,7 @@ describe("rejects invalid plans", () => {
 
   test("a size that is not in Docker's format", () => {
     const services = [{ ...first, temporary: [{ path: "/tmp", size: "64Mi" }] }];
-    assert.throws(() => composeFile({ ...fullPlan, services }, materials), /write it like 64m/);
+    assert.throws(() => composeFile({ ...fullPlan, services }, materials), /use a size such as 64m/);
   });
 });
 

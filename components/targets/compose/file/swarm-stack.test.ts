@@ -126,10 +126,10 @@ test("reports what Swarm does not support", () => {
   assert.deepEqual(
     swarmProblems(plan).map(({ path, message }) => `${path}: ${message}`),
     [
-      'target.compose.subnet: subnet must be an IPv4 network: those of a swarm have no other addresses, got "fd00:1::/64"',
-      "target.compose.publish_address: publish_address must be 0.0.0.0 (every address of a machine) or 127.0.0.1 " +
-        '(nothing is published): a swarm knows no others, got "10.1.2.3"',
-      ": KEY of grafana must be a value of one line: a stack reads secret variables from a file with a line for each",
+      'target.compose.subnet: subnet must be an IPv4 network, because Swarm networks support only IPv4, got "fd00:1::/64"',
+      "target.compose.publish_address: publish_address must be 0.0.0.0 (publish on all addresses) or 127.0.0.1 " +
+        '(publish nothing), because Swarm cannot publish on a specific address, got "10.1.2.3"',
+      ": KEY of grafana must be a single line: a Swarm stack reads secret variables from a file with one variable per line",
     ],
   );
   assert.ok(!JSON.stringify(swarmProblems(plan)).includes("half"));

@@ -186,7 +186,7 @@ test("a policy describes its flow and selects only the pods involved", () => {
   const list = [8080, 2379, 2380].map((port) => ({ port, protocol: "TCP" }));
   const members = getObjectFields(objects, "policy-members");
   assert.deepEqual(members.metadata.annotations, {
-    "quorumkit.io/flow": "members reach members: API, traffic between nodes and consensus",
+    "quorumkit.io/flow": "members reach members: API, peer and consensus traffic",
   });
   assert.deepEqual(members.spec, {
     podSelector: { matchLabels: node },

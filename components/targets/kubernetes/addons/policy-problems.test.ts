@@ -19,7 +19,7 @@ function messages(key: string, change: (manifest: KubernetesObject) => Kubernete
 
 const unchanged = (manifest: KubernetesObject) => manifest;
 const without = () => undefined;
-const hint = "; take back the override of policy-* or of the pods' labels";
+const hint = "; revert the override of policy-* or of the pod labels";
 
 test("the planned policies block no required traffic, with any feature enabled", () => {
   const wire = [
@@ -55,16 +55,16 @@ test("reports the sender and receiver that a changed policy blocks", () => {
     };
   };
   assert.deepEqual(messages("policy-members", onlyApi), [
-    `the network policies cut nodes off from each other: no policy lets orders-2 receive (orders-1 to orders-2, consensus-client, TCP 2379)${hint}`,
+    `the network policies block traffic between nodes: no policy allows ingress to orders-2 (orders-1 to orders-2, consensus-client, TCP 2379)${hint}`,
   ]);
   assert.deepEqual(messages("policy-dns", without), [
-    `the network policies cut pods off from names: no policy lets orders-1 send (orders-1 to the cluster's DNS, dns, UDP 53)${hint}`,
+    `the network policies block DNS queries: no policy allows egress from orders-1 (orders-1 to the cluster DNS, dns, UDP 53)${hint}`,
   ]);
   assert.deepEqual(messages("policy-load-balancer-nodes-egress", without), [
-    `the network policies cut the load balancer off from nodes: no policy lets load-balancer send (load-balancer to orders-1, api, TCP 8080)${hint}`,
+    `the network policies block traffic from the load balancer to the nodes: no policy allows egress from load-balancer (load-balancer to orders-1, api, TCP 8080)${hint}`,
   ]);
   assert.deepEqual(messages("policy-metrics-nodes", without), [
-    `the network policies cut Prometheus off from nodes: no policy lets orders-1 receive (prometheus to orders-1, metrics, TCP 9090)${hint}`,
+    `the network policies block Prometheus from scraping the nodes: no policy allows ingress to orders-1 (prometheus to orders-1, metrics, TCP 9090)${hint}`,
   ]);
 });
 
@@ -76,9 +76,9 @@ test("detects changed pod labels", () => {
     return { ...manifest, spec: { ...spec, template: { ...template, metadata: { ...template.metadata, labels } } } };
   };
   assert.deepEqual(messages("nodes", renamed), [
-    `the network policies cut nodes off from each other: no policy lets orders-1 send (orders-1 to orders-2, api, TCP 8080)${hint}`,
-    `the network policies cut the load balancer off from nodes: no policy lets load-balancer send (load-balancer to orders-1, api, TCP 8080)${hint}`,
-    `the network policies cut Prometheus off from nodes: no policy lets prometheus send (prometheus to orders-1, metrics, TCP 9090)${hint}`,
+    `the network policies block traffic between nodes: no policy allows egress from orders-1 (orders-1 to orders-2, api, TCP 8080)${hint}`,
+    `the network policies block traffic from the load balancer to the nodes: no policy allows egress from load-balancer (load-balancer to orders-1, api, TCP 8080)${hint}`,
+    `the network policies block Prometheus from scraping the nodes: no policy allows egress from prometheus (prometheus to orders-1, metrics, TCP 9090)${hint}`,
   ]);
 });
 

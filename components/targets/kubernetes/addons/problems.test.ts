@@ -21,7 +21,7 @@ test("files of the load balancer and Prometheus must be in a mount", () => {
     monitoring: { tls: true },
   };
   const want = (directory: string) =>
-    `must be a file in the directory of one of target.kubernetes.mounts, for example a mount with directory: ${directory}`;
+    `must be a file in a directory listed in target.kubernetes.mounts, for example a mount with directory: ${directory}`;
   assert.deepEqual(
     getProblems({ ...more, ...onKubernetes({ mounts: [{ secret: "keys", directory: "/etc/keys" }] }) }),
     [
@@ -36,10 +36,10 @@ test("files of the load balancer and Prometheus must be in a mount", () => {
 
 test("rejects port conflicts within a load balancer pod", () => {
   assert.deepEqual(getProblems({ load_balancer: { http_port: 9101 } }), [
-    "load_balancer.http_port | load_balancer.http_port must be another port than 9101, which the metrics of the load balancer have in its pod",
+    "load_balancer.http_port | load_balancer.http_port must be a port other than 9101, which the load balancer's metrics endpoint uses in the same pod",
   ]);
   assert.deepEqual(getProblems({ load_balancer: { http_port: 8088 } }), [
-    "load_balancer.http_port | load_balancer.http_port must be another port than 8088, which the status of nginx has in its pod",
+    "load_balancer.http_port | load_balancer.http_port must be a port other than 8088, which the nginx status endpoint uses in the same pod",
   ]);
   assert.deepEqual(getProblems({ load_balancer: { http_port: 9113 } }).length, 1);
   const without = { observability: { nginx_exporter: { enabled: false } } };
@@ -48,7 +48,7 @@ test("rejects port conflicts within a load balancer pod", () => {
 
 test("node_port requires a NodePort Service", () => {
   assert.deepEqual(getProblems(onKubernetes({ node_port: 30_080 })), [
-    "target.kubernetes.node_port | target.kubernetes.node_port must have no value where load_balancer.service_type isn't NodePort, got 30080 with service_type LoadBalancer",
+    "target.kubernetes.node_port | target.kubernetes.node_port must have no value unless load_balancer.service_type is NodePort, got 30080 with service_type LoadBalancer",
   ]);
   assert.deepEqual(
     getProblems({ load_balancer: { service_type: "NodePort" }, ...onKubernetes({ node_port: 30_080 }) }),
@@ -60,25 +60,25 @@ test("rejects policies that allow no metrics scraper", () => {
   const more = onKubernetes({ network_policies: { monitoring_namespaces: [] } });
   assert.deepEqual(getProblems(more), []);
   assert.deepEqual(getProblems(more, "operator"), [
-    "target.kubernetes.network_policies.monitoring_namespaces | target.kubernetes.network_policies.monitoring_namespaces must name the namespace of the operator's Prometheus, got none: the network policies would let nobody collect metrics",
+    "target.kubernetes.network_policies.monitoring_namespaces | target.kubernetes.network_policies.monitoring_namespaces must list the namespace of the Prometheus Operator's Prometheus, got none: the network policies would block all scrapes",
   ]);
 });
 
 test("an ingress requires a host name, and a route requires a gateway", () => {
   const problems = (ingress: Record<string, unknown>) => getProblems(onKubernetes({ ingress }));
   const host = "target.kubernetes.ingress.host";
-  const want = "a host name in lower case, for example orders.example.com";
+  const want = "a lowercase host name, for example orders.example.com";
   assert.deepEqual(problems({ kind: "ingress" }), [
-    `${host} | ${host} must be ${want}, where target.kubernetes.ingress.kind is ingress, got nothing`,
+    `${host} | ${host} must be ${want} if target.kubernetes.ingress.kind is ingress, got nothing`,
   ]);
   assert.deepEqual(problems({ kind: "ingress", host: "10.0.0.1" }), [
-    `${host} | ${host} must be ${want}, where target.kubernetes.ingress.kind is ingress, got "10.0.0.1"`,
+    `${host} | ${host} must be ${want} if target.kubernetes.ingress.kind is ingress, got "10.0.0.1"`,
   ]);
   const gateway = "target.kubernetes.ingress.gateway";
   const secret = "target.kubernetes.ingress.tls_secret";
   assert.deepEqual(problems({ kind: "http-route", host: "a.example.com", tls_secret: "s" }), [
-    `${gateway} | ${gateway} must be the name of an existing Gateway, where target.kubernetes.ingress.kind is http-route, got nothing`,
-    `${secret} | ${secret} must have no value where the kind is http-route: the Gateway has the certificate, got "s"`,
+    `${gateway} | ${gateway} must be the name of an existing Gateway if target.kubernetes.ingress.kind is http-route, got nothing`,
+    `${secret} | ${secret} must have no value if kind is http-route, because the Gateway holds the certificate, got "s"`,
   ]);
 });
 
@@ -113,7 +113,7 @@ test("rejects a name whose derived names are too long, and accepts any other", (
   const maxLengths: Record<string, number> = { Service: 63, StatefulSet: 52 };
   const spec = (length: number) => ({ name: "a".repeat(length) });
   assert.deepEqual(getProblems(spec(45)), [
-    `name | name must have at most 39 characters, got 45: StatefulSet ${"a".repeat(45)}-alertmanager would have 58 characters, and may have 52`,
+    `name | name must have at most 39 characters, got 45: StatefulSet ${"a".repeat(45)}-alertmanager would have 58 characters, but the limit is 52`,
   ]);
   fc.assert(
     fc.property(

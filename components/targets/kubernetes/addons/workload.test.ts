@@ -226,7 +226,7 @@ test("mounts only the user's files that a container reads", () => {
 
 test("rejects a service that has no Kubernetes workload", () => {
   assert.throws(() => planned({ kind: "node-exporter", name: "node-exporter" }), {
-    message: "service node-exporter of kind node-exporter has no workload of its own on Kubernetes",
+    message: "service node-exporter of kind node-exporter has no Kubernetes workload of its own",
   });
 });
 

@@ -26,19 +26,19 @@ test("rejects names that are too long once Kubernetes extends them", () => {
 
 test("rejects a name that is invalid for a Service", () => {
   assert.deepEqual(getMessages({ name: "3d-orders" }), [
-    'name must be one that begins with a letter, got "3d-orders": Services have it, too',
+    'name must be a name that begins with a letter, got "3d-orders": it is used in Service names',
   ]);
 });
 
 test("rejects multi-member backups without a bucket, and backup folders outside the volume", () => {
   const backup = { enabled: true };
   assert.deepEqual(getMessages({ backup }), [
-    'backup.storage.type must be s3 on Kubernetes, with a bucket, got "filesystem": any of the 3 members may lead and make backups, and a volume belongs to one pod; a lone member may have "filesystem"',
+    'backup.storage.type must be s3 on Kubernetes, with a bucket, got "filesystem": any of the 3 members can become the leader and take backups, but a volume belongs to one pod; only a single member can use "filesystem"',
   ]);
   assert.deepEqual(getMessages({ members: 1, backup }), []);
   const elsewhere = { members: 1, backup: { ...backup, storage: { path: "/mnt/backups" } } };
   assert.deepEqual(getMessages(elsewhere), [
-    'backup.storage.path must be /var/lib/quorumkit-backups or below, where the pod has a volume for backups, or no value, got "/mnt/backups"',
+    'backup.storage.path must be /var/lib/quorumkit-backups (the pod\'s backup volume), a path under it, or no value, got "/mnt/backups"',
   ]);
 });
 
@@ -52,33 +52,33 @@ test("rejects mounts without exactly one source, and overlapping mounts", () => 
   assert.deepEqual(getMessages({}, { mounts }), [
     "target.kubernetes.mounts.0 must have either secret or config_map, got neither",
     "target.kubernetes.mounts.1 must have either secret or config_map, got both",
-    'target.kubernetes.mounts.2.directory must be apart from those of other mounts, got "/etc/b/inner": target.kubernetes.mounts.1 has "/etc/b"',
-    'target.kubernetes.mounts.3.directory must be a directory of its own, for example /etc/mounted/four, got "/etc/quorumkit/tls": the node has /etc/quorumkit/tls',
+    'target.kubernetes.mounts.2.directory must be a directory that does not overlap another mount, got "/etc/b/inner": target.kubernetes.mounts.1 uses "/etc/b"',
+    'target.kubernetes.mounts.3.directory must be a separate directory, for example /etc/mounted/four, got "/etc/quorumkit/tls": the node uses /etc/quorumkit/tls',
   ]);
 });
 
 test("requires a mount for files that options refer to", () => {
   const api = { tls: { enabled: true, cert_file: "/etc/orders/tls.crt", key_file: "/etc/orders/tls.key" } };
-  const why = "mount the Secret or ConfigMap that has it there";
+  const why = "mount the Secret or ConfigMap that contains the file";
   assert.deepEqual(getMessages({ api }), [
-    `api.tls.cert_file must be in a directory of target.kubernetes.mounts, got "/etc/orders/tls.crt": ${why}`,
-    `api.tls.key_file must be in a directory of target.kubernetes.mounts, got "/etc/orders/tls.key": ${why}`,
+    `api.tls.cert_file must be in a directory listed in target.kubernetes.mounts, got "/etc/orders/tls.crt": ${why}`,
+    `api.tls.key_file must be in a directory listed in target.kubernetes.mounts, got "/etc/orders/tls.key": ${why}`,
   ]);
   assert.deepEqual(getMessages({ api }, { mounts: [{ secret: "tls", directory: "/etc/orders" }] }), []);
 });
 
 test("requires writable paths to be on the node's volume", () => {
   assert.deepEqual(getMessages({ monitoring: { log_file: "/var/log/node.log" } }), [
-    'monitoring.log_file must be a path below /var/lib/quorumkit, where a pod has its volume, or no value, got "/var/log/node.log"',
+    'monitoring.log_file must be a path under /var/lib/quorumkit (the pod\'s volume), or no value, got "/var/log/node.log"',
   ]);
   assert.deepEqual(getMessages({ monitoring: { log_file: "/var/lib/quorumkit/node.log" } }), []);
 });
 
 test("rejects CPU and memory settings that the kubelet controls", () => {
   const resources = { cpu: { affinity: "0-3" }, memory: { allocation: "hugepages" } };
-  const why = "the kubelet decides it there, by its CPU, memory and topology managers";
+  const why = "the kubelet controls this through its CPU, memory and topology managers";
   assert.deepEqual(getMessages({ resources }), [
-    `resources.cpu.affinity must be left out on Kubernetes, got "0-3": ${why}`,
+    `resources.cpu.affinity must be unset on Kubernetes, got "0-3": ${why}`,
     `resources.memory.allocation must be default on Kubernetes, got "hugepages": ${why}`,
   ]);
 });
@@ -87,7 +87,7 @@ test("rejects autoscaling to zero gateways", () => {
   const [problem] = nodeProblems(createSpec({ autoscaling: { enabled: true, min_gateways: 0 } }));
   assert.equal(problem?.path, "autoscaling.min_gateways");
   assert.equal(problem.want, "at least 1");
-  assert.match(problem.message, /the 3 members, of which 2 are the quorum, change by members$/);
+  assert.match(problem.message, /the 3 members \(quorum 2\) are set by the members option$/);
 });
 
 test("rejects more nodes than fit in a ConfigMap", () => {
