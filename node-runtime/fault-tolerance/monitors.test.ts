@@ -21,11 +21,11 @@ test("counts healthy voters but not learners, and explains how to fix a shortfal
   assert.deepEqual(find(true, true, true), { component: "state", copies: 3, wanted: 3, detail: "enough" });
   assert.equal(
     find(true, true, false)?.detail,
-    "2 of 3 wanted copies of the state are there: bring the 1 unhealthy voters back",
+    "2 of 3 desired copies of the state are available: recover the 1 unhealthy voters",
   );
   assert.equal(
     countCopies(call(true), settings)[0]?.detail,
-    "1 of 3 wanted copies of the state are there: add 2 members, or set fault_tolerance.replication_factor and redundancy.default_factor to 1",
+    "1 of 3 desired copies of the state are available: add 2 members, or set fault_tolerance.replication_factor and redundancy.default_factor to 1",
   );
 });
 

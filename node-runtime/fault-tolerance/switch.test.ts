@@ -50,7 +50,7 @@ test("keeps the switch in memory until the next reload if another change in the 
   await writeFile(files[0] ?? "", `${base}api: { port: 9999 }\n`);
   const result = await toggle(false);
   assert.ok(result.outcome === "memory");
-  assert.match(result.detail, /the reload was refused: needs a restart: api.port/);
+  assert.match(result.detail, /the reload was rejected: needs a restart: api.port/);
   assert.deepEqual([enabled(), config.configured.faultTolerance.enabled], [false, true]);
   assert.ok(told() > 0);
   assert.match(await readFile(files[0] ?? "", "utf8"), /enabled: false/);
@@ -60,7 +60,7 @@ test("keeps the switch in memory and gives the reason if the file is not writabl
   const { files, config, overrides, enabled } = await setUp(t, [base]);
   const replace = () => Promise.reject(Object.assign(new Error("read-only file system"), { code: "EROFS" }));
   const result = await switchFaultTolerance({ config, configFile: files, overrides, replace }, false);
-  assert.deepEqual(result, { outcome: "memory", detail: "0.yaml can't be written (EROFS)" });
+  assert.deepEqual(result, { outcome: "memory", detail: "0.yaml cannot be written (EROFS)" });
   assert.equal(enabled(), false);
   const back = await switchFaultTolerance({ config, configFile: files, overrides, replace }, true);
   assert.deepEqual([back.outcome, enabled(), overrides.enabled], ["memory", true, undefined]);

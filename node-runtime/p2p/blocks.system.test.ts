@@ -107,10 +107,10 @@ test("distinguishes a missing block, a size mismatch and an invalid digest", asy
     fetcher.p2p.fetchBlock({ ...request, providers: undefined });
   await assert.rejects(fetch({ digest, size: 1 }), {
     code: "block-absent",
-    message: /node-1: it doesn't have the block/,
+    message: /node-1: it does not have the block/,
   });
   await putBlock(provider, digest, Buffer.from("x"));
-  await assert.rejects(fetch({ digest, size: 2 }), { message: /its block has 1 bytes, 2 are expected/ });
+  await assert.rejects(fetch({ digest, size: 2 }), { message: /its block has 1 bytes, expected 2/ });
   await assert.rejects(fetch({ digest: "../p2p.key", size: 2 }), { code: "invalid-argument", message: /^digest: / });
   await assert.rejects(fetch({ digest, size: -1 }), { code: "invalid-argument", message: /^size: / });
   const { path } = await fetch({ digest, size: 1 });

@@ -26,7 +26,7 @@ test("rejects a wrong token, a different cluster and a missing token", async (t)
   });
   for (const { p2p } of [wrong, other, silent]) {
     const { reason } = await first.event("peer-refused", ({ peerId }) => peerId === p2p.peerId);
-    assert.match(reason, /prove the join token|proof of the join token is wrong/);
+    assert.match(reason, /authenticate with the join token|proof of the join token is invalid/);
   }
   assert.equal((await first.p2p.status()).connections.trusted, 0);
 });

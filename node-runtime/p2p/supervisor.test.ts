@@ -49,7 +49,7 @@ async function failOnce(t: TestContext, failure: string): Promise<WorkerStatus[]
 }
 
 for (const [failure, message] of [
-  ["exit", /ended with code 3/],
+  ["exit", /exited with code 3/],
   ["throw", /thrown in the worker/],
   ["reject", /rejected in the worker/],
   ["memory", /memory/],

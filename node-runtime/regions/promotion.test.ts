@@ -32,7 +32,7 @@ test("does not wait for a region that cannot be promoted", () => {
 });
 
 test("does not promote a replica whose lag is unknown or too high", () => {
-  assert.equal(blocker("west", null), "west has no whole copy");
+  assert.equal(blocker("west", null), "west has no complete copy");
   assert.equal(
     blocker("west", position(1, { beat: 39_000 })),
     "the copy of west is 1m1s behind, more than rpo_target allows (1m0s)",

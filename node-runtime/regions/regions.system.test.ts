@@ -91,12 +91,9 @@ test("without automated_failover, an operator fails over and can retrieve the un
   await request("east", "kv/first", "DELETE");
   await stop("east");
   await start("west");
-  await waitForStatus(
-    "west",
-    ({ reason }) => reason?.endsWith("doesn't take over: automated_failover is off") === true,
-  );
+  await waitForStatus("west", ({ reason }) => reason?.endsWith("is not promoted: automated_failover is off") === true);
   assert.equal((await request("west", "kv/a", "PUT", 1)).status, 503);
-  assert.match((await command("west", "fail-over")).said, /^west is the primary\. It lacks writes of about/);
+  assert.match((await command("west", "fail-over")).said, /^west is the primary\. It is missing about .* of writes/);
   await start("east");
   await waitForStatus("east", ({ set_aside: count, role }) => role === "standby" && count === 2);
   await waitForKey("east", "first");
@@ -104,14 +101,14 @@ test("without automated_failover, an operator fails over and can retrieve the un
     '{"epoch":1,"key":"kv/first","uncertain":false,"deleted":true,"value":null}',
     '{"epoch":1,"key":"kv/late","uncertain":false,"deleted":false,"value":{"text":"two\\nlines"}}',
   ]);
-  assert.match((await command("west", "status")).said, /east: 2 writes set aside by a failover/);
+  assert.match((await command("west", "status")).said, /east: 2 unreplicated writes after a failover/);
   assert.equal((await command("west", "clear-set-aside", "--region", "east", "--count", "1")).code, 1);
   assert.equal((await command("west", "clear-set-aside", "--region", "east", "--count", "2")).code, 0);
   const status = await command("west", "status");
   assert.equal(status.code, 0, status.said);
   const drilled = await command("east", "drill");
   assert.equal(drilled.code, 0, drilled.said);
-  assert.match(drilled.said, /east takes writes\n[^]*west is the primary again/);
+  assert.match(drilled.said, /east accepts writes\n[^]*west is the primary again/);
 });
 
 test("a replica that lags by more than rpo_target is promoted only by force", async (t) => {

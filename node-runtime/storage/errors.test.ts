@@ -18,12 +18,12 @@ function failure(code: string): Error {
 
 test("translates file system errors into messages with advice", () => {
   const cases = [
-    ["ENOSPC", "backup-storage-full", /has no room left: free some/],
+    ["ENOSPC", "backup-storage-full", /is full: free disk space/],
     ["EDQUOT", "backup-storage-full", /is over its quota: raise it/],
-    ["EACCES", "backup-permission", /give it to the user that the node runs as/],
-    ["EPERM", "backup-permission", /give it to the user that the node runs as/],
+    ["EACCES", "backup-permission", /change its owner to the user that the node runs as/],
+    ["EPERM", "backup-permission", /change its owner to the user that the node runs as/],
     ["EROFS", "backup-permission", /is read-only: mount it writable/],
-    ["ENOTDIR", "backup-config", /is not a folder: name another backup\.storage\.path/],
+    ["ENOTDIR", "backup-config", /is not a directory: set a different backup\.storage\.path/],
     ["EIO", "backup-storage-unavailable", /failed \(EIO\): check that it is mounted/],
     ["ESTALE", "backup-storage-unavailable", /check that it is mounted/],
   ] as const;
@@ -32,28 +32,31 @@ test("translates file system errors into messages with advice", () => {
     assert.ok(error instanceof BackupError);
     assert.equal(error.code, expected);
     assert.match(error.message, sentence);
-    assert.match(error.message, new RegExp(`^the backup folder /mnt/backups .* \\(writing full/x\\.data: ${code}\\)$`));
+    assert.match(
+      error.message,
+      new RegExp(`^the backup directory /mnt/backups .* \\(writing full/x\\.data: ${code}\\)$`),
+    );
   }
 });
 
 test("translates S3 errors into messages with advice", () => {
   const cases = [
-    [sdkError("NoSuchBucket", 404), "backup-config", /doesn't exist: make it/],
+    [sdkError("NoSuchBucket", 404), "backup-config", /does not exist: create it/],
     [sdkError("InvalidAccessKeyId", 403), "backup-permission", /check backup\.storage\.access_key_id/],
     [sdkError("SignatureDoesNotMatch", 403), "backup-permission", /check backup\.storage\.access_key_id/],
     [sdkError("AccessDenied", 403), "backup-permission", /grant them s3:ListBucket/],
     [sdkError("UnknownError", 403), "backup-permission", /grant them s3:ListBucket/],
-    [sdkError("QuotaExceeded", 403), "backup-storage-full", /has no room left: raise its quota/],
-    [sdkError("XMinioStorageFull", 507), "backup-storage-full", /has no room left/],
-    [sdkError("UnknownError", 507), "backup-storage-full", /has no room left/],
-    [sdkError("InternalError", 500, "write: no space left on device"), "backup-storage-full", /has no room left/],
+    [sdkError("QuotaExceeded", 403), "backup-storage-full", /is full: raise its quota/],
+    [sdkError("XMinioStorageFull", 507), "backup-storage-full", /is full/],
+    [sdkError("UnknownError", 507), "backup-storage-full", /is full/],
+    [sdkError("InternalError", 500, "write: no space left on device"), "backup-storage-full", /is full/],
     [sdkError("InternalError", 500), "backup-storage-unavailable", /failed \(InternalError/],
     [sdkError("PermanentRedirect", 301), "backup-config", /set backup\.storage\.region/],
-    [sdkError("RequestTimeTooSkewed", 403), "backup-config", /set its clock/],
+    [sdkError("RequestTimeTooSkewed", 403), "backup-config", /correct this host's clock/],
     [sdkError("CredentialsProviderError", 0), "backup-config", /set backup\.storage\.access_key_id/],
-    [sdkError("TimeoutError", 0), "backup-storage-unavailable", /doesn't answer in time/],
-    [failure("ECONNREFUSED"), "backup-storage-unavailable", /can't be reached: check backup\.storage\.endpoint/],
-    [failure("ENOTFOUND"), "backup-storage-unavailable", /can't be reached/],
+    [sdkError("TimeoutError", 0), "backup-storage-unavailable", /did not respond in time/],
+    [failure("ECONNREFUSED"), "backup-storage-unavailable", /is unreachable: check backup\.storage\.endpoint/],
+    [failure("ENOTFOUND"), "backup-storage-unavailable", /is unreachable/],
   ] as const;
   for (const [cause, expected, sentence] of cases) {
     const error = bucketError(store, "writing full/x.data", cause);

@@ -60,14 +60,14 @@ test("a hanging write fails, releases its content, and never appears complete af
   const refused = assert.rejects(store.put("full/x.data", content()), {
     code: "backup-storage-unavailable",
     message:
-      "the backup storage /mnt/hangs has moved nothing for 60 s: check that its server runs and can be reached (writing full/x.data)",
+      "the backup storage /mnt/hangs has transferred no data for 60 s: check that its server is running and reachable (writing full/x.data)",
   });
   await advanceTime(t, minute);
   await refused;
   assert.ok(released);
 
   // Each call would block one of the few threads that the node needs for its other files.
-  await assert.rejects(store.list("full"), { message: /has not answered yet what it was asked before/ });
+  await assert.rejects(store.list("full"), { message: /has not responded to an earlier request yet/ });
   wake();
   await turn();
   assert.equal(taken(), "one");
@@ -100,7 +100,7 @@ test("a read that hangs fails", async (t) => {
   );
   const blocks = content?.[Symbol.asyncIterator]();
   assert.equal((await blocks?.next())?.done, false);
-  const refused = assert.rejects(blocks?.next() ?? Promise.resolve(), { message: /has moved nothing for 60 s/ });
+  const refused = assert.rejects(blocks?.next() ?? Promise.resolve(), { message: /has transferred no data for 60 s/ });
   await advanceTime(t, minute);
   await refused;
 });
@@ -112,7 +112,7 @@ test("a retry fails fast if the store is still unavailable", async (t) => {
   const list = (): Promise<never[]> => (failure === undefined ? Promise.resolve([]) : Promise.reject(failure));
   const store = new TimeoutObjectStore({ ...place, list }, minute);
   await assert.rejects(store.list("full"), { message: "it timed out" });
-  const refused = assert.rejects(store.list("full"), { message: /has moved nothing for 10 s/ });
+  const refused = assert.rejects(store.list("full"), { message: /has transferred no data for 10 s/ });
   await advanceTime(t, minute / 6);
   await refused;
   failure = undefined;

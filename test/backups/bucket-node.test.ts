@@ -42,7 +42,7 @@ test("a single node backs up to a bucket, and a separately stored key restores a
   const lost = await createSetup("backups", { password_file: passwordFile, recovery_recipients: recipients });
   const checked = await runProcess("backup-data", "--config", lost.file, "--check");
   const sentence =
-    "backups can go to s3://backups/orders: an object was written, listed, read back and removed, also in parts";
+    "s3://backups/orders is usable for backups: a test object was written, listed, read back and deleted, including a multipart upload";
   assert.deepEqual([checked.code, checked.out.trim(), checked.errors], [0, sentence, ""]);
   assert.deepEqual(
     readdirSync(buckets.bucketFolder("backups")).filter((name) => !name.startsWith(".")),

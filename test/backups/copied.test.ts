@@ -59,7 +59,7 @@ test(`after each file, restores the newest complete state and reports the rest (
       assert.equal(code, reached === 0 ? 1 : 0, about);
       if (reached === 0) continue;
       assert.equal((JSON.parse(out) as { keys: number }).keys, reached, about);
-      const told = errors.split("\n").filter((line) => line.startsWith("passed over: "));
+      const told = errors.split("\n").filter((line) => line.startsWith("skipped: "));
       assert.deepEqual(
         records.filter(({ id }) => told.some((line) => line.includes(id))),
         records.filter((record) => record.toRevision > reached && partsOf(record) > 0),
@@ -79,12 +79,12 @@ test("a drill fails on a copy that stays empty, and reports the age of a stale c
     const { out } = await runProcess("drill", "--config", node.file, "--from", copy, "--json", ...words);
     return (JSON.parse(out) as { result: { at: string; reason: string | null; rpo_seconds: number | null } }).result;
   };
-  assert.match((await drill("--copied")).reason ?? "", /there is no full backup here/);
+  assert.match((await drill("--copied")).reason ?? "", /this location has no full backup/);
 
   for (const name of [first, third].flatMap(({ id }) => Object.values(objectNames(id)))) {
     await cp(join(source, name), join(copy, name));
   }
-  assert.match((await drill()).reason ?? "", /the changes of revisions 2 to 2 are missing/);
+  assert.match((await drill()).reason ?? "", /revisions 2 to 2 are missing from the backups/);
   const { at, reason, rpo_seconds: rpo } = await drill("--copied");
   assert.deepEqual([reason, rpo], [null, (Date.parse(at) - first.toTime.getTime()) / 1000]);
 });

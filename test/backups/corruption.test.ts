@@ -167,8 +167,9 @@ function getCorruptions(of: Stored): Corruption[] {
   });
   const content = (copy: Stored): string => file(copy, copy.newer, "content");
   const record = (copy: Stored): string => file(copy, copy.newer, "record");
-  const size = /its content has \d+ bytes, not the \d+ that were stored/;
-  const changed = /its content (was changed or cut off|isn't the one that was stored)|a line of its content/;
+  const size = /its content has \d+ bytes instead of \d+/;
+  const changed =
+    /its content (was modified or truncated|does not match the stored checksum|has a line in an unknown format)/;
   const flipped = Array.from({ length: 4 }, (_, index) =>
     damage(`a bit of the content flipped, ${index + 1}`, {
       damage: (copy) => {
@@ -207,44 +208,44 @@ function getCorruptions(of: Stored): Corruption[] {
       damage: (copy) => {
         swap(content(copy), file(copy, copy.older, "content"));
       },
-      reason: /its content (has \d+ bytes|isn't the one that was stored)/,
+      reason: /its content (has \d+ bytes|does not match the stored checksum)/,
     }),
     damage("a bit of the record flipped", {
       damage: (copy) => {
         // The first digits are the format, which has its own test case.
         flip(record(copy), 20);
       },
-      reason: /^the record of backup .* is damaged: /,
+      reason: /^the record of backup .* is corrupted[:,] /,
     }),
     damage("record cut", {
       damage: (copy) => {
         truncateSync(record(copy), 1 + pick(readFileSync(record(copy)).length - 1));
       },
-      reason: /^the record of backup .* is damaged: /,
+      reason: /^the record of backup .* is corrupted[:,] /,
     }),
     damage("record empty", {
       damage: (copy) => {
         truncateSync(record(copy));
       },
-      reason: /^the record of backup .* is damaged: /,
+      reason: /^the record of backup .* is corrupted[:,] /,
     }),
     damage("record missing", {
       damage: (copy) => {
         rmSync(record(copy));
       },
       code: "backup-unfinished",
-      reason: /has no record: it was not finished, or its record was removed/,
+      reason: /has no record and cannot be used: it was not finished, or its record was deleted/,
     }),
     damage("record of another backup", {
       damage: (copy) => {
         swap(record(copy), file(copy, copy.older, "record"));
       },
-      reason: /^the record of backup .* is damaged: it is that of full-/,
+      reason: /^the record of backup .* is corrupted: it belongs to full-/,
     }),
     damage("format from the future", {
       damage: (copy) => inFormat(copy, copy.newer, 4),
       code: "backup-from-future",
-      reason: /has format 4, which is newer than this release knows \(3\): use the release that made it/,
+      reason: /has format 4, but this release supports formats up to 3: use the release that wrote it/,
     }),
     damage("a bit of the changes flipped", {
       damage: (copy) => {
@@ -260,11 +261,11 @@ function getCorruptions(of: Stored): Corruption[] {
     }),
     damage("entries that the checksum doesn't fit", {
       damage: (copy) => rewrite(copy, copy.newer, { lines: entries(Array.from({ length: 200 }, () => "forged")) }),
-      reason: /what it holds isn't what its record says \(checksum\)/,
+      reason: /its content does not match the checksum in its record/,
     }),
     damage("entries missing", {
       damage: (copy) => rewrite(copy, copy.newer, { lines: entries(["a", "b"]) }),
-      reason: /it has 2 items, not the 200 of its record/,
+      reason: /it has 2 items, but its record lists 200/,
     }),
     damage("entries in the wrong order", {
       damage: (copy) => rewrite(copy, copy.newer, { lines: entries(["a", "b"]).toReversed() }),
@@ -285,13 +286,13 @@ const corruptions: Corruption[] = [
     read: readChanges,
     code: "backup-gap",
     names: ({ second }) => second.id,
-    reason: /^the changes of revisions 101 to 160 are missing/,
+    reason: /^revisions 101 to 160 are missing from the backups/,
   },
   {
     name: "a key twice",
     of: encrypted,
     damage: (copy) => rewrite(copy, copy.newer, { lines: ['["a","1"]\n', '["a","2"]\n'] }),
-    reason: /the key "a" is there twice/,
+    reason: /the key "a" appears twice/,
   },
   {
     name: "changes of revisions that aren't those of the record",
@@ -299,13 +300,13 @@ const corruptions: Corruption[] = [
     damage: (copy) => rewrite(copy, copy.second, { lines: ['[999,1,[["a","1"]]]\n'] }),
     read: readChanges,
     names: ({ second }) => second.id,
-    reason: /revision 999 is not in its place/,
+    reason: /revision 999 is out of order/,
   },
   {
     name: "a record with a timeline that is none",
     of: encrypted,
     damage: (copy) => rewrite(copy, copy.newer, { changes: { timeline: "../other" } }),
-    reason: /is damaged: timeline/,
+    reason: /is corrupted: timeline/,
   },
   {
     name: "of another cluster",
@@ -326,7 +327,7 @@ const corruptions: Corruption[] = [
     read: (copy) => readBack(copy, copy.newer.id, undefined, getSettings(copy, { password: "wrong" })),
     code: "backup-wrong-key",
     names: ({ folder }) => folder,
-    reason: /^the password doesn't open the backups/,
+    reason: /^the password does not decrypt the backups/,
   },
   {
     name: "encrypted, but read as plain",
@@ -343,7 +344,7 @@ const corruptions: Corruption[] = [
       writeFileSync(file(copy, copy.newer, "record"), encodeRecord(copy.newer));
     },
     code: "backup-config",
-    reason: /is not encrypted, so that nothing proves that it is yours/,
+    reason: /is not encrypted, so its origin cannot be verified/,
   },
   {
     name: "the key missing",
@@ -351,7 +352,7 @@ const corruptions: Corruption[] = [
     damage: (copy) => {
       rmSync(join(copy.folder, "key"));
     },
-    reason: /^the object key in .* is missing, without which nothing opens /,
+    reason: /^the object key in .* is missing, so .* cannot be decrypted/,
   },
   {
     name: "the key empty",
@@ -360,7 +361,7 @@ const corruptions: Corruption[] = [
       truncateSync(join(copy.folder, "key"));
     },
     names: ({ folder }) => folder,
-    reason: /^the object key in .* is damaged: put it back/,
+    reason: /^the object key in .* is corrupted: restore it from a copy/,
   },
 ];
 

@@ -91,7 +91,7 @@ for (const engine of ["embedded", "etcd"]) {
     assert.deepEqual([document.keys, document.deltas, document.reported], [keys - 1, 1, false]);
     assert.ok((result.rpo_seconds ?? 0) >= 60 && (result.rpo_seconds ?? 0) < 120, String(result.rpo_seconds));
     assert.ok((result.rto_seconds ?? 0) > 0);
-    assert.match(errors, /the cluster does not know of it: no node answers/);
+    assert.match(errors, /the result was not reported to the cluster: cannot reach the node/);
     assert.deepEqual(await readdir(spare), []);
     t.diagnostic(`${engine}: RPO ${String(result.rpo_seconds)} s, RTO ${String(result.rto_seconds)} s`);
   });
@@ -156,7 +156,10 @@ test("a drill reports missing backups, disk space or memory, and leaves nothing 
   assert.match(none.result.reason ?? "", /there are no backups in/);
   await assert.rejects(
     requireMemory("embedded", () => Promise.resolve(10 * 1024 * 1024)),
-    { code: "restore-no-room", message: /takes about 200 MiB of memory, and 10 MiB are free; raise the memory limit/ },
+    {
+      code: "restore-no-room",
+      message: /requires about 200 MiB of memory, but only 10 MiB is free; raise the memory limit/,
+    },
   );
   assert.ok((await availableMemory()) > 0);
   if (process.getuid?.() !== 0) return;
@@ -166,7 +169,7 @@ test("a drill reports missing backups, disk space or memory, and leaves nothing 
   assert.equal(code, 1);
   assert.match(
     result.reason ?? "",
-    /has \d+ MiB free, and this takes about \d+ MiB; make space there, or name another/,
+    /has \d+ MiB free, but about \d+ MiB is required; free disk space, or choose a different/,
   );
   assert.deepEqual(await readdir(disk), []);
 });

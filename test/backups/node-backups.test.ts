@@ -215,7 +215,9 @@ test("a clone of a running cluster with the same config does not write to its ba
   await until("the copy knows what it is", limit, async () => {
     const refused = await json("backup-data", "--config", copy.file);
     assert.notEqual(refused.code, 0);
-    return /of which this one is a copy: set another backup\.storage\.prefix/.test(refused.stderr) ? true : undefined;
+    return /this cluster is a copy of another cluster .*: set a different backup\.storage\.prefix/.test(refused.stderr)
+      ? true
+      : undefined;
   });
   const last = await json("backup-data", "--config", original.file);
   assert.equal(last.code, 0, last.stderr);

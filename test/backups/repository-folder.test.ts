@@ -58,7 +58,7 @@ test("reports a full disk and leaves nothing in the folder", async () => {
     repository.writeFull(createImage(large, 10, noon), testWriter),
     rejectedWith(
       "backup-storage-full",
-      /^the backup folder .* has no room left: free some, or shorten backup\.retention/,
+      /^the backup directory .* is full: free disk space, or shorten backup\.retention/,
     ),
   );
   assert.deepEqual(readdirSync(join(small.path, "orders", "full")), []);
@@ -75,7 +75,7 @@ test("reports a folder that became read-only, and still reads from it", async ()
   const state = createImage(new Map([["kv/a", "one"]]), 10, noon);
   const { id } = await repository.writeFull(state, testWriter);
   small.remount("ro");
-  const readOnly = rejectedWith("backup-permission", /^the backup folder .* is read-only: mount it writable/);
+  const readOnly = rejectedWith("backup-permission", /^the backup directory .* is read-only: mount it writable/);
   await assert.rejects(repository.writeFull(state, testWriter), readOnly);
   await assert.rejects(repository.remove([id]), readOnly);
   await assert.rejects(openRepository(folderSettings(join(small.path, "new"))), readOnly);
@@ -100,7 +100,7 @@ test("a folder on the node's data disk leaves the node's disk reserve free", asy
     repository.writeFull(createImage(stateOfSize(8), 10, noon), testWriter),
     rejectedWith(
       "backup-storage-full",
-      /is on the disk of the node's data \(.*\), which has .* left, and 410 KiB stay free for the node: free some, name/,
+      /shares a disk with the data directory .*\. The disk has .* free, and 410 KiB is reserved for the node: free disk space, use/,
     ),
   );
   assert.deepEqual(readdirSync(join(small.path, "data-backups", "orders", "full")), []);
@@ -136,7 +136,7 @@ test("a node's own backups and checkpoints never use up the space that it needs 
     assert.equal(refused.backup_code, "backup-storage-full");
     assert.match(
       refused.detail,
-      /data-backups\/.* is on the disk of the node's data .* 4\.8 MiB stay free for the node/,
+      /data-backups\/.* shares a disk with the data directory .* 4\.8 MiB is reserved for the node/,
     );
     await write("one-more");
   } finally {
@@ -153,8 +153,11 @@ test("fails operations in progress if a folder hangs, and uses it again when it 
   const content = await place.get("key");
   assert.ok(content);
   const unavailable = (sentence: RegExp) => rejectedWith("backup-storage-unavailable", sentence);
-  await assert.rejects(readAll(content, 100), unavailable(/has moved nothing for 1 s: check that its server runs/));
-  await assert.rejects(place.list("full"), unavailable(/has not answered yet what it was asked before/));
+  await assert.rejects(
+    readAll(content, 100),
+    unavailable(/has transferred no data for 1 s: check that its server is running/),
+  );
+  await assert.rejects(place.list("full"), unavailable(/has not responded to an earlier request yet/));
   writeFileSync(join(path, "key"), "");
   const listed = await until("it is asked again", 10_000, () => place.list("full").catch(() => undefined));
   assert.deepEqual(listed, []);

@@ -134,7 +134,7 @@ test("reports a wrong password immediately", async () => {
   await (await openRepository(settings("password"))).close();
   const { code, message } = await getRejection(() => openRepository({ ...settings("password"), password: "another" }));
   assert.equal(code, "backup-wrong-key");
-  assert.match(message, /^the password doesn't open the backups in s3:\/\/backups\/password: /);
+  assert.match(message, /^the password does not decrypt the backups in s3:\/\/backups\/password: /);
 });
 
 test("reports a location without backups if `create` is off", async () => {
@@ -149,13 +149,13 @@ test("reports service errors with a fix", async () => {
   const rejected = [
     [{ secretAccessKey: "wrong-secret" }, "backup-permission", /check .*backup\.storage\.secret_access_key/],
     [{ accessKeyId: "nobody" }, "backup-permission", /check backup\.storage\.access_key_id/],
-    [{ bucket: "not-there" }, "backup-config", /^the bucket of s3:\/\/not-there\/.* doesn't exist: make it/],
-    [stranger, "backup-permission", /isn't allowed for these credentials: grant them .*s3:PutObject/],
-    [{ region: "eu-west-9" }, "backup-config", /another region: set backup\.storage\.region/],
+    [{ bucket: "not-there" }, "backup-config", /^the bucket of s3:\/\/not-there\/.* does not exist: create it/],
+    [stranger, "backup-permission", /denies these credentials access: grant them .*s3:PutObject/],
+    [{ region: "eu-west-9" }, "backup-config", /a different region: set backup\.storage\.region/],
     [
       { endpoint: `http://127.0.0.1:${unused}` },
       "backup-storage-unavailable",
-      /can't be reached: check backup\.storage\.endpoint/,
+      /is unreachable: check backup\.storage\.endpoint/,
     ],
   ] as const;
   for (const [changes, code, sentence] of rejected) {
@@ -192,7 +192,7 @@ test("reports a full bucket and leaves nothing in it", async () => {
         repository.writeFull(createImage(state, 10, noon), testWriter),
       );
       assert.equal(code, "backup-storage-full", message);
-      assert.match(message, /^the bucket of s3:\/\/backups\/full has no room left: .*backup\.retention/);
+      assert.match(message, /^the bucket of s3:\/\/backups\/full is full: .*backup\.retention/);
       assert.deepEqual(await repository.list(), { backups: [], problems: [] });
       // The partial upload has been removed, so a small backup fits.
       await repository.writeFull(createImage(new Map([["kv/a", "one"]]), 11, noon), testWriter);
@@ -237,7 +237,10 @@ test("fails operations in progress if the service hangs, and uses it again when 
   try {
     const { code, message } = await getRejection(() => place.put("full/x.data", singleChunk(Buffer.from("content"))));
     assert.equal(code, "backup-storage-unavailable");
-    assert.match(message, /^the backup storage s3:\/\/backups\/hangs has moved nothing for 1 s: check that its server/);
+    assert.match(
+      message,
+      /^the backup storage s3:\/\/backups\/hangs has transferred no data for 1 s: check that its server/,
+    );
   } finally {
     process.kill(buckets.pid, "SIGCONT");
   }
@@ -278,6 +281,6 @@ test("a bucket check leaves nothing behind and names the missing permission", as
   const { warnings } = await checkLocation(trusted);
   assert.match(
     warnings.join(),
-    /^uploads that a killed node leaves open can't be ended.* needs s3:ListBucketMultipart/,
+    /^incomplete multipart uploads of a killed node cannot be aborted.* needs s3:ListBucketMultipart/,
   );
 });

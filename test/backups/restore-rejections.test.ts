@@ -70,7 +70,7 @@ test("rejects backups that must not be restored here, each with its reason", asy
   });
   await expectRejected([...words, "--at", new Date(at.getTime() - minute).toISOString()], data, {
     error: "backup-not-found",
-    says: /no backup reaches back to .*: the earliest time that can be restored is /,
+    says: /no backup covers .*: the earliest restorable time is /,
   });
   assert.equal((await run("restore-data", ...words, "--at", "yesterday")).code, 2);
   await writeFile(folder.passwordFile, "another password\n");
@@ -103,7 +103,7 @@ test("restores backups of other clusters and systems only with --force", async (
   const foreign = await backUpMap(folder, state(4), { maker: createWriter("elsewhere", "maif") });
   await expectRejected(["--config", file], data, {
     error: "backup-other-cluster",
-    says: /is of the cluster elsewhere \(system maif\), and this node belongs to test \(system coordinator\); .*--force/,
+    says: /is a backup of the cluster elsewhere \(system maif\), but this node belongs to test \(system coordinator\); .*--force/,
   });
   const report = await expectRestore("--config", file, "--force");
   assert.deepEqual([report["backup"], report["keys"], report["replaced"]], [foreign.id, 4, null]);
@@ -119,21 +119,21 @@ test("moves existing data aside only with --force, and never touches a running n
   for (const force of [[], ["--force"]]) {
     const { code, errors } = await run("restore-data", "--config", setup.file, ...force);
     assert.equal(code, 1);
-    assert.match(errors, /node-1 runs \(it answers on port \d+\); stop it first/);
+    assert.match(errors, /node-1 is running \(it responds on port \d+\); stop it before you restore/);
   }
   // With a different API port, the lock on the data still reveals the running node.
   const moved = join(setup.directory, "moved.yaml");
   await writeFile(moved, (await readFile(setup.file, "utf8")).replace(/(api:\n\s+port:) \d+/, "$1 1"));
   assert.match(
     (await run("restore-data", "--config", moved)).errors,
-    /a node runs on .* \(process \d+\); stop it first/,
+    /a node is running on .* \(process \d+\); stop it before you restore/,
   );
   node.process.kill("SIGTERM");
   assert.equal(await node.ended, 0);
 
   await expectRejected(["--config", setup.file], data, {
     error: "restore-target-in-use",
-    says: /there is data already \(.*store\.sqlite\); give --force to move it to .*recovery/,
+    says: /data already exists \(.*store\.sqlite\); pass --force to move it to .*recovery/,
   });
   const before = await fingerprint(join(data, "store"));
   const report = await expectRestore("--config", setup.file, "--force");
@@ -153,7 +153,7 @@ test("reports insufficient space and missing permissions before writing anything
   const small = await createSingleNode(t, folder, { storage: { data_dir: data } });
   await expectRejected(["--config", small.file], disk, {
     error: "restore-no-room",
-    says: /has \d+ MiB free, and this takes about \d+ MiB; make space there, or set storage\.data_dir/,
+    says: /has \d+ MiB free, but about \d+ MiB is required; free disk space, or set storage\.data_dir/,
   });
   // A state that is larger than its backup suggests fills the disk during the restore.
   await promisify(execFile)("mount", ["-o", "remount,size=8m", disk]);
@@ -162,7 +162,7 @@ test("reports insufficient space and missing permissions before writing anything
   await backUpMap(folder, new Map([...state(10), ...many]), { revision: 101 });
   await mkdir(join(data, "store"), { recursive: true });
   await writeFile(join(data, "store", "store.sqlite"), "old data");
-  await expectRejected(["--config", small.file, "--force"], data, { error: "restore-no-room", says: /became full/ });
+  await expectRejected(["--config", small.file, "--force"], data, { error: "restore-no-room", says: /filled up/ });
 });
 
 test("reports an unwritable directory with a fix", async (t) => {
@@ -174,7 +174,7 @@ test("reports an unwritable directory with a fix", async (t) => {
   const { file } = await createSingleNode(t, folder, { storage: { data_dir: data } });
   await expectRejected(["--config", file], data, {
     error: "backup-permission",
-    says: /can't be written \(E\w+\); give the user .* or set storage\.data_dir to another directory/,
+    says: /is not writable \(E\w+\); give the current user .* or set storage\.data_dir to a different directory/,
   });
 });
 
@@ -196,7 +196,7 @@ test("a restore killed at any point leaves the old or the new data intact, and t
   await backUpMap(folder, fresh, { revision: 101 });
   await expectRestore("--config", file, "--backup-id", first.id);
   let before = "";
-  for (const marker of ["looking for", "restoring full", "reading them back", "are the same"]) {
+  for (const marker of ["looking for", "restoring full", "verifying them", "keys verified"]) {
     await killAt(file, marker);
     // A node would do this at startup.
     await finishSwitch(data);
@@ -244,11 +244,11 @@ test("a node without data does not start next to an interrupted restore", async 
   const folder = await createBackupFolder(t);
   const { file, data } = await createSingleNode(t, folder);
   await backUpMap(folder, state(3_000));
-  await killAt(file, "reading them back");
+  await killAt(file, "verifying them");
   assert.ok((await readdir(data)).some((name) => name.startsWith("restoring-")));
   const started = await run("start", "--config", file);
   assert.notEqual(started.code, 0);
-  assert.match(started.errors + started.out, /has not come to its end.*run restore-data again/);
+  assert.match(started.errors + started.out, /did not finish.*run restore-data again/);
   await expectRestore("--config", file);
   assert.equal((await restoredKeys(data))[0], 3_000);
 });
@@ -289,6 +289,6 @@ test("a corrupted switch journal prevents a node from starting, and the error ex
   await appendFile(join(data, "restore.json"), "{");
   await assert.rejects(
     finishSwitch(data),
-    /restore\.json says what a restore was about to do, and can't be read .*mend it/,
+    /restore\.json records the pending steps of a restore, but cannot be read .*repair it/,
   );
 });

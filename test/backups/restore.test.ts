@@ -140,10 +140,7 @@ test("three nodes are lost; one is restored over its own data, and the others jo
   await rm(cluster.setup("node-3").dataDirectory, { recursive: true });
   const beside = await run("restore-data", "--config", cluster.setup("node-3").file);
   assert.equal(beside.code, 1);
-  assert.match(
-    beside.errors,
-    /node-1, node-2 still run as a member of the cluster test, .*; stop node-1, node-2 first/,
-  );
+  assert.match(beside.errors, /node-1, node-2 still run in the cluster test, .*; stop node-1, node-2 first/);
   await Promise.all(cluster.others("node-3").map((id) => cluster.kill(id)));
   const report = await expectRestore("--config", cluster.setup("node-1").file, "--force");
   assert.match(String(report["replaced"]), /recovery\/replaced-/);
@@ -152,7 +149,7 @@ test("three nodes are lost; one is restored over its own data, and the others jo
   cluster.launch("node-1");
   await cluster.ready(["node-1"]);
   cluster.launch("node-2");
-  assert.match((await cluster.ended("node-2")).errors, /as it was before it was restored on node-1: move it away/);
+  assert.match((await cluster.ended("node-2")).errors, /from before the restore on node-1: move the directory away/);
   await cluster.stop("node-1");
   for (const id of ["node-2", "node-3"]) await rm(cluster.setup(id).dataDirectory, { recursive: true, force: true });
   await startSequentially(t, cluster);

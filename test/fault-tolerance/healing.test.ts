@@ -29,7 +29,7 @@ test(
       const from = faulty.logLength(follower);
       const pid = await faulty.etcdPid(follower);
       process.kill(pid, "SIGSTOP");
-      const line = await faulty.waitForLog(follower, `${completed}: etcd answers again`, from);
+      const line = await faulty.waitForLog(follower, `${completed}: etcd is responding again`, from);
       assert.equal(line["action"], "restart-etcd");
       assert.notEqual(await faulty.etcdPid(follower), pid);
       await nodes.ready();
@@ -52,10 +52,10 @@ test(
       const from = new Map(nodes.others().map((id) => [id, faulty.logLength(id)]));
       process.kill(first, "SIGSTOP");
       process.kill(second, "SIGSTOP");
-      for (const id of [follower, other]) await faulty.waitForLog(id, "Healing attempt not made", from.get(id));
+      for (const id of [follower, other]) await faulty.waitForLog(id, "Healing attempt skipped", from.get(id));
       assert.deepEqual([await faulty.etcdPid(follower), await faulty.etcdPid(other)], [first, second]);
       process.kill(first, "SIGCONT");
-      await faulty.waitForLog(other, `${completed}: etcd answers again`, from.get(other));
+      await faulty.waitForLog(other, `${completed}: etcd is responding again`, from.get(other));
       assert.equal(await faulty.etcdPid(follower), first, "the one that came back by itself was left alone");
       assert.notEqual(await faulty.etcdPid(other), second);
       await nodes.ready();

@@ -257,7 +257,7 @@ test("rejects out-of-range and conflicting values with name and range, and chang
   );
   await reloaded.write({ self_healing: { healing_interval: "5s" } });
   const line = await reloaded.reloadBySignal();
-  assert.equal(line["msg"], "config reload refused");
+  assert.equal(line["msg"], "config reload rejected");
   assert.match(String(line["reason"]), /healing_interval must be between 10s and 30m0s, got 5s/);
   assert.ok(reloaded.node.records.some(({ msg }) => msg === "configuration validation failed"));
   assert.deepEqual(await reloaded.effective(), before);

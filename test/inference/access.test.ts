@@ -152,5 +152,6 @@ test("charges streams that the client aborts, and ends long streams when the quo
   const responses = await Promise.all(
     [1, 2, 3].map(() => gateway.send(path, { ...body, stream: true }, { key: apiKey("reader") })),
   );
-  for (const response of responses) assert.match((await response.text()).slice(-200), /used up its tokens of the day/);
+  for (const response of responses)
+    assert.match((await response.text()).slice(-200), /exhausted its daily token quota/);
 });

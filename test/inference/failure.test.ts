@@ -225,7 +225,7 @@ test("reports a server that passes health checks but hangs on requests, and rest
       await sendWithShortTimeout();
       return (await gateway.backend("node-1/a")).reason === reason || undefined;
     });
-  await sendUntil("it answers health questions, and no requests");
+  await sendUntil("it responds to health checks, but not to requests");
   const { counts } = gateway.mock("a").recorder;
   counts.mostActive = 0;
   await Promise.all(Array.from({ length: 50 }, sendWithShortTimeout));

@@ -98,7 +98,7 @@ test("rejects a corrupted block, and completes the copy once the block is repair
   const failed = await until("a refusal", timeout, () =>
     Promise.resolve(second.records.find(({ msg }) => String(msg).startsWith("a copy of tiny:latest could not"))),
   );
-  assert.match(String(failed["reason"]), /refused and deleted: node-1: what it sent makes another digest/);
+  assert.match(String(failed["reason"]), /rejected and deleted: node-1: its data does not match the digest/);
   assert.equal(await fetchTag(second.ollama.url, "tiny:latest"), undefined);
   await writeFile(join(blobs, weights.name), weights.data);
   await waitForFleet(second.fleet, () => copies(second, "tiny:latest").length === 2, "two copies");
@@ -198,7 +198,7 @@ test("the next node process stops a managed Ollama that outlived its node", asyn
   await until("it runs", timeout, () => Promise.resolve(server.state.phase === "running" ? true : undefined));
   assert.notEqual(server.state.pid, pid);
   assert.deepEqual(await listGroupProcesses([pid]), []);
-  assert.ok(records.some(({ msg }) => String(msg).includes("of an earlier run")));
+  assert.ok(records.some(({ msg }) => String(msg).includes("an earlier run")));
   await server.stop();
 });
 

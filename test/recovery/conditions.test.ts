@@ -69,7 +69,7 @@ test("a member's crash, hang, corrupted WAL and corrupted database are detected 
     assert.deepEqual(findingNames(acted), ["log-corruption node-2"], acted.stdout);
     assert.match(
       acted.findings[0]?.evidence[0] ?? "",
-      /\.wal is damaged at byte \d+: a (?:checksum is wrong|record that can't be read)/,
+      /\.wal is corrupted at byte \d+: (?:checksum mismatch|a record cannot be decoded)/,
     );
     assert.equal(acted.findings[0]?.done?.ok, true, acted.stdout + acted.stderr);
     await running.ready();

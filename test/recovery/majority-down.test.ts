@@ -22,7 +22,7 @@ test("two of three are down: the third is untouched and reports which nodes to b
     const { findings, stdout } = await running.recover("node-1", "--act");
     const [lost] = findings;
     assert.equal(lost?.condition, "quorum-lost", stdout);
-    assert.match(lost.guide[0] ?? "", /^bring back 1 of node-2, node-3 with their data/);
+    assert.match(lost.guide[0] ?? "", /^start 1 of node-2, node-3 with their data/);
     assert.ok(
       findings.every(({ done }) => done === null),
       stdout,

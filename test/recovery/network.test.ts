@@ -59,7 +59,10 @@ test("a partitioned member and its stale term are reported; it is left untouched
   const behind = await recover();
   const finding = behind.findings.find(({ condition }) => condition === "term-divergence");
   assert.equal(finding?.node, cut.id, JSON.stringify(behind));
-  assert.match(finding.evidence.join(), /is in term \d+, and others are in term \d+: it doesn't hear the leader/);
+  assert.match(
+    finding.evidence.join(),
+    /is in term \d+, but other members are in term \d+: it receives no messages from the leader/,
+  );
   assert.equal(finding.action, null);
 
   await cluster.healNetwork();

@@ -62,9 +62,9 @@ test("restart, corrupted member, replaced member, split brain, lost quorum: each
   // Rejected commands change nothing.
   const early = await running.command("recover", "force-single", "--config", running.setup("node-1").file, "--yes");
   assert.equal(early.code, 1);
-  assert.match(early.stderr, /the cluster has its quorum/);
+  assert.match(early.stderr, /the cluster has a quorum/);
   const unasked = await running.command("recover", "restart", "--config", running.setup("node-1").file);
-  assert.match(unasked.stderr, /nothing has been done: say --yes/);
+  assert.match(unasked.stderr, /nothing was changed: add --yes/);
   const strange = await running.command(
     "recover",
     "replace",
@@ -75,7 +75,7 @@ test("restart, corrupted member, replaced member, split brain, lost quorum: each
     "--yes",
   );
   assert.deepEqual(
-    [strange.code, /names no such node; there are node-1/.test(strange.stderr)],
+    [strange.code, /no such node in the config; known nodes: node-1/.test(strange.stderr)],
     [2, true],
     strange.stderr,
   );
@@ -88,7 +88,7 @@ test("restart, corrupted member, replaced member, split brain, lost quorum: each
     "node-3",
     "--yes",
   );
-  assert.match(well.stdout, /node-3 is ready, and shows no damage: there is nothing to replace/);
+  assert.match(well.stdout, /node-3 is ready and shows no corruption: there is nothing to replace/);
 
   await follow(t, "emergency-restart.md", running);
 

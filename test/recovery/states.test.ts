@@ -35,7 +35,7 @@ test("a follower with a stalled disk is reported as a slow follower, is left unt
   assert.ok(findingNames(seen).includes(`slow-follower ${slow}`), seen.stdout);
   const { evidence } = seen.findings.find(({ condition }) => condition === "slow-follower") ?? { evidence: [] };
   t.diagnostic(evidence.join("; "));
-  assert.match(evidence.join(), /lacks \d+ entries of the log, \d+ at the look before: it doesn't catch up/);
+  assert.match(evidence.join(), /is \d+ log entries behind \(\d+ at the previous check\) and is not catching up/);
 
   const before = await running.processes(slow);
   const acted = await running.recover(slow, "--act");

@@ -195,7 +195,7 @@ scenario("the initial primary accepts writes, and standbys point clients to it",
     );
   }
   const refused = await regions.command("west", "fail-over", "--to", "west");
-  assert.match(refused.err, /east is the primary, and alive\. Fix: quorumkit regions switch --to west/);
+  assert.match(refused.err, /east is the primary and is still up\. Fix: quorumkit regions switch --to west/);
   assert.match((await regions.command("west", "switch", "--to", "mars")).err, /there is no region "mars"/);
   t.diagnostic(await expectSuccess("eu", "status"));
 });

@@ -51,7 +51,7 @@ test("a single node with 10,000 documents and 8 writers grows to three members",
     const moving = running.launch("node-1");
     // An interrupted import continues.
     await running.readiness("node-1", ({ reasons }) => /\([1-9]\d\d+ written/.test(reasons.join()));
-    assert.ok(moving.records.some(({ msg }) => String(msg).includes("moved the data from SQLite")));
+    assert.ok(moving.records.some(({ msg }) => String(msg).includes("migrated the data from SQLite")));
     await running.kill("node-1");
     running.launch("node-1");
     await running.ready();
@@ -80,7 +80,7 @@ test("a single node with 10,000 documents and 8 writers grows to three members",
     consensus: { engine: "embedded", client_port: undefined, peer_port: undefined },
   });
   running.launch("node-1");
-  assert.match((await running.ended("node-1")).errors, /holds the state of a member/);
+  assert.match((await running.ended("node-1")).errors, /contains the state of a member/);
 });
 
 test("a cluster with documents in format 1 moves them to Weaviate in a rolling update", async (t) => {

@@ -113,7 +113,7 @@ function defineContract(workload: WorkloadDefinition, fixture: WorkloadFixture):
     if (!datasets.some(({ backup }) => backup)) return;
     await node.place.write(config);
     await rm(join(folder.path, "test", "datasets"), { recursive: true });
-    assert.match((await runProcess("drill", "--config", file, "--no-report")).errors, /is damaged: .* is missing/);
+    assert.match((await runProcess("drill", "--config", file, "--no-report")).errors, /is corrupted: .* is missing/);
   });
 
   const isFenced = hasReplicatedData(workload.data);
@@ -135,7 +135,7 @@ function defineContract(workload: WorkloadDefinition, fixture: WorkloadFixture):
         disaster_recovery: { lease: "10s" },
       },
     });
-    if (!isSupported) return assert.rejects(east.start(configFor("east")), /does not support mode standby/);
+    if (!isSupported) return assert.rejects(east.start(configFor("east")), /does not support standby mode/);
     await witness.start();
     await east.start(configFor("east"));
     await west.start(configFor("west"));

@@ -24,7 +24,7 @@ test("reports a path that cannot be a directory, and creates nothing", async (t)
   await writeFile(join(path, "file"), "");
   await assert.rejects(checkLocation(folderSettings(join(path, "file"))), {
     code: "backup-config",
-    message: /is not a folder: name another backup\.storage\.path/,
+    message: /is not a directory: set a different backup\.storage\.path/,
   });
   assert.deepEqual(await readdir(path), ["file"]);
 });

@@ -116,7 +116,7 @@ test("entries and changes round-trip through their line encoding", async () => {
   }
   await collect(toLines(one(bytes), read));
   assert.equal(read.digest("hex"), createHash("sha256").update(bytes).digest("hex"));
-  await assert.rejects(collect(toLines(one(bytes.subarray(0, -1)))), /the last line is cut off/);
+  await assert.rejects(collect(toLines(one(bytes.subarray(0, -1)))), /the last line is truncated/);
   await assert.rejects(collect(toLines(one(Buffer.from([0xff, 0x0a])))), TypeError);
   assert.deepEqual(await collect(toLines(one(Buffer.alloc(0)))), []);
 });
@@ -174,7 +174,7 @@ test("the password is the first line of its file", async () => {
   };
   assert.match(await rejection(), /password_file .*password can't be read \(ENOENT\): make it readable/);
   writeFileSync(passwordFile, "\nsecret\n");
-  assert.match(await rejection(), /has no password in its first line: write one there/);
+  assert.match(await rejection(), /first line of .* is empty: it must contain the password/);
   writeFileSync(passwordFile, "two words \r\nsecond line");
   assert.equal(await read(), "two words ");
   mkdirSync(join(folder.path, "folder"));

@@ -36,11 +36,13 @@ test("a recovery key opens the backups without the password while the config lis
   const mark = `age1…${safe.recipient.slice(-12)}`;
   await assert.rejects(openWith(other.identity), {
     code: "backup-wrong-key",
-    message: `no private key in ${other.identity.file} opens the backups in ${join(path, "orders")}: their password does, and the private key of ${mark} (--identity)`,
+    message: `no private key in ${other.identity.file} decrypts the backups in ${join(path, "orders")}: use their password or the private key of ${mark} (--identity)`,
   });
   await assert.rejects(openRepository({ ...folderSettings(path), password: "forgotten", create: false }), {
     code: "backup-wrong-key",
-    message: new RegExp(`^the password doesn't open .*; the private key of ${mark} \\(--identity\\) opens them, too$`),
+    message: new RegExp(
+      `^the password does not decrypt .*; the private key of ${mark} \\(--identity\\) also decrypts them$`,
+    ),
   });
 
   await openRepository(settingsFor(other.recipient));
@@ -52,5 +54,5 @@ test("rejects an identity file without a private key", async (t) => {
   const file = join(folderFor(t), "key.txt");
   await assert.rejects(readIdentity(file), { code: "backup-config", message: /can't be read \(ENOENT\)/ });
   await writeFile(file, "age-encryption.org/v1\n");
-  await assert.rejects(readIdentity(file), { code: "backup-config", message: /has no private key of age/ });
+  await assert.rejects(readIdentity(file), { code: "backup-config", message: /contains no age private key/ });
 });

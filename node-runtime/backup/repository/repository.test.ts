@@ -180,7 +180,7 @@ test("trusts a coverage marker only if it was written with the repository key", 
   const repository = await openRepository(folderSettings(folder.path));
   const full = await repository.writeFull(createImage(new Map([["kv/a", "one"]]), 10, noon), testWriter);
   const later = { backupId: "latest", at: new Date("2026-11-20T13:00:00Z") };
-  const refused = /everything up to 2026-11-20T12:00:00.000Z can be restored/;
+  const refused = /the latest restorable time is 2026-11-20T12:00:00.000Z/;
   await assert.rejects(repository.find(later), refused);
   const { cluster, system, timeline } = testWriter;
   const coverage = { cluster, system, timeline, storedRevision: 10, revision: 12, at: later.at };
@@ -246,7 +246,7 @@ test("fails a backup that the object store does not return intact", async () => 
   });
   await assert.rejects(repository.writeFull(createImage(new Map([["kv/a", "1"]]), 10, noon), testWriter), {
     code: "backup-damaged",
-    message: /does not give back what was written to full\/full-.*: \d+ bytes of \d+/,
+    message: /did not return the data that was written to full\/full-.* \(wrote \d+ bytes, read \d+\)/,
   });
   assert.deepEqual(readdirSync(join(folder.path, "full")), []);
 });
@@ -258,7 +258,7 @@ test("rejects changes that are out of order", async () => {
   const wrong = { ...content, changes: [...content.changes, ...content.changes] };
   await assert.rejects(
     repository.writeDelta(wrong, testWriter),
-    /revisions 10 to 11 of a backup of changes 10 to 11 are out of order/,
+    /revisions 10 to 11 are out of order in the incremental backup of revisions 10 to 11/,
   );
   await assert.rejects(repository.writeDelta({ ...content, toRevision: 10 }, testWriter), RangeError);
 });

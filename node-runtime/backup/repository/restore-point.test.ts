@@ -61,8 +61,8 @@ test("restores a revision exactly, or rejects it and reports the available range
   const revision = (wanted: number) => find(all, { ...latest, revision: wanted });
   await assertChain(revision(160), early, first, second);
   assert.equal((await revision(160)).revision, 160);
-  await assert.rejects(revision(99), /the earliest revision that can be restored is 100/);
-  await assert.rejects(revision(221), /the last one is 220/);
+  await assert.rejects(revision(99), /the earliest restorable revision is 100/);
+  await assert.rejects(revision(221), /the latest restorable revision is 220/);
 });
 
 test("selects the furthest-reaching deltas if those of two leaders overlap", async () => {
@@ -92,7 +92,10 @@ test("timelines and clusters are never mixed", async () => {
   await assertChain(find(both, { ...at("12:30"), owner }), late, second, third);
   await assertChain(find(both, { ...latest, timeline: testTimeline.timeline }), late, second, third);
   await assert.rejects(find(both, latest), { code: "backup-other-timeline" });
-  await assert.rejects(find(both, { ...latest, timeline: "legacy" }), /there is no timeline legacy here, only 0+b2/);
+  await assert.rejects(
+    find(both, { ...latest, timeline: "legacy" }),
+    /this location has no timeline legacy, only 0+b2/,
+  );
 });
 
 test("format 1: an empty cluster that wrote after a lost one is not mistaken for latest", async () => {
@@ -107,7 +110,7 @@ test("reports missing changes and the state that can still be restored", async (
   await assert.rejects(find(listing(early, third), latest), {
     code: "backup-gap",
     message:
-      /^the changes of revisions 101 to 203 are missing \(2026-11-21T02:00:00\.000Z to 2026-11-21T12:01.*the state of 2026-11-21T02:00:00\.000Z/,
+      /^revisions 101 to 203 are missing from the backups \(2026-11-21T02:00:00\.000Z to 2026-11-21T12:01.*restore to 2026-11-21T02:00:00\.000Z/,
   });
   await assert.rejects(find(listing(early, first, late), at("08:00")), {
     code: "backup-gap",
@@ -119,11 +122,11 @@ test("rejects a time out of range and reports the range", async () => {
   const code = "backup-not-found";
   await assert.rejects(find(all, at("01:00")), {
     code,
-    message: /earliest time that can be restored is 2026-11-21T02:00:00/,
+    message: /earliest restorable time is 2026-11-21T02:00:00/,
   });
   await assert.rejects(find(all, at("14:00")), {
     code,
-    message: /everything up to 2026-11-21T13:00:00\.000Z can be restored/,
+    message: /the latest restorable time is 2026-11-21T13:00:00\.000Z/,
   });
 });
 
@@ -145,7 +148,7 @@ test("a time after the last change is covered if nothing has changed up to it", 
   const full = fullRecord(time("13:30"), 230);
   await assertChain(covered({}, listing(early, late, second, third, full)), full);
 
-  const notReached = (until: string) => new RegExp(`everything up to 2026-11-21T${until}:00.000Z can be restored`);
+  const notReached = (until: string) => new RegExp(`the latest restorable time is 2026-11-21T${until}:00.000Z`);
   await assert.rejects(covered({}, all, at("15:00")), notReached("14:30"));
   await assert.rejects(covered({ cluster: "other" }), notReached("13:00"));
   await assert.rejects(covered({ at: new Date(time("12:30")) }), notReached("13:00"));
@@ -154,9 +157,12 @@ test("a time after the last change is covered if nothing has changed up to it", 
 });
 
 test("rejects ids that do not name a full backup", async () => {
-  await assert.rejects(find(listing(), latest), /there is no full backup here/);
+  await assert.rejects(find(listing(), latest), /this location has no full backup/);
   await assert.rejects(find(all, { backupId: "full-x" }), new RegExp(`the newest ones are ${early.id}, ${late.id}`));
-  await assert.rejects(find(all, { backupId: first.id }), { code: "backup-config", message: /holds changes only/ });
+  await assert.rejects(find(all, { backupId: first.id }), {
+    code: "backup-config",
+    message: /is an incremental backup/,
+  });
   await assert.rejects(find(all, { ...latest, at: new Date("soon") }), { code: "backup-config" });
   await assert.rejects(find(all, { ...at("03:00"), backupId: late.id }), { code: "backup-not-found" });
 });
@@ -182,7 +188,7 @@ test("does not use a backup from a slow clock for an earlier time", async () => 
 test("does not skip an unreadable backup that would extend the chain", async () => {
   const broken = (record: BackupRecord, ...backups: readonly BackupRecord[]): BackupListing => ({
     ...listing(...backups),
-    problems: [{ id: record.id, code: "backup-damaged", reason: `backup ${record.id} is damaged` }],
+    problems: [{ id: record.id, code: "backup-damaged", reason: `backup ${record.id} is corrupted` }],
   });
   const damaged = { code: "backup-damaged" };
   await assert.rejects(find(broken(late, early), latest), new RegExp(`backup ${late.id} is damaged; without it `));

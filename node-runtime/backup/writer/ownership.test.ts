@@ -37,7 +37,8 @@ test("a copy of a cluster cannot claim the original's backup location", async (t
   clock.now += 20 * second;
   await assert.rejects(copy().claim(), {
     code: "backup-storage-unavailable",
-    message: /until 2026-03-01T01:00:00.000Z: this one goes on there when nothing has come of it for 90 s/,
+    message:
+      /until 2026-03-01T01:00:00.000Z: this cluster will start writing there once the other has been inactive for 90 s/,
   });
   clock.now += 20 * second;
   ownership.tick();
@@ -46,7 +47,7 @@ test("a copy of a cluster cannot claim the original's backup location", async (t
   await assert.rejects(copy().claim(), {
     code: "backup-config",
     message:
-      /another cluster of this name makes its backups in s3:\/\/bucket\/orders.*set another backup\.storage\.prefix/,
+      /another cluster with the same name, which writes its backups to s3:\/\/bucket\/orders.*set a different backup\.storage\.prefix/,
   });
   await original().claim();
   assert.equal(ownership.lost, false);

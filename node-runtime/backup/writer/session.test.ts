@@ -127,7 +127,7 @@ test("creates a new full backup if the base of the deltas is missing", async (t)
   );
   assert.notEqual(full.id, gone.id);
   const [failed] = events.filter(({ type }) => type === "backup-failed");
-  assert.match(JSON.stringify(failed), /is gone from .*; a full backup is made now/);
+  assert.match(JSON.stringify(failed), /is missing from .*; starting a full backup/);
 });
 
 test("concurrent calls share one backup", async (t) => {
@@ -149,7 +149,7 @@ test("logs consecutive failures once, counts each of them, and backs off", async
   assert.ok(counted.length >= 6 && counted.length <= 30, `${counted.length} attempts in an hour`);
   assert.deepEqual(new Set(counted), new Set(["full"]));
   const messages = () => records.filter(({ operation }) => operation === "full").map(({ msg }) => msg);
-  assert.deepEqual(messages(), ["a full backup failed; it is tried again"]);
+  assert.deepEqual(messages(), ["a full backup failed and will be retried"]);
   assert.deepEqual(
     events.map(({ type }) => type),
     ["backup-failed"],
@@ -157,7 +157,7 @@ test("logs consecutive failures once, counts each of them, and backs off", async
   delete storage.broken;
   clock.now += hour;
   await tick(session);
-  assert.deepEqual(messages(), ["a full backup failed; it is tried again", "a full backup succeeded again"]);
+  assert.deepEqual(messages(), ["a full backup failed and will be retried", "a full backup succeeded again"]);
   assert.deepEqual(
     events.map(({ type }) => type),
     ["backup-failed", "backup-made"],

@@ -86,13 +86,13 @@ test("detects flapping on the second excursion, with growing confidence", () => 
   assert.equal(times(1), 0);
   assert.ok(times(2) > 0.5 && times(3) > times(2) && times(5) > 0.8);
   const found = detectPattern(series(Array<number[]>(4).fill(period).flat()));
-  assert.match(found?.reason ?? "", /came and went 4 times in 60 s, up to 80 % of 90 %, every 10 s/);
+  assert.match(found?.reason ?? "", /spiked 4 times in 60 s, up to 80 % of 90 %, every 10 s/);
 });
 
 test("describes a leak with restarts as a sawtooth", () => {
   const climb = Array.from({ length: 15 }, (_, index) => 0.2 + 0.045 * index);
   const found = detectPattern(series([...climb, ...climb, ...climb, 0.2, 0.2]));
-  assert.match(found?.reason ?? "", /climbed and fell back at once 3 times/);
+  assert.match(found?.reason ?? "", /rose and dropped sharply 3 times/);
 });
 
 test("expects a third restart at the interval between the first two", () => {

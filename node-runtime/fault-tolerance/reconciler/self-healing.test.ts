@@ -95,7 +95,7 @@ function setUp({
   let now = 1_000_000;
   let facts = etcdHangs;
   const info = ({ reason }: { reason: string }, line: string) =>
-    refused.push(line.replace("Healing attempt not made", reason));
+    refused.push(line.replace("Healing attempt skipped", reason));
   const healing = new SelfHealing({
     nodeId: "node-1",
     facts: { read: () => Promise.resolve(facts) },
@@ -159,7 +159,7 @@ test("an etcd that responds again is not restarted", async () => {
   assert.ok(own !== undefined);
   const { round, done, refused } = setUp({ calls: [{ ...back, reports: [{ ...own, reachable: true }, ...others] }] });
   await round();
-  assert.deepEqual([done, refused], [[], ["cooldown: its etcd answers again"]]);
+  assert.deepEqual([done, refused], [[], ["cooldown: its etcd is responding again"]]);
 });
 
 test("a single member is disrupted only if it is unhealthy", async () => {
@@ -175,7 +175,7 @@ test("a single member is disrupted only if it is unhealthy", async () => {
 test("without a working store for the budget, only non-disruptive actions run", async () => {
   const { round, done, refused } = setUp({ store: null });
   await round();
-  assert.deepEqual(refused, ["quorum: no other member can be reached to decide on it"]);
+  assert.deepEqual(refused, ["quorum: no other member is reachable to approve the action"]);
   await round(0, { ...healthy, signals: { memory_used_share: 0.99 } });
   assert.deepEqual(done, ["collect-garbage"]);
   const failing = setUp({ store: { ...tinyStore(), get: () => Promise.reject(new Error("no leader")) } });

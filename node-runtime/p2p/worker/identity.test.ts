@@ -21,14 +21,14 @@ test("rejects an invalid key file, names the file and the fix, and does not modi
   for (const [content, what] of [
     ["", /is not a private key in PEM/],
     ["secret-looking garbage", /is not a private key in PEM/],
-    [rsa, /holds a key of type rsa/],
-    ["x".repeat(20_000), /has 20000 bytes and is no key/],
+    [rsa, /contains a key of type rsa/],
+    ["x".repeat(20_000), /has 20000 bytes and is not a valid key/],
   ] as const) {
     await writeFile(path, content, { mode: 0o600 });
     await assert.rejects(loadIdentity(path), (error: Error) => {
       assert.match(error.message, what);
       assert.ok(error.message.startsWith(`p2p.identity_file: ${path} `));
-      assert.match(error.message, /put an Ed25519 private key/);
+      assert.match(error.message, /replace it with an Ed25519 private key/);
       assert.ok(!error.message.includes("garbage"));
       return true;
     });

@@ -30,7 +30,7 @@ test("whenTrusted resolves on trust and rejects on disconnect", async () => {
   const trust = new Trust({ allowed: [], members: undefined, hasToken: true });
   const [first, second] = [trust.whenTrusted("peer-1"), trust.whenTrusted("peer-2")];
   trust.forget("peer-2");
-  await assert.rejects(second, /the connection has ended/);
+  await assert.rejects(second, /the connection was closed/);
   trust.setMembers([member]);
   await first;
 });

@@ -37,7 +37,10 @@ test("a reader follows a region redirect once, and a writer does not follow it",
   assert.equal(await reader.prepare(false), true);
   assert.equal((await reader.list("full")).length, 1);
   assert.equal(redirects, 1);
-  await assert.rejects(s3.repository({ region: "us-west-2" }), { code: "backup-config", message: /another region/ });
+  await assert.rejects(s3.repository({ region: "us-west-2" }), {
+    code: "backup-config",
+    message: /a different region/,
+  });
 });
 
 test("a listing may omit KeyCount and start with an empty page", async (t) => {

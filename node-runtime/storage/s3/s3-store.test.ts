@@ -43,7 +43,7 @@ test("writes without checksums to a service that rejects them", async (t) => {
   await write(await bucketAt(t, reject, false));
   await assert.rejects(write(await bucketAt(t, reject, true)), {
     code: "backup-config",
-    message: /doesn't take the CRC32 checksums of objects: set backup\.storage\.checksums to false/,
+    message: /does not support CRC32 checksums: set backup\.storage\.checksums to false/,
   });
 });
 
@@ -53,6 +53,6 @@ test("sends checksums to a service that requires them if the option is set", asy
   await write(await bucketAt(t, reject, true));
   await assert.rejects(write(await bucketAt(t, reject)), {
     code: "backup-config",
-    message: /asks for CRC32 checksums of objects: set backup\.storage\.checksums to true/,
+    message: /requires CRC32 checksums: set backup\.storage\.checksums to true/,
   });
 });

@@ -224,7 +224,7 @@ describe("embedded store under faults", () => {
     database.exec("INSERT INTO schema_version VALUES (99, '')");
     await assert.rejects(openEmbeddedStore({ directory }), (error: unknown) => {
       assert.ok(error instanceof StoreFormatError);
-      assert.match(error.message, /format 99, written by a newer version; this one knows formats up to 1/);
+      assert.match(error.message, /format 99, written by a newer version; this version supports formats up to 1/);
       return true;
     });
     database.exec("PRAGMA application_id = 1");

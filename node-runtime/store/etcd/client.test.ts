@@ -87,7 +87,7 @@ test("fails a stream that ends without a status or in the middle of a message", 
   ];
   for (const ending of endings) {
     const { client } = await start(t, ending);
-    await assert.rejects(readSnapshotBlobs(client), /cut off|within a message/);
+    await assert.rejects(readSnapshotBlobs(client), /was interrupted|in the middle of a message/);
   }
 });
 
@@ -179,7 +179,7 @@ test("fails a connection's streams if a ping gets no response", async (t) => {
   // The event loop does not run between the two ticks, so the response cannot arrive.
   t.mock.timers.tick(5_000);
   t.mock.timers.tick(3_000);
-  assert.match(String(await failed), /a ping was not answered/);
+  assert.match(String(await failed), /a ping timed out/);
 });
 
 test("closing fails in-flight and later calls", async (t) => {

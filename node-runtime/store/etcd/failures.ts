@@ -95,7 +95,7 @@ function isSpaceExceeded(error: unknown): boolean {
 /** With this alarm all members reject writes, including those with intact data. */
 export function createCorruptAlarmError(cause?: unknown): StoreUnavailableError {
   const why =
-    "etcd has detected that a member's data differs from the others', and rejects writes until that member is removed";
+    "etcd has detected that the data of a member differs from the others, and rejects writes until that member is removed";
   return createUnavailableError(why, "not-applied", cause);
 }
 

@@ -27,7 +27,7 @@ test("a key can list and use only its allowed models", async (t) => {
   for (const model of ["secret", "SECRET:latest", "tiny:7b"]) {
     const response = await post(gateway, "/api/chat", { ...chat, model }, headers);
     assert.equal(response.status, 403);
-    assert.match(getErrorMessage(response), /the API key may not use the model/);
+    assert.match(getErrorMessage(response), /the API key is not allowed to use the model/);
   }
   const unknown = await post(gateway, "/api/show", { model: "llama3.2:7b" }, headers);
   assert.equal(unknown.status, 404);
@@ -73,7 +73,7 @@ test("charges tokens to the daily quota after the response, and returns 429 once
   const rejected = await post(gateway, "/api/chat", chat, headers);
   assert.equal(rejected.status, 429);
   assert.equal(rejected.headers.get("retry-after"), "43200");
-  assert.match(getErrorMessage(rejected), /may use 100 tokens in a day/);
+  assert.match(getErrorMessage(rejected), /quota of 100 tokens per day/);
   const openAi = await post(gateway, "/v1/chat/completions", chat, headers);
   assert.match(openAi.text, /"code":"insufficient_quota"/);
 });

@@ -112,7 +112,7 @@ test("restarts a killed server and kills its model processes", async (t) => {
 test("restarts a crashing server repeatedly and reports its last output", async (t) => {
   const { modelServer, become: waitForPhase, records } = await prepare(t, { variables: { OLLAMA_TEST: "crash" } });
   await modelServer.start();
-  assert.equal((await waitForPhase("backing-off")).reason?.message, "it ended with code 3: Error: it is broken");
+  assert.equal((await waitForPhase("backing-off")).reason?.message, "it exited with code 3: Error: it is broken");
   await waitForPhase("backing-off");
   assert.ok(records.some(({ msg }) => msg === "model server: Error: it is broken"));
 });
@@ -127,7 +127,7 @@ test("kills a server that does not respond in time", async (t) => {
   const { pid } = await waitForPhase("starting");
   assert.ok(pid !== undefined);
   const { reason } = await waitForPhase("backing-off");
-  assert.match(reason?.message ?? "", /did not answer within 1000 ms \(inference\.model_server\.start_timeout\)/);
+  assert.match(reason?.message ?? "", /did not respond within 1000 ms \(inference\.model_server\.start_timeout\)/);
   assert.equal(await identifyProcess(pid), undefined);
 });
 
@@ -137,7 +137,7 @@ test("kills a server that ignores SIGTERM", async (t) => {
   const { pid } = await waitForPhase("running");
   await modelServer.stop();
   assert.equal(await identifyProcess(pid ?? 0), undefined);
-  assert.ok(records.some(({ msg }) => msg === "the model server did not end in time and is killed"));
+  assert.ok(records.some(({ msg }) => msg === "the model server did not exit in time; killing it"));
 });
 
 test("reports a port in use with the option that sets it", async (t) => {
@@ -164,7 +164,7 @@ test("fails to start without the binary and names the fix", async (t) => {
   const { modelServer } = await prepare(t, { binary: "/nowhere/ollama" });
   await assert.rejects(
     modelServer.start(),
-    /inference\.model_server\.binary: \/nowhere\/ollama is no program.*QUORUMKIT_OLLAMA.*inference\.model_server\.managed: false/,
+    /inference\.model_server\.binary: \/nowhere\/ollama is not an executable file.*QUORUMKIT_OLLAMA.*inference\.model_server\.managed: false/,
   );
 });
 
@@ -176,7 +176,7 @@ test("does not signal a process that reuses a recorded PID", async (t) => {
   await modelServer.start();
   await waitForPhase("running");
   assert.notEqual(await identifyProcess(process.ppid), undefined);
-  assert.ok(!records.some(({ msg }) => String(msg).includes("of an earlier run")));
+  assert.ok(!records.some(({ msg }) => String(msg).includes("an earlier run")));
 });
 
 test("stops processes that outlived a killed node before starting a new one", async (t) => {
@@ -215,9 +215,9 @@ test("prefers the config, then QUORUMKIT_OLLAMA, then the PATH", async (t) => {
 
 test("lists every way to configure the binary if none is found", async () => {
   const fix =
-    /inference\.model_server\.binary or QUORUMKIT_OLLAMA or put it on the PATH; or set inference\.model_server\.managed: false/;
+    /inference\.model_server\.binary or QUORUMKIT_OLLAMA to its path, or put it on the PATH; or set inference\.model_server\.managed: false/;
   await assert.rejects(locateEngine(ollama, undefined, { PATH: "/nowhere" }), fix);
-  await assert.rejects(locateEngine(ollama, undefined, {}), /there is no ollama on the PATH/);
+  await assert.rejects(locateEngine(ollama, undefined, {}), /ollama was not found on the PATH/);
   await assert.rejects(
     locateEngine(ollama, undefined, { QUORUMKIT_OLLAMA: "/nowhere/ollama" }),
     /^Error: QUORUMKIT_OLLAMA: /,

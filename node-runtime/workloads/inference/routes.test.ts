@@ -101,7 +101,7 @@ describe("the inference routes", () => {
   it("reject invalid queries", async (test) => {
     const { get } = await createApp(test);
     for (const [query, message] of [
-      ["?model=a&request=b", /can't be given together with model/],
+      ["?model=a&request=b", /cannot be combined with model/],
       ["?priority=urgent", /query priority/],
       ["?modle=a", /modle/],
     ] as const) {

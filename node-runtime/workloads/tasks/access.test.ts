@@ -27,7 +27,7 @@ test("worker and submitter keys can each do only their own part", async (t) => {
   const rejected = await submitter("POST", "tasks/claim", { worker_id: "w" });
   assert.deepEqual(
     [rejected.status, rejected.body["detail"]],
-    [403, "this needs the permission tasks:work, which submitter doesn't have"],
+    [403, "this request requires the permission tasks:work, which submitter does not have"],
   );
   const claimed = await worker("POST", "tasks/claim", { worker_id: "w" });
   const [task] = claimed.body["tasks"] as { claim: { fencing_token: number } }[];

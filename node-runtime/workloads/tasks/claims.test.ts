@@ -183,7 +183,7 @@ it("limit waiters to half of the connections; a further claim takes what is avai
   await assert.rejects(claim("build"), {
     code: "overloaded",
     headers: { "retry-after": "5" },
-    message: /5 claims wait/,
+    message: /5 claims are already waiting/,
   });
   assert.deepEqual(await claim("build", 0), []);
   await submit(tasks, { type: "build" });

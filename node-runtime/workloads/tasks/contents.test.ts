@@ -60,7 +60,7 @@ test("deep-payload: rejects a too deep payload or result with a 400 that states 
   const { token } = await send(url, "/claim", '{"worker_id":"w"}');
   const result = await send(url, `/${allowed.id}/complete`, `{"fencing_token":${token},"result":${nested(5_000)}}`);
   for (const { status, detail } of [await submit(5_000), result]) {
-    assert.deepEqual([status, detail], [400, "body: is nested 5001 levels deep, more than the 1000 allowed"]);
+    assert.deepEqual([status, detail], [400, "body: is nested 5001 levels deep; the limit is 1000"]);
   }
   assertContains(await send(url, `/${allowed.id}`), '"status":"running"');
 });
@@ -70,7 +70,7 @@ test("rejects a body that cannot be stored verbatim with an explanatory 400, and
   for (const [body, expectedDetail] of [
     [Buffer.from('{"type":"a","payload":"Söhne"}', "latin1"), /^body: is not UTF-8$/],
     ['{"type":"a",\n"payload":[hunter2]}', /^body: is not JSON: at line 2, column 12 value or \] is expected$/],
-    ['{"type":"a","labels":{"__proto__":"x"}}', /^body: has a key __proto__/],
+    ['{"type":"a","labels":{"__proto__":"x"}}', /^body: contains the key __proto__/],
     ["", /got nothing/],
   ] as const) {
     const { status, detail } = await send(url, "", body);

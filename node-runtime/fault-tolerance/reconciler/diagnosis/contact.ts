@@ -82,7 +82,7 @@ function unreachableSymptoms(node: NodeFacts, facts: ClusterFacts): Symptom[] {
 const corruptLogPattern = /\bwal\b|log.*(?:damaged|corrupt)|crc mismatch/i;
 const corruptPattern =
   /etcd-data-damaged|store_corrupt|is damaged|corrupt|panic: (?:assertion|page|freepages)|invalid database/i;
-const exitedPattern = /etcd ended|etcd-failed|ended with exit code|was ended by SIG/i;
+const exitedPattern = /etcd (?:ended|exited|was killed)|etcd-failed|ended with exit code|was ended by SIG/i;
 
 /** A node lists engine failures among its reasons for not being ready. */
 function engineSymptoms(node: NodeFacts): Symptom[] {

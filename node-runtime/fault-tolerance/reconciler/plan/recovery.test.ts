@@ -16,7 +16,7 @@ const limits: RecoveryLimits = {
 };
 
 function finding(condition: ConditionName, node: string | null): Finding {
-  return { condition, node, confidence: 1, evidence: ["etcd raised the alarm NOSPACE"], since: 0 };
+  return { condition, node, confidence: 1, evidence: ["etcd raised the NOSPACE alarm"], since: 0 };
 }
 
 function onHost(nodeId: string, pid: number | null = null): Partial<ClusterFacts> {
@@ -48,7 +48,7 @@ test("restarts a crashed local node within the attempt limit and cooldown, unles
   assert.deepEqual(planOne("process-crash", "node-3", crashed).action, { kind: "restart-node", node: "node-3" });
   const tried = (ago: number): RecoveryAttempt => ({ node: "node-3", kind: "restart-node", at: crashed.at - ago });
   const cool = planOne("process-crash", "node-3", crashed, {}, [tried(10_000)]);
-  assert.deepEqual([cool.action, cool.reason], [null, "the next attempt comes in 50 s (recovery.restart_cooldown)"]);
+  assert.deepEqual([cool.action, cool.reason], [null, "the next attempt is in 50 s (recovery.restart_cooldown)"]);
   const often = planOne("process-crash", "node-3", crashed, {}, [tried(900_000), tried(800_000), tried(700_000)]);
   assert.match(often.reason, /3 times in a row \(recovery\.max_restart_attempts\)/);
   assert.match(planOne("process-crash", "node-3", crashed, { autoRestart: false }).reason, /auto_restart is off/);
@@ -62,7 +62,7 @@ test("does not stop a hung node whose vote the quorum needs", () => {
   const facts = clusterFacts(3, { ...gone, "node-1": { members }, "node-3": silent("hangs") }, onHost("node-3", 7));
   assert.match(
     planOne("deadlock", "node-3", facts).reason,
-    /without node-3 1 of 3 voters would be well, and 2 have to agree/,
+    /without node-3, 1 of 3 voters would be healthy, and a quorum requires 2/,
   );
   const enough = clusterFacts(3, { "node-3": silent("hangs") }, onHost("node-3", 7));
   assert.equal(planOne("deadlock", "node-3", enough).action?.kind, "restart-node");
@@ -74,7 +74,7 @@ test("takes no action on a lost quorum and reports how many members must return"
   const facts = clusterFacts(5, { "node-1": gone, "node-2": gone, ...away }, onHost("node-1", 7));
   const { action, guide } = planOne("quorum-lost", "node-1", facts);
   assert.equal(action, null);
-  assert.match(guide[0] ?? "", /^bring back 1 of node-3, node-4, node-5 with their data/);
+  assert.match(guide[0] ?? "", /^start 1 of node-3, node-4, node-5 with their data/);
 });
 
 test("does not restart a responding node, however slow", () => {
@@ -90,10 +90,10 @@ test("does not restart a responding node, however slow", () => {
 test("replaces corrupted data only if all other copies are healthy, and moves it aside", () => {
   assert.equal(planOne("log-corruption", "node-3", crashed).action?.kind, "replace-data");
   const two = clusterFacts(3, { "node-2": silent("no-way"), "node-3": silent("nothing-listens") }, onHost("node-3"));
-  assert.match(planOne("database-corruption", "node-3", two).reason, /node-2 must be well first/);
+  assert.match(planOne("database-corruption", "node-3", two).reason, /node-2 must be healthy first/);
   assert.match(
     planOne("database-corruption", "node-3", crashed, { backupBeforeRecovery: false }).reason,
-    /never given up without a copy/,
+    /never discarded without a copy/,
   );
   const alone = clusterFacts(1, { "node-1": silent("nothing-listens") }, onHost("node-1"));
   assert.match(planOne("database-corruption", "node-1", alone).guide.join(), /restore-data/);
@@ -128,7 +128,7 @@ test("always plans at most one action, never risks the quorum or data, and gives
       assert.ok(actions.length <= 1);
       for (const { action, reason, guide, finding: about } of steps) {
         assert.notEqual(reason, "");
-        if (action === null && !reason.startsWith("it waits for"))
+        if (action === null && !reason.startsWith("waiting until"))
           assert.ok(guide.length > 0, `${about.condition}: ${reason}`);
         if (about.condition === "quorum-lost" || about.condition === "split-brain") assert.equal(action, null);
         if (action?.kind === "replace-data")

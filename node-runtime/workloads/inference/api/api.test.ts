@@ -31,7 +31,12 @@ test("reports what is wrong with a request and where, in the API's error format"
   const gateway = await startGateway(t, { backends: [backend({ url: server.url })], config });
   const cases: [string, unknown, number, RegExp][] = [
     ["/api/chat", "", 400, /^missing request body$/],
-    ["/api/chat", '{"model":"tiny","messages":[}', 400, /not JSON: at line 1, column 29 value or \] is expected$/],
+    [
+      "/api/chat",
+      '{"model":"tiny","messages":[}',
+      400,
+      /not valid JSON: at line 1, column 29 value or \] is expected$/,
+    ],
     ["/api/chat", '{"model":"tiny"', 400, /at line 1, column 16 , or } is expected, but it ends/],
     ["/api/chat", "[1]", 400, /must be a JSON object, not an array/],
     ["/api/chat", { messages: [] }, 400, /body model: model is required/],
@@ -39,7 +44,7 @@ test("reports what is wrong with a request and where, in the API's error format"
     ["/api/chat", { ...chat, messages: ["hi"] }, 400, /body messages\[0\]: must be an object, not a string/],
     ["/api/chat", { ...chat, messages: [{ role: 1 }] }, 400, /body messages\[0\]\.role: must be a string/],
     ["/api/chat", { ...chat, stream: "yes" }, 400, /body stream: must be a boolean, not a string/],
-    ["/api/chat", { ...chat, Model: "other" }, 400, /body Model: must be written model/],
+    ["/api/chat", { ...chat, Model: "other" }, 400, /body Model: must be spelled model/],
     ["/api/chat", { ...chat, options: { num_predict: 101 } }, 400, /options\.num_predict: 101 tokens.*allows 0 to 100/],
     ["/api/chat", { ...chat, options: { num_predict: -1 } }, 400, /options\.num_predict/],
     ["/api/generate", { model: "tiny", prompt: "x".repeat(2_000) }, 413, /2004 bytes .*max_prompt allows 1024/],
@@ -87,7 +92,7 @@ test("sends Retry-After if the queue is full, the wait times out or no backend i
   const response = await post(gateway, "/api/chat", chat);
   assert.equal(response.status, 503);
   assert.equal(response.headers.get("retry-after"), "2");
-  assert.match(getErrorMessage(response), /the model server node-1\/local can't be reached/);
+  assert.match(getErrorMessage(response), /the model server node-1\/local is unreachable/);
 });
 
 test("errors from the request hooks use the API's format too", async (t) => {
@@ -104,8 +109,14 @@ test("errors from the request hooks use the API's format too", async (t) => {
   const error = await openAiError(await post(gateway, "/v1/chat/completions", chat));
   assert.deepEqual([error["type"], error["code"]], ["authentication_error", "invalid_api_key"]);
   const headers = { authorization: "Bearer sk-reader-0123456789abcdef" };
-  assert.match(getErrorMessage(await post(gateway, "/api/chat", chat, headers)), /needs the permission data:inference/);
-  assert.match(getErrorMessage(await post(gateway, "/api/pull", chat, headers)), /needs the permission cluster:models/);
+  assert.match(
+    getErrorMessage(await post(gateway, "/api/chat", chat, headers)),
+    /requires the permission data:inference/,
+  );
+  assert.match(
+    getErrorMessage(await post(gateway, "/api/pull", chat, headers)),
+    /requires the permission cluster:models/,
+  );
   gateway.serving.now = false;
   const early = await post(gateway, "/v1/embeddings", chat, headers);
   assert.equal(early.status, 503);
@@ -185,7 +196,7 @@ test("show, copy and delete go to the holders; pull streams progress and refresh
   second.handler = json({ error: "secret" }, 500);
   const failed = await remove();
   assert.equal(failed.status, 502);
-  assert.match(await failed.text(), /not done on node-1\/b; ask again/);
+  assert.match(await failed.text(), /failed on node-1\/b; try again/);
   gateway.fleet.backends.pop();
   first.handler = lines({ status: "pulling manifest" }, { status: "success" });
   const pulled = await post(gateway, "/api/pull", { model: "tiny" });
@@ -202,7 +213,7 @@ test("show, copy and delete go to the holders; pull streams progress and refresh
   first.handler = lines({ status: "verifying sha256 digest" });
   assert.match(
     (await post(gateway, "/api/pull", { model: "none" })).text,
-    /digest"}\n{"error":"the model server broke off/,
+    /digest"}\n{"error":"the model server's response was interrupted/,
   );
   first.handler = json({ error: "pull model manifest: file does not exist" }, 500);
   assert.equal((await post(gateway, "/api/pull", { model: "none", stream: false })).status, 404);
@@ -295,7 +306,10 @@ test("rejects cross-site model changes and inference, in the API's error format"
   const headers = { origin: "https://elsewhere.example", "content-type": "text/plain" };
   const pull = await post(gateway, "/api/pull", { model: "tiny" }, headers);
   assert.equal(pull.status, 403);
-  assert.match(getErrorMessage(pull), /^pages of https:\/\/elsewhere\.example may not ask models/);
+  assert.match(
+    getErrorMessage(pull),
+    /^the origin https:\/\/elsewhere\.example is not allowed to send inference requests/,
+  );
   assert.equal((await post(gateway, "/v1/chat/completions", { model: "tiny", messages: [] }, headers)).status, 403);
   assert.equal(server.seen.length, 0);
 });

@@ -34,10 +34,7 @@ test("deep-payload: forwards an inference request unchanged, or rejects it if it
   const content = "[".repeat(20_000) + "]".repeat(20_000);
   const deep = `{"model":"tiny","messages":[{"role":"user","content":${content}}]}`;
   assert.equal((await post(gateway, "/v1/chat/completions", deep)).status, 400);
-  assert.match(
-    getErrorMessage(await post(gateway, "/api/chat", deep)),
-    /nested 20003 levels deep, more than the 1000 allowed/,
-  );
+  assert.match(getErrorMessage(await post(gateway, "/api/chat", deep)), /nested 20003 levels deep; the limit is 1000/);
   assert.deepEqual(
     server.seen.map(({ body }) => body),
     [odd],

@@ -73,7 +73,7 @@ test("the official ollama client works unchanged", async (t) => {
   };
   await assert.rejects(async () => {
     for await (const part of await client.chat({ model: "tiny", messages, stream: true })) said += part.message.content;
-  }, /the model server broke off its answer; ask again/);
+  }, /the model server's response was interrupted; try again/);
 });
 
 test("the official openai client works unchanged", async (t) => {
@@ -109,7 +109,7 @@ test("the official openai client works unchanged", async (t) => {
     for await (const part of await client.chat.completions.create({ model: "tiny", messages, stream: true })) {
       said += part.choices[0]?.delta.content ?? "";
     }
-  }, /the model server broke off its answer; ask again/);
+  }, /the model server's response was interrupted; try again/);
 });
 
 test("the openai client does not accept a stream without [DONE], and does not retry a request that failed twice", async (t) => {
@@ -123,7 +123,7 @@ test("the openai client does not accept a stream without [DONE], and does not re
   const chat = { model: "tiny", messages: [] };
   await assert.rejects(
     Readable.from(await completions.create({ ...chat, stream: true })).toArray(),
-    /broke off its answer/,
+    /response was interrupted/,
   );
   assert.match(await gateway.metrics.text(), /cut_streams_total{node="node-1"} 1/);
   server.seen.length = 0;

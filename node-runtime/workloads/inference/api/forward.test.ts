@@ -47,7 +47,7 @@ test("the owning node reports a full, unreachable or failed backend, and no deta
   const gateway = await gatewayTo(t, owner);
   const full = await post(gateway, "/api/chat", chat);
   assert.equal(full.status, 503);
-  assert.match(getErrorMessage(full), /as much as they can do/);
+  assert.match(getErrorMessage(full), /are at capacity/);
   const open = await startGateway(t, { joinToken, backends: [backend({ url: server.url })] });
   const second = await gatewayTo(t, open);
   const failed = await post(second, "/api/chat", chat);
@@ -74,7 +74,7 @@ test("an interrupted forwarded stream ends with an error record, and a client di
   const owner = await startGateway(t, { joinToken, backends: [backend({ url: server.url })] });
   const gateway = await gatewayTo(t, owner);
   const cut = await post(gateway, "/api/chat", chat);
-  assert.match(cut.text, /\n{"error":"the model server broke off its answer; ask again"}\n$/);
+  assert.match(cut.text, /\n{"error":"the model server's response was interrupted; try again"}\n$/);
   server.handler = (_request, response) => {
     response.writeHead(200, { "content-type": "application/x-ndjson" }).write(`${JSON.stringify(done)}\n`);
   };

@@ -107,7 +107,7 @@ describe("fleets on one store", () => {
     await store.txn({ then: [{ operation: "delete", key: `${backendsPrefix}node-1/local` }] });
     await waitForFleet(two, () => two.find("node-1/local")?.gone === true);
     const gone = two.find("node-1/local");
-    assert.deepEqual([gone?.healthy, gone?.reason], [false, "its node has gone"]);
+    assert.deepEqual([gone?.healthy, gone?.reason], [false, "its node is down"]);
     assert.deepEqual(two.models(), ["llama3:latest"]);
     standIn.tags.push(tagEntry("new:latest"));
     await one.refresh("local");

@@ -109,7 +109,7 @@ test("lists each blob of a manifest once", () => {
 });
 
 test("reports what is wrong with an invalid manifest", () => {
-  assert.throws(() => parseLayers(Buffer.from("no")), /not JSON/);
+  assert.throws(() => parseLayers(Buffer.from("no")), /not valid JSON/);
   const wrong = { config: { digest: "sha256:../../x", size: 1 }, layers: [] };
   assert.throws(() => parseLayers(Buffer.from(JSON.stringify(wrong))), /config\.digest/);
 });

@@ -52,7 +52,7 @@ test("pulls the model if no blocks are available and pulls are allowed", () => {
   const denied = plan({ backends, pulls: { enabled: true, registries: ["example.com"] } });
   assert.deepEqual(
     [denied.needs, denied.stuck.map(({ reason }) => reason)],
-    [[], ["no node gives blocks of it to this backend, and registry.ollama.ai is not in inference.pulls.registries"]],
+    [[], ["no node offers its blocks to this backend, and registry.ollama.ai is not in inference.pulls.registries"]],
   );
   assert.match(plan({ backends, pulls: { enabled: false, registries: [] } }).stuck[0]?.reason ?? "", /pulls\.enabled/);
 });

@@ -89,7 +89,7 @@ test("retries only as often as the attempt limit and the retry budget allow", as
   const backends = ["a", "b", "c", "d"].map((name) => backend({ url: gone.url, name }));
   const gateway = await startGateway(t, { backends, config: { fault_tolerance: { retry_attempts: 2 } } });
   const response = await post(gateway, "/api/chat", chat);
-  assert.deepEqual([response.status, getErrorMessage(response)], [503, "the model server node-1/c can't be reached"]);
+  assert.deepEqual([response.status, getErrorMessage(response)], [503, "the model server node-1/c is unreachable"]);
   gateway.scheduler.budget = 0;
   assert.equal((await post(gateway, "/api/chat", chat)).status, 503);
   assert.equal(gateway.scheduler.outcomes.length, 4, "no retry without budget");
@@ -164,7 +164,7 @@ test("an interrupted stream ends with complete records and then its API's error 
   assert.equal(response.status, 200);
   const [first, second, end] = response.text.split("\n");
   assert.deepEqual(JSON.parse(first ?? ""), parts[0]);
-  assert.deepEqual(JSON.parse(second ?? ""), { error: "the model server broke off its answer; ask again" });
+  assert.deepEqual(JSON.parse(second ?? ""), { error: "the model server's response was interrupted; try again" });
   assert.equal(end, "");
   assert.equal(other.seen.length, 0, "never after the first byte");
   assert.match(await gateway.metrics.text(), /inference_cut_streams_total{node="node-1"} 1/);
@@ -187,7 +187,7 @@ test("replaces an error in the backend's stream with the gateway's own", async (
   const gateway = await startGateway(t, { backends: [backend({ url: server.url })] });
   const response = await post(gateway, "/api/chat", chat);
   assert.doesNotMatch(response.text, /secret/);
-  assert.match(response.text, /\n{"error":"the model server broke off its answer; ask again"}\n$/);
+  assert.match(response.text, /\n{"error":"the model server's response was interrupted; try again"}\n$/);
   assert.ok(
     gateway.records.some(({ cause }) => String(cause).includes("/secret/path")),
     "the log has the cause",
@@ -284,7 +284,7 @@ test("a timeout gives 504 before the response has started, and an error record i
     post(gateway, "/api/chat", chat),
   ]);
   assert.equal(whole.status, 504);
-  assert.match(cut.text, /\n{"error":"the answer took longer than inference.request_timeout \(2000 ms\)"}\n$/);
+  assert.match(cut.text, /\n{"error":"the response took longer than inference.request_timeout \(2000 ms\)"}\n$/);
 });
 
 test("hedges a slow embedding request if hedging is enabled", async (t) => {
