@@ -75,6 +75,9 @@ test("the building blocks produce a rule file for a custom service", () => {
 });
 
 test("rejects a key without a severity", () => {
-  assert.throws(() => parseAlertKey("NodeDown"), /not the key of an alert: NodeDown; write it like NodeDown\/critical/);
+  assert.throws(
+    () => parseAlertKey("NodeDown"),
+    /invalid alert key: NodeDown; expected a name and a severity, such as NodeDown\/critical/,
+  );
   assert.throws(() => parseAlertKey("NodeDown/urgent"), RangeError);
 });

@@ -63,7 +63,7 @@ for (const { name, text } of pages) {
       assert.ok(text.startsWith(`# ${name}\n\nSeverity: ${named.join(", ")}. `), `severities are ${named.join(", ")}`);
       const found = parseSections(text);
       assert.deepEqual([...found.keys()], sections);
-      for (const [title, body] of found) assert.ok(body.length > 20, `${title} says nothing`);
+      for (const [title, body] of found) assert.ok(body.length > 20, `${title} is empty`);
     });
 
     test("links to pages that exist", () => {

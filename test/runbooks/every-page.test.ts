@@ -21,18 +21,18 @@ const notFollowed: Readonly<Record<string, readonly string[]>> = {
     "DrillOverTarget",
     "InferenceModelThrashing",
   ],
-  "needs a machine of its own that runs out of something": [
+  "needs a dedicated host that runs out of a resource": [
     ...["HighCpuUsage", "MachineDiskSpace", "MachineMemory", "MemoryUsage", "OpenFiles", "SlowCommit"],
     ...["SlowFsync", "TroublePredicted", "HighLatency", "LatencyBudgetBurn", "BalancerLatencyBudgetBurn"],
     "LoadBalancerConnectionsDropped",
     "InferenceOverheadHigh",
   ],
-  "needs a network that breaks": ["BreakerOpen", "LoadBalancerRetries", "MultipleLeaders", "NodeSuspected"],
+  "needs network faults": ["BreakerOpen", "LoadBalancerRetries", "MultipleLeaders", "NodeSuspected"],
   "needs several regions": [
     ...["RegionNoPrimary", "RegionWitnessesUnreachable", "RegionWitnessDown", "RegionMultiplePrimaries"],
     ...["RegionLagging", "RegionLagUnknown", "RegionWritesSetAside", "RegionDrillFailed", "RegionDrillOverTarget"],
   ],
-  "no situation is made for it yet": [
+  "has no scenario yet": [
     ...["FaultToleranceFailure", "HealingRefused", "NginxDown", "PrometheusRuleFailures", "RedundancyReduced"],
     ...["VersionsDiffer", "Watchdog"],
   ],

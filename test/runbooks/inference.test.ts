@@ -61,7 +61,7 @@ test("inference", async (t) => {
     alert: "InferenceBackendDown",
     cause: same,
     actions: {
-      "Start it again": async () => {
+      "Restart the model server": async () => {
         await first.accept();
         second.set({ models: [tiny, rare] });
       },
@@ -84,7 +84,7 @@ test("inference", async (t) => {
   await runner.follow({ alert: "InferenceRetryBudgetSpent", cause: dropping(0), stays: true });
   await runner.follow({ alert: "InferenceBreakerFlapping", cause: same, stays: true });
   await runner.follow({ alert: "InferenceBreakerOpen", cause: all({ faults: [{ kind: "error" }] }), stays: true });
-  await runner.follow({ alert: "InferenceErrors", cause: same, actions: { "go back to the version before": all({}) } });
+  await runner.follow({ alert: "InferenceErrors", cause: same, actions: { "roll back one server": all({}) } });
 
   await t.test("the queries of runbooks whose scenario is not reproduced", async () => {
     for (const alert of ["InferenceModelThrashing", "InferenceOverheadHigh"]) {

@@ -50,7 +50,7 @@ test("nodes, their settings and their tasks", async (t) => {
     alert: "ConfigReloadRefused",
     at: "node-2",
     cause: () => reload(before.replace("heartbeat_timeout: 1s", "heartbeat_timeout: soon")),
-    actions: { "correct it where the file comes from": () => reload(before) },
+    actions: { "correct the stack file": () => reload(before) },
   });
 
   let id = "";
@@ -75,7 +75,7 @@ test("nodes, their settings and their tasks", async (t) => {
         return `/${id}/`;
       },
     },
-    actions: { "Repair the cause": () => work("complete", { result: 1 }) },
+    actions: { "Fix the cause": () => work("complete", { result: 1 }) },
   });
   await runner.follow({
     alert: "QueueTimeHigh",
@@ -91,7 +91,7 @@ test("nodes, their settings and their tasks", async (t) => {
     cause: async () => {
       for (let count = 0; count < 10; count += 1) await submit();
     },
-    actions: { "More workers for the type that waits": () => work("complete", { result: 1 }) },
+    actions: { "Add workers for the task type that is waiting": () => work("complete", { result: 1 }) },
   });
 
   // Keep references, because an unreferenced response is closed.
@@ -107,7 +107,7 @@ test("nodes, their settings and their tasks", async (t) => {
       }
     },
     actions: {
-      "close the connection of a watch that they no longer read": () => {
+      "close watches that they no longer read": () => {
         for (const { abort } of watches) abort.abort();
       },
     },
@@ -130,7 +130,7 @@ test("nodes, their settings and their tasks", async (t) => {
     cause: async () => {
       undo = await stepClock(cluster.process("node-3").pid ?? 0, 45);
     },
-    actions: { "Let it slew, or step it": () => undo() },
+    actions: { "Let the clock slew, or step it": () => undo() },
   });
 
   const folder = join(dirname(file), "node-2-tls");
@@ -151,7 +151,7 @@ test("nodes, their settings and their tasks", async (t) => {
     at: "node-2",
     names: { "NODE:8443": `127.0.0.1:${cluster.setup("node-2").ports.peer}` },
     cause: () => certify(600_000),
-    actions: { "Put the new certificate and key into the same files": () => certify(86_400_000) },
+    actions: { "write the new certificate and key to the same files": () => certify(86_400_000) },
   });
 
   await runner.follow({
@@ -159,7 +159,7 @@ test("nodes, their settings and their tasks", async (t) => {
     labels: { instance: "node-3" },
     cause: () => cluster.stop("node-3"),
     notHere: ["replace-node", "kubectl"],
-    actions: { "Start it again": () => cluster.launch("node-3") },
+    actions: { "Restart the node": () => cluster.launch("node-3") },
   });
   await cluster.ready();
 
@@ -199,7 +199,7 @@ test("nodes, their settings and their tasks", async (t) => {
       const { bavail, bsize } = await statfs(dataDirectory);
       await writeFile(stranger, Buffer.alloc(bavail * bsize - 20_000_000));
     },
-    actions: { "Remove what is not the node's": () => rm(stranger) },
+    actions: { "Delete unrelated files": () => rm(stranger) },
   });
 
   await runner.follow({

@@ -80,7 +80,7 @@ export class RunbookRunner {
       ];
       assert.ok(
         steps.every(({ at }) => at >= 0),
-        `${alert}.md doesn't say one of ${Object.keys(actions).join("; ")}`,
+        `${alert}.md lacks one of these phrases: ${Object.keys(actions).join("; ")}`,
       );
       for (const { take } of steps.sort((left, right) => left.at - right.at)) await take();
       this.#open.push({ situation: scenario, begin });

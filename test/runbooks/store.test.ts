@@ -37,7 +37,7 @@ test("consensus", async (t) => {
       for (let count = 0; count < 120; count += 1) await cluster.put("node-1", `large-${count}`, large);
     },
     actions: {
-      "Delete what is not needed": async () => {
+      "Delete data that is not needed": async () => {
         for (let count = 0; count < 120; count += 1) {
           await cluster.expectOk("node-1", `/api/v1/kv/large-${count}`, { method: "DELETE" });
         }
@@ -64,7 +64,7 @@ test("consensus", async (t) => {
       });
     },
     actions: {
-      "remove the member that differs, move its data aside and keep it, let it join empty": async () => {
+      "remove the divergent member, move its data aside, and let it rejoin with an empty data directory": async () => {
         const recover = ["recover", "corrupted", "--config", cluster.setup("node-3").file, "--node", "node-3", "--yes"];
         await run(nodeCommand, [...recover, "--no-start"], { env: nodeEnvironment() });
         await cluster.ended("node-3");
@@ -102,7 +102,7 @@ test("consensus", async (t) => {
       cause: () => (alert === "QuorumAtRisk" ? cluster.stop("node-3") : undefined),
       notHere: ["replace-node"],
       stays: alert === "QuorumAtRisk",
-      actions: alert === "QuorumAtRisk" ? {} : { "Start what is down": () => cluster.launch("node-3") },
+      actions: alert === "QuorumAtRisk" ? {} : { "Start the nodes that are down": () => cluster.launch("node-3") },
     });
   }
   await cluster.ready();

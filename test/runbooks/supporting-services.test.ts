@@ -46,7 +46,7 @@ test("supporting services", async (t) => {
     cause: () =>
       cluster.expectOk("node-1", "/api/v1/config/fault-tolerance/disable", { method: "POST", headers: runner.admin }),
     actions: {
-      "A new address or key": () => {
+      "Set a new URL or key": () => {
         receiverStatus = 200;
       },
     },
@@ -78,7 +78,7 @@ test("supporting services", async (t) => {
     cause: async () => {
       undo = await edit(prometheus, prometheusFile, (text) => `${text}\nscrape_configs: 1\n`);
     },
-    actions: { "Correct what the log names in the spec, and apply": () => undo() },
+    actions: { "Correct the error in the spec and run `pulumi up`": () => undo() },
   });
   const alertmanagerFile = `${alertmanager.directory}/alertmanager.yml`;
   await runner.follow({
@@ -89,7 +89,7 @@ test("supporting services", async (t) => {
     },
     // Its last command is for the corrected file.
     notHere: ["amtool config routes test"],
-    actions: { "Correct `observability.alertmanager` in the spec and apply": () => undo() },
+    actions: { "Correct `observability.alertmanager` in the spec and run `pulumi up`": () => undo() },
   });
 
   await runner.follow({
@@ -97,7 +97,7 @@ test("supporting services", async (t) => {
     cause: async () => {
       undo = await edit(balancer.program, balancer.files.nginx, (text) => text.replace("http {", "http { nonsense;"));
     },
-    actions: { "Correct the spec or the file, and apply": () => undo() },
+    actions: { "Correct the spec or the file, and run `pulumi up`": () => undo() },
   });
   const { port } = new URL(cluster.setup("node-3").url);
   await runner.follow({
@@ -107,7 +107,7 @@ test("supporting services", async (t) => {
     cause: async () => {
       undo = await edit(balancer.program, balancer.files.balancer, (text) => text.replace(port, "1"));
     },
-    actions: { "under the names of the plan": () => undo() },
+    actions: { "reachable under the name in the load balancer's config": () => undo() },
   });
 
   const { certFile = "", keyFile = "" } = spec.loadBalancer.tls;
@@ -123,7 +123,7 @@ test("supporting services", async (t) => {
     alert: "LoadBalancerCertificateExpiry",
     names: { "LOAD_BALANCER:443": `127.0.0.1:${spec.loadBalancer.httpsPort}` },
     cause: () => certify(600_000),
-    actions: { "Put the new certificate, with its chain, and its key into the files": () => certify(86_400_000) },
+    actions: { "Write the new certificate chain and key to the files": () => certify(86_400_000) },
   });
 
   await runner.follow({
@@ -133,7 +133,7 @@ test("supporting services", async (t) => {
       balancer.program.signal("SIGSTOP");
     },
     actions: {
-      "Start it again": () => {
+      "Restart the load balancer": () => {
         balancer.program.signal("SIGCONT");
       },
     },
@@ -162,7 +162,7 @@ test("supporting services", async (t) => {
       stays: !isLast,
       actions: isLast
         ? {
-            "Move the leadership to a node that it reaches": () => {
+            "Transfer leadership to a node that the load balancer can reach": () => {
               signalNodes("SIGCONT");
             },
           }
