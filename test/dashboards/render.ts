@@ -6,7 +6,10 @@ import { dashboardsFor } from "@quorumkit/dashboards";
 import { runbookBase } from "@quorumkit/alerts";
 import { VectorClient } from "../../node-runtime/workloads/vectors/testing/client.ts";
 import { ensureNeeds } from "../../toolchain/testing/needs.mjs";
+import { run } from "../support/command.ts";
 import { type ObservedCluster, startObservedCluster } from "../support/observed-cluster.ts";
+import { nodeCommand, nodeEnvironment } from "../support/running-cluster.ts";
+import { folderFor } from "../support/temporary.ts";
 import { batchOf, dimension, documentOf } from "../vectors/grape-cluster.ts";
 import { draw } from "./render/draw.ts";
 
@@ -27,16 +30,24 @@ async function render(system: (typeof systems)[number]): Promise<void> {
   };
   const isGrape = system === "grape";
   Object.assign(process.env, await ensureNeeds(isGrape ? ["etcd", "weaviate"] : ["etcd"]));
+  const hasBackups = system === "coordinator";
+  const backup = { enabled: true, storage: { path: folderFor(test), encryption: false }, delta: { interval: "10s" } };
   const observed = await startObservedCluster(test, {
     system,
     // As in a real cluster. Scrapes every second would be late on a busy host.
     spec: { monitoring: { scrape_interval: "5s" } },
+    ...(hasBackups && { nodes: { backup, security: { admin_token: "k3vR8xQm2LpT7wZs" } } }),
     ...(isGrape && { nodes: { vectors: { dimension } } }),
   });
   if (isGrape) cleanup.use(startVectorLoad(observed));
   if (system === "maif") cleanup.use(startArtifactLoad(observed));
   const { cluster, prometheus, clusterName, spec } = observed;
   const start = new Date();
+  if (hasBackups) {
+    for (const command of ["backup-data", "drill"]) {
+      await run(nodeCommand, [command, "--config", cluster.setup("node-1").file], { env: nodeEnvironment() });
+    }
+  }
   await delay(before * 1000);
   const leader = await cluster.leader();
   await cluster.stop(leader);
