@@ -87,8 +87,8 @@ test("an insecure setup must be explicit and causes a warning", () => {
   assert.deepEqual(
     warnings.map(({ path, message }) => `${path}: ${message}`),
     [
-      "security.auth.enabled: anybody who reaches the API may read and write all data",
-      "load_balancer.tls.enabled: credentials and data can be read on their way to the API",
+      "security.auth.enabled: any client that can reach the API can read and write all data",
+      "load_balancer.tls.enabled: credentials and data are sent to the API unencrypted",
     ],
   );
 });
@@ -97,8 +97,8 @@ test("a node config warns about what it leaves unprotected", () => {
   const getWarnings = (config: object) =>
     readNodeConfig({ system: "coordinator", node: { id: "node-1" }, ...config }).warnings.map(({ message }) => message);
   assert.deepEqual(getWarnings({ api: { host: "10.0.0.5" } }), [
-    "anybody who reaches the API may read and write all data; its admin paths are closed",
-    "credentials and data can be read on their way to the API",
+    "any client that can reach the API can read and write all data; its admin paths are closed",
+    "credentials and data are sent to the API unencrypted",
   ]);
   assert.deepEqual(getWarnings({}), []);
 });

@@ -139,7 +139,7 @@ describe("ranges and formats", () => {
     [
       "resources.requests.cpu",
       "two",
-      'cpu must be a number of cores, or of thousandths of one with m, for example 2, 0.25 or 500m, got "two"',
+      'cpu must be a number of cores or millicores, for example 2, 0.25 or 500m, got "two"',
     ],
     ["resources.storage.read_ahead", "2MB"],
     ["gc.max_pause", "10ms"],

@@ -21,11 +21,11 @@ test("rejects a duplicate key with its location", () => {
 test("rejects text that is not a config", () => {
   for (const [text, message] of [
     ["", /is empty/],
-    ["just words", /holds no section/],
-    ["- 1\n- 2", /holds no section/],
+    ["just words", /top level of the file is not a map/],
+    ["- 1\n- 2", /top level of the file is not a map/],
     ["a: [1", /^line 1/],
     ["{}", /no key of any known format/],
-    ["kitchen: sink", /no key of any known format; at the top it has kitchen/],
+    ["kitchen: sink", /no key of any known format; its top-level keys: kitchen/],
     ["api: {port: 1}\n---\napi: {port: 2}", /2 documents/],
     ["a: &a [*a]", /aliases/],
   ] as const) {

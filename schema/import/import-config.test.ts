@@ -23,7 +23,7 @@ const rulings = readRulings();
 
 function readRulings(): string[] {
   const page = readFileSync(new URL("../../docs/migration.md", import.meta.url), "utf8");
-  return [...page.matchAll(/^- `([a-z]+\.[a-z0-9_-]+)` \([\d:, -]+\): \S/gm)].map(([, id]) => id ?? "");
+  return [...page.matchAll(/^- `([a-z]+\.[a-z0-9_-]+)`: \S/gm)].map(([, id]) => id ?? "");
 }
 
 /** Returns a fixture's config: the content of its ConfigMap, or its only document. */
@@ -168,14 +168,10 @@ test("every table maps to existing options", () => {
   }
 });
 
-test("docs/migration.md has one entry for every finding and no duplicate IDs", () => {
-  const list = JSON.parse(readFileSync(new URL("finding-ids.json", import.meta.url), "utf8")) as string[];
-  assert.equal(list.length, 115);
-  assert.equal(new Set(rulings).size, rulings.length);
-  assert.deepEqual(
-    list.map((id) => id.replace(".findings.", ".")).filter((id) => !rulings.includes(id)),
-    [],
-  );
-  const findings = rulings.filter((id) => !id.startsWith("import."));
-  assert.equal(findings.length, list.length);
+test("docs/migration.md has exactly one entry for each ruling in the importers' sources", () => {
+  const sources = readdirSync(new URL(".", import.meta.url))
+    .filter((name) => name.endsWith(".ts") && !name.endsWith(".test.ts"))
+    .map((name) => readFileSync(new URL(name, import.meta.url), "utf8"));
+  const id = new RegExp(String.raw`(?<=")(?:import|${Object.keys(formats).join("|")})\.[a-z0-9_-]+(?=")`, "g");
+  assert.deepEqual(rulings.toSorted(), [...new Set(sources.join().match(id))].sort());
 });

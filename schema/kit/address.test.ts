@@ -36,11 +36,11 @@ test("explains why a URL is rejected and hides its password and query", () => {
   const reasons = {
     "collector:4318": ', for example https://service.example.com, got "collector:4318"',
     "http://ada:pass@a":
-      ' without user name and password, for example https://service.example.com, got "http://(hidden)@a"',
+      ' without a user name or password, for example https://service.example.com, got "http://(hidden)@a"',
     "http://a?key=1":
-      ' without a query, since paths are added to it, for example https://service.example.com, got "http://a?(hidden)"',
+      ' without a query, because paths are appended to it, for example https://service.example.com, got "http://a?(hidden)"',
     "http://a/#b": " without a fragment",
-    "http://::1/": " with a host name or an IP address, one of IPv6 in brackets",
+    "http://::1/": " with a host name or an IP address (IPv6 in brackets)",
     "http://a..b/": " with a host name or an IP address",
     "http://a:70000": " with a port from 1 to 65535",
     "http://a/b c": " in which spaces and other special characters are percent-encoded",

@@ -15,8 +15,8 @@ test("a planned option that is set gets one warning, in a spec and in a node con
     const { errors, warnings } = read({ storage: { database: { path: "/srv/a.db" } }, replication: { mode: "async" } });
     assert.deepEqual(errors, []);
     assert.deepEqual(warnings.map(describeProblem), [
-      "storage.database.path is planned, and has no effect yet: the database is store.sqlite in storage.data_dir; want it left out",
-      "replication.mode is planned, and has no effect yet; want it left out",
+      "storage.database.path is planned, and has no effect yet: the database is store.sqlite in storage.data_dir; want it removed",
+      "replication.mode is planned, and has no effect yet; want it removed",
     ]);
   }
 });
@@ -47,7 +47,7 @@ test("warns about a target-specific option on other targets", () => {
   const autoscaling = { enabled: true };
   assert.deepEqual(
     spec({ autoscaling, target: { kind: "compose" } }).warnings.map(({ message }) => message),
-    ["autoscaling.enabled has no effect on target compose: only kubernetes acts on it"],
+    ["autoscaling.enabled has no effect on target compose: only kubernetes uses it"],
   );
   assert.deepEqual(spec({ autoscaling, target: { kind: "kubernetes" } }).warnings, []);
   const args = { name: "orders", system: "grape", resources: { requests: { storage: "80Gi" } } };
@@ -58,7 +58,7 @@ test("warns about service options on targets without services, and still applies
   const observability = { grafana: { port: 3333 } };
   assert.deepEqual(
     spec({ observability }).warnings.map(({ message }) => message),
-    ["observability.grafana.port has no effect on target single-node: only compose or kubernetes acts on it"],
+    ["observability.grafana.port has no effect on target single-node: only compose or kubernetes uses it"],
   );
   assert.deepEqual(spec({ observability, target: { kind: "compose" } }).warnings, []);
   const open = { api: { host: "0.0.0.0", tls: { enabled: false } }, security: { auth: { enabled: false } } };
@@ -87,7 +87,7 @@ test("changing a planned option needs no restart or migration", () => {
 
 test("the reference, the args and the JSON Schema mark the options of a planned section", () => {
   const files = generatedFiles();
-  const text = "Share of requests that are traced.";
+  const text = "Fraction of requests that are traced.";
   assert.ok(files.get("docs/reference/options/monitoring.md")?.includes(`**Planned, no effect yet:** ${text}`));
   for (const file of ["components/generated/args.ts", "schema/generated/stack.schema.json"]) {
     assert.ok(files.get(file)?.includes(`Planned, no effect yet: ${text}`), file);

@@ -32,6 +32,6 @@ test("finds the position of the first syntax error", () => {
 });
 
 test("reports line and column without quoting the input", () => {
-  assert.equal(describeJsonFault('{\n  "password": hunter2\n}'), "at line 2, column 15 value is expected");
-  assert.equal(describeJsonFault('["😀"'), "at line 1, column 6 , or ] is expected, but it ends");
+  assert.equal(describeJsonFault('{\n  "password": hunter2\n}'), "expected a value at line 2, column 15");
+  assert.equal(describeJsonFault('["😀"'), 'expected "," or "]" at line 1, column 6, but the input ends');
 });

@@ -29,7 +29,7 @@ test("never quotes the file in a message and prints no warning", (t) => {
   }
   for (const value of [`!${key}`, `{{ ${key} }}`]) readDocuments(`token: ${value}\n`);
   assert.equal(warn.mock.callCount(), 0);
-  assert.match(getErrors(`name: a\ntoken: *${key}\n`).join(), /^2:8 \* begins an alias/);
+  assert.match(getErrors(`name: a\ntoken: *${key}\n`).join(), /^2:8 \* starts an alias/);
 });
 
 test("reports the location of a JSON syntax error", () => {
@@ -38,7 +38,7 @@ test("reports the location of a JSON syntax error", () => {
   assert.equal(errorLocation('{\n "a": 1,\n}'), "3:1");
   assert.equal(errorLocation('{\n // why\n "a": 1}'), "2:2");
   assert.equal(errorLocation('{"a": tru}'), "1:7");
-  assert.deepEqual(getErrors('{"a": "b"', "json"), ["1:10 not JSON: , or } is expected, but it ends"]);
+  assert.deepEqual(getErrors('{"a": "b"', "json"), ['1:10 not JSON: expected "," or "}", but the input ends']);
   assert.deepEqual(getErrors('\ufeff{\r\n\t"a": 1\r\n}', "json"), []);
 });
 

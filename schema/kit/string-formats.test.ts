@@ -14,7 +14,7 @@ const errorMessages = (config: Record<string, unknown>) =>
 
 test("explains the CIDR format if given a plain address", () => {
   assert.deepEqual(errorMessages({ security: { client_networks: ["10.0.0.7"] } }), [
-    'security.client_networks[0]: client_networks[0] must be a network (/32 for one address), for example 10.0.0.0/8 or 10.0.0.7/32, got "10.0.0.7"',
+    'security.client_networks[0]: client_networks[0] must be a network in CIDR notation (/32 for one address), for example 10.0.0.0/8 or 10.0.0.7/32, got "10.0.0.7"',
   ]);
 });
 
@@ -23,7 +23,7 @@ test("a timestamp must be a date or include a zone", () => {
   const expiring = (time: string) => errorMessages({ security: { api_keys: [{ ...key, expires_at: time }] } });
   assert.deepEqual(["2027-06-30", "2027-06-30T12:00:00Z", "2027-06-30T12:00:00.5+02:00"].flatMap(expiring), []);
   assert.deepEqual(expiring("2027-06-30T12:00:00"), [
-    'security.api_keys[0].expires_at: expires_at must be a date, or a time with its zone, for example 2027-12-31 or 2027-12-31T23:59:59Z, got "2027-06-30T12:00:00"',
+    'security.api_keys[0].expires_at: expires_at must be a date, or a time with a time zone, for example 2027-12-31 or 2027-12-31T23:59:59Z, got "2027-06-30T12:00:00"',
   ]);
   assert.equal(expiring("2027-02-30").length, 1);
   const times = listOptions(clusterSpecSchema).filter(({ schema }) => isTime(schema));

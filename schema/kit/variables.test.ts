@@ -4,7 +4,7 @@ import { readClusterSpec } from "../cluster-spec.ts";
 import { readNodeConfig } from "../node-config.ts";
 
 const node = { system: "coordinator", node: { id: "node-1" } };
-const messagePart = "has ${…} in it, but variables aren't put in, got";
+const messagePart = "contains ${…}, but variables are not expanded, got";
 
 test("variable-in-file: rejects a variable in a secret or path and suggests an alternative", () => {
   const { errors } = readNodeConfig({
@@ -18,12 +18,12 @@ test("variable-in-file: rejects a variable in a secret or path and suggests an a
     },
   });
   assert.deepEqual(errors.map(({ message }) => message).sort(), [
-    `admin_token ${messagePart} (hidden); use the environment variable QUORUMKIT_ADMIN_TOKEN, or a file that security.admin_token_file names`,
-    `data_dir ${messagePart} "/srv/\${STAGE:-dev}/data"; use the path itself, or the environment variable DATA_DIR`,
-    `join_token ${messagePart} (hidden); use the environment variable QUORUMKIT_JOIN_TOKEN, or a file that cluster.join_token_file names`,
-    `key ${messagePart} (hidden); use a file that security.api_keys_file names`,
-    `secret ${messagePart} (hidden); use the secret itself, in a second config file that only the node may read`,
-    `wal_dir ${messagePart} "\${WAL}"; use the path itself`,
+    `admin_token ${messagePart} (hidden); use the environment variable QUORUMKIT_ADMIN_TOKEN, or a file set in security.admin_token_file`,
+    `data_dir ${messagePart} "/srv/\${STAGE:-dev}/data"; use the literal path, or the environment variable DATA_DIR`,
+    `join_token ${messagePart} (hidden); use the environment variable QUORUMKIT_JOIN_TOKEN, or a file set in cluster.join_token_file`,
+    `key ${messagePart} (hidden); use a file set in security.api_keys_file`,
+    `secret ${messagePart} (hidden); use the literal secret, in a second config file that only the node can read`,
+    `wal_dir ${messagePart} "\${WAL}"; use the literal path`,
   ]);
   assert.doesNotMatch(JSON.stringify(errors), /hunter2|COORDINATOR|BILLING/);
 });

@@ -76,7 +76,7 @@ describe("rule messages", () => {
       "two members",
       { members: 2 },
       [
-        "error members: 2 members survive no more failures than 1 do, and a majority of them is larger; want 1, 3, 5 or 7; nodes beyond that are gateways",
+        "error members: 2 members tolerate no more failures than 1, and need a larger quorum; want 1, 3, 5 or 7; add further nodes as gateways",
       ],
     ],
     ["seven members", { members: 7, consensus: { cluster_size: 7 } }, []],
@@ -84,7 +84,7 @@ describe("rule messages", () => {
       "embedded engine with a gateway",
       { gateways: 1, consensus: { engine: "embedded" } },
       [
-        "error consensus.engine: engine embedded keeps the state in one node, but there are 1 members and 1 gateways; want etcd, or one member and no gateways",
+        "error consensus.engine: the embedded engine supports only a single node, but there are 1 members and 1 gateways; want etcd, or one member and no gateways",
       ],
     ],
     ["external etcd for one member", { consensus: external }, []],
@@ -92,21 +92,21 @@ describe("rule messages", () => {
       "external etcd without endpoints",
       { consensus: { mode: "external" } },
       [
-        "error consensus.endpoints: mode external needs consensus.endpoints; want at least one client URL, for example https://etcd-1:2379",
+        "error consensus.endpoints: external mode requires consensus.endpoints; want at least one client URL, for example https://etcd-1:2379",
       ],
     ],
     [
       "endpoints of a managed etcd",
       { members: 3, consensus: { endpoints: external.endpoints } },
       [
-        "error consensus.endpoints: consensus.endpoints are used in mode external only; a managed etcd is found by itself; want no endpoints, or mode: external",
+        "error consensus.endpoints: consensus.endpoints applies only to external mode; a managed etcd is found automatically; want no endpoints, or mode: external",
       ],
     ],
     [
       "plain endpoint under TLS",
       { consensus: { ...external, tls: { enabled: true } } },
       [
-        "error consensus.endpoints[0]: consensus.tls.enabled is true, but the endpoint isn't https; want https://…, or consensus.tls.enabled: false",
+        "error consensus.endpoints[0]: consensus.tls.enabled is true, but the endpoint does not use https; want https://…, or consensus.tls.enabled: false",
       ],
     ],
     [
@@ -115,10 +115,10 @@ describe("rule messages", () => {
       ["error consensus.tls.enabled: consensus.tls is for external endpoints; a managed etcd uses p2p.tls; want false"],
     ],
     [
-      "engine ports in mode external",
+      "engine ports in external mode",
       { consensus: { ...external, client_port: 2379 } },
       [
-        "error consensus.client_port: nothing listens on port 2379 in mode external; want no port, or a managed etcd (engine: etcd)",
+        "error consensus.client_port: nothing listens on port 2379 in external mode; want no port, or a managed etcd (engine: etcd)",
       ],
     ],
     ["engine ports of three members", { members: 3, consensus: { client_port: 2479, peer_port: 9000 } }, []],
@@ -126,7 +126,7 @@ describe("rule messages", () => {
       "metrics on the API's port",
       { monitoring: { metrics_port: 8080 } },
       [
-        "error monitoring.metrics_port: port 8080 of monitoring.metrics_port is already that of api.port; want a port of its own",
+        "error monitoring.metrics_port: port 8080 of monitoring.metrics_port is already used by api.port; want an unused port",
       ],
     ],
     ["metrics off frees their port", { monitoring: { metrics_port: 8080, enabled: false } }, []],
@@ -134,49 +134,47 @@ describe("rule messages", () => {
     [
       "HTTPS on the port of HTTP",
       { api: { tls: certificate, tls_port: 8080 } },
-      ["error api.tls_port: port 8080 of api.tls_port is already that of api.port; want a port of its own"],
+      ["error api.tls_port: port 8080 of api.tls_port is already used by api.port; want an unused port"],
     ],
     [
       "API on a managed etcd's default port",
       { members: 3, api: { port: 2380 } },
-      [
-        "error consensus.peer_port: port 2380 of consensus.peer_port is already that of api.port; want a port of its own",
-      ],
+      ["error consensus.peer_port: port 2380 of consensus.peer_port is already used by api.port; want an unused port"],
     ],
     ["API on etcd's port without etcd", { api: { port: 2380 } }, []],
     [
       "libp2p on the API's port",
       { p2p: { listen_addr: "/ip4/0.0.0.0/tcp/8080" } },
-      ["error p2p.listen_addr: port 8080 of p2p.listen_addr is already that of api.port; want a port of its own"],
+      ["error p2p.listen_addr: port 8080 of p2p.listen_addr is already used by api.port; want an unused port"],
     ],
     [
       "TLS without files",
       { p2p: { tls: { enabled: true } } },
       ["cert_file", "key_file"].map(
         (file) =>
-          `error p2p.tls.${file}: p2p.tls is on, but p2p.tls.${file} is missing; want the path of a PEM file, or p2p.tls.enabled: false`,
+          `error p2p.tls.${file}: p2p.tls is enabled, but p2p.tls.${file} is missing; want the path of a PEM file, or p2p.tls.enabled: false`,
       ),
     ],
     [
       "a bootstrap peer with a name under /ip4",
       { p2p: { bootstrap_peers: ["/ip4/node-1/tcp/4001"] } },
       [
-        "error p2p.bootstrap_peers[0]: node-1 is a name, not an IP address; want /dns4/node-1/tcp/4001",
-        "warning p2p.bootstrap_peers[0]: a bootstrap peer without /p2p/<id> can be anyone who answers at its address; want /ip4/node-1/tcp/4001/p2p/<id>",
+        "error p2p.bootstrap_peers[0]: node-1 is a host name, not an IP address; want /dns4/node-1/tcp/4001",
+        "warning p2p.bootstrap_peers[0]: without /p2p/<id>, any peer that listens at this address can act as the bootstrap peer; want /ip4/node-1/tcp/4001/p2p/<id>",
       ],
     ],
     [
       "synchronous NORMAL",
       { storage: { database: { synchronous: "NORMAL" } } },
       [
-        "error storage.database.synchronous: synchronous NORMAL loses acknowledged writes when the machine fails; want FULL or EXTRA",
+        "error storage.database.synchronous: synchronous NORMAL can lose acknowledged writes if the host fails; want FULL or EXTRA",
       ],
     ],
     [
       "database in the temporary directory",
       { storage: { temp_dir: "/scratch/", database: { path: "/scratch/node.db" } } },
       [
-        "error storage.database.path: /scratch/node.db lies in temp_dir /scratch/, where files are removed when a node starts; want a path outside of temp_dir",
+        "error storage.database.path: /scratch/node.db is inside temp_dir /scratch/, where a node deletes files when it starts; want a path outside temp_dir",
       ],
     ],
     ["a directory that only begins like temp_dir", { storage: { data_dir: "/tmp/quorumkit-data" } }, []],
@@ -185,7 +183,7 @@ describe("rule messages", () => {
       "min_replicas on one member",
       { replication: { min_replicas: 2 } },
       [
-        "error replication.min_replicas: a write that waits for 2 copies is never acknowledged by a cluster with members: 1; want at most 1, or more members",
+        "error replication.min_replicas: a write that waits for 2 replicas can never be acknowledged with members: 1; want at most 1, or more members",
       ],
     ],
     ["min_replicas on three members", { members: 3, replication: { min_replicas: 2 } }, []],
@@ -193,7 +191,7 @@ describe("rule messages", () => {
       "memory request beyond its limit",
       { resources: { requests: { memory: "16Gi" } } },
       [
-        "error resources.requests.memory: resources.requests.memory 16Gi is more than resources.limits.memory 8Gi; want at most 8Gi, or a higher limit",
+        "error resources.requests.memory: resources.requests.memory 16Gi exceeds resources.limits.memory 8Gi; want at most 8Gi, or a higher limit",
       ],
     ],
     ["half a core", { resources: { requests: { cpu: "500m" }, limits: { cpu: "0.5" } } }, []],

@@ -92,7 +92,7 @@ for (const [name, spec, paths] of cases) {
 test("explains why two regions have no automatic failover and how to fix it", () => {
   const [error, ...others] = getErrors(twoRegions("standby"));
   assert.deepEqual(others, []);
-  assert.match(error?.message ?? "", /no automatic failover: .* both would take writes/);
+  assert.match(error?.message ?? "", /automatic failover requires at least three regions: .* both would accept writes/);
   assert.match(error?.want ?? "", /role: witness/);
 });
 
@@ -102,7 +102,7 @@ test("checks the sum of promotion, DNS checks and TTL against rto_target", () =>
   assert.deepEqual(errorsForRto("80s"), []);
   assert.match(
     errorsForRto("79s")[0]?.message ?? "",
-    /80 s to come back \(take-over 20 s, checks of DNS 30 s, TTL 30 s\)/,
+    /80 s to resume \(failover 20 s, DNS health checks 30 s, TTL 30 s\)/,
   );
 });
 

@@ -64,7 +64,7 @@ test("rejects a jwt provider without a secret", () => {
     [
       {
         path: "security.auth.providers[0].secret",
-        message: "a jwt provider needs a secret to check signatures with",
+        message: "a jwt provider requires a secret to verify signatures",
         want: "a random secret of at least 32 bytes",
       },
     ],
@@ -78,7 +78,7 @@ describe("problem messages", () => {
       spec: { security: { auth: { providers: [{ type: "jwt", secret: "your-jwt-secret" }] } } },
       lines: [
         "error security.auth.providers[0].secret: the secret of a jwt provider must have at least 32 bytes; got (hidden); want a random secret of at least 32 bytes",
-        "error security.auth.providers[0].secret: this secret stands in a deployment guide, so everybody has it; got (hidden); want a random secret of your own",
+        "error security.auth.providers[0].secret: this secret is a publicly known example value; got (hidden); want a newly generated random secret",
       ],
     },
     {
@@ -98,14 +98,14 @@ describe("problem messages", () => {
         },
       },
       lines: [
-        "error security.auth.providers[0].client_secret: this secret stands in a deployment guide, so everybody has it; got (hidden); want a random secret of your own",
+        "error security.auth.providers[0].client_secret: this secret is a publicly known example value; got (hidden); want a newly generated random secret",
       ],
     },
     {
       name: "a password hash that is none",
       spec: { security: { users: [{ username: "admin", password_hash: "$2b$12$..." }] } },
       lines: [
-        "error security.users[0].password_hash: password_hash must be a whole bcrypt ($2b$…) or scrypt ($scrypt$ln=…) hash of the password, got (hidden); got (hidden); want a whole bcrypt ($2b$…) or scrypt ($scrypt$ln=…) hash of the password",
+        "error security.users[0].password_hash: password_hash must be a complete bcrypt ($2b$…) or scrypt ($scrypt$ln=…) hash of the password, got (hidden); got (hidden); want a complete bcrypt ($2b$…) or scrypt ($scrypt$ln=…) hash of the password",
       ],
     },
     {
@@ -124,7 +124,7 @@ describe("problem messages", () => {
       name: "more copies of shards than members",
       spec: { system: "grape", members: 1, vectors: { replication_factor: 3 } },
       lines: [
-        "error vectors.replication_factor: there are fewer members than copies of a shard; got 3; want at most 1, the number of members",
+        "error vectors.replication_factor: replication_factor exceeds the number of members, but each replica of a shard needs a different member; got 3; want at most 1, the number of members",
       ],
     },
     {
@@ -136,7 +136,7 @@ describe("problem messages", () => {
       name: "large caches in a small cache",
       spec: { vectors: { cache: { size: "2048Mi", vectors: "2048Mi", metadata: "1024Mi", queries: "1024Mi" } } },
       lines: [
-        "error vectors.cache.size: the caches for vectors, metadata and queries don't fit into the whole; got 2048Mi; want at least the sum of vectors, metadata and queries",
+        "error vectors.cache.size: the vector, metadata and query caches together exceed the total cache size; got 2048Mi; want at least the sum of vectors, metadata and queries",
       ],
     },
     {
@@ -148,7 +148,7 @@ describe("problem messages", () => {
       name: "gateways",
       spec: { autoscaling: { min_gateways: 20, max_gateways: 3 } },
       lines: [
-        "error autoscaling.min_gateways: min_gateways must be at most max_gateways; got 20; want at most the 3 of autoscaling.max_gateways",
+        "error autoscaling.min_gateways: min_gateways must be at most max_gateways; got 20; want at most 3 (autoscaling.max_gateways)",
       ],
     },
     {
@@ -175,7 +175,7 @@ describe("problem messages", () => {
       name: "CPU bounds in thousandths of a core",
       spec: { autoscaling: { vertical: { cpu: { min: "2500m", max: "2" } } } },
       lines: [
-        "error autoscaling.vertical.cpu.min: min must be at most max; got 2500m; want at most the 2 of autoscaling.vertical.cpu.max",
+        "error autoscaling.vertical.cpu.min: min must be at most max; got 2500m; want at most 2 (autoscaling.vertical.cpu.max)",
       ],
     },
     {
@@ -191,21 +191,21 @@ describe("problem messages", () => {
       },
       lines: [
         "error regions.list: exactly one region must be the primary, not 2; got a list of 2; want one region with role: primary",
-        "error regions.list[1].location: geographic balancing needs to know where the region is; got nothing; want latitude and longitude",
+        "error regions.list[1].location: geographic balancing requires the location of each region; got nothing; want latitude and longitude",
       ],
     },
     {
       name: "a certificate without its key",
       spec: { load_balancer: { tls: { enabled: true, cert_file: "/etc/nginx/ssl/server.crt" } } },
       lines: [
-        "error load_balancer.tls.key_file: a certificate and its key are given together; got nothing; want the path of a PEM file, or neither: then the kit issues a certificate",
+        "error load_balancer.tls.key_file: cert_file and key_file must be set together; got nothing; want the path of a PEM file, or neither option so that quorumkit issues a certificate",
       ],
     },
     {
       name: "a health check that outlasts its interval",
       spec: { load_balancer: { health_check: { interval: "5s", timeout: "10s" } } },
       lines: [
-        "error load_balancer.health_check.timeout: timeout must be at most interval; got 10s; want at most the 5s of load_balancer.health_check.interval",
+        "error load_balancer.health_check.timeout: timeout must be at most interval; got 10s; want at most 5s (load_balancer.health_check.interval)",
       ],
     },
   ];
