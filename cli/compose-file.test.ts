@@ -176,8 +176,8 @@ describe("a first run", () => {
     const tls = `{ enabled: true, cert_file: ${cert}, key_file: ${key} }`;
     writeStack("test", { more: ["    load_balancer:", `      tls: ${tls}`] });
     const { out } = await run(...defaultArgs());
-    assert.deepEqual(out.match(/^ {2}\S+ has to be readable.*$/gm), [
-      `  ${key} has to be readable for the account 10001, and isn't on this host`,
+    assert.deepEqual(out.match(/^ {2}\S+ must be readable.*$/gm), [
+      `  ${key} must be readable by UID 10001, but is not on this host`,
     ]);
   });
 
@@ -259,7 +259,7 @@ describe("a later run", () => {
     const before = readTree(output);
     const { out } = await runAt(start + 340 * day, ...defaultArgs());
     const files = readTree(output);
-    assert.match(out, /issues a certificate for orders-1: the one it has ends on 2027-01-01/);
+    assert.match(out, /issues a certificate for orders-1: its current certificate expires on 2027-01-01/);
     assert.notEqual(
       files["secrets/orders-1/etc/quorumkit/node.crt"],
       before["secrets/orders-1/etc/quorumkit/node.crt"],
@@ -272,8 +272,8 @@ describe("a later run", () => {
 
   test("fails on corrupted materials and names the file", async () => {
     for (const [name, pattern] of [
-      ["join-token", /materials\/join-token holds no secret: restore it/],
-      ["certificates.json", /materials\/certificates\.json can't be read: restore it/],
+      ["join-token", /materials\/join-token does not contain a secret: restore the file/],
+      ["certificates.json", /cannot read \S*materials\/certificates\.json: restore it/],
     ] as const) {
       await run(...defaultArgs());
       const files = readTree(output);
@@ -300,24 +300,24 @@ describe("a foreign output path is left untouched", () => {
   test("a directory with other files", async () => {
     mkdirSync(output);
     writeFileSync(join(output, "notes.txt"), "mine");
-    await expectRejected(/out has files that aren't written by this command: name an empty directory/);
+    await expectRejected(/out contains files that this command did not write: use an empty or new directory/);
     writeFileSync(join(output, ".quorumkit.json"), '{"cluster":"orders","kind":"compose","files":["../notes.txt"]}');
-    await expectRejected(/out has files that aren't written by this command/);
+    await expectRejected(/out contains files that this command did not write/);
   });
 
   test("a directory of a different cluster or kind", async () => {
     await run(...defaultArgs());
     await expectRejected(
-      /out holds the compose files of cluster orders, not the swarm files of cluster orders/,
+      /out contains the compose files of cluster orders, not the swarm files of cluster orders/,
       "--swarm",
     );
     writeStack("test", { name: "bills" });
-    await expectRejected(/out holds the compose files of cluster orders, not the compose files of cluster bills/);
+    await expectRejected(/out contains the compose files of cluster orders, not the compose files of cluster bills/);
   });
 
   test("a file", async () => {
     writeFileSync(output, "mine");
-    await expectRejected(/out is a file: name a directory/);
+    await expectRejected(/out is a file, not a directory/);
     assert.equal(readFileSync(output, "utf8"), "mine");
   });
 });
@@ -341,21 +341,21 @@ describe("an invalid stack file", () => {
 
   test("gets target-specific errors reported", async () => {
     const [, problem] = await expectRejected(["    gateways: 1"]);
-    assert.match(problem ?? "", /Pulumi\.test\.yaml:8:5 gateways: gateways must be 0 where target\.kind is compose/);
+    assert.match(problem ?? "", /Pulumi\.test\.yaml:8:5 gateways: gateways must be 0 if target\.kind is compose/);
   });
 
   test("is rejected with a suggested fix if an encrypted value needs Pulumi", async () => {
     assert.deepEqual(await expectRejected(["    security:", "      admin_token:", "        secure: v1:abc:def"]), [
-      "compose-file: Pulumi.test.yaml can't be read without Pulumi:",
-      "  Pulumi.test.yaml:9:7 security.admin_token is encrypted (secure: …), and only Pulumi has its key",
-      "What to do: name a file that holds the value where there is an option for it (security.admin_token_file), or write " +
-        "the value itself into a stack file of its own that only you can read.",
+      "compose-file: Pulumi.test.yaml cannot be read without Pulumi:",
+      "  Pulumi.test.yaml:9:7 security.admin_token is encrypted (secure: …), and only Pulumi can decrypt it",
+      "Fix: put the value in a file if it has a file option (such as security.admin_token_file), or write " +
+        "the plaintext value into a separate stack file that only you can read.",
     ]);
   });
 
   test("gets the location of a YAML syntax error reported", async () => {
     const [title, problem] = await expectRejected(["    api: { port: 1"]);
-    assert.equal(title, "compose-file: Pulumi.test.yaml is no YAML:");
+    assert.equal(title, "compose-file: Pulumi.test.yaml is not valid YAML:");
     assert.match(problem ?? "", /^ {2}Pulumi\.test\.yaml:\d+:\d+ /);
   });
 
@@ -373,7 +373,7 @@ describe("an invalid stack file", () => {
     assert.match((await run(...defaultArgs())).errors, /quorumkit:cluster is required/);
     const { code, errors } = await run("--stack", "nobody", "--output", output);
     assert.equal(code, 1);
-    assert.match(errors, /there is no Pulumi\.nobody\.yaml/);
+    assert.match(errors, /Pulumi\.nobody\.yaml does not exist/);
   });
 
   test("is rejected if Swarm cannot support it", async () => {
@@ -387,7 +387,10 @@ describe("an invalid stack file", () => {
     );
     const { code, errors } = await run(...defaultArgs(), "--swarm");
     assert.equal(code, 1);
-    assert.match(errors, /Pulumi\.test\.yaml:8:18 target\.compose\.publish_address: .* a swarm knows no others/);
+    assert.match(
+      errors,
+      /Pulumi\.test\.yaml:8:18 target\.compose\.publish_address: .* Swarm cannot publish on a specific address/,
+    );
     assert.equal(exists(output), false);
   });
 });
@@ -397,7 +400,10 @@ test("gets a warning that Pulumi resource overrides are ignored", async () => {
   writeFileSync(path, `${readFileSync(path, "utf8")}  quorumkit:overrides: { network: { merge: {} } }\n`);
   const { code, errors } = await run(...defaultArgs());
   assert.equal(code, 0);
-  assert.match(errors, /warning: Pulumi\.test\.yaml: quorumkit:overrides change resources of Pulumi, not this file/);
+  assert.match(
+    errors,
+    /warning: Pulumi\.test\.yaml: quorumkit:overrides applies only to Pulumi resources and is ignored in the Compose file/,
+  );
 });
 
 test("--swarm writes a stack, and lists the required labels and the unpublished ports", async () => {
@@ -407,7 +413,9 @@ test("--swarm writes a stack, and lists the required labels and the unpublished 
   assert.ok("stack.yaml" in files && !("compose.yaml" in files));
   assert.ok(out.includes("  docker node update --label-add quorumkit.orders.orders-1=true MACHINE\n"));
   assert.ok(
-    out.includes("  port 8080 of orders-1 isn't published: a swarm can't do so on the loopback address alone\n"),
+    out.includes(
+      "  port 8080 of orders-1 is not published: Swarm cannot publish a port on the loopback address only\n",
+    ),
   );
   assert.ok(out.includes(`  docker stack deploy --compose-file ${output}/stack.yaml orders\n`));
   assert.equal(getMode("secrets/orders-1/etc/quorumkit/join-token"), 0o600);
@@ -423,7 +431,7 @@ describe("the command line", () => {
       [[], /required option '--output <directory>' not specified/],
       [
         ["--stack", "../x", "--output", output],
-        /'--stack <stack>' argument '\.\.\/x' is invalid\. It must be the name of a stack/,
+        /'--stack <stack>' argument '\.\.\/x' is invalid\. It must be a valid stack name/,
       ],
       [["--stack", "test", "--output", ""], /It must be a directory/],
       [["--stack", "test", "--output", output, "--swarmed"], /unknown option '--swarmed'/],
@@ -495,13 +503,19 @@ describe("the file is parsed as Pulumi parses it", () => {
     stack("many");
     assert.match((await run(...defaultArgs())).errors, /Pulumi\.test\.yaml:5:5 members: /);
     writeFileSync(join(folder, "Pulumi.yaml"), "name: shop\nruntime: nodejs\n");
-    assert.match((await run(...defaultArgs())).errors, /quorumkit:cluster is required \(shop:cluster is another key/);
+    assert.match(
+      (await run(...defaultArgs())).errors,
+      /quorumkit:cluster is required \(shop:cluster is a different key/,
+    );
   });
 
   test("parses a number with a leading 0 as octal, with a warning", async () => {
     writeStack("test", { more: ["    api: { port: 07001 }"] });
     const { code, errors } = await run(...defaultArgs());
     assert.equal(code, 0);
-    assert.match(errors, /Pulumi\.test\.yaml:8:12 api\.port: Pulumi reads a number .* as octal: this is 3585/);
+    assert.match(
+      errors,
+      /Pulumi\.test\.yaml:8:12 api\.port: Pulumi parses a number .* as octal, so this value is 3585/,
+    );
   });
 });

@@ -37,11 +37,11 @@ test("rejects an empty password and multi-line input", () => {
     const { stdout, stderr, status } = call([], input);
     return [stdout, status, stderr];
   });
-  const none = "hash-password: there is no password: type one, or give it on standard input\n";
+  const none = "hash-password: the password is empty: type one, or pass it on standard input\n";
   assert.deepEqual(rejections, [
     ["", 1, none],
     ["", 1, none],
-    ["", 1, "hash-password: standard input has several lines: give it the password alone\n"],
+    ["", 1, "hash-password: standard input has more than one line: pass only the password\n"],
   ]);
 });
 
@@ -67,9 +67,9 @@ test("does not echo input on a terminal, and rejects passwords that differ", asy
   // The terminal itself echoes nothing in raw mode.
   assert.deepEqual(await type("secrex", "\u007f", "t\r", "secret\r"), {
     outcome: "secret",
-    seen: "Password: \nAgain: \n",
+    seen: "Password: \nRepeat password: \n",
     raw: [true, false],
   });
-  assert.equal((await type("one\r", "two\r")).outcome, "these were two different passwords; try again");
-  assert.equal((await type("one", "\u0003")).outcome, "no password was given");
+  assert.equal((await type("one\r", "two\r")).outcome, "the passwords do not match; try again");
+  assert.equal((await type("one", "\u0003")).outcome, "no password was entered");
 });

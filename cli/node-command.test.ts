@@ -9,10 +9,7 @@ const quorumkit = join(import.meta.dirname, "quorumkit.mjs");
 test("passes arguments, output and exit code through to and from quorumkit-node", () => {
   const args = [quorumkit, "node", "validate-config", "--config", "/no/such.yaml"];
   const { status, stdout, stderr } = spawnSync(process.execPath, args, { encoding: "utf8" });
-  assert.equal(
-    stderr,
-    "quorumkit-node: error: /no/such.yaml: can't be read: there is no such file; want a readable file\n",
-  );
+  assert.equal(stderr, "quorumkit-node: error: /no/such.yaml: cannot be read: no such file; want a readable file\n");
   assert.equal(stdout, "");
   assert.equal(status, 78);
 });
@@ -22,5 +19,5 @@ test("reports an outdated Node.js version, with the fix", () => {
   requireNode("25.1.0");
   assert.throws(() => {
     requireNode("22.20.0");
-  }, /^Error: a node needs Node\.js 24 or newer, this is 22\.20\.0\.\nFix: npm install --save-dev node@24 /);
+  }, /^Error: a node requires Node\.js 24 or later, but this is 22\.20\.0\.\nFix: npm install --save-dev node@24 /);
 });

@@ -29,7 +29,7 @@ test("prints the package version", async () => {
 test("suggests the closest match for an unknown command", async () => {
   const { code, out, errors } = await call(["rendr"]);
   assert.deepEqual([code, out], [2, ""]);
-  assert.equal(errors, "error: unknown command 'rendr'\n(Did you mean render?)\n(--help says more)\n");
+  assert.equal(errors, "error: unknown command 'rendr'\n(Did you mean render?)\n(run with --help for usage)\n");
 });
 
 test("explains how to get a project if run outside a project", async () => {
@@ -37,7 +37,7 @@ test("explains how to get a project if run outside a project", async () => {
   assert.equal(code, 1);
   assert.equal(
     errors,
-    "start: there is no Pulumi project here: no Pulumi.yaml in /, nor above it.\nFix: go to the directory of one, or make it: npx quorumkit init\n",
+    "start: no Pulumi project found: there is no Pulumi.yaml in / or its parent directories.\nFix: change to a project directory, or create a project: npx quorumkit init\n",
   );
 });
 

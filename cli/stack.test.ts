@@ -65,5 +65,5 @@ test("the stacks of prod.yaml are valid: a region is planned without its secret,
     assert.equal(problems.find(({ path }) => path === "regions.secret")?.severity, "warning");
   }
   const { plan } = await read("prod-global");
-  assert.equal(plan && describePlan(plan), "coordinator, what joins 3 regions");
+  assert.equal(plan && describePlan(plan), "coordinator, global resources for 3 regions");
 });

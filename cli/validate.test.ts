@@ -46,7 +46,7 @@ test("checks every stack file in the project if none is named", async () => {
     "ok stacks/Pulumi.dev.yaml (coordinator, single-node, 1 node)",
     "stacks/Pulumi.prod.yaml:2:59: error: members: members must be between 1 and 7, got 9",
     "",
-    "1 mistake in 1 file.",
+    "1 error in 1 file.",
     "",
   ]);
   assert.equal((await validate("--stack", "dev")).code, 0);
@@ -72,7 +72,7 @@ test("reads files with a BOM, CRLF or UTF-16, as editors save them", async () =>
 test("does not quote an unresolved alias, which may be part of a secret", async () => {
   write("node.yaml", "system: *pa55word\n");
   const { out } = await validate("node.yaml");
-  assert.match(out, /^node\.yaml:1:9: error: \* begins an alias/);
+  assert.match(out, /^node\.yaml:1:9: error: \* starts an alias/);
   assert.ok(!out.includes("pa55word"));
 });
 
@@ -104,7 +104,7 @@ test("lists the existing stacks if the named stack does not exist", async () => 
   writeStack("dev", 1);
   const { code, errors } = await validate("--stack", "prod");
   assert.equal(code, 1);
-  assert.match(errors, /^validate: there is no stacks\/Pulumi\.prod\.yaml: .*\. Here are: dev\n$/);
+  assert.match(errors, /^validate: stacks\/Pulumi\.prod\.yaml does not exist: .*\. Available stacks: dev\n$/);
 });
 
 test("reports an error in a shared spec once, with its location in that file", async () => {
@@ -114,6 +114,6 @@ test("reports an error in a shared spec once, with its location in that file", a
   assert.equal(code, 1);
   assert.equal(
     out,
-    "stacks/prod.yaml:3:1: error: members: members must be between 1 and 7, got 9\n\n1 mistake in 1 file.\n",
+    "stacks/prod.yaml:3:1: error: members: members must be between 1 and 7, got 9\n\n1 error in 1 file.\n",
   );
 });

@@ -91,7 +91,7 @@ describe("a cluster rule", () => {
     assert.deepEqual(getFindings("members-odd", clusterResources()), []);
     const [finding, ...others] = getFindings("members-odd", clusterResources(members(4)));
     assert.deepEqual(others, []);
-    assert.match(finding?.message ?? "", /4 members survive no more failures than 3.*want 1, 3, 5 or 7/);
+    assert.match(finding?.message ?? "", /4 members tolerate no more failures than 3.*want 1, 3, 5 or 7/);
     assert.match(finding?.urn ?? "", /StatefulSet::nodes$/);
   });
 
@@ -99,7 +99,7 @@ describe("a cluster rule", () => {
     const grape = await registerCluster({ system: "grape", vectors: { replicationFactor: 2 } });
     assert.deepEqual(getFindings("vector-copies-within-members", grape()), []);
     const [finding] = getFindings("vector-copies-within-members", grape(members(1)));
-    assert.match(finding?.message ?? "", /fewer members than copies of a shard.*want at most 1/);
+    assert.match(finding?.message ?? "", /replication_factor exceeds the number of members.*want at most 1/);
   });
 
   test("counts the nodes of the kit's own resources", () => {
@@ -174,7 +174,7 @@ describe("a pod's config", () => {
 
   test("is rejected if a file is not a map, or an option is unknown or out of range", () => {
     const text = clusterResources({ "config-cold": ({ data }) => void (data["node.yaml"] = "- one\n- two\n") });
-    assert.match(getFindings("options-in-range", text)[0]?.message ?? "", /node\.yaml is no map in YAML/);
+    assert.match(getFindings("options-in-range", text)[0]?.message ?? "", /node\.yaml is not a YAML map/);
     const range = clusterResources({ "config-cold": withOptions("node.yaml", { p2p: { max_peers: -1 } }) });
     assert.match(getFindings("options-in-range", range)[0]?.message ?? "", /max_peers/);
     const misspelled = nodeProcess({ ...smallestNode, storage: { max_siz: "1Gi" } });

@@ -23,8 +23,8 @@ test("accepts regions with members in three zones, and a stretched cluster", () 
 
 test("rejects a region that fails with a single zone, and names the zone and the fix", () => {
   assert.deepEqual(getFindings(lopsided), [
-    "error: preset production doesn't bear the loss of zone a of east (writes: pause, up to 20 s; data: the lag, up to 5m); " +
-      "want at least three members, and three zones in regions.list[].zones of each region",
+    "error: this production cluster does not tolerate the loss of zone a of east (writes: pause, up to 20 s; data: unreplicated writes lost, up to 5m); " +
+      "use at least three members, and three zones in regions.list[].zones of each region",
   ]);
 });
 

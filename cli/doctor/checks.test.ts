@@ -49,15 +49,15 @@ test("reports a port in use with its listener, unless that is the stack itself",
     {
       name: "Port 8080",
       state: "missing",
-      found: "taken by nginx (process 812)",
-      fix: "stop what listens there, or set api.port to another port",
+      found: "in use by nginx (process 812)",
+      fix: "stop the process that uses the port, or set api.port to a different port",
     },
   ]);
   const own = { ...port, code: "EADDRINUSE", holder, own: true };
   assert.deepEqual(checkPorts([own, metrics]), [
-    { name: "Ports", state: "ok", found: "8080, 9090: free, or this stack's own" },
+    { name: "Ports", state: "ok", found: "8080, 9090: free or in use by this stack" },
   ]);
-  assert.equal(checkPorts([{ ...port, code: "EADDRNOTAVAIL" }])[0]?.found, "this machine has no address 127.0.0.1");
+  assert.equal(checkPorts([{ ...port, code: "EADDRNOTAVAIL" }])[0]?.found, "127.0.0.1 is not an address of this host");
   assert.deepEqual(checkPorts([]), []);
 });
 
@@ -65,10 +65,10 @@ test("too few cores is a warning, but too little disk space is an error", () => 
   const requested = { cores: 3, memory: 6 * gibibyte };
   assert.equal(checkCapacity({ cores: 4, memory: 5.8 * gibibyte }, requested).state, "ok");
   assert.deepEqual(checkCapacity({ cores: 1, memory: 8 * gibibyte }, requested), {
-    name: "Cores and memory",
+    name: "CPU and memory",
     state: "warning",
-    found: "1 core, 8.0 GiB, and the stack asks for 3 cores, 6.0 GiB",
-    fix: "set resources.requests to what the nodes need, or use a larger machine",
+    found: "1 core, 8.0 GiB, but the stack requests 3 cores, 6.0 GiB",
+    fix: "lower resources.requests, or use a larger host",
   });
   assert.equal(checkDisk("/srv", 2 * gibibyte).state, "ok");
   assert.equal(checkDisk("/srv", gibibyte / 2).state, "missing");
@@ -82,12 +82,12 @@ test("reports certificates a month before they expire", () => {
     renewed,
   });
   const check = (...args: Parameters<typeof certificate>) => checkCertificates([certificate(...args)], now, "start")[0];
-  assert.equal(check("2026-02-01")?.found, "1, the first ends on 2026-02-01");
+  assert.equal(check("2026-02-01")?.found, "1 found, the first expires on 2026-02-01");
   assert.deepEqual(check("2026-01-20"), {
     name: "Certificates",
     state: "warning",
-    found: "/srv/node.crt ends on 2026-01-20",
-    fix: "start: it renews the certificate",
+    found: "/srv/node.crt expires on 2026-01-20",
+    fix: "run start to renew the certificate",
   });
   assert.equal(check("2025-12-31")?.state, "missing");
   assert.equal(check(undefined, false)?.fix, "put a new certificate in /srv/node.crt");
@@ -97,7 +97,7 @@ test("reports certificates a month before they expire", () => {
 test("requires only the kit's own images to be present", () => {
   assert.equal(
     checkImages(["prom/prometheus:v3"], 3).found,
-    "2 of 3 are there; pulled at the start: prom/prometheus:v3",
+    "2 of 3 present; will be pulled on start: prom/prometheus:v3",
   );
   const own = checkImages(["quorumkit/node:0.1.0", "prom/prometheus:v3"], 3);
   assert.deepEqual([own.state, own.fix], ["missing", "npx quorumkit images"]);

@@ -16,12 +16,15 @@ test("doctor reports that it checked the stack file but not the program", async 
   const [port, metricsPort] = await freePorts(2);
   const cluster = { name: "shop", system: "coordinator", api: { port }, monitoring: { metrics_port: metricsPort } };
   const output = await doctor(context, `config:\n  quorumkit:cluster: ${JSON.stringify(cluster)}\n`);
-  assert.match(output, /^Checked: what the cluster in Pulumi\.dev\.yaml needs\./m);
+  assert.match(output, /^Checked: the prerequisites of the cluster in Pulumi\.dev\.yaml\./m);
   assert.match(output, /^Not checked: clusters that are defined or changed in code.*pulumi preview --stack dev/m);
 });
 
 test("a stack file without a cluster is not an error, and no cluster is checked", async (context) => {
   const output = await doctor(context, "config:\n  shop:region: eu\n");
   assert.doesNotMatch(output, /^missing +Stack file/m);
-  assert.match(output, /^Checked: the tools that every stack needs\..*\nNot checked: the programs, ports and disks/m);
+  assert.match(
+    output,
+    /^Checked: the tools that every stack needs\..*\nNot checked: cluster binaries, ports and disks/m,
+  );
 });

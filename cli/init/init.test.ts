@@ -75,24 +75,24 @@ test("extends package.json and .gitignore and leaves other files unchanged", asy
   assert.match(read("package.json"), /^\{\n {4}"name"/);
   assert.equal(read(".gitignore"), "dist\nnode_modules/\n");
   assert.equal(read("README.md"), "mine\n");
-  assert.match(out, /\n {2}package\.json \(was there, and got what it lacked\)\n/);
-  assert.match(out, /\n {2}README\.md \(was there, and is as it was\)\n/);
+  assert.match(out, /\n {2}package\.json \(already existed, missing entries added\)\n/);
+  assert.match(out, /\n {2}README\.md \(already existed, unchanged\)\n/);
 });
 
 test("writes nothing if the directory contains a stack or an invalid package.json", async () => {
   writeFileSync(join(folder, "index.ts"), "mine\n");
   const taken = await init();
   assert.equal(taken.code, 1);
-  assert.match(taken.errors, /^init: .* has index\.ts already, and nothing was written\.\nFix: /);
+  assert.match(taken.errors, /^init: .* already contains index\.ts\. Nothing was written\.\nFix: /);
   assert.deepEqual(readdirSync(folder), ["index.ts"]);
 
   mkdirSync(join(folder, "other"));
   writeFileSync(join(folder, "other/package.json"), "{");
   const broken = await init("other");
   assert.equal(broken.code, 1);
-  assert.match(broken.errors, /other\/package\.json is no package\.json that npm could read/);
+  assert.match(broken.errors, /other\/package\.json is not a valid package\.json/);
   assert.deepEqual(readdirSync(join(folder, "other")), ["package.json"]);
-  assert.match((await init("index.ts")).errors, /index\.ts is a file: name a directory/);
+  assert.match((await init("index.ts")).errors, /index\.ts is a file, not a directory/);
 });
 
 test("reuses the quorumkit dependency spec of the current project", () => {

@@ -31,9 +31,9 @@ const cases: [string, ReturnType<typeof cluster>, Verdict, string][] = [
     "only new nodes",
     cluster(["leaves"], ["starts"]),
     "unknown",
-    "Cluster shop loses all of its nodes, and gets new ones.",
+    "Cluster shop will have all of its nodes replaced with new ones.",
   ],
-  ["taken down", cluster(["leaves"], ["leaves"]), "interrupts-writes", "Cluster shop is taken down."],
+  ["taken down", cluster(["leaves"], ["leaves"]), "interrupts-writes", "Cluster shop will be destroyed."],
   [
     "hot",
     cluster(["reloads", { options: [level] }], ["stays"]),
@@ -44,37 +44,37 @@ const cases: [string, ReturnType<typeof cluster>, Verdict, string][] = [
     "rolling",
     cluster(["restarts", { options: [port] }], ["restarts", { options: [port] }], ["restarts", { options: [port] }]),
     "rolls-nodes",
-    "a, b and c restart one at a time, and the others serve on: api.port changes.",
+    "a, b and c restart one at a time while the other nodes keep serving. Cause: api.port changes.",
   ],
   [
     "another release",
     cluster(["restarts", { cause: "the runtime is another release" }], ["stays"], ["stays"]),
     "rolls-nodes",
-    "a restarts, and the others serve on: the runtime is another release.",
+    "a restarts while the other nodes keep serving. Cause: the runtime is another release.",
   ],
   [
     "the only member",
     cluster(["restarts", { options: [port] }]),
     "interrupts-writes",
-    "a is the only member, and takes nothing while it restarts: api.port changes.",
+    "a is the only member, so the cluster is unavailable while it restarts. Cause: api.port changes.",
   ],
   [
     "a gateway beside the only member",
     cluster(["stays"], ["restarts", { options: [port], member: false }]),
     "rolls-nodes",
-    "b restarts, and the others serve on: api.port changes.",
+    "b restarts while the other nodes keep serving. Cause: api.port changes.",
   ],
   [
     "two members",
     cluster(["restarts", { options: [port] }], ["stays"]),
     "refused",
-    "None of 2 members can be spared for a restart, and one would have to be: api.port changes.",
+    "The change requires a restart, but restarting one of 2 members would lose the quorum. Cause: api.port changes.",
   ],
   [
     "what all have to agree on",
     cluster(["restarts", { options: [token] }], ["restarts", { options: [token] }], ["restarts", { options: [token] }]),
     "restarts-nodes",
-    "Nodes have to agree on cluster.join_token: until the last has restarted, requests may fail.",
+    "All nodes must agree on cluster.join_token, so requests may fail until the last node has restarted.",
   ],
 ];
 
@@ -92,13 +92,18 @@ test("the worst cluster determines the verdict, and all clusters are mentioned",
   ]);
   assert.deepEqual(summarize(findings), {
     verdict: "interrupts-writes",
-    reason: "Cluster two is taken down. Cluster one is new: a starts.",
+    reason: "Cluster two will be destroyed. Cluster one is new: a starts.",
   });
 });
 
 test("updates nodes one at a time, the last member as the leader, and leaving nodes at the end", () => {
   const { order } = cluster(["leaves"], ["restarts"], ["restarts"], ["starts"]);
-  assert.deepEqual(order, ["b restarts", "c, which leads by then, restarts", "d starts", "a leaves, and stops"]);
+  assert.deepEqual(order, [
+    "b restarts",
+    "c (the leader at that point) restarts",
+    "d starts",
+    "a leaves the cluster and stops",
+  ]);
 });
 
 test("lists a change that several nodes share once", () => {
@@ -111,6 +116,6 @@ test("lists a change that several nodes share once", () => {
 
 test("warns clients that connect directly to nodes about address changes", () => {
   assert.deepEqual(cluster(["restarts", { options: [port] }], ["reloads", { options: [level] }]).warnings, [
-    "Clients that connect to nodes themselves have to follow: api.port.",
+    "Update any clients that connect directly to nodes, because of the change to api.port.",
   ]);
 });

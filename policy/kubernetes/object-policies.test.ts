@@ -41,10 +41,10 @@ describe("disruption budget", () => {
   test("must keep a majority, as a number or a percentage", () => {
     assert.match(
       getViolation(name, budget({ minAvailable: 1 })),
-      /lets 2 of 3 members go at once; set minAvailable: 2/,
+      /allows 2 of 3 members to be evicted at once; set minAvailable: 2/,
     );
-    assert.match(getViolation(name, budget({ maxUnavailable: 2 })), /lets 2 of 3/);
-    assert.match(getViolation(name, budget({ maxUnavailable: "50%" })), /lets 2 of 3/);
+    assert.match(getViolation(name, budget({ maxUnavailable: 2 })), /allows 2 of 3/);
+    assert.match(getViolation(name, budget({ maxUnavailable: "50%" })), /allows 2 of 3/);
     assert.deepEqual(getRejectingPolicies(clusterResources(budget({ maxUnavailable: 1 }))), []);
     assert.deepEqual(getRejectingPolicies(clusterResources(budget({ minAvailable: "51%" }))), []);
     assert.deepEqual(getRejectingPolicies(clusterResources(budget({ minAvailable: unknownValue }))), []);
@@ -80,7 +80,7 @@ describe("update strategy", () => {
 
   test("must be that of a StatefulSet", () => {
     const deployment = clusterResources({ nodes: (manifest) => void (manifest.kind = "Deployment") });
-    assert.match(getFindings(name, deployment)[0]?.message ?? "", /make it a StatefulSet/);
+    assert.match(getFindings(name, deployment)[0]?.message ?? "", /use a StatefulSet/);
   });
 });
 
@@ -126,13 +126,13 @@ describe("pods", () => {
   test("must be restricted in every workload", () => {
     const cases: [Record<string, ManifestChange>, RegExp][] = [
       [security({ privileged: true }), /privileged is true/],
-      [security({ allowPrivilegeEscalation: true }), /allowPrivilegeEscalation isn't false/],
-      [security({ readOnlyRootFilesystem: false }), /readOnlyRootFilesystem isn't true/],
-      [security({ runAsNonRoot: false }), /runAsNonRoot isn't true/],
+      [security({ allowPrivilegeEscalation: true }), /allowPrivilegeEscalation is not false/],
+      [security({ readOnlyRootFilesystem: false }), /readOnlyRootFilesystem is not true/],
+      [security({ runAsNonRoot: false }), /runAsNonRoot is not true/],
       [security({ runAsUser: 0 }), /runAsUser is 0/],
       [security({ seccompProfile: { type: "Unconfined" } }), /set RuntimeDefault/],
-      [security({ capabilities: { drop: [] } }), /drop hasn't ALL/],
-      [security({ capabilities: { drop: ["ALL"], add: ["NET_ADMIN"] } }), /add has NET_ADMIN/],
+      [security({ capabilities: { drop: [] } }), /drop does not include ALL/],
+      [security({ capabilities: { drop: ["ALL"], add: ["NET_ADMIN"] } }), /add includes NET_ADMIN/],
       [container((found) => void (found["ports"] = [{ containerPort: 80, hostPort: 80 }])), /hostPort/],
     ];
     for (const [changes, message] of cases) assert.match(getViolation(name, changes), message);
@@ -150,7 +150,7 @@ describe("pods", () => {
     });
     assert.match(
       getViolation(name, list({ name: "machine", hostPath: { path: "/" } })),
-      /volume machine is a hostPath/,
+      /volume machine has type hostPath/,
     );
   });
 
@@ -172,7 +172,7 @@ describe("network", () => {
     const open = ({ spec }: Manifest) => void (spec["ingress"] = [{}]);
     assert.match(
       getViolation(name, { "policy-deny": open }),
-      /no NetworkPolicy of orders denies the pods of StatefulSet orders/,
+      /no default-deny NetworkPolicy of orders selects the pods of StatefulSet orders/,
     );
     const without = clusterResources().filter((resource) => resource.name !== "policy-deny");
     assert.deepEqual(getRejectingPolicies(without), [name]);
@@ -191,11 +191,14 @@ describe("ConfigMaps", () => {
   const withNote = (text: string) => ({ config: ({ data }: Manifest) => void (data["note"] = text) });
 
   test("must not contain private keys or secret options", () => {
-    assert.match(getViolation(name, withNote("-----BEGIN EC PRIVATE KEY-----\nabc")), /config, note has a private key/);
+    assert.match(
+      getViolation(name, withNote("-----BEGIN EC PRIVATE KEY-----\nabc")),
+      /config, note contains a private key/,
+    );
     const option = withOptions("node.yaml", { security: { admin_token: "T6b1uJ0aVq8Zc3Xe" } });
     const resources = clusterResources({ "config-cold": option });
     const [finding] = getFindings(name, resources);
-    assert.match(finding?.message ?? "", /has security.admin_token, which is secret; put it into a Secret/);
+    assert.match(finding?.message ?? "", /contains the secret option security.admin_token; move it to a Secret/);
     assert.ok(!finding?.message.includes("T6b1uJ0aVq8Zc3Xe"));
   });
 
@@ -210,7 +213,7 @@ describe("ConfigMaps", () => {
         secret: (manifest) => void (manifest[field] = { "join-token": value }),
       });
       const [finding] = getFindings(name, resources);
-      assert.match(finding?.message ?? "", /ConfigMap orders-config, note has the content of Secret .*, join-token/);
+      assert.match(finding?.message ?? "", /ConfigMap orders-config, note contains the value of Secret .*, join-token/);
       assert.ok(!finding?.message.includes(token));
     }
   });

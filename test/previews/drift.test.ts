@@ -89,11 +89,11 @@ test("a manually changed log level opens one issue until it is reverted", async 
   });
   assert.deepEqual(
     first.differences.map(({ resource, what, right }) => [resource, what, right]),
-    [["cluster-process-2", 'monitoring.log_level is "debug", and should be "info"', "hand"]],
+    [["cluster-process-2", 'monitoring.log_level is "debug", expected "info"', "hand"]],
   );
   assert.deepEqual((await checkDrift()).stack, first);
   assert.equal(openIssues().length, 1);
-  assert.match(openIssues()[0]?.text ?? "", /Last look: .* UTC/);
+  assert.match(openIssues()[0]?.text ?? "", /Last checked: .* UTC/);
   assert.equal((await cluster.up()).code, 0);
   assert.equal((await checkDrift()).code, 0);
   assert.deepEqual(openIssues(), []);
@@ -131,13 +131,13 @@ test("drift cannot be checked during an update; after a killed update, previews 
   update.kill("SIGSTOP");
   const during = await runDriftJob();
   assert.deepEqual([during.code, during.stack?.differences], [4, []]);
-  assert.match(during.stack?.reason ?? "", /it is being updated, or its update was killed/);
+  assert.match(during.stack?.reason ?? "", /an update is running or was killed/);
   update.kill("SIGKILL");
   await once(update, "close");
   const { stacks } = await cluster.report("--stack", stack);
   const { verdict, reason = "" } = stacks[0] ?? {};
   assert.equal(verdict, "unknown");
   assert.match(reason, /The stack is locked by .*`pulumi cancel --stack shop`/);
-  assert.match(reason, /An update ended in the middle of updating quorumkit:NodeProcess cluster-process-\d/);
+  assert.match(reason, /An update was interrupted while updating quorumkit:NodeProcess cluster-process-\d/);
   await cluster.project.pulumi("cancel", "--stack", stack, "--yes");
 });

@@ -44,5 +44,5 @@ test("a restart while a member is down", async () => {
   await signalProcess(third, "SIGKILL");
   assert.ok(await waitForExit(third, 10_000));
   await cluster.write({ consensus: { snapshot_threshold: 2_000 } });
-  await assertBothFail(/1 of 3 would be ready, and a quorum is 2; not ready: shop-3/);
+  await assertBothFail(/1 of 3 members would be ready, but a quorum needs 2; not ready: shop-3/);
 });

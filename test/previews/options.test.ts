@@ -78,7 +78,7 @@ test("aliases: renaming the component changes nothing", async () => {
 test("the verdict is unknown if the backend has none of the project's stacks", async () => {
   using empty = temporaryFolder();
   const { verdict, reason } = await previewProgram(program("{}"), [], { PULUMI_BACKEND_URL: `file://${empty.path}` });
-  assert.deepEqual([verdict, reason.startsWith("Pulumi has no stack test")], ["unknown", true], reason);
+  assert.deepEqual([verdict, reason.startsWith("Stack test does not exist")], ["unknown", true], reason);
 });
 
 test("replacementTrigger: replacing a node without keep_data deletes its data", async () => {

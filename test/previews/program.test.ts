@@ -44,7 +44,7 @@ test("reports a value that is known only during the update with its worst-case e
   assert.match(preview.reason, /api\.port is known only during the update/);
   assert.deepEqual(
     preview.options.filter(({ option }) => option === "api.port").map(({ after: value, effect }) => [value, effect]),
-    [["(known only during the update)", "rolling, at worst"]],
+    [["(known only during the update)", "rolling in the worst case"]],
   );
   await stack.up({ color: "never" });
   const response = await fetch(`http://127.0.0.1:${ports[2]}/api/health`);

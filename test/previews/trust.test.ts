@@ -52,7 +52,7 @@ test("from a different host, plans no starts and reports the nodes as unchecked"
   const { stdout, stderr } = await tryRun("unshare", [...there, ...command], { cwd: directory, env });
   const { verdict, basis, unchecked } = only(JSON.parse(stdout || stderr) as Preview);
   assert.deepEqual([verdict, basis], ["nothing", "state"]);
-  assert.deepEqual(unchecked, ["Its nodes: they run on another machine than this one"]);
+  assert.deepEqual(unchecked, ["The nodes, because they run on a different host"]);
 });
 
 test("keeps the selected stack selected, even if a preview is aborted", async () => {
@@ -81,23 +81,23 @@ test("keeps the selected stack selected, even if a preview is aborted", async ()
 test("removes an older commit's verdict before the new verdict is ready", async () => {
   const { comments } = cluster.forge.forge;
   await cluster.comment();
-  assert.match(comments[0]?.text ?? "", /nothing changes/);
+  assert.match(comments[0]?.text ?? "", /no changes/);
   const newer = cluster.preview(["--stack", stack, "--comment", "github"], { head: "d".repeat(40) });
   const text = await until("the new commit stands there", 30_000, () => {
     const [comment] = comments;
     return Promise.resolve(comment?.text.includes("dddddddddd") === true ? comment.text : undefined);
   });
   assert.match(text, /Previewing/);
-  assert.doesNotMatch(text, /nothing changes/);
+  assert.doesNotMatch(text, /no changes/);
   await newer;
-  assert.match(comments[0]?.text ?? "", /nothing changes[^]+Commit dddddddddd/);
+  assert.match(comments[0]?.text ?? "", /no changes[^]+Commit dddddddddd/);
 });
 
 test("a preview that fails entirely reports that instead of a verdict", async () => {
   const { comments, statuses } = cluster.forge.forge;
   const { code, stderr } = await cluster.preview(["--stack", stack, "--since", "nowhere", "--comment", "github"], {});
   assert.equal(code, 1);
-  assert.match(stderr, /git knows no such commit/);
+  assert.match(stderr, /commit not found/);
   assert.match(comments[0]?.text ?? "", /\*\*The preview failed\*\*\./);
   assert.equal(statuses.at(-1)?.state, "failure");
   comments.length = 0;
@@ -138,11 +138,11 @@ test("no output contains a secret", async () => {
 test("reports missing and unreadable stacks as such", async () => {
   await assertUnchanged(async () => {
     const unknown = await cluster.report("--stack", "nowhere");
-    assert.match(only(unknown).reason, /Pulumi has no stack nowhere yet/);
+    assert.match(only(unknown).reason, /Stack nowhere does not exist in the Pulumi backend yet/);
     const wrong = { PULUMI_CONFIG_PASSPHRASE: "wrong" };
     const { stdout } = await cluster.preview(["--stack", stack, "--format", "json"], undefined, wrong);
     assert.deepEqual(only(JSON.parse(stdout) as Preview).verdict, "failed");
-    assert.match(stdout, /The passphrase is missing or wrong/);
+    assert.match(stdout, /The passphrase is missing or incorrect/);
   });
 });
 
@@ -153,8 +153,8 @@ test("a stack without its file keeps running, and a renamed file is a different 
     const { stacks } = await cluster.report("--since", "HEAD");
     await cluster.git("mv", "stacks/Pulumi.store.yaml", `stacks/Pulumi.${stack}.yaml`);
     const reasons = Object.fromEntries(stacks.map((each) => [each.stack, each.reason]));
-    assert.match(reasons[stack] ?? "", /is gone: the stack is no longer managed, and runs on/);
-    assert.match(reasons["store"] ?? "", /Pulumi has no stack store yet/);
+    assert.match(reasons[stack] ?? "", /was deleted\. The stack keeps running, but is no longer managed/);
+    assert.match(reasons["store"] ?? "", /Stack store does not exist in the Pulumi backend yet/);
   });
 });
 
@@ -180,7 +180,7 @@ test("selects stacks by the changed files", async () => {
   // Earlier previews of this commit have failed.
   cluster.forge.forge.statuses.length = 0;
   const { stdout } = await cluster.preview(["--since", "HEAD", "--comment", "github"], {});
-  assert.match(stdout, /^Not touched by the changed files: /);
+  assert.match(stdout, /^Not affected by the changed files: /);
   assert.equal(cluster.forge.forge.statuses.at(-1)?.state, "success");
 
   const certificate = join(directory, "certificates", "shop.crt");
@@ -194,7 +194,7 @@ test("selects stacks by the changed files", async () => {
   await rm(certificate);
   const { verdict, reason } = only(await cluster.report("--since", "HEAD"));
   assert.equal(verdict, "refused");
-  assert.match(reason, /names certificates\/shop\.crt, which this change deletes/);
+  assert.match(reason, /refers to certificates\/shop\.crt, which this change deletes/);
   await cluster.git("checkout", "--quiet", "--", "certificates");
 });
 
@@ -211,7 +211,7 @@ test("without secrets, compares the stack files of both commits, and the job pas
   assert.equal(code, 0, stderr);
   assert.match(
     await readFile(summary, "utf8"),
-    /by the stack files alone[^]+`monitoring\.log_level` \| `"info"` \| `"debug"`/,
+    /based on the stack files only[^]+`monitoring\.log_level` \| `"info"` \| `"debug"`/,
   );
   assert.deepEqual(writes, []);
   await writeFile(cluster.file, text);
@@ -237,6 +237,6 @@ test("a worse verdict fails the commit status", async () => {
   assert.ok((await cluster.comment()).split("\n").length < 8);
   assert.equal(statuses.at(-1)?.state, "success");
   await cluster.write({ members: 5, storage: { data_dir: "/srv/elsewhere" } });
-  assert.match(await cluster.comment(), /pulumi up will refuse it/);
+  assert.match(await cluster.comment(), /pulumi up will reject this change/);
   assert.equal(statuses.at(-1)?.state, "failure");
 });

@@ -34,16 +34,16 @@ for (const [script, command] of [
 test("npm start: rejects an invalid stack name or a missing stack file, with a remedy", async () => {
   const malformed = await run("start.mjs", ["--stack", "../etc"]);
   assert.equal(malformed.code, 1);
-  assert.match(malformed.stderr, /"..\/etc" can't be the name of a stack/);
+  assert.match(malformed.stderr, /"..\/etc" is not a valid stack name/);
   const missing = await run("start.mjs", ["--stack", "no-such-stack"]);
   assert.equal(missing.code, 1);
-  assert.match(missing.stderr, /there is no file .*Pulumi\.no-such-stack\.yaml/);
+  assert.match(missing.stderr, /Pulumi\.no-such-stack\.yaml does not exist/);
 });
 
 test("npm run images: rejects an unknown image and lists the valid ones", async () => {
   const result = await run("images.mjs", ["--target", "nginx"]);
   assert.equal(result.code, 1);
-  assert.match(result.stderr, /there is no image nginx\n.*\n.*choose from: node, load-balancer/);
+  assert.match(result.stderr, /unknown image nginx\n.*\n.*choose from: node, load-balancer/);
 });
 
 test("npm run images: prints a remedy and builds nothing if Docker is unavailable", async (context) => {
@@ -57,18 +57,18 @@ test("npm run images: prints a remedy and builds nothing if Docker is unavailabl
   assert.match(stopped.stderr, /- start Docker: systemctl start docker/);
   const missing = await run("images.mjs", [], { ...nowhere, PATH: temporaryFolder(context) });
   assert.equal(missing.code, 1);
-  assert.match(missing.stderr, /there is no docker command on the PATH/);
+  assert.match(missing.stderr, /the docker command is not on PATH/);
   assert.match(missing.stderr, /- install Docker: https:/);
 });
 
 test("npm test and npm run test:system: reject an unknown name and list the valid ones", async () => {
   const step = await run("test.mjs", ["no-such-step"]);
   assert.equal(step.code, 1);
-  assert.match(step.stderr, /there is no step no-such-step/);
+  assert.match(step.stderr, /unknown step: no-such-step/);
   assert.match(step.stderr, /choose from: types, format, lint, knip, unit, smoke/);
   const part = await run("test-system.mjs", ["store", "no-such-part"]);
   assert.equal(part.code, 1);
-  assert.match(part.stderr, /there is no part or test file no-such-part\n/);
+  assert.match(part.stderr, /unknown part or test file: no-such-part\n/);
   assert.match(part.stderr, /choose from: properties, store, cluster/);
 });
 
@@ -92,9 +92,9 @@ function createBareHost(context) {
 test("reports both causes and both remedies if the download fails and Go is missing", async (context) => {
   const result = await run("pulumi.mjs", ["version"], createBareHost(context).env);
   assert.equal(result.code, 1);
-  assert.match(result.stderr, /Getting pulumi 3\.259\.0 failed/);
+  assert.match(result.stderr, /Installing pulumi 3\.259\.0 failed/);
   assert.match(result.stderr, /download: https:\/\/get\.pulumi\.com\/\S+: fetch failed: no route to host/);
-  assert.match(result.stderr, /build: Go isn't installed/);
+  assert.match(result.stderr, /build: Go is not installed/);
   assert.match(result.stderr, /- install it yourself: curl -fsSL https:\/\/get\.pulumi\.com \| sh/);
   assert.match(result.stderr, /- install Go 1\.26\.0 or later/);
   assert.doesNotMatch(result.stderr, /\n\s+at /, "no stack trace");

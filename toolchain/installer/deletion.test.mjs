@@ -32,7 +32,7 @@ test("deleted data is reported as deleted only if it is gone", () => {
   assert.match(report(impact), /is down.*\nThis data was deleted permanently:\n {2}- \/srv\/data\nStart/);
   assert.match(
     report(impact, () => true),
-    /empty now.*\nThe outcome of these is not known:\n {2}- \/srv\/data still exists/,
+    /empty now.*\nThe outcome for these resources is unknown:\n {2}- \/srv\/data still exists/,
   );
 });
 
@@ -110,7 +110,7 @@ test("the summary of start says what stop would do", () => {
     [[node(false)], "DELETES the data in /srv/data"],
     [[node(true), database], "may delete data, and lists it first"],
     [[node(false, {}, { retainOnDelete: true })], "leaves retained resources running"],
-    [[node(false, {}, { protect: true })], "refused while resources are protected"],
+    [[node(false, {}, { protect: true })], "blocked while resources are protected"],
     [[], ""],
   ];
   for (const [resources, text] of cases)

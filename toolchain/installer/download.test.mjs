@@ -75,7 +75,7 @@ test("rejects a checksum mismatch before unpacking", async (context) => {
   const folder = temporaryFolder(context);
   await assert.rejects(
     downloadRelease(release, folder, () => {}),
-    /its SHA-256 is [0-9a-f]{64}, but 0{64} is published for it/,
+    /its SHA-256 is [0-9a-f]{64}, but the published checksum is 0{64}/,
   );
   assert.deepEqual(readdirSync(folder), []);
 });
@@ -84,12 +84,12 @@ test("rejects a missing release or checksum, and reports the URL", async (contex
   const unlisted = await serve(context, () => "");
   await assert.rejects(
     downloadRelease(unlisted, temporaryFolder(context), () => {}),
-    /checksums\.txt: it has no SHA-256 of pulumi-v1/,
+    /checksums\.txt: no SHA-256 checksum for pulumi-v1/,
   );
   const missing = { ...unlisted, checksumsUrl: unlisted.checksumsUrl.replace("checksums", "none") };
   await assert.rejects(
     downloadRelease(missing, temporaryFolder(context), () => {}),
-    /none\.txt: the server answered 404 Not Found/,
+    /none\.txt: the server returned 404 Not Found/,
   );
 });
 

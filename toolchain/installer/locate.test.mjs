@@ -43,7 +43,7 @@ test("skips and reports a CLI that is too old or broken", async (context) => {
   assert.equal(found?.path, join(folder, "good", "pulumi"));
   assert.deepEqual(rejected, [
     `${join(folder, "old", "pulumi")} is not used: it is v3.99.0, older than 3.200.0`,
-    `${join(folder, "broken", "pulumi")} is not used: it doesn't run`,
+    `${join(folder, "broken", "pulumi")} is not used: it fails to run`,
   ]);
 });
 
@@ -99,7 +99,7 @@ test("finds the first etcd 3.6 on PATH that has its tools next to it", async (co
   assert.equal(await locateEtcd({ env, minorVersion: "3.6", onRejected }), join(folder, "good", "etcd"));
   assert.deepEqual(rejected, [
     `${join(folder, "old", "etcd")} is not used: it is 3.5.21, not 3.6`,
-    `${join(folder, "alone", "etcd")} is not used: it has no etcdctl and no etcdutl beside it`,
+    `${join(folder, "alone", "etcd")} is not used: its directory has no etcdctl and no etcdutl`,
   ]);
 });
 
@@ -124,7 +124,7 @@ test("uses QUORUMKIT_ETCD or rejects it with the reason, and tries nothing else"
     locateEtcd({ env: { ...environment(folder), QUORUMKIT_ETCD: named }, minorVersion: "3.6" });
   assert.equal(await locate(join(folder, "good", "etcd")), join(folder, "good", "etcd"));
   await assert.rejects(locate(join(folder, "new", "etcd")), /QUORUMKIT_ETCD is \S+etcd, but it is 3\.7\.0, not 3\.6/);
-  await assert.rejects(locate(join(folder, "none")), /QUORUMKIT_ETCD is \S+none, but it doesn't run/);
+  await assert.rejects(locate(join(folder, "none")), /QUORUMKIT_ETCD is \S+none, but it fails to run/);
 });
 
 test("prefers the Docker CLI's Compose plugin to one on PATH, if it is new enough", async (context) => {
@@ -183,7 +183,7 @@ test("finds the first API server on PATH with the right version and the other pr
   );
   assert.deepEqual(rejected, [
     `${join(folder, "old", "kube-apiserver")} is not used: it is 1.32.1, not 1.33`,
-    `${join(folder, "alone", "kube-apiserver")} is not used: it has no kubelet beside it`,
+    `${join(folder, "alone", "kube-apiserver")} is not used: its directory has no kubelet`,
   ]);
 });
 
@@ -195,7 +195,7 @@ test("uses QUORUMKIT_KUBERNETES for the programs that it has, and rejects a miss
   assert.equal(getKubernetesOverride(["kubelet"], {}), undefined);
   assert.throws(
     () => getKubernetesOverride(["kubelet"], { QUORUMKIT_KUBERNETES: join(folder, "none") }),
-    /QUORUMKIT_KUBERNETES is \S+none, which isn't there/,
+    /QUORUMKIT_KUBERNETES is \S+none, which does not exist/,
   );
 });
 

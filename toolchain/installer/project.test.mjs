@@ -32,7 +32,7 @@ test("a stack needs no file if no stack has one", (context) => {
   checkStackFile("dev", join(folder, "a"));
   checkStackFile("prod", join(folder, "b"));
   assert.throws(() => checkStackFile("dev", join(folder, "b")), {
-    reason: `there is no file ${join(folder, "b", "Pulumi.dev.yaml")}`,
+    reason: `${join(folder, "b", "Pulumi.dev.yaml")} does not exist`,
   });
 });
 

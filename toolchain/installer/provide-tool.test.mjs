@@ -56,7 +56,7 @@ test("a failed installation returns a reason and leaves no files behind", async 
   const { env } = withMicromamba(context, "echo 'no such package' >&2; exit 1");
   assert.deepEqual(await ensureFromConda(dockerCliTool, env), { reason: "conda-forge: no such package" });
   const none = { ...env, PATH: dirname(process.execPath) };
-  assert.match((await ensureFromConda(dockerCliTool, none)).reason ?? "", /no micromamba on PATH/);
+  assert.match((await ensureFromConda(dockerCliTool, none)).reason ?? "", /micromamba is not on PATH/);
   assert.deepEqual(readdirSync(toolsDirectory(env)), []);
   assert.deepEqual(await ensureFromConda(versitygwTool, env), {});
 });

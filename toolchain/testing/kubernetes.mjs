@@ -32,8 +32,8 @@ import {
 export async function ensureKubernetes() {
   const { platform, arch } = process;
   if (platform !== "linux") {
-    throw new Problem("Getting Kubernetes", `its machines are parts of a Linux system, and this one is ${platform}`, [
-      "run these tests on Linux, or in a virtual machine with it",
+    throw new Problem("Installing Kubernetes", `the test cluster requires Linux, but this is ${platform}`, [
+      "run these tests on Linux, or in a Linux virtual machine",
     ]);
   }
   // Sequential, because each build uses all CPUs.
@@ -131,11 +131,11 @@ async function ensureProjectCrds(name) {
   const settings = [module, folder, files.source, withoutTemplate.toString()];
   const directory = join(toolsDirectory(), `definitions-${name}-${contentKey([pinned], settings)}`);
   if (existsSync(directory)) return directory;
-  const label = `the definitions of ${name}`;
+  const label = `the CRDs of ${name}`;
   const go = await findGo();
   if (!go.version) {
     throw new Problem(`Getting ${label}`, String(go.missing), [
-      `install Go ${minimumGoVersion} or later (https://go.dev/dl, or your package manager): it fetches them`,
+      `install Go ${minimumGoVersion} or later (https://go.dev/dl, or your package manager) to fetch them`,
     ]);
   }
   const fetchCrds = async () => {

@@ -17,7 +17,7 @@ import { parseVersion } from "../installer/versions.mjs";
 export async function locateKubernetes({ env = process.env, minorVersion, programs, onRejected }) {
   for (const path of findOnPath("kube-apiserver", env)) {
     const result = await capture(path, ["--version"], { env, timeout: 20_000 });
-    const version = parseVersion(result.stdout)?.join(".") ?? "of no version";
+    const version = parseVersion(result.stdout)?.join(".") ?? "an unknown version";
     const wrong = version.startsWith(`${minorVersion}.`) ? undefined : `it is ${version}, not ${minorVersion}`;
     const reason = wrong ?? checkSiblings(path, programs);
     if (!reason) return dirname(realpathSync(path));
@@ -35,9 +35,9 @@ export function getKubernetesOverride(programs, env = process.env) {
   const named = env.QUORUMKIT_KUBERNETES;
   if (!named) return undefined;
   if (!existsSync(named)) {
-    throw new Problem("Finding the programs of Kubernetes", `QUORUMKIT_KUBERNETES is ${named}, which isn't there`, [
-      "set it to a folder with these programs",
-      "unset it: they are then looked for, downloaded or built",
+    throw new Problem("Finding the Kubernetes binaries", `QUORUMKIT_KUBERNETES is ${named}, which does not exist`, [
+      "set it to a directory that contains these binaries",
+      "unset it, so that they are located, downloaded or built automatically",
     ]);
   }
   return programs.every((name) => isExecutable(join(named, executableName(name)))) ? resolve(named) : undefined;

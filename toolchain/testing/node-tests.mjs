@@ -104,7 +104,7 @@ export async function runNodeTests(options) {
     },
   });
   if (run.code !== 0 && outcome.failed === 0)
-    fail("the test runner", `it ended with ${run.code}\n${run.stderr.slice(-4000)}`);
+    fail("the test runner", `it exited with code ${run.code}\n${run.stderr.slice(-4000)}`);
   else if (outcome.passed + outcome.failed + outcome.skipped === 0) fail("the test runner", "no test ran");
   return { ...outcome, slowest };
 }

@@ -45,8 +45,7 @@ export const checkerTool = {
   name: "linearizability-checker",
   version: "(porcupine 1.3.1)",
   builds: [{ binary: "linearizability-checker", folder: goModule("linearizability"), package: "." }],
-  install:
-    "go build in toolchain/testing/go/linearizability, and name the program by QUORUMKIT_LINEARIZABILITY_CHECKER",
+  install: "go build in toolchain/testing/go/linearizability, and put its path in QUORUMKIT_LINEARIZABILITY_CHECKER",
 };
 
 /**
@@ -76,7 +75,7 @@ export const kubernetesTool = {
         .join(" "),
     }),
   ),
-  install: "https://kubernetes.io/releases/download, the programs of 1.33 in one folder on PATH",
+  install: "https://kubernetes.io/releases/download, with the 1.33 binaries in one directory on PATH",
   condaPackages: ["kubernetes-server=1.33", "kubernetes-node=1.33", "kubernetes-client=1.33"],
 };
 
@@ -92,7 +91,7 @@ export const kubeRouterTool = {
     },
   ],
   install:
-    "https://github.com/cloudnativelabs/kube-router/releases/tag/v2.1.0, and name its folder by QUORUMKIT_KUBERNETES",
+    "https://github.com/cloudnativelabs/kube-router/releases/tag/v2.1.0, and put its directory in QUORUMKIT_KUBERNETES",
 };
 
 /** The test cluster's DNS: CoreDNS with the required plugins. @type {Tool} */
@@ -100,7 +99,7 @@ export const corednsTool = {
   name: "coredns",
   version: "1.12.4",
   builds: [{ binary: "coredns", folder: goModule("coredns"), package: "." }],
-  install: "https://github.com/coredns/coredns/releases/tag/v1.12.4, and name its folder by QUORUMKIT_KUBERNETES",
+  install: "https://github.com/coredns/coredns/releases/tag/v1.12.4, and put its directory in QUORUMKIT_KUBERNETES",
 };
 
 /** Reports the resource usage of the test cluster's pods and nodes. @type {Tool} */
@@ -116,7 +115,7 @@ export const metricsServerTool = {
     },
   ],
   install:
-    "https://github.com/kubernetes-sigs/metrics-server/releases/tag/v0.7.2, and name its folder by QUORUMKIT_KUBERNETES",
+    "https://github.com/kubernetes-sigs/metrics-server/releases/tag/v0.7.2, and put its directory in QUORUMKIT_KUBERNETES",
 };
 
 /** The pod workload for tests of the cluster itself. Its source is in this repository, so it is always built. @type {Tool} */
@@ -124,7 +123,7 @@ export const podTool = {
   name: "pod",
   version: "(of this repository)",
   builds: [{ binary: "pod", folder: goModule("pod"), package: "." }],
-  install: "go build in toolchain/testing/go/pod, and name its folder by QUORUMKIT_KUBERNETES",
+  install: "go build in toolchain/testing/go/pod, and put its directory in QUORUMKIT_KUBERNETES",
 };
 
 /**
@@ -136,7 +135,7 @@ export const certManagerTool = {
   name: "cert-manager",
   version: "1.17.2",
   builds: [{ binary: "cert-manager", folder: goModule("cert-manager"), package: "." }],
-  install: "go build in toolchain/testing/go/cert-manager, and name its folder by QUORUMKIT_KUBERNETES",
+  install: "go build in toolchain/testing/go/cert-manager, and put its directory in QUORUMKIT_KUBERNETES",
 };
 
 /** Validates manifests without a cluster. @type {Tool} */
@@ -151,7 +150,7 @@ export const kubeconformTool = {
       ldflags: "-X main.version=v0.7.0",
     },
   ],
-  install: "https://github.com/yannh/kubeconform/releases/tag/v0.7.0, and name its folder by QUORUMKIT_KUBERNETES",
+  install: "https://github.com/yannh/kubeconform/releases/tag/v0.7.0, and put its directory in QUORUMKIT_KUBERNETES",
 };
 
 /** An S3 server backed by a folder, in which tests store backups. @type {Tool} */
@@ -166,7 +165,7 @@ export const versitygwTool = {
       ldflags: "-X main.Version=v1.8.0",
     },
   ],
-  install: "https://github.com/versity/versitygw/releases/tag/v1.8.0, and name the program by QUORUMKIT_VERSITYGW",
+  install: "https://github.com/versity/versitygw/releases/tag/v1.8.0, and put its path in QUORUMKIT_VERSITYGW",
 };
 
 /** Lints GitHub workflows. Only the tests of the examples need it. @type {Tool} */
@@ -176,7 +175,7 @@ export const actionlintTool = {
   builds: [
     { binary: "actionlint", folder: goModule("actionlint"), package: "github.com/rhysd/actionlint/cmd/actionlint" },
   ],
-  install: "https://github.com/rhysd/actionlint/releases/tag/v1.7.12, and name the program by QUORUMKIT_ACTIONLINT",
+  install: "https://github.com/rhysd/actionlint/releases/tag/v1.7.12, and put its path in QUORUMKIT_ACTIONLINT",
 };
 
 /** The conformance suite of the OCI distribution specification. It has no releases, so it is always built. @type {Tool} */
@@ -190,7 +189,7 @@ export const conformanceTool = {
       package: "github.com/opencontainers/distribution-spec/conformance",
     },
   ],
-  install: "go build in toolchain/testing/go/oci-conformance, and name the program by QUORUMKIT_OCI_CONFORMANCE",
+  install: "go build in toolchain/testing/go/oci-conformance, and put its path in QUORUMKIT_OCI_CONFORMANCE",
 };
 
 /** A client for OCI artifacts. @type {Tool} */
@@ -198,6 +197,6 @@ export const orasTool = {
   name: "oras",
   version: "1.2.3",
   builds: [{ binary: "oras", folder: goModule("oras"), package: "oras.land/oras/cmd/oras" }],
-  install: "https://github.com/oras-project/oras/releases/tag/v1.2.3, and name the program by QUORUMKIT_ORAS",
+  install: "https://github.com/oras-project/oras/releases/tag/v1.2.3, and put its path in QUORUMKIT_ORAS",
   condaPackages: ["oras=1.2.3"],
 };

@@ -23,7 +23,7 @@ function attribute(
   return findDifferences(events, "prod", applied ?? { before: true }).map(({ right, what }) => [right, what]);
 }
 
-const what = 'monitoring.log_level is "debug", and should be "info"';
+const what = 'monitoring.log_level is "debug", expected "info"';
 
 test("attributes a resource that differs from the state to a manual change", () => {
   assert.deepEqual(attribute([refresh(config("info"), config("debug")), update]), [["hand", what]]);
@@ -36,7 +36,7 @@ test("reports a resource that matches the state but not the program as not yet a
 test("treats the state as current if it was applied from a different branch", () => {
   const [difference] = findDifferences([update], "prod", { before: false, commit: "a".repeat(40) });
   assert.equal(difference?.right, "state");
-  assert.match(difference.remedy, /from commit aaaaaaaaaa, which isn't in this branch/);
+  assert.match(difference.remedy, /Merge commit aaaaaaaaaa: .* not in this branch/);
 });
 
 test("ignores defaults that a refresh adds, and notes about the last update", () => {

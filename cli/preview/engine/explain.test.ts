@@ -28,7 +28,7 @@ const cases: [string, { events?: EngineEvent[]; complaint?: string }, Verdict, s
     "a region that was previewed without its cluster",
     { events: [diagnostic("warning", `${offlinePreviewPrefix} its version`)] },
     "unknown",
-    "The Kubernetes cluster can't be reached from here.",
+    "The Kubernetes cluster is unreachable from this host.",
   ],
   [
     "a refusal of the provider, without the value",
@@ -58,37 +58,37 @@ const cases: [string, { events?: EngineEvent[]; complaint?: string }, Verdict, s
     "refused",
     /^The change deletes or replaces protected resources: a and data\./,
   ],
-  ["a policy", { events: [policy] }, "refused", "house-rules forbids it: no-public-port of a"],
+  ["a policy", { events: [policy] }, "refused", "Policy pack house-rules: a violates no-public-port"],
   [
     "no Docker",
     { events: [diagnostic("error", "1 error occurred:\n* Error pinging Docker server: …", volume)] },
     "unknown",
-    /^Docker can't be reached/,
+    /^Docker is unreachable/,
   ],
   [
     "no Kubernetes",
     { events: [diagnostic("error", "target.kubernetes.context: it does not answer. Fix: start it")] },
     "unknown",
-    /^The Kubernetes cluster can't be reached/,
+    /^The Kubernetes cluster is unreachable/,
   ],
-  ["a wrong passphrase", { complaint: "error: incorrect passphrase" }, "failed", /passphrase is missing or wrong/],
+  ["a wrong passphrase", { complaint: "error: incorrect passphrase" }, "failed", /passphrase is missing or incorrect/],
   [
     "a damaged secret",
     { complaint: "validating stack config: bad value: illegal base64 data" },
     "failed",
-    /can't be decrypted/,
+    /cannot be decrypted/,
   ],
   [
     "a program that throws: its text may quote secrets",
     { events: [diagnostic("error", "Error: hunter2 is no URL")] },
     "failed",
-    "The program ended with an error (1): `pulumi preview --stack prod` shows it.",
+    "The program failed (exit code 1). Run `pulumi preview --stack prod` to see the error.",
   ],
   [
     "somebody else's resource",
     { events: [diagnostic("error", "hunter2", volume)] },
     "failed",
-    "docker:Volume data ended with an error (1): `pulumi preview --stack prod` shows it.",
+    "docker:Volume data failed (exit code 1). Run `pulumi preview --stack prod` to see the error.",
   ],
 ];
 

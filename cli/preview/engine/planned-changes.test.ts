@@ -81,7 +81,7 @@ function members(op: string, onChange: Record<string, string> = {}, diff: Record
 const cases: [string, EngineEvent[], Verdict, RegExp][] = [
   ["nothing", nodes(8080), "nothing", /^$/],
   ["another port", nodes(9090), "rolls-nodes", /a, b and c restart one at a time.*api\.port changes/],
-  ["a deleted volume", [step(volume)], "deletes-data", /^This data is deleted: Docker volume a-data\.$/],
+  ["a deleted volume", [step(volume)], "deletes-data", /^This data will be deleted: Docker volume a-data\.$/],
   ["a retained volume", [step({ ...volume, was: retained })], "hot", /^Only supporting resources/],
   [
     "a retained volume that is replaced",
@@ -94,7 +94,7 @@ const cases: [string, EngineEvent[], Verdict, RegExp][] = [
     "a pending deletion beside a replacement of the same name",
     [step({ ...volume, op: "replace", was: { ...retained, id: "new" } }), step({ ...volume, op: "delete-replaced" })],
     "unknown",
-    /^This data is deleted: Docker volume a-data\. /,
+    /^This data will be deleted: Docker volume a-data\. /,
   ],
   [
     "a deletion that is left to another resource",
@@ -142,7 +142,7 @@ const cases: [string, EngineEvent[], Verdict, RegExp][] = [
     "a node whose secret config is unknown",
     [step({ op: "update", types: node, name: "a", old: config("a"), new: config("a"), diff: { secretConfig: true } })],
     "unknown",
-    /^The effect on a is not known: its config is known only during the update/,
+    /^The effect on a is unknown: its config is known only during the update/,
   ],
   [
     "a changed systemd unit",
@@ -205,7 +205,7 @@ const cases: [string, EngineEvent[], Verdict, RegExp][] = [
     "a user's database beneath a cluster",
     [step({ ...database, op: "update", types: `${cluster}$${database.types}` })],
     "unknown",
-    /not the kit's/,
+    /not managed by quorumkit/,
   ],
   ["a user's component", [step({ op: "delete", types: "shop:index:Component", old: {} })], "nothing", /^$/],
   ["Kubernetes: no change", [members("same"), step({ op: "same", ...set })], "nothing", /^$/],
@@ -232,7 +232,7 @@ const cases: [string, EngineEvent[], Verdict, RegExp][] = [
     "Kubernetes: a new API port",
     [members("update", { "api.port": "rolling" }, { rolls: true })],
     "interrupts-writes",
-    /network policies apply api\.port/,
+    /network policies switch to the new api\.port/,
   ],
   [
     "Kubernetes: new gateway pods",
@@ -264,7 +264,7 @@ const cases: [string, EngineEvent[], Verdict, RegExp][] = [
     "what an update would refuse",
     [...nodes(9090), diagnostic("info", `${rejectionNotePrefix}port 1 is taken.`, buildUrn(node, "d"))],
     "refused",
-    /^As it is now: port 1 is taken\.$/,
+    /^In the cluster's current state: port 1 is taken\.$/,
   ],
   [
     "a port that isn't known",
@@ -337,7 +337,7 @@ test("uses the state to determine whether deleting a StatefulSet with a secret s
     const inputs = { spec: secret({ persistentVolumeClaimRetentionPolicy: { whenScaled } }) };
     return evaluateEvents(scaling, false, [{ urn: buildUrn(set.types, set.name), id: "id", type: "", inputs }]).reason;
   };
-  assert.match(getReason("Delete"), /^This data is deleted: the volumes of the pods/);
+  assert.match(getReason("Delete"), /^This data will be deleted: the volumes of the pods/);
   assert.doesNotMatch(getReason("Retain"), /deleted/);
 });
 
@@ -361,7 +361,7 @@ test("mentions third-party warnings without their text", () => {
     [diagnostic("warning", "password is hunter2"), diagnostic("warning", "of ours", buildUrn(node, "a"))],
     true,
   );
-  assert.deepEqual(warnings, ["of ours", "The program warns of something: `pulumi preview` shows it."]);
+  assert.deepEqual(warnings, ["of ours", "The program logged a warning. Run `pulumi preview` to see it."]);
 });
 
 test("shows secret values as hidden", () => {

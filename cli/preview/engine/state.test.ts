@@ -52,7 +52,7 @@ test("reports an interrupted update", async (t) => {
   const pulumi = fakePulumi(folderFor(t), { pending_operations: [{ type: "creating", resource }] }, {});
   const { problems } = await readState(pulumi, "prod", "");
   assert.deepEqual(problems, [
-    "An update ended in the middle of creating quorumkit:NodeProcess a: look at it, then run `pulumi up`.",
+    "An update was interrupted while creating quorumkit:NodeProcess a. Check that resource, then run `pulumi up`.",
   ]);
 });
 
@@ -67,6 +67,6 @@ test("reports a lock with its holder, its start time and the fix", (t) => {
   assert.match(text, /locked by ada@build \(process 7\), since Mon, 21 Dec 2026 10:00:00 GMT/);
   assert.match(text, /`pulumi cancel --stack prod`/);
   writeFileSync(join(locks, "one.json"), "{");
-  assert.match(findLocks(`file://${folder}`, "infra", "prod")[0] ?? "", /locked by somebody/);
+  assert.match(findLocks(`file://${folder}`, "infra", "prod")[0] ?? "", /locked by an unknown user/);
   assert.deepEqual(findLocks("s3://bucket", "infra", "prod"), []);
 });

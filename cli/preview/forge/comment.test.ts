@@ -64,7 +64,7 @@ for (const name of names) {
 
   test(`${name}: never overwrites a newer run`, async (t) => {
     const { forge, clock, open, texts } = await start(t);
-    const late = { written: false, reason: "a newer run has written there already" };
+    const late = { written: false, reason: "a newer run has already posted its result" };
     const older = open(name);
     await older.begin();
     const newer = open(name, { run: 2 });
@@ -107,7 +107,7 @@ for (const name of names) {
     const outcome = await open(name).begin();
     assert.match(
       outcome.written ? "" : outcome.reason,
-      /^Git(Hub|Lab) answered 429 to POST .*: a fault. It would take another 200 s, which is too long to wait$/,
+      /^Git(Hub|Lab) returned 429 for POST .*: a fault. Giving up, because the next retry would be in 200 s$/,
     );
     assert.deepEqual(clock.waits, [200_000]);
     assert.equal(forge.comments.length, 0);
@@ -160,7 +160,7 @@ for (const name of names) {
 
   test(`${name}: forks write nothing, and need no token`, async (t) => {
     const { forge, job: jobEnv, open } = await start(t);
-    const reason = "pull requests of forks and of Dependabot may not write here";
+    const reason = "pull requests from forks and Dependabot have no write access";
     const fork = open(name, { fork: true });
     assert.equal(fork.trusted, false);
     assert.deepEqual([await fork.begin(), await fork.finish(verdict)], Array(2).fill({ written: false, reason }));
@@ -175,13 +175,13 @@ for (const name of names) {
     const outcome = await open(name, { token: "read-token" }).begin();
     assert.match(
       outcome.written ? "" : outcome.reason,
-      /answered 403 .*: Resource not accessible by integration\. \S+/,
+      /returned 403 .*: Resource not accessible by integration\. \S+/,
     );
     assert.equal(forge.comments.length, 0);
     const token = "a-secret-of-the-tests";
     const env = { ...jobEnv(name, folderFor(t)), GITHUB_TOKEN: token, QUORUMKIT_GITLAB_TOKEN: token };
     const refused = await openForge(name, "shop", { env, now: () => 0, wait: () => Promise.resolve() }).begin();
-    assert.match(refused.written ? "" : refused.reason, /answered 401 .*: Bad credentials: \(hidden\)/);
+    assert.match(refused.written ? "" : refused.reason, /returned 401 .*: Bad credentials: \(hidden\)/);
   });
 
   test(`${name}: jobs without a pull request set a status but post no comment`, async (t) => {

@@ -19,8 +19,8 @@ test("names each missing variable", async (t) => {
       return (error as Error).message;
     }
   };
-  const github = "GitHub sets it in each step of a workflow; elsewhere leave `--comment github` away";
-  const gitlab = "GitLab sets it in each job; elsewhere leave `--comment gitlab` away";
+  const github = "GitHub Actions sets it in every workflow step; outside GitHub Actions, omit `--comment github`";
+  const gitlab = "GitLab CI sets it in every job; outside GitLab CI, omit `--comment gitlab`";
   for (const name of ["REPOSITORY", "API_URL", "SERVER_URL", "RUN_ID", "RUN_ATTEMPT", "EVENT_PATH"]) {
     assert.equal(lacking("github", { [`GITHUB_${name}`]: "" }), `GITHUB_${name} is missing: ${github}`);
   }
@@ -29,19 +29,19 @@ test("names each missing variable", async (t) => {
   }
   assert.equal(
     lacking("github", { GITHUB_TOKEN: undefined }),
-    "GITHUB_TOKEN is missing: add `GITHUB_TOKEN: ${{ github.token }}` to `env` of the step",
+    "GITHUB_TOKEN is missing: add `GITHUB_TOKEN: ${{ github.token }}` to the step's `env`",
   );
   assert.match(
     lacking("gitlab", { QUORUMKIT_GITLAB_TOKEN: " " }),
-    /^QUORUMKIT_GITLAB_TOKEN is missing: make a project/,
+    /^QUORUMKIT_GITLAB_TOKEN is missing: create a project/,
   );
-  assert.equal(lacking("github", { GITHUB_RUN_ID: "x" }), `GITHUB_RUN_ID is no number: ${github}`);
-  assert.equal(lacking("github", { GITHUB_API_URL: "api.github.com" }), `GITHUB_API_URL is no address: ${github}`);
+  assert.equal(lacking("github", { GITHUB_RUN_ID: "x" }), `GITHUB_RUN_ID is not a number: ${github}`);
+  assert.equal(lacking("github", { GITHUB_API_URL: "api.github.com" }), `GITHUB_API_URL is not a valid URL: ${github}`);
   assert.match(
     lacking("github", { GITHUB_TOKEN: "one\ntwo" }),
-    /^GITHUB_TOKEN has spaces or [^\n]* `env` of the step$/,
+    /^GITHUB_TOKEN contains spaces or [^\n]* the step's `env`$/,
   );
   writeFileSync(join(folder, "event.json"), "no JSON");
-  const unreadable = `GITHUB_EVENT_PATH names no JSON file that can be read: ${github}`;
+  const unreadable = `GITHUB_EVENT_PATH does not point to a readable JSON file: ${github}`;
   assert.equal(lacking("github", { GITHUB_EVENT_PATH: join(folder, "event.json") }), unreadable);
 });

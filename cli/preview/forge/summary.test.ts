@@ -19,7 +19,7 @@ test("appends to the existing step summary, and truncates at a line boundary bel
   assert.ok(written.length <= 1024 * 1024 && written.length > 1024 * 1024 - 400);
   const [before, notice, empty, ...lines] = written.toString().split("\n");
   assert.deepEqual([before, empty, lines.pop()], ["before", "", ""]);
-  assert.match(notice ?? "", /^\*\*This is not all of it: /);
+  assert.match(notice ?? "", /^\*\*This summary is truncated, /);
   assert.deepEqual([...new Set(lines)], [line.trimEnd()]);
   await writeSummary("x".repeat(1000), env);
   assert.ok(readFileSync(path).length <= 1024 * 1024);

@@ -35,17 +35,17 @@ test("one stack: the verdict, then everything that a reviewer needs", () => {
   const commits = { head: "3c6a2ec0b1f7d2a9", base: "af14a07c22d9e8b7" };
   const text = previewMarkdown(createPreview([rolling], { commits, untouched: ["load_test"] }), { limit });
   assert.deepEqual(text.split("\n"), [
-    "**prod-eu: rolls nodes**, by the state alone: nodes were not looked at.",
+    "**prod-eu: rolling restart**, based on the Pulumi state (nodes not checked).",
     "",
     "`api.port` changes: nodes restart one at a time.",
     "",
     "- **Warning**: The newest backup is 26 hours old.",
     "",
-    "| Option | Before | After | What it does | Nodes |",
+    "| Option | Before | After | Effect | Nodes |",
     "| --- | --- | --- | --- | --- |",
     "| `api.port` | `8080` | `8443` | rolling, restarts the node | node-1, node-2 |",
     "",
-    "What happens, one after the other:",
+    "Rollout order:",
     "",
     "1. node-2 restarts",
     "2. node-1 restarts",
@@ -54,11 +54,11 @@ test("one stack: the verdict, then everything that a reviewer needs", () => {
     "",
     "Alerts: added `NodeDown`; removed `DiskFull`.",
     "",
-    "What could not be checked:",
+    "Not checked:",
     "",
     "- Whether port 8443 is free",
     "",
-    "`load_test`: not touched by the changed files.",
+    "`load_test`: not affected by the changed files.",
     "",
     "Commit 3c6a2ec0b1, base af14a07c22.",
   ]);
@@ -68,38 +68,38 @@ test("several stacks: all verdicts, worst first, with warnings visible and detai
   const text = previewMarkdown(createPreview([quiet, hot, rolling, { ...quiet, stack: "test" }]), { limit });
   const [shown = "", folded = ""] = text.split("\n\n<details>\n");
   assert.deepEqual(shown.split("\n"), [
-    "**prod-eu: rolls nodes**, by the state alone: nodes were not looked at.",
+    "**prod-eu: rolling restart**, based on the Pulumi state (nodes not checked).",
     "",
-    "- **prod-eu: rolls nodes**. `api.port` changes: nodes restart one at a time.",
+    "- **prod-eu: rolling restart**. `api.port` changes: nodes restart one at a time.",
     "  - **Warning**: The newest backup is 26 hours old.",
-    "- **staging: hot**. Nodes take it while they run.",
+    "- **staging: no restart**. Nodes take it while they run.",
   ]);
-  assert.match(folded, /^<summary>prod-eu: rolls nodes<\/summary>\n\n\| Option /);
-  assert.match(folded, /\n\n<\/details>\n\n`dev`, `test`: nothing changes\.$/);
+  assert.match(folded, /^<summary>prod-eu: rolling restart<\/summary>\n\n\| Option /);
+  assert.match(folded, /\n\n<\/details>\n\n`dev`, `test`: no changes\.$/);
 });
 
 test("lists unchanged stacks in one line", () => {
   const one = previewMarkdown(createPreview([quiet]), { limit });
-  assert.equal(one, "**dev: nothing changes**, by the state alone: nodes were not looked at.");
+  assert.equal(one, "**dev: no changes**, based on the Pulumi state (nodes not checked).");
   const none = previewMarkdown(createPreview([], { untouched: ["dev", "prod"] }), { limit });
-  assert.equal(none, "**no stack was previewed**.\n\n`dev`, `prod`: not touched by the changed files.");
+  assert.equal(none, "**no stack was previewed**.\n\n`dev`, `prod`: not affected by the changed files.");
 });
 
 test("names an unchanged stack next to its warnings", () => {
   const locked = { ...quiet, warnings: ["Somebody is updating it."] };
   const text = previewMarkdown(createPreview([locked, { ...quiet, stack: "test" }]), { limit });
-  assert.match(text, /^\*\*nothing changes\*\*/);
-  assert.ok(text.includes("\n- **dev: nothing changes**.\n  - **Warning**: Somebody is updating it.\n"));
+  assert.match(text, /^\*\*no changes\*\*/);
+  assert.ok(text.includes("\n- **dev: no changes**.\n  - **Warning**: Somebody is updating it.\n"));
 });
 
 test("shows the basis of each verdict if the bases differ", () => {
   const text = previewMarkdown(createPreview([rolling, { ...hot, basis: "nodes" }, { ...quiet, basis: "files" }]), {
     limit,
   });
-  assert.match(text, /^\*\*prod-eu: rolls nodes\*\*\.\n/);
-  assert.match(text, /\n- \*\*prod-eu: rolls nodes\*\*, by the state alone: nodes were not looked at\. /);
-  assert.match(text, /\n- \*\*staging: hot\*\*, nodes were looked at\. /);
-  assert.match(text, /`dev`: nothing changes, by the stack files alone: neither the state nor nodes were looked at\./);
+  assert.match(text, /^\*\*prod-eu: rolling restart\*\*\.\n/);
+  assert.match(text, /\n- \*\*prod-eu: rolling restart\*\*, based on the Pulumi state \(nodes not checked\)\. /);
+  assert.match(text, /\n- \*\*staging: no restart\*\*, based on live node checks\. /);
+  assert.match(text, /`dev`: no changes, based on the stack files only \(state and nodes not checked\)\./);
 });
 
 test("shows Pulumi's error output below the first line of a failure", () => {
@@ -107,7 +107,7 @@ test("shows Pulumi's error output below the first line of a failure", () => {
   const text = previewMarkdown(createPreview([failed]), { limit });
   assert.equal(
     text,
-    "**dev: the preview failed**.\n\nThe program ended early:\n\n  ```text\n  \n    at /src/index.ts\n  /close\n  ```",
+    "**dev: preview failed**.\n\nThe program ended early:\n\n  ```text\n  \n    at /src/index.ts\n  /close\n  ```",
   );
 });
 
@@ -208,11 +208,14 @@ for (const [script, letter] of [
     assert.ok(text.length <= limit);
     const { html, unclosed } = parseMarkdown(text);
     assert.deepEqual(unclosed, []);
-    const items = html.match(/<li><strong>stack-\d+: (?:deletes data|rolls nodes)<\/strong>/g);
+    const items = html.match(/<li><strong>stack-\d+: (?:deletes data|rolling restart)<\/strong>/g);
     assert.equal(new Set(items).size, 60);
     assert.match(text, /^\*\*stack-40: deletes data\*\*/);
     assert.match(text, /<summary>stack-40: deletes data<\/summary>/);
-    assert.match(text, /\n\nLeft out from here on, for want of room: .* and \d+ more\. It is all in the step summary/);
+    assert.match(
+      text,
+      /\n\nTruncated to fit the size limit\. Omitted: .* and \d+ more\. For the full report, see the job summary/,
+    );
   });
 }
 
@@ -223,7 +226,7 @@ test("closes all blocks wherever a text is truncated", () => {
     const text = previewMarkdown(preview, { limit: maxLength });
     assert.ok(text.length <= maxLength, `${text.length} > ${maxLength}`);
     assert.deepEqual(parseMarkdown(text).unclosed, []);
-    assert.match(text, /Left out from here on/);
+    assert.match(text, /Truncated to fit the size limit/);
   }
 });
 
@@ -248,20 +251,20 @@ test("a drift issue shows the differences, which side is current and the time of
     stacks: stacks.map((each) => ({ ...each, differences: [...each.differences] })),
   };
   assert.deepEqual(driftMarkdown(drift, { limit, at }).split("\n"), [
-    "**prod differs from what is recorded**.",
+    "**prod has drifted**.",
     "",
-    "Last look: 2026-12-24 03:04 UTC.",
+    "Last checked: 2026-12-24 03:04 UTC.",
     "",
     "**prod**: One node differs.",
     "",
-    "| Resource | What differs | Who is right | What to do |",
+    "| Resource | Difference | Source of truth | Fix |",
     "| --- | --- | --- | --- |",
-    "| `node-2` (`quorumkit:NodeProcess`) | `log_level` is debug | nobody: it was changed by hand | Run `pulumi up`. |",
+    "| `node-2` (`quorumkit:NodeProcess`) | `log_level` is debug | none (changed manually) | Run `pulumi up`. |",
     "",
-    "Nobody could look at:",
+    "Could not be checked:",
     "",
     "- `edge`: Docker doesn't answer.",
     "",
-    "As recorded: `dev`.",
+    "No drift: `dev`.",
   ]);
 });

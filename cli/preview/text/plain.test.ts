@@ -24,7 +24,7 @@ test("shows the worst stack first, without truncation", () => {
   });
   const text = previewText(createPreview([stackPreview(), rolling], { untouched: ["test"] }), plain);
   assert.deepEqual(text.split("\n"), [
-    "prod: rolls nodes, nodes were looked at",
+    "prod: rolling restart, based on live node checks",
     "  warning: The newest backup is old.",
     "  Nodes restart one at a time.",
     "  Pulumi said more.",
@@ -33,19 +33,19 @@ test("shows the worst stack first, without truncation", () => {
     `    labels: {} -> ${labels}`,
     "      rolling, restarts the node; n1, n2",
     "",
-    "  What happens, one after the other:",
+    "  Rollout order:",
     "    1. n2 restarts",
     "    2. n1 restarts",
     "",
-    "  What changes in the stack:",
+    "  Resource changes:",
     "    quorumkit:NodeProcess 2 updated",
     "    alerts changed NodeDown",
     "",
-    "  What could not be checked:",
+    "  Not checked:",
     "    Free space on the disks",
     "",
-    "dev: nothing changes, by the state alone: nodes were not looked at",
-    "Not touched by the changed files: test",
+    "dev: no changes, based on the Pulumi state (nodes not checked)",
+    "Not affected by the changed files: test",
     "",
   ]);
 });
@@ -57,14 +57,14 @@ test("a drift report shows which side is current and the fix", () => {
     plain,
   );
   assert.deepEqual(text.split("\n"), [
-    "a b: differs from what is recorded",
+    "a b: drift detected",
     "  a b",
     "",
     "  a b (a b): a b",
-    "    who is right: nobody: it was changed by hand",
+    "    source of truth: none (changed manually)",
     "    a b",
     "",
-    "dev: as recorded",
+    "dev: no drift",
     "",
   ]);
 });

@@ -42,8 +42,8 @@ export function compare(
 /** Formats one line per resource: its name, and its type prefixed with those of its parents. */
 export function formatList(list: ResourceList): string {
   const head = [
-    "# The resources of every component, by the names that are in people's states. A test holds the kit to them: what is",
-    `# missing would be deleted there and made anew. New ones are added by the test, or by: ${writeCommand}`,
+    "# The resources of every component, by their names in users' Pulumi states. A test enforces this list, because a",
+    `# renamed resource would be deleted and recreated. The test adds new resources, and so does: ${writeCommand}`,
   ];
   const parts = Object.entries(list).map(([title, all]) => {
     const lines = all.map((identity) => `  ${parseIdentity(identity).name} ${parseIdentity(identity).types}`);
@@ -75,9 +75,9 @@ function describeRemoval(title: string, old: string, successor: string | undefin
       : []),
   ];
   return (
-    `${title}: ${name} (${type}) is gone: everybody's would be deleted and made anew. ` +
+    `${title}: ${name} (${type}) is gone, so existing stacks would delete and recreate it. ` +
     `Give its successor${next === undefined ? "" : `, ${next.name} (${next.type}),`} the option aliases: [{ ${alias.join(", ")} }]. ` +
-    `If it has to go, say so in the notes of the release, and write the list anew: ${writeCommand}`
+    `If the removal is intended, add an upgrade note and regenerate the list: ${writeCommand}`
   );
 }
 

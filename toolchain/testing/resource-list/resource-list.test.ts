@@ -50,9 +50,9 @@ test("rejects a changed name, type or parent, and suggests the missing alias", a
   assert.deepEqual(more, []);
   assert.equal(
     renamed,
-    "A component: orders-node (test:Node) is gone: everybody's would be deleted and made anew. " +
+    "A component: orders-node (test:Node) is gone, so existing stacks would delete and recreate it. " +
       "Give its successor, orders-member (test:Node), the option aliases: [{ name: `${name}-node` }]. " +
-      `If it has to go, say so in the notes of the release, and write the list anew: ${writeCommand}`,
+      `If the removal is intended, add an upgrade note and regenerate the list: ${writeCommand}`,
   );
   assert.match(
     (await listRemovals("test:A", ["test:Other", "orders-node"]))[0] ?? "",
