@@ -35,7 +35,7 @@ test("an engine is found, started and probed from its declaration alone", async 
   const options = { engine, config: () => testConfig(directory), log };
   await assert.rejects(
     new EngineSupervisor({ ...options, environment: {} }).start(),
-    /no echod on the PATH\. Install echod, and set echo\.server\.binary or QUORUMKIT_ECHO/,
+    /echod was not found on the PATH\. Install echod, and set echo\.server\.binary or QUORUMKIT_ECHO/,
   );
   const supervisor = new EngineSupervisor({ ...options, environment: { QUORUMKIT_ECHO: process.execPath } });
   t.after(() => supervisor.stop());

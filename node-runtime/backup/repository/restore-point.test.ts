@@ -191,7 +191,10 @@ test("does not skip an unreadable backup that would extend the chain", async () 
     problems: [{ id: record.id, code: "backup-damaged", reason: `backup ${record.id} is corrupted` }],
   });
   const damaged = { code: "backup-damaged" };
-  await assert.rejects(find(broken(late, early), latest), new RegExp(`backup ${late.id} is damaged; without it `));
+  await assert.rejects(
+    find(broken(late, early), latest),
+    new RegExp(`backup ${late.id} is corrupted; the state as of .* can be restored without it`),
+  );
   const { backups, problems } = broken(third, early, first, second);
   const unfinished = problems.map((problem) => ({ ...problem, code: "backup-unfinished" as const }));
   await assertChain(find({ backups, problems: unfinished }, latest), early, first, second);

@@ -69,7 +69,7 @@ test("rejects a body that cannot be stored verbatim with an explanatory 400, and
   const { url } = await startTestNode(t);
   for (const [body, expectedDetail] of [
     [Buffer.from('{"type":"a","payload":"Söhne"}', "latin1"), /^body: is not UTF-8$/],
-    ['{"type":"a",\n"payload":[hunter2]}', /^body: is not JSON: at line 2, column 12 value or \] is expected$/],
+    ['{"type":"a",\n"payload":[hunter2]}', /^body: is not JSON: expected a value or "\]" at line 2, column 12$/],
     ['{"type":"a","labels":{"__proto__":"x"}}', /^body: contains the key __proto__/],
     ["", /got nothing/],
   ] as const) {

@@ -50,7 +50,7 @@ test("restarts a crashed local node within the attempt limit and cooldown, unles
   const cool = planOne("process-crash", "node-3", crashed, {}, [tried(10_000)]);
   assert.deepEqual([cool.action, cool.reason], [null, "the next attempt is in 50 s (recovery.restart_cooldown)"]);
   const often = planOne("process-crash", "node-3", crashed, {}, [tried(900_000), tried(800_000), tried(700_000)]);
-  assert.match(often.reason, /3 times in a row \(recovery\.max_restart_attempts\)/);
+  assert.match(often.reason, /3 attempts in a row \(recovery\.max_restart_attempts\)/);
   assert.match(planOne("process-crash", "node-3", crashed, { autoRestart: false }).reason, /auto_restart is off/);
   assert.equal(planOne("process-crash", "node-3", crashed, { supervised: true }).action, null);
   assert.match(planOne("process-crash", "node-2", crashed).reason, /on the host of node-2/);

@@ -224,7 +224,7 @@ describe("a fleet", () => {
     backend.end(unreachable, backend.begin(runner("llama3:latest")));
     assert.equal(backend.breaker, "open");
     await waitForFleet(fleet, () => !backend.healthy);
-    assert.equal(backend.reason, "nothing listens there");
+    assert.equal(backend.reason, "connection refused");
     const text = await metrics.text();
     assert.match(text, /ollama_inference_backend_healthy\{backend="node-1\/local"\} 0/);
     assert.match(text, /ollama_inference_breaker_open\{backend="node-1\/local"\} (1|0\.5)/);
