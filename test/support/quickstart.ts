@@ -94,6 +94,8 @@ async function createEnvironment(home: string, options: PageOptions): Promise<No
     KUBECONFIG: join(home, "kubeconfig"),
     PULUMI_BACKEND_URL: `file://${home}/backend`,
     PULUMI_HOME: join(home, "pulumi"),
+    // The test runner sets it, and `npx pulumi` would then skip the setup of the backend and the passphrase.
+    QUORUMKIT_PULUMI: undefined,
     XDG_CONFIG_HOME: join(home, "config"),
     XDG_STATE_HOME: join(home, "state"),
     ...options.env,
