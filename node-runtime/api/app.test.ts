@@ -143,12 +143,12 @@ test("label-refusals: reports the limit if a label name or a body is too long", 
   const submit = (more: object) => call(url, "/api/tasks", { method: "POST", body: { type: "report", ...more } });
   const label = await submit({ labels: { ["a".repeat(64)]: "v" } });
   assert.equal(label.status, 400);
-  assert.match(String(label.body["detail"]), /^body labels\.a{64}: the name of a label .* at most 63 characters$/);
+  assert.match(String(label.body["detail"]), /^body labels\.a{64}: a label name must have 1 to 63 characters$/);
   const large = "x".repeat(300 * 1_024);
   for (const { status, body } of [
     await submit({ payload: large }),
     await call(url, "/api/v1/kv/a", { method: "PUT", body: [large] }),
   ]) {
-    assert.deepEqual([status, body["detail"]], [413, "body: has more than the 307200 bytes of api.body_limit"]);
+    assert.deepEqual([status, body["detail"]], [413, "body: exceeds the limit of 307200 bytes (api.body_limit)"]);
   }
 });

@@ -44,7 +44,7 @@ test("ready-shows-file: shows why a reload was rejected in the config response, 
   const [, elsewhere] = await lastReloads({ via: "1.1 proxy" });
   assert.doesNotMatch(String(elsewhere?.["error"]), /ada/);
   const checks = JSON.stringify((await call(node.url, "/api/v1/health/detailed")).body["checks"]);
-  assert.match(checks, /the latest reload was refused: it is about security/);
+  assert.match(checks, /the latest reload was rejected: the error concerns security settings/);
   assert.doesNotMatch(checks, /ada!/);
 });
 

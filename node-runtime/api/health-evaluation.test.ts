@@ -65,7 +65,7 @@ test("a store that temporarily rejects writes fails readiness but not liveness",
   node.deps.state.ready();
   const ready = await get("/api/v1/ready");
   assert.equal(ready.status, 503);
-  assert.equal(ready.body.reasons[0], "the store takes no writes: disk full");
+  assert.equal(ready.body.reasons[0], "the store is not accepting writes: disk full");
   const alive = await get("/api/v1/health");
   assert.deepEqual([alive.status, alive.body.status], [200, "degraded"]);
 });
@@ -81,7 +81,7 @@ test("stays ready to serve reads if no other node would accept writes either", a
     node.deps.store.open(store);
     node.deps.state.ready();
     const ready = await get("/api/v1/ready");
-    assert.deepEqual([ready.status, ready.body.reasons[0]], [200, "the store takes no writes: no room"]);
+    assert.deepEqual([ready.status, ready.body.reasons[0]], [200, "the store is not accepting writes: no room"]);
     assert.equal((await get("/api/v1/health")).status, 200);
   }
 });
@@ -108,7 +108,7 @@ test("a stuck event loop fails liveness", async () => {
   node.deps.state.ready();
   const alive = await get("/api/v1/health");
   assert.equal(alive.status, 503);
-  assert.match(alive.body.reasons[0] ?? "", /the event loop is stuck: 4000 ms late on average/);
+  assert.match(alive.body.reasons[0] ?? "", /the event loop is stuck: the mean delay is 4000 ms/);
 });
 
 test("becomes ready again when the store recovers", async () => {

@@ -55,6 +55,6 @@ test("reports all problems with their locations", async (t) => {
 test("rejects duplicate node IDs", async (t) => {
   await assert.rejects(
     read(t, { nodes: [node, { ...node, port: 8081 }] }),
-    /nodes\[1\]\.id: two nodes have the same id/,
+    /nodes\[1\]\.id: two nodes have the same ID/,
   );
 });

@@ -78,7 +78,7 @@ test("fails if something other than the node responds", async (t) => {
 
 test("fails after the timeout without a response, and immediately on a closed port", async (t) => {
   const { observation: result } = await check(t, () => undefined, 50);
-  assert.deepEqual(result, { outcome: "failed", refused: false, reason: "no answer within 50 ms" });
+  assert.deepEqual(result, { outcome: "failed", refused: false, reason: "no response within 50 ms" });
   const { checker, node } = await check(t, respondWith({ "/api/v1/ready": [200, ready] }));
   const [port = 0] = await freePorts(1);
   const closed = await checker.check({ ...node, port });

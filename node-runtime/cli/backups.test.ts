@@ -34,7 +34,7 @@ test("lists backups from the storage if no node responds", async (t) => {
   const { said, output } = listener();
   assert.equal(await main(["backups", "--config", file], output), 0);
   const [why, , listed] = said;
-  assert.match(why ?? "", /no node answers at /);
+  assert.match(why ?? "", /cannot reach the node at /);
   assert.ok(listed?.includes(id) === true, listed);
 });
 

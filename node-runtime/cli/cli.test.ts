@@ -116,7 +116,7 @@ test("validate-config reports all problems with exit code 78", async (t) => {
   ]);
   const missing = await run("validate-config", "--config", `${file}.gone`);
   assert.equal(missing.code, 78);
-  assert.match(missing.err, /there is no such file/);
+  assert.match(missing.err, /no such file/);
 });
 
 test("start exits with a retryable code if a file may appear later, but not if a file is invalid", async (t) => {
@@ -156,7 +156,7 @@ test("check-config lists the effect of each change", async (t) => {
     unknown
   >;
   assert.equal(json["apply"], "rolling");
-  assert.equal((await run("check-config", "--current", current, "--new", current)).out, "nothing changes");
+  assert.equal((await run("check-config", "--current", current, "--new", current)).out, "no changes");
 });
 
 /** Starts a node with a config file, and returns the file's content for the actual port. */
@@ -178,7 +178,7 @@ test("reload-config reports an unreachable node", async (t) => {
   assert.equal(code, 1);
   assert.match(
     err,
-    /^quorumkit-node: no node answers at http:\/\/127\.0\.0\.1:1: nothing listens there; is the node running\?$/,
+    /^quorumkit-node: cannot reach the node at http:\/\/127\.0\.0\.1:1: connection refused; is the node running\?$/,
   );
 });
 
@@ -196,7 +196,7 @@ test("reset-config writes the defaults and reports if no node applied them", asy
   const { code, out } = await run("reset-config", "--config", file, "--component", "fault-tolerance");
   assert.equal(code, 0);
   assert.match(out, /fault_tolerance\.retry_attempts: 7 -> 3/);
-  assert.match(out, /the node has not taken it over: no node answers/);
+  assert.match(out, /the node has not reloaded it: cannot reach the node/);
   assert.match(await readFile(file, "utf8"), /retry_attempts: 3 \} # more/);
   const unknown = await run("reset-config", "--config", file, "--component", "fault");
   assert.equal(unknown.code, 2);
@@ -224,7 +224,7 @@ test("import-config prints a stack file and how each key was converted", async (
       },
     },
   });
-  assert.match(err, /^quorumkit-node: dropped: node\.id: .* \(docs\/guide-rulings\.md: import\.node-identity\)$/m);
+  assert.match(err, /^quorumkit-node: dropped: node\.id: .* \(docs\/migration\.md: import\.node-identity\)$/m);
 });
 
 test("import-config rejects an invalid file with the reason and prints no stack file", async (t) => {

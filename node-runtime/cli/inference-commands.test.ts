@@ -152,10 +152,10 @@ test("models shows the locations of copies and which are loaded, outdated or mis
   assert.deepEqual(out.split("\n"), [
     "MODEL               SIZE  COPIES  LOADED  WHERE",
     "all-minilm:22m  43.8 MiB     2/2       1  models-1/local, models-2/local*",
-    "llama3.2:1b      1.2 GiB     1/2       0  models-1/local (another version)",
+    "llama3.2:1b      1.2 GiB     1/2       0  models-1/local (different version)",
     "gone:latest        512 B     0/1       0  -",
     "",
-    "3 models, 2 with fewer copies than wanted; * is loaded",
+    "3 models, 2 with fewer copies than desired; * is loaded",
   ]);
   assert.deepEqual(JSON.parse((await run("models", "-c", file, "--json")).out), { ok: true, models });
 });
@@ -165,8 +165,11 @@ test("prints a message for an empty list", async (t) => {
     "GET /api/v1/inference/backends": { body: { backends: [] } },
     "GET /api/v1/inference/models": { body: { models: [] } },
   });
-  assert.match((await run("backends", "-c", file)).out, /^the cluster has no model server; inference\.backends/);
-  assert.match((await run("models", "-c", file)).out, /^no model server has a model; `ollama pull NAME`/);
+  assert.match((await run("backends", "-c", file)).out, /^the cluster has no model server; set inference\.backends/);
+  assert.match(
+    (await run("models", "-c", file)).out,
+    /^no model server has a model; to pull one, run `ollama pull NAME`/,
+  );
   const drain = await run("drain", "models-1", "-c", file);
   assert.deepEqual([drain.code, drain.err], [1, "quorumkit-node: the cluster has no model server"]);
 });
@@ -184,7 +187,7 @@ describe("drain", () => {
     const one = await run("drain", "models-1/local", "--config", file);
     assert.deepEqual(one, {
       code: 0,
-      out: "models-1/local gets no further requests; it still works on 3 requests",
+      out: "models-1/local receives no new requests; it still has 3 requests in flight",
       err: "",
     });
     const all = await run("drain", "models-1", "--config", file, "--json");
@@ -196,7 +199,7 @@ describe("drain", () => {
       ],
     });
     const back = await run("undrain", "models-1/gpu", "--config", file);
-    assert.equal(back.out, "models-1/gpu gets requests again");
+    assert.equal(back.out, "models-1/gpu receives requests again");
     assert.deepEqual(
       asked.map(({ call }) => call).filter((call) => call.startsWith("POST")),
       [
@@ -214,12 +217,12 @@ describe("drain", () => {
     assert.deepEqual(near, {
       code: 1,
       out: "",
-      err: 'quorumkit-node: no model server or node is called "models-1/locla"; did you mean models-1/local?',
+      err: 'quorumkit-node: no model server or node is named "models-1/locla"; did you mean models-1/local?',
     });
     const far = await run("undrain", "something-else", "--config", file, "--json");
     assert.equal(far.code, 1);
     const { error, known } = JSON.parse(far.out) as { error: string; known: string[] };
-    assert.match(error, /; there are models-1\/local, models-1\/gpu, models-2\/local$/);
+    assert.match(error, /; the model servers are models-1\/local, models-1\/gpu, models-2\/local$/);
     assert.deepEqual(known, ["models-1/local", "models-1/gpu", "models-2/local", "models-1", "models-2"]);
     assert.ok(asked.every(({ call }) => call.startsWith("GET ")));
   });
@@ -234,7 +237,7 @@ describe("drain", () => {
       },
     });
     const gone = await run("undrain", "models-9/local", "--config", file);
-    assert.deepEqual([gone.code, gone.out], [0, "models-9/local is not drained any more; it is not there"]);
+    assert.deepEqual([gone.code, gone.out], [0, "models-9/local is no longer drained, but it is not in the cluster"]);
     const wrong = await run("undrain", "models-1/locla", "--config", file);
     assert.deepEqual(
       [wrong.code, wrong.err],
@@ -253,7 +256,7 @@ describe("drain", () => {
     });
     const { code, err } = await run("drain", "models-1", "--config", file);
     assert.equal(code, 1);
-    assert.equal(err, "quorumkit-node: models-1/gpu: the cluster has no quorum (done before: models-1/local)");
+    assert.equal(err, "quorumkit-node: models-1/gpu: the cluster has no quorum (already done: models-1/local)");
   });
 });
 
@@ -266,7 +269,7 @@ describe("the commands report a clear error if", () => {
       assert.equal(code, 1);
       assert.equal(
         err,
-        "quorumkit-node: orders-1 is a node of system coordinator, whose workload is tasks: only nodes of system ollamamax have model servers",
+        "quorumkit-node: orders-1 runs the system coordinator with the workload tasks: only nodes of the system ollamamax have model servers",
       );
     }
   });
@@ -276,20 +279,20 @@ describe("the commands report a clear error if", () => {
     await writeFile(file, "system: ollamamax\nnode: { id: models-1 }\napi: { port: 1 }\n");
     const { code, err } = await run("models", "--config", file);
     assert.equal(code, 1);
-    assert.match(err, /no node answers at http:\/\/127\.0\.0\.1:1: nothing listens there; is the node running\?$/);
+    assert.match(err, /cannot reach the node at http:\/\/127\.0\.0\.1:1: connection refused; is the node running\?$/);
   });
 
   test("the credential is rejected or the response is from a different version", async (t) => {
     const { file } = await startStubNode(t, {
-      "GET /api/v1/inference/backends": { status: 401, body: { detail: "the credential is not known" } },
+      "GET /api/v1/inference/backends": { status: 401, body: { detail: "unknown credential" } },
       "GET /api/v1/inference/models": { body: { models: [{ name: 7 }] } },
     });
-    assert.equal((await run("backends", "--config", file)).err, "quorumkit-node: the credential is not known");
+    assert.equal((await run("backends", "--config", file)).err, "quorumkit-node: unknown credential");
     const { code, err } = await run("models", "--config", file);
     assert.equal(code, 1);
     assert.match(
       err,
-      /is not what this version expects \(models\.0\.name\); are node and command of the same version\?$/,
+      /is not in the format that this version expects \(models\.0\.name\); check that the node and the CLI have the same version$/,
     );
   });
 

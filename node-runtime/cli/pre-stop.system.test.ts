@@ -24,8 +24,8 @@ test("transfers leadership to the lowest ID, blocks while a member is down, and 
   const leading = preStop([file("node-3")]);
   assert.equal(await leading.code, 0, leading.said.join("\n"));
   assert.deepEqual(leading.said, [
-    "hands the leadership to node-1",
-    "node-1 leads, and node-1, node-2 go on without node-3",
+    "transferring leadership to node-1",
+    "node-1 is the leader, and node-1, node-2 can continue without node-3",
   ]);
   await waitForLeader(running, "node-1");
 
@@ -38,26 +38,26 @@ test("transfers leadership to the lowest ID, blocks while a member is down, and 
   const held = preStop([file("node-1")]);
   assert.match(
     await held.saysNext(),
-    /^waits: 1 of the 2 other voters are ready, and 2 have to be: node-3 is unreachable$/,
+    /^waiting: 1 of the 2 other voters are ready \(2 required\): node-3 is unreachable$/,
   );
   const given = preStop([file("node-1")], "2s");
   assert.equal(await given.code, 1, given.said.join("\n"));
   assert.match(
     given.said.at(-1) ?? "",
-    /^quorumkit-node: node-1 could not be spared within 2 s; it waited: .*node-3 is unreachable$/,
+    /^quorumkit-node: node-1 was not safe to stop within 2 s; last status: waiting: .*node-3 is unreachable$/,
   );
   await waitForLeader(running, "node-2", ["node-1", "node-2"]);
 
   running.launch("node-3");
   assert.equal(await held.code, 0, held.said.join("\n"));
-  assert.equal(held.said.at(-1), "node-2 leads, and node-2, node-3 go on without node-1");
+  assert.equal(held.said.at(-1), "node-2 is the leader, and node-2, node-3 can continue without node-1");
   assert.ok(held.said.length <= 4, held.said.join("\n"));
 
   // The hook does not block for a node that is down or has no peers left to wait for.
   await running.kill("node-3");
   const gone = preStop([file("node-3")]);
   assert.equal(await gone.code, 0);
-  assert.match(gone.said.join("\n"), /^nothing to hold: no node answers at .*nothing listens there/);
+  assert.match(gone.said.join("\n"), /^not waiting: cannot reach the node at .*connection refused/);
 });
 
 test("nodes that are all stopped together do not wait for each other", async (t) => {

@@ -80,7 +80,10 @@ test("a leader transfers leadership to the ready voter with the lowest number", 
 
 test("a follower may stop if the others form a quorum without it", () => {
   const step = decidePreStop({ nodeId: "orders-3", leader: "orders-1", members: three });
-  assert.deepEqual(step, { kind: "done", reason: "orders-1 leads, and orders-1, orders-2 go on without orders-3" });
+  assert.deepEqual(step, {
+    kind: "done",
+    reason: "orders-1 is the leader, and orders-1, orders-2 can continue without orders-3",
+  });
 });
 
 test("waits while the others lack a quorum, and names the missing members", () => {
@@ -88,7 +91,7 @@ test("waits while the others lack a quorum, and names the missing members", () =
     const members = voters(["orders-1", "ready"], ["orders-2", "ready"], ["orders-3", status]);
     assert.deepEqual(decidePreStop({ nodeId: "orders-2", leader: "orders-1", members }), {
       kind: "wait",
-      reason: `1 of the 2 other voters are ready, and 2 have to be: orders-3 is ${status}`,
+      reason: `1 of the 2 other voters are ready (2 required): orders-3 is ${status}`,
     });
   }
   const unled = decidePreStop({ nodeId: "orders-2", leader: null, members: three });
@@ -103,7 +106,7 @@ test("does not wait if the whole cluster is stopping or the quorum is lost", () 
     const step = decidePreStop({ nodeId, leader: "orders-2", members: all });
     assert.deepEqual(step, {
       kind: "done",
-      reason: "every voter that is up is about to be stopped: the cluster as a whole goes",
+      reason: "all running voters are about to stop: the whole cluster is shutting down",
     });
   }
   const gone = voters(["orders-1", "unreachable"], ["orders-2", "unreachable"], ["orders-3", "ready"]);

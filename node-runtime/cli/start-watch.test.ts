@@ -41,7 +41,7 @@ test("reloads a changed file out of several, and logs a rejected change once", a
   await change("monitoring: { log_level: warn }\n");
   await until(async () => (await config()).generation === 2);
   await change("monitoring: { log_level: warn }\napi: { host: 127.0.0.2 }\n");
-  await node.logged("config reload refused");
+  await node.logged("config reload rejected");
   assert.equal((await config()).last_reload?.ok, false);
   await until(async () => {
     const { body } = await call(url, "/api/v1/config");
@@ -50,7 +50,7 @@ test("reloads a changed file out of several, and logs a rejected change once", a
 
   await change("fault_tolerance: { retry_attempts: 7 }\n");
   await until(async () => (await config()).generation === 3);
-  assert.equal(node.output().match(/config reload refused/g)?.length, 1, node.output());
+  assert.equal(node.output().match(/config reload rejected/g)?.length, 1, node.output());
   const output = { json: true, out: (text: string) => said.push(text), err: () => undefined, style: String };
   const said: string[] = [];
   await change("fault_tolerance: { retry_attempts: 8 }\n");
@@ -60,5 +60,5 @@ test("reloads a changed file out of several, and logs a rejected change once", a
   assert.equal(await main(["reload-config", "--config", cold, "--json"], output), 1);
   const reset = await call(url, "/api/v1/config/reset", { method: "POST", body: { component: "fault-tolerance" } });
   assert.equal(reset.status, 409);
-  assert.match(String(reset.body["detail"]), /cold\.yaml, .*hot\.yaml; change the section/);
+  assert.match(String(reset.body["detail"]), /cold\.yaml, .*hot\.yaml\); edit the section/);
 });

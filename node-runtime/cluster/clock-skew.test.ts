@@ -72,7 +72,7 @@ for (const milliseconds of [0, 1_500, -1_500, 60_000, -60_000]) {
 
 test("queries an unconfigured node at its advertised address and rejects a response from a different node", async (t) => {
   const { ask, address } = await startNodeAhead(t, 0);
-  await assert.rejects(ask({ nodeId: "node-9", address }, signal), /node-2 answers at .*, where node-9 should be/);
+  await assert.rejects(ask({ nodeId: "node-9", address }, signal), /expected node-9 at .*, but node-2 responded/);
   await assert.rejects(ask({ nodeId: "node-9", address: unusedAddress }, signal), PeerUnreachableError);
 });
 

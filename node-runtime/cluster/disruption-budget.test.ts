@@ -136,7 +136,7 @@ test("permits restarting one of three members if the other two are healthy, even
   const denied = evaluateQuorumSafety(createPoll([true, false, true]), "node-0");
   assert.deepEqual(denied, {
     permitted: false,
-    reason: "without node-0, 1 of 3 voters would be healthy (node-1 unwell), and 2 have to agree",
+    reason: "without node-0, 1 of 3 voters would be healthy (node-1 unhealthy), and a quorum needs 2",
   });
   assert.equal(evaluateQuorumSafety(createPoll([true]), "node-0").permitted, false);
   assert.equal(evaluateQuorumSafety(createPoll([true, false, false]), null).permitted, false);

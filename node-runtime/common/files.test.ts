@@ -7,7 +7,7 @@ import { formatChownHint } from "./files.ts";
 test("the chown hint names the path, or its parent directory if the path is missing", async (t) => {
   const directory = await temporaryDirectory(t);
   const account = `${process.getuid?.() ?? ""}:${process.getgid?.() ?? ""}`;
-  const wanted = `Give ${directory} to the account of the node (chown -R ${account} ${directory})`;
+  const wanted = `Make the node's user the owner of ${directory} (chown -R ${account} ${directory})`;
   assert.equal(formatChownHint(directory), wanted);
   assert.equal(formatChownHint(join(directory, "new")), wanted);
 });

@@ -8,5 +8,5 @@ test("terminates PID 1 of a container although it cannot be killed from inside",
   const own = ["--pid", "--fork", "--kill-child=KILL", "--mount-proc"];
   const node = [process.execPath, "--input-type=module", "--eval", program];
   const running = tryRun("unshare", [...own, ...node], { timeout: 60_000 });
-  await assert.rejects(running, /was ended by SIGTRAP\n[^]*the event loop has stood still for 1 s/);
+  await assert.rejects(running, /was ended by SIGTRAP\n[^]*the event loop has been blocked for 1 s/);
 });

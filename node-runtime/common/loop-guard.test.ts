@@ -21,7 +21,7 @@ async function run(program: string): Promise<{ ended: unknown[]; said: string }>
 test("kills a process whose event loop stalls, and logs the reason", async () => {
   const { ended, said } = await run("setTimeout(() => { for (;;); }, 300);");
   assert.deepEqual(ended, [null, "SIGKILL"]);
-  assert.match(said, /the event loop has stood still for 1 s/);
+  assert.match(said, /the event loop has been blocked for 1 s/);
 });
 
 test("lets a process with a responsive event loop exit normally", async () => {

@@ -46,6 +46,6 @@ test("an invalid schedule has no run times", () => {
 
 test("explains why a schedule is invalid", () => {
   assert.equal(validateSchedule("0 2 * * *"), undefined);
-  assert.equal(validateSchedule("0 4 30 2 *"), "it never comes");
+  assert.equal(validateSchedule("0 4 30 2 *"), "it never matches a date");
   assert.match(validateSchedule("99 2 * * *") ?? "", /99|range|invalid/i);
 });

@@ -17,7 +17,7 @@ test("a ring buffer holds the latest items, oldest first", () => {
 test("a ring buffer rejects an invalid capacity", () => {
   for (const capacity of [0, -1, 1.5, Number.NaN]) {
     assert.throws(() => new RingBuffer(capacity), {
-      message: `capacity must be a whole number from 1, got ${capacity}`,
+      message: `capacity must be a positive integer, got ${capacity}`,
     });
   }
 });

@@ -28,5 +28,5 @@ test("rejects a file without a token, naming the file and the fix but not the co
       return true;
     });
   }
-  await assert.rejects(readJoinToken({ joinTokenFile: `${file}.missing` }), /there is no such file/);
+  await assert.rejects(readJoinToken({ joinTokenFile: `${file}.missing` }), /no such file/);
 });

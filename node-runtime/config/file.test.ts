@@ -32,12 +32,12 @@ test("reads JSON", async (t) => {
 test("rejects invalid config files, each with its reason", async (t) => {
   const directory = await temporaryDirectory(t);
   const path = join(directory, "node.yaml");
-  assert.deepEqual(await readProblems(path), [`${path}: can't be read: there is no such file; want a readable file`]);
+  assert.deepEqual(await readProblems(path), [`${path}: cannot be read: no such file; want a readable file`]);
   await mkdir(path);
   assert.deepEqual(await readProblems(path), [`${path}: is not a regular file; want a readable file`]);
   const large = join(directory, "large.yaml");
   await writeFile(large, "#".repeat(maximumFileBytes + 1));
-  assert.match((await readProblems(large))[0] ?? "", /has 1048577 bytes, more than the 1048576 allowed/);
+  assert.match((await readProblems(large))[0] ?? "", /is 1048577 bytes long; the limit is 1048576/);
   const empty = join(directory, "empty.yaml");
   await writeFile(empty, "# nothing\n");
   assert.match((await readProblems(empty))[0] ?? "", /the file is empty/);
@@ -64,7 +64,7 @@ test("rejects duplicate keys and excessive alias expansion", async (t) => {
         .join(",")}]`,
   );
   await writeFile(bomb, rows.join("\n"));
-  assert.match((await readProblems(bomb))[0] ?? "", /aliases can't be resolved/);
+  assert.match((await readProblems(bomb))[0] ?? "", /aliases cannot be resolved/);
 });
 
 test("json-byte-order-mark: reads JSON as saved by Notepad and PowerShell", async (t) => {
@@ -79,7 +79,7 @@ test("json-error-shows-secret: reports a trailing comma by line and column witho
   const path = join(await temporaryDirectory(t), "node.json");
   await writeFile(path, '{"system": "grape",\n "security": {"api_keys": [{"key": "k7Qx2mVt9LpR4sWz"},]\n}}\n');
   assert.deepEqual(await readProblems(path), [
-    `${path}:2:56: not JSON: value is expected; want well-formed YAML or JSON`,
+    `${path}:2:56: not JSON: expected a value; want well-formed YAML or JSON`,
   ]);
 });
 

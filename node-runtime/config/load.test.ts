@@ -102,7 +102,7 @@ test("rejects invalid credential files without printing their content", async (t
   await writeFile(token, "short");
   await writeFile(file, `${minimalConfig}security: { admin_token_file: ${token} }\n`);
   const [tokenProblem] = await getProblems(loadConfig({ file }));
-  assert.match(tokenProblem ?? "", /holds no admin token/);
+  assert.match(tokenProblem ?? "", /does not contain a valid admin token/);
   await writeFile(keys, "- key: tiny-secret\n  name: A\n  permissions: [read]\n");
   await writeFile(file, `${minimalConfig}security: { api_keys_file: ${keys} }\n`);
   const problems = await getProblems(loadConfig({ file }));
@@ -118,7 +118,7 @@ test("rejects unsupported settings and warns about ignored ones", async (t) => {
   );
   const problems = await getProblems(loadConfig({ file: refused }));
   assert.equal(problems.length, 1);
-  assert.match(problems[0] ?? "", /security\.users\[0\]\.password_hash: a node can't check this hash/);
+  assert.match(problems[0] ?? "", /security\.users\[0\]\.password_hash: unsupported password hash/);
   const traced = await writeConfigFile(t, `${minimalConfig}monitoring: { tracing: { enabled: true } }\n`);
   const { warnings } = await loadConfig({ file: traced });
   assert.deepEqual(
@@ -173,7 +173,7 @@ test("reports every file that is unreadable or not a map", async (t) => {
   const [first = "", second = "", third = ""] = await writeConfigFiles(t, minimalConfig, "[1, 2]", "a: {");
   const problems = await getProblems(checkConfig({ file: [first, second, `${second}.gone`, third] }));
   assert.ok(problems.some((problem) => problem.startsWith(`${second}: is not a map of options`)));
-  assert.ok(problems.some((problem) => problem.includes("2.yaml.gone: can't be read: there is no such file")));
+  assert.ok(problems.some((problem) => problem.includes("2.yaml.gone: cannot be read: no such file")));
   assert.ok(problems.some((problem) => problem.startsWith(`${third}:`)));
 });
 
@@ -185,7 +185,7 @@ test("warns only about world-readable files that contain secrets", async (t) => 
     return (await loadConfig({ file })).warnings.map((warning) => describeLocated(warning).replaceAll(file, "FILE"));
   };
   assert.deepEqual(await getWarnings(secret, 0o644), [
-    "FILE: has secrets in it, and every account of this machine may read it; want chmod 600 FILE",
+    "FILE: contains secrets and is readable by every user on this host; want chmod 600 FILE",
   ]);
   assert.deepEqual(await getWarnings(secret, 0o640), []);
   assert.deepEqual(await getWarnings(minimalConfig, 0o644), []);
@@ -217,6 +217,6 @@ for (const [section, option, variable] of [
     }
     assert.equal((await load(withValue, { [`${variable}_FILE`]: tokenFile })).token, configured);
     const both = await getProblems(load(withFile, { [variable]: exported, [`${variable}_FILE`]: tokenFile }));
-    assert.match(both.join(), new RegExp(`^environment variable ${variable}_FILE: .* exclude each other`));
+    assert.match(both.join(), new RegExp(`^environment variable ${variable}_FILE: .* mutually exclusive`));
   });
 }

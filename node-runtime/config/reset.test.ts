@@ -55,7 +55,7 @@ test("suggests the closest name for an unknown component", async (t) => {
   const unknown = await resetComponent(path, "fault-tolerence", { onlyHot: true });
   assert.equal(
     unknown.outcome === "unknown" && unknown.message,
-    'there is no component "fault-tolerence"; did you mean fault-tolerance?',
+    'unknown component "fault-tolerence"; did you mean fault-tolerance?',
   );
   assert.equal((await resetComponent(path, "node", { onlyHot: true })).outcome, "unknown");
   assert.ok(components.includes("consensus"));

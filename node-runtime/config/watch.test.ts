@@ -88,7 +88,7 @@ test("rejects an inapplicable change once and applies the next valid one", async
   await hot.swap({ "node-1.yaml": "monitoring: { log_level: }}\n" });
   await until(() => live.lastReload?.error?.includes("not valid") === true);
   assert.equal(live.generation, 1);
-  assert.equal(said("config reload refused"), reloads());
+  assert.equal(said("config reload rejected"), reloads());
   await hot.swap({ "node-1.yaml": "{}" });
   await until(() => live.lastReload?.ok === true);
   assert.equal(live.generation, 1);

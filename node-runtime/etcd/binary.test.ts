@@ -51,7 +51,10 @@ test("rejects an unsupported version and a binary that is not etcd", async (t) =
   const newer = await script(directory, "newer", "echo etcd Version: 3.60.0");
   await assert.rejects(locateEtcd(newer, {}), { code: "etcd-wrong-version" });
   const other = await script(directory, "other", "echo hello");
-  await assert.rejects(locateEtcd(other, {}), { code: "etcd-wrong-version", message: /does not say/ });
+  await assert.rejects(locateEtcd(other, {}), {
+    code: "etcd-wrong-version",
+    message: /does not report an etcd version/,
+  });
   const failing = await script(directory, "failing", "exit 3");
   await assert.rejects(locateEtcd(failing, {}), { code: "etcd-wrong-version", message: /--version failed/ });
 });

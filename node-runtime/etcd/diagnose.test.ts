@@ -35,7 +35,7 @@ test("diagnoses the fatal line, not earlier warnings", () => {
 
 test("names the signal if etcd exits without output", () => {
   const { code, message } = diagnose({ code: null, signal: "SIGKILL", lastLines: [] }, plan);
-  assert.deepEqual([code, message], ["etcd-failed", "etcd was ended by SIGKILL"]);
+  assert.deepEqual([code, message], ["etcd-failed", "etcd was killed by SIGKILL"]);
 });
 
 test("relays chunked output with mapped levels and does not retain stack traces", () => {

@@ -180,7 +180,7 @@ test("can abort a startup that waits for other members", async (t) => {
 test("reports a disk that is too small for the WAL, and starts once there is space", async (t) => {
   const directory = await mount(t, "size=24m");
   const plan = testPlan(directory, { ports: await freePorts(2) });
-  await assert.rejects(failedStart(plan), { code: "etcd-disk-full", message: /Make space/ });
+  await assert.rejects(failedStart(plan), { code: "etcd-disk-full", message: /Free some disk space/ });
   await run("mount", ["-o", "remount,size=200m", directory]);
   const { etcd } = await startTestEtcd(t, plan);
   await etcd.whenServing();
@@ -199,7 +199,7 @@ test("reports a full disk and recovers automatically with all acknowledged write
   const full = waitForState(etcd, ({ reason }) => reason?.code === "etcd-disk-full");
   const acknowledged = await writeUntilRejected(client);
   const { reason } = await full;
-  assert.match(reason?.message ?? "", /is full\. Make space/);
+  assert.match(reason?.message ?? "", /is full\. Free some disk space/);
   await freeDisk();
   await etcd.whenServing();
   const { kvs } = await client.range({ key: Buffer.from("kv/"), range_end: Buffer.from("kv0"), keys_only: true });

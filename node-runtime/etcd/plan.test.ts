@@ -141,7 +141,7 @@ test("rejects a config that leaves etcd exposed or unreachable, and names the op
     ],
     [{ p2p: { tls: { enabled: true, ...files, verify_peer: false } } }, noStart, /p2p\.tls\.verify_peer/],
     [{ api: { host: "0.0.0.0" }, security, p2p: { tls: { enabled: true, ...files } } }, noStart, /node\.address/],
-    [{}, { initialCluster: [], state: "new" }, /don't include this node, node-1/],
+    [{}, { initialCluster: [], state: "new" }, /do not include this node, node-1/],
     [{}, { initialCluster: [{ name: "node-1", peerUrl: "http://127.0.0.1:9" }], state: "new" }, /consensus\.peer_port/],
   ];
   for (const [overrides, start, message] of cases) {

@@ -152,7 +152,7 @@ test("reopens a rotated file on reload, even if the reload is rejected", async (
   await node.config.reload();
   await sendRejected();
   assert.equal((await readRecords(`${file}.2`)).length, 2);
-  assert.ok(node.records.some(({ msg }) => String(msg).includes("can't be opened again")));
+  assert.ok(node.records.some(({ msg }) => String(msg).includes("cannot reopen the audit log")));
 });
 
 test("startup fails if the file cannot be opened", async (t) => {
@@ -161,6 +161,6 @@ test("startup fails if the file cannot be opened", async (t) => {
   const { log } = recordingLog();
   await assert.rejects(
     startNode(config, { log, ports: { api: 0, metrics: 0 } }),
-    /phase security: security\.audit\.file: .*audit\.log can't be opened: there is no such file/,
+    /phase security: security\.audit\.file: cannot open .*audit\.log: no such file/,
   );
 });

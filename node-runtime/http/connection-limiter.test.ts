@@ -27,7 +27,7 @@ test("watches cannot exhaust the connections reserved for probes and admins, and
     [rejected.statusCode, rejected.headers["retry-after"], rejected.headers.connection],
     [503, "5", "close"],
   );
-  assert.match(await text(rejected), /10 connections are open, as many as network\.max_concurrent_connections allows/);
+  assert.match(await text(rejected), /the limit is 10 \(network\.max_concurrent_connections\)/);
 
   for (const watch of watches) watch.destroy();
   // A connection is available again once the node notices the disconnect.

@@ -113,7 +113,7 @@ test("on a full data disk, serves reads, rejects writes, and accepts them again 
   });
   await stop(child);
   const logged = (await records(node.output)).map(({ msg }) => msg);
-  for (const message of ["the store takes no writes", "the store takes writes again", "stopped"]) {
+  for (const message of ["the store is not accepting writes", "the store is accepting writes again", "stopped"]) {
     assert.ok(logged.includes(message), message);
   }
 });

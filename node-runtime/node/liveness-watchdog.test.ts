@@ -10,7 +10,7 @@ test("fires only after a full minute of consecutive liveness failures", async ()
   const results = sequence.map((result) => ({ ...result, reasons: [...result.reasons] }));
   const check = () => Promise.resolve(results.shift() ?? assert.fail("asked too often"));
   const reason = await livenessWatchdog(check, new AbortController().signal, () => Promise.resolve());
-  assert.equal(reason?.message, "only a restart can help: the store is damaged");
+  assert.equal(reason?.message, "the node cannot recover without a restart: the store is damaged");
   assert.equal(results.length, 1);
 });
 

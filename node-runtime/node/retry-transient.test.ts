@@ -27,8 +27,8 @@ test("retries a transient store failure and reports the reason for waiting", asy
   const { shown, run } = starting(failures);
   assert.equal(await run(), "done");
   assert.deepEqual(shown, [
-    ["the store does not answer yet: no leader"],
-    ["the store does not answer yet: it took too long"],
+    ["the store is not responding yet: no leader"],
+    ["the store is not responding yet: it took too long"],
     [],
   ]);
 });

@@ -49,7 +49,10 @@ test("rejects the data of another node", async (t) => {
   await (await startTestNode(t, {}, { dataDirectory })).stop();
   const { log } = recordingLog();
   const other = testConfig(dataDirectory, { node: { id: "node-2" } });
-  await assert.rejects(startNode(other, { log, ports }), /phase store: .* its node is node-1, the config says node-2/);
+  await assert.rejects(
+    startNode(other, { log, ports }),
+    /phase store: .* its node is node-1, but the config has node-2/,
+  );
   const back = await startTestNode(t, {}, { dataDirectory });
   assert.equal((await call(back.url, "/api/status")).body["term"], 2);
 });
@@ -141,7 +144,7 @@ test("a request that outlasts drain_timeout gets a 503", async (t) => {
     [response.statusCode, response.headers.connection, code, outcome],
     [503, "close", "shutting-down", "unknown"],
   );
-  assert.ok(node.records.some(({ msg }) => String(msg).includes("cut off at the end of drain_timeout")));
+  assert.ok(node.records.some(({ msg }) => String(msg).includes("aborted because drain_timeout expired")));
 });
 
 test("a single node does not load the modules for clusters, backups or peers", async (t) => {

@@ -21,7 +21,7 @@ test("the state reflects the most severe condition", () => {
       "Draining",
       "degraded",
     ],
-    [{ ready, health: { phase: "ready", status: "healthy" }, answering: false }, "No answer", "unhealthy"],
+    [{ ready, health: { phase: "ready", status: "healthy" }, answering: false }, "Unreachable", "unhealthy"],
   ];
   for (const [known, word, level] of cases) assert.deepEqual(summarizeState(known), { word, level });
 });

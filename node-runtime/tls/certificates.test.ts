@@ -41,13 +41,13 @@ test("API and metrics serve a renewed certificate without a restart, and ignore 
   }
 
   const { notAfter } = await writeTestCertificate(directory, { name: "second", days: 40 });
-  const record = await waitForLogRecord(node.records, "certificate taken over");
+  const record = await waitForLogRecord(node.records, "certificate reloaded");
   assert.equal(record["not_after"], notAfter.toISOString());
   for (const port of [node.tlsPort, node.metricsPort]) assert.equal((await getServerCertificate(port)).name, "second");
 
   await writeFile(certFile, "not a certificate");
-  const refusal = await waitForLogRecord(node.records, "changed certificate refused; the old one is kept");
-  assert.match(String(refusal["reason"]), /^api\.tls\.cert_file: .*node\.crt holds no certificate in PEM$/);
+  const refusal = await waitForLogRecord(node.records, "new certificate rejected; keeping the previous one");
+  assert.match(String(refusal["reason"]), /^api\.tls\.cert_file: .*node\.crt does not contain a PEM certificate$/);
   for (const port of [node.tlsPort, node.metricsPort]) assert.equal((await getServerCertificate(port)).name, "second");
 });
 
@@ -112,15 +112,21 @@ test("fails startup and names the files if they do not match", async (t) => {
       }),
       { log, ports: { api: 0, tls: 0, metrics: 0 } },
     );
-  await assert.rejects(start(keyFile), /api\.tls\.key_file: .* is not the key of the certificate/);
-  await assert.rejects(start(certFile), /api\.tls\.key_file: .* holds no private key in PEM/);
-  await assert.rejects(start(keyFile, { ca_file: keyFile }), /api\.tls\.ca_file: .* holds no certificate in PEM/);
+  await assert.rejects(start(keyFile), /api\.tls\.key_file: .* does not match the certificate/);
+  await assert.rejects(start(certFile), /api\.tls\.key_file: .* does not contain a PEM private key/);
+  await assert.rejects(
+    start(keyFile, { ca_file: keyFile }),
+    /api\.tls\.ca_file: .* does not contain a PEM certificate/,
+  );
 });
 
 test("requires a peer certificate to be valid for both server and client authentication", async (t) => {
   const directory = await temporaryDirectory(t);
   const server = await writeTestCertificate(directory, { usage: "serverAuth" });
-  await assert.rejects(readMaterial("p2p.tls", server), /p2p\.tls\.cert_file: .* lacks clientAuth; issue one with/);
+  await assert.rejects(
+    readMaterial("p2p.tls", server),
+    /p2p\.tls\.cert_file: .* lacks clientAuth; issue a certificate with/,
+  );
   await readMaterial("api.tls", server);
   await readMaterial("p2p.tls", await writeTestCertificate(directory, { usage: "serverAuth,clientAuth" }));
   await readMaterial("p2p.tls", await writeTestCertificate(directory));

@@ -38,8 +38,8 @@ const targets: { name: string; openings: (args: Args) => Listener[]; args: Args;
     openings: single,
     args: {},
     opens: [
-      "API on 127.0.0.1:8080 for this machine: no credential",
-      "metrics on 127.0.0.1:9090 for this machine: no credential",
+      "API on 127.0.0.1:8080 for this host: no authentication",
+      "metrics on 127.0.0.1:9090 for this host: no authentication",
     ],
   },
   {
@@ -47,9 +47,9 @@ const targets: { name: string; openings: (args: Args) => Listener[]; args: Args;
     openings: single,
     args: { api: { host: "0.0.0.0" } },
     opens: [
-      "redirect to HTTPS on 0.0.0.0:8080 for others: no credential",
-      "API on 0.0.0.0:8443 for others: a credential, TLS",
-      "metrics on 127.0.0.1:9090 for this machine: no credential",
+      "redirect to HTTPS on 0.0.0.0:8080 for other hosts: no authentication",
+      "API on 0.0.0.0:8443 for other hosts: authentication required, TLS",
+      "metrics on 127.0.0.1:9090 for this host: no authentication",
     ],
   },
   {
@@ -57,8 +57,8 @@ const targets: { name: string; openings: (args: Args) => Listener[]; args: Args;
     openings: single,
     args: container(),
     opens: [
-      "API on 127.0.0.1:8080 for this machine: no credential but for admin paths",
-      "metrics on 127.0.0.1:9090 for this machine: no credential",
+      "API on 127.0.0.1:8080 for this host: no authentication except on admin paths",
+      "metrics on 127.0.0.1:9090 for this host: no authentication",
     ],
   },
   {
@@ -66,9 +66,9 @@ const targets: { name: string; openings: (args: Args) => Listener[]; args: Args;
     openings: single,
     args: container({ publishAddress: "0.0.0.0" }),
     opens: [
-      "redirect to HTTPS on 0.0.0.0:8080 for others: no credential",
-      "API on 0.0.0.0:8443 for others: a credential, TLS",
-      "metrics on 127.0.0.1:9090 for this machine: no credential",
+      "redirect to HTTPS on 0.0.0.0:8080 for other hosts: no authentication",
+      "API on 0.0.0.0:8443 for other hosts: authentication required, TLS",
+      "metrics on 127.0.0.1:9090 for this host: no authentication",
     ],
   },
   {
@@ -76,8 +76,8 @@ const targets: { name: string; openings: (args: Args) => Listener[]; args: Args;
     openings: single,
     args: { target: { singleNode: { runOn: "systemd" } } },
     opens: [
-      "API on 127.0.0.1:8080 for this machine: no credential",
-      "metrics on 127.0.0.1:9090 for this machine: no credential",
+      "API on 127.0.0.1:8080 for this host: no authentication",
+      "metrics on 127.0.0.1:9090 for this host: no authentication",
     ],
   },
   {
@@ -85,8 +85,8 @@ const targets: { name: string; openings: (args: Args) => Listener[]; args: Args;
     openings: local,
     args: { target: { kind: "local-cluster" } },
     opens: [
-      "API on 127.0.0.1:8080 for this machine: no credential",
-      "metrics on 127.0.0.1:9090 for this machine: no credential",
+      "API on 127.0.0.1:8080 for this host: no authentication",
+      "metrics on 127.0.0.1:9090 for this host: no authentication",
     ],
   },
   {
@@ -94,11 +94,11 @@ const targets: { name: string; openings: (args: Args) => Listener[]; args: Args;
     openings: compose,
     args: { target: { kind: "compose" } },
     opens: [
-      "nodes on 127.0.0.1:8080 for this machine: no credential but for admin paths",
-      "load-balancer on 127.0.0.1:80 for this machine: no credential but for admin paths",
-      "alertmanager on 127.0.0.1:9093 for this machine: no credential",
-      "prometheus on 127.0.0.1:9090 for this machine: no credential",
-      "grafana on 127.0.0.1:3000 for this machine: its password",
+      "nodes on 127.0.0.1:8080 for this host: no authentication except on admin paths",
+      "load-balancer on 127.0.0.1:80 for this host: no authentication except on admin paths",
+      "alertmanager on 127.0.0.1:9093 for this host: no authentication",
+      "prometheus on 127.0.0.1:9090 for this host: no authentication",
+      "grafana on 127.0.0.1:3000 for this host: password required",
     ],
   },
   {
@@ -106,12 +106,12 @@ const targets: { name: string; openings: (args: Args) => Listener[]; args: Args;
     openings: compose,
     args: { target: { kind: "compose", compose: { publishAddress: "0.0.0.0", pagesAddress: "0.0.0.0" } } },
     opens: [
-      "nodes on 127.0.0.1:8080 for this machine: a credential",
-      "redirect to HTTPS on 0.0.0.0:80 for others: no credential",
-      "load-balancer on 0.0.0.0:443 for others: a credential, TLS",
-      "prometheus on 0.0.0.0:9090 for others: a password, TLS",
-      "alertmanager on 0.0.0.0:9093 for others: a password, TLS",
-      "grafana on 0.0.0.0:3000 for others: a password, TLS",
+      "nodes on 127.0.0.1:8080 for this host: authentication required",
+      "redirect to HTTPS on 0.0.0.0:80 for other hosts: no authentication",
+      "load-balancer on 0.0.0.0:443 for other hosts: authentication required, TLS",
+      "prometheus on 0.0.0.0:9090 for other hosts: password required, TLS",
+      "alertmanager on 0.0.0.0:9093 for other hosts: password required, TLS",
+      "grafana on 0.0.0.0:3000 for other hosts: password required, TLS",
     ],
   },
   {
@@ -119,8 +119,8 @@ const targets: { name: string; openings: (args: Args) => Listener[]; args: Args;
     openings: kubernetes,
     args: { target: { kind: "kubernetes" } },
     opens: [
-      "redirect to HTTPS on orders-public:80 for others: no credential",
-      "LoadBalancer Service on orders-public:443 for others: a credential, TLS",
+      "redirect to HTTPS on orders-public:80 for other hosts: no authentication",
+      "LoadBalancer Service on orders-public:443 for other hosts: authentication required, TLS",
     ],
   },
   {
@@ -128,23 +128,23 @@ const targets: { name: string; openings: (args: Args) => Listener[]; args: Args;
     openings: kubernetes,
     args: { target: { kind: "kubernetes" }, loadBalancer: { enabled: false } },
     opens: [
-      "redirect to HTTPS on orders-public:80 for others: no credential",
-      "LoadBalancer Service on orders-public:443 for others: a credential, TLS",
+      "redirect to HTTPS on orders-public:80 for other hosts: no authentication",
+      "LoadBalancer Service on orders-public:443 for other hosts: authentication required, TLS",
     ],
   },
   {
     name: "Kubernetes for its own pods",
     openings: kubernetes,
     args: { target: { kind: "kubernetes" }, loadBalancer: { serviceType: "ClusterIP" } },
-    opens: ["ClusterIP Service on orders-public:80 for others: a credential"],
+    opens: ["ClusterIP Service on orders-public:80 for other hosts: authentication required"],
   },
   {
     name: "Kubernetes behind an Ingress",
     openings: kubernetes,
     args: { target: { kind: "kubernetes", kubernetes: { ingress } }, loadBalancer: { serviceType: "ClusterIP" } },
     opens: [
-      "ClusterIP Service on orders-public:80 for others: a credential",
-      "ingress on orders.example.com:443 for others: a credential, TLS",
+      "ClusterIP Service on orders-public:80 for other hosts: authentication required",
+      "ingress on orders.example.com:443 for other hosts: authentication required, TLS",
     ],
   },
 ];

@@ -15,15 +15,15 @@ test("a preview shows what is exposed, which authentication it requires, and how
     return text.split("\n").map((line) => line.trim());
   };
   const getExposureLines = (lines: readonly string[]) =>
-    lines.slice(lines.indexOf("others than this machine reach it:")).slice(1, 4);
+    lines.slice(lines.indexOf("the cluster is reachable from other hosts:")).slice(1, 4);
 
   const closed = getExposureLines(await preview({ api: { host: "0.0.0.0" } }));
   for (const line of closed) t.diagnostic(line);
   const options =
-    "security.auth.enabled and api.tls.enabled say what is asked for; left out they are on, and false keeps it open.";
+    "security.auth.enabled and api.tls.enabled control authentication and TLS. Both are on unless you set them to false.";
   assert.deepEqual(closed, [
-    "redirect to HTTPS on 0.0.0.0:8080 for others: no credential",
-    "API on 0.0.0.0:8443 for others: a credential, TLS",
+    "redirect to HTTPS on 0.0.0.0:8080 for other hosts: no authentication",
+    "API on 0.0.0.0:8443 for other hosts: authentication required, TLS",
     options,
   ]);
 
@@ -32,13 +32,13 @@ test("a preview shows what is exposed, which authentication it requires, and how
     security: { auth: { enabled: false } },
   });
   const [api] = getExposureLines(open);
-  assert.equal(api, "API on 0.0.0.0:8080 for others: no credential but for admin paths");
+  assert.equal(api, "API on 0.0.0.0:8080 for other hosts: no authentication except on admin paths");
   const warnings = open.filter((line) => line.startsWith("warning: "));
   for (const line of warnings) t.diagnostic(line);
   assert.deepEqual(warnings, [
-    "warning: security.auth.enabled: anybody who reaches the API may read and write all data",
-    "warning: api.tls.enabled: credentials and data can be read on their way to the API",
+    "warning: security.auth.enabled: any client that can reach the API can read and write all data",
+    "warning: api.tls.enabled: credentials and data are sent to the API unencrypted",
   ]);
 
-  assert.ok(!(await preview()).includes("others than this machine reach it:"));
+  assert.ok(!(await preview()).includes("the cluster is reachable from other hosts:"));
 });

@@ -45,7 +45,7 @@ test("shows stats, model servers and model locations for a small cluster", async
   assert.deepEqual(await readRows(page, "#backend-list"), [
     [
       "ollamamax-dev-1/local 0.9.6",
-      "healthy came back, gets 40 % of its share",
+      "healthy warming up, at 40 % of its traffic share",
       "closed",
       "0/4",
       "32.4 ms",
@@ -67,22 +67,22 @@ test("shows stats, model servers and model locations for a small cluster", async
   assert.deepEqual(await page.locator("#model-grid thead th").allTextContents(), [
     "Model",
     "Size",
-    "Copies",
+    "Replicas",
     "ollamamax-dev-1",
     "ollamamax-dev-2",
     "ollamamax-dev-3",
   ]);
   assert.deepEqual(await readRows(page, "#model-grid"), [
-    ["gemma3:1b", "1.3 GiB", "2/2", "copy", "1.56 GiB loaded, 1.56 GiB in memory, out of the rotation", "no copy"],
+    ["gemma3:1b", "1.3 GiB", "2/2", "on disk", "1.56 GiB loaded, 1.56 GiB in memory, out of rotation", "not present"],
     [
       "llama3.2:1b",
       "307 MiB",
       "2/2",
       "369 MiB loaded, 369 MiB in memory",
-      "copy, another version, out of the rotation",
-      "no copy",
+      "on disk, different version, out of rotation",
+      "not present",
     ],
-    ["qwen2.5-coder:1b", "7.3 GiB", "2/2", "copy", "copy, out of the rotation", "no copy"],
+    ["qwen2.5-coder:1b", "7.3 GiB", "2/2", "on disk", "on disk, out of rotation", "not present"],
   ]);
   const stats = await page.locator("#inference-stats > div").allInnerTexts();
   assert.deepEqual(
@@ -97,7 +97,7 @@ test("shows stats, model servers and model locations for a small cluster", async
       "Overhead p50 0.31 ms",
       "Overhead p99 1.92 ms",
       "Retries 2",
-      "Answers cut 0",
+      "Aborted streams 0",
     ],
   );
   assert.equal(await page.locator("#tasks").isVisible(), false);
@@ -116,14 +116,14 @@ test("fits many nodes and models in the window and scrolls with the keyboard", a
   for (const width of [1280, 390]) {
     const { page, problems } = await openPage(browser, node.url, { viewport: { width, height: 800 } });
     const [top] = await readRows(page, "#model-grid");
-    assert.deepEqual(top?.slice(2, 4), ["0/2", "no copy"]);
+    assert.deepEqual(top?.slice(2, 4), ["0/2", "not present"]);
     assert.equal(await page.locator("#model-grid tbody tr").count(), 40);
     const headings = page.locator("#model-grid thead abbr");
     assert.deepEqual((await headings.allTextContents()).slice(-2), ["14", "15"]);
     assert.equal(await headings.last().getAttribute("title"), "ollamamax-dev-15");
     assert.equal(
       await page.locator("#model-count").textContent(),
-      "40, 1 with fewer copies than wanted, names of nodes without ollamamax-dev-",
+      "40, 1 under-replicated, node names omit the prefix ollamamax-dev-",
     );
     assert.equal(await page.evaluate(overflow), 0, `at ${width}`);
     const region = page.getByRole("region", { name: "Models" });
@@ -158,7 +158,7 @@ test("shows changes on the next poll and keeps the scroll position", async () =>
 test("shows a notice if the cluster has no model servers", async () => {
   await using node = await startStubNode(createResponses(createFleet(0, 0), idle));
   const { page, problems } = await openPage(browser, node.url);
-  await page.getByText("No model server is known. inference.backends of the config names them.").waitFor();
+  await page.getByText("No model servers. Configure them in inference.backends.").waitFor();
   await page.getByText("No model server has a model yet.").waitFor();
   assert.equal(await page.locator("#model-key").isVisible(), false);
   const figures = await page.locator("#inference-stats dd").allTextContents();

@@ -41,7 +41,7 @@ test("is fully accessible by keyboard", async () => {
   const { page, problems } = await openPage(browser, node.url);
   await page.locator("#config-groups details").first().waitFor();
   await page.keyboard.press("Tab");
-  assert.equal(await page.evaluate("document.activeElement.textContent"), "Skip to the content");
+  assert.equal(await page.evaluate("document.activeElement.textContent"), "Skip to content");
   await page.keyboard.press("Enter");
   assert.equal(await page.evaluate("document.activeElement.id"), "content");
   await page.keyboard.press("Tab");

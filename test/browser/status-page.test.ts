@@ -49,9 +49,9 @@ test("shows the node's identity, health and load", async () => {
   assert.equal(await readFact(page, "Cluster"), "build-farm");
   assert.equal(await readFact(page, "Role"), "member, leader in term 1");
   assert.equal(await readFact(page, "API"), node.url.replace("http://", ""));
-  assert.equal(await readFact(page, "Place"), "eu-north");
+  assert.equal(await readFact(page, "Location"), "eu-north");
   assert.equal(await readFact(page, "Labels"), "team=platform");
-  assert.match((await page.locator("#freshness").textContent()) ?? "", /^up .+ · answered at \d\d:\d\d:\d\d$/);
+  assert.match((await page.locator("#freshness").textContent()) ?? "", /^up .+ · updated \d\d:\d\d:\d\d$/);
   const marks = await page.locator(".check .mark").allTextContents();
   assert.ok(marks.length >= 4);
   assert.deepEqual(new Set(marks), new Set(["healthy"]));
@@ -110,7 +110,7 @@ test("announces maintenance mode and renders its reason as plain text", async ()
   await page.locator("#maintenance").waitFor();
   const text = (await page.locator("#maintenance").textContent()) ?? "";
   assert.match(text, /^Maintenance since \d\d:\d\d:\d\d: /);
-  assert.ok(text.endsWith(`: ${reason}. No tasks are taken or given out; none runs any more.`), text);
+  assert.ok(text.endsWith(`: ${reason}. New tasks and claims are rejected; no tasks are running.`), text);
   assert.equal(await page.locator("img").count(), 0);
   await node.call("/api/maintenance/disable", {});
   await page.locator("#maintenance").waitFor({ state: "hidden" });
@@ -129,12 +129,12 @@ test("sends a credential if the node requires one, and shows no secrets", async 
     },
   });
   const { page, problems, requests } = await openPage(browser, node.url);
-  await expectText(page, "#credential-text", "This node asks for a credential.");
+  await expectText(page, "#credential-text", "This node requires authentication.");
   await expectText(page, "#state", "Ready");
   const input = page.getByPlaceholder("API key or token");
   await input.fill("wrong-key-000000000000");
   await input.press("Enter");
-  await expectText(page, "#credential-text", "The node doesn't accept this credential: the credential is not known");
+  await expectText(page, "#credential-text", "The node rejected this credential: unknown credential");
   assert.equal(await page.locator("#config").isVisible(), false);
   await input.fill(key);
   await input.press("Enter");
@@ -173,13 +173,13 @@ test("reports an unreachable node and recovers when it is back", async () => {
   // The header may update before the first poll has finished.
   await page.locator("#facts").getByText("member, leader in term 1").waitFor();
   await node.kill();
-  await expectText(page, "#state", "No answer");
+  await expectText(page, "#state", "Unreachable");
   const text = (await page.locator("#no-answer-text").textContent()) ?? "";
-  assert.match(text, /^No answer since \d\d:\d\d:\d\d \(.+\)\. What is shown here is from then\.$/);
+  assert.match(text, /^No response since \d\d:\d\d:\d\d \(.+\)\. Showing the last known data\.$/);
   await expectText(page, "#node-id", "node-1");
-  assert.equal(await page.title(), "No answer: node-1");
+  assert.equal(await page.title(), "Unreachable: node-1");
   await node.start();
-  await page.getByRole("button", { name: "Try now" }).click();
+  await page.getByRole("button", { name: "Retry now" }).click();
   await expectText(page, "#state", "Healthy");
   assert.equal(await page.locator("#no-answer").isVisible(), false);
   await page.locator("#facts").getByText("member, leader in term 2").waitFor();

@@ -31,7 +31,7 @@ for (const seconds of [45, -45]) {
     assert.equal(health["status"], "degraded");
     assert.match(
       JSON.stringify(health["reasons"]),
-      new RegExp(`4[45]\\.\\d s ${seconds > 0 ? "ahead of" : "behind"} the others`),
+      new RegExp(`4[45]\\.\\d s ${seconds > 0 ? "ahead of" : "behind"} the other nodes`),
     );
     assert.equal((await nodes.expectOk("node-1", "/api/v1/health"))["status"], "healthy");
 

@@ -91,12 +91,12 @@ test("validate-config and start reject a config with two members", async (t) => 
       problems.map(({ rule, path }) => ({ rule, path })),
       [{ rule: "known-members-odd", path: "cluster.peers" }],
     );
-    assert.match(problems[0]?.want ?? "", /1, 3, 5 or 7 members, this node included/);
+    assert.match(problems[0]?.want ?? "", /1, 3, 5 or 7 members, including this node/);
     return true;
   });
   nodes.launch("node-1");
   const { code, errors } = await nodes.ended("node-1");
-  assert.match(errors, /^quorumkit-node: error: .*cluster\.peers: 2 members survive no more.*want 1, 3, 5 or 7/);
+  assert.match(errors, /^quorumkit-node: error: .*cluster\.peers: 2 members tolerate no more.*want 1, 3, 5 or 7/);
   assert.equal(code, 78);
 });
 
@@ -107,7 +107,7 @@ test("a misconfigured node reports an error code and a remedy, and leaves the cl
   await t.test("a join with the wrong join token", () =>
     assertClusterUnaffected(nodes, async () => {
       const other = await prepareNewNode(nodes, { cluster: { join_token_file: await tokenFile(nodes) } });
-      await assertStaysUnready(nodes, other, /can't join through http:\S+: join-token-wrong: .*join_token/);
+      await assertStaysUnready(nodes, other, /cannot join through http:\S+: join-token-wrong: .*join_token/);
     }),
   );
   await t.test("a join by an unknown node", () =>
@@ -115,7 +115,7 @@ test("a misconfigured node reports an error code and a remedy, and leaves the cl
       await assertStaysUnready(
         nodes,
         await prepareNewNode(nodes),
-        /unknown-node: node-\d is no member that node-1 knows of; add it with/,
+        /unknown-node: node-\d is not a member that node-1 knows of; add it with/,
       );
     }),
   );
@@ -125,7 +125,8 @@ test("a misconfigured node reports an error code and a remedy, and leaves the cl
       await admit(nodes, late);
       const preload = join(late.directory, "clock.mjs");
       await writeFile(preload, "const now = Date.now; Date.now = () => now() - 3 * 3_600_000;\n");
-      const pattern = /clock-skew: the clock of node-\d is 3 h (?:ahead of|behind) that of node-\d; .*set both by NTP/;
+      const pattern =
+        /clock-skew: the clock of node-\d is 3 h (?:ahead of|behind) that of node-\d; .*synchronize both clocks with NTP/;
       await assertStaysUnready(nodes, late, pattern, { NODE_OPTIONS: `--import=${preload}` });
     }),
   );
@@ -137,7 +138,7 @@ test("a misconfigured node reports an error code and a remedy, and leaves the cl
       await assertExits(
         nodes,
         stray,
-        /start failed in phase cluster: foreign-data: .*holds the data of.*cluster.*test/,
+        /start failed in phase cluster: foreign-data: .*contains the data of.*cluster.*test/,
       );
     }),
   );
@@ -185,14 +186,14 @@ test("a misconfigured node reports an error code and a remedy, and leaves the cl
           cluster: { peers: [], join_address: nodes.setup("node-1").url },
           consensus: { engine: "etcd", client_port: place.ports.client, peer_port: place.ports.peer, [option]: port },
         });
-        const pattern = `phase cluster: etcd-port-in-use: consensus\\.${option}: port ${port} is already in use.*Stop what`;
+        const pattern = `phase cluster: etcd-port-in-use: consensus\\.${option}: port ${port} is already in use.*Stop the process`;
         await assertExits(nodes, place, new RegExp(pattern));
       }
       const api = await prepareNewNode(nodes, { api: { port } });
       await assertExits(
         nodes,
         api,
-        new RegExp(`phase api: port-in-use: API on 127\\.0\\.0\\.1:${port}: .*another port`),
+        new RegExp(`phase api: port-in-use: API on 127\\.0\\.0\\.1:${port}: .*a different port`),
       );
     }),
   );

@@ -38,7 +38,7 @@ test("a member with a full disk reports it and recovers once there is space, whi
   }
   const { status, reasons } = await full;
   assert.equal(status, 503);
-  assert.match(reasons.join("\n"), /etcd-disk-full: the disk of .* is full\. Make space on it: etcd starts again/);
+  assert.match(reasons.join("\n"), /etcd-disk-full: the disk of .* is full\. Free some disk space: etcd restarts/);
   t.diagnostic(`${written} writes were acknowledged meanwhile`);
 
   const refused = await nodes.expectError("node-3", "/api/v1/kv/a", { method: "PUT", body: 1 });

@@ -36,7 +36,7 @@ test("an alarm affects only its member's health, and clears when the member is r
       };
       return quorum.healthy === 2 ? reason : undefined;
     });
-    assert.match(health ?? "", /^node-3 holds other data than the others/);
+    assert.match(health ?? "", /^node-3 has data that differs from the other members/);
   }
   await nodes.expectError("node-1", "/admin/cluster/force-recovery", { method: "POST" });
   const repair = await nodes.expectOk("node-1", "/admin/cluster/repair", { method: "POST" });

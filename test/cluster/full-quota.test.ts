@@ -50,7 +50,7 @@ test("with a full quota, nodes serve reads, reject writes, restart, and accept w
     const there = (await nodes.request("node-1", `/api/v1/kv/${key}`)).status === 200;
     assert.ok(!there || outcome === "unknown", `${key} is there, and its write was called ${outcome}`);
   }
-  const full = await nodes.readiness("node-1", ({ reasons }) => /quota is used up/.test(reasons.join()));
+  const full = await nodes.readiness("node-1", ({ reasons }) => /quota is exhausted/.test(reasons.join()));
   assert.equal(full.status, 200);
 
   // A single write, then several concurrent ones.

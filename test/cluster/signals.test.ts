@@ -86,14 +86,14 @@ test("SIGHUP: applies hot options, rejects cold and invalid ones, and keeps runn
 
   await setup.write({ monitoring: { log_level: "debug" }, consensus: { snapshot_threshold: 2000 } });
   node.process.kill("SIGHUP");
-  await node.logged("config reload refused");
+  await node.logged("config reload rejected");
   const cold = await fetchReadiness(setup.url);
   assert.equal(cold.config.checksum, hot.config.checksum);
   const shown = (await (await fetch(`${setup.url}/api/v1/config`)).json()) as { last_reload: { error: string } };
   assert.match(shown.last_reload.error, /consensus\.snapshot_threshold \(rolling\)/);
 
   await writeFile(setup.file, "system: [");
-  const rejections = () => node.records.filter(({ msg }) => msg === "config reload refused").length;
+  const rejections = () => node.records.filter(({ msg }) => msg === "config reload rejected").length;
   node.process.kill("SIGHUP");
   while (rejections() < 2) await once(node.process.stdout ?? node.process, "data");
   const bad = await fetchReadiness(setup.url);
@@ -116,7 +116,7 @@ test("reload-config and reset-config work on the running node", async (t) => {
   const args = ["reset-config", "--config", setup.file, "--component", "fault-tolerance"];
   const reset = await run(nodeCommand, args, { cwd: tmpdir() });
   assert.match(reset.stdout, /fault_tolerance\.retry_attempts: 7 -> 3/);
-  assert.match(reset.stdout, /the node has taken it over \(generation 3\)/);
+  assert.match(reset.stdout, /the node has reloaded it \(generation 3\)/);
   assert.equal((await fetchReadiness(setup.url)).config.generation, 3);
   node.process.kill("SIGTERM");
   assert.equal(await node.ended, 0);

@@ -65,7 +65,7 @@ test("a full single node starts, lets workers finish its tasks, and accepts more
   assert.ok(keys > 380 && keys <= 400, `${keys} keys were taken`);
 
   const node = await restart();
-  assert.match(String((await node.logged("the store takes no writes"))["reason"]), /storage\.max_size/);
+  assert.match(String((await node.logged("the store is not accepting writes"))["reason"]), /storage\.max_size/);
   assert.match(String((await request(`${url}/api/v1/ready`)).body["reasons"]), /storage\.max_size/);
   assert.match(await (await fetch(`${place.metricsUrl}/metrics`)).text(), /^coordinator_store_used_ratio\S* 1/m);
   // Concurrently, so that they share transactions.
@@ -84,7 +84,7 @@ test("a full single node starts, lets workers finish its tasks, and accepts more
 
   await place.write({ storage: { max_size: "110MB" } });
   node.process.kill("SIGHUP");
-  await node.logged("the store takes writes again");
+  await node.logged("the store is accepting writes again");
   assert.equal((await submit()).status, 201);
 
   for (let key = 0; key < keys; key += 1)

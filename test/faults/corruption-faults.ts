@@ -106,12 +106,12 @@ function waitForCorruptionReport(cluster: Cluster, member: Member, description: 
     const errors = await readFile(`${member.logFile}.errors`, "utf8");
     const last = errors.trim().split("\n").at(-1) ?? "";
     if ((await cluster.processes(member, "node")).length === 0) {
-      if (/damaged/.test(last)) return last;
+      if (/etcd-data-damaged|corrupted/.test(last)) return last;
       throw new Error(`it ended: ${last}`);
     }
     const { status, body } = await requestJson(`${member.url}/api/v1/ready`, { headers: credentials });
     const { reasons } = body as { reasons: string[] };
     if (status === 200) throw new Error("it is ready");
-    return reasons.find((reason) => reason.includes("damaged"));
+    return reasons.find((reason) => /etcd-data-damaged|corrupted/.test(reason));
   });
 }

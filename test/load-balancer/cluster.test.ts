@@ -150,9 +150,9 @@ async function followerKilled(t: TestContext, { cluster, balanced }: Running): P
   traffic.push(keepRequesting(`${balanced.url}/api/v1/kv/plain`, "PUT", stop.signal));
   const ready = (id: string) => balanced.metric(`load_balancer_backend_ready{node_id="${id}"}`);
   await cluster.kill(follower);
-  await until("the node gets no requests", 10_000, async () => ((await ready(follower)) === 0 ? true : undefined));
+  await until("node removed from the rotation", 10_000, async () => ((await ready(follower)) === 0 ? true : undefined));
   cluster.launch(follower);
-  await until("the node gets requests", 30_000, async () => {
+  await until("node added to the rotation", 30_000, async () => {
     const { body } = await requestJson(`${balanced.url}/api/v1/cluster/leader`);
     return (body as { answered_by?: string }).answered_by === follower ? true : undefined;
   });

@@ -37,9 +37,9 @@ test("exits with 78 and the reason if the config is invalid", async (t) => {
     [
       "balancer.yaml",
       (config) => (config["certificate"] = { cert_file: "/nowhere.crt", key_file: "/nowhere.key" }),
-      /load_balancer\.tls\.(?:cert|key)_file: \/nowhere\.(?:crt|key) can't be read: there is no such file/,
+      /load_balancer\.tls\.(?:cert|key)_file: \/nowhere\.(?:crt|key) cannot be read: no such file/,
     ],
-    ["nginx.conf", () => undefined, /nginx\.conf: nginx refuses it: unknown directive "nonsense"/],
+    ["nginx.conf", () => undefined, /nginx\.conf: nginx rejected the config: unknown directive "nonsense"/],
   ];
   for (const [name, edit, said] of edits) {
     const balanced = await launchBalancer(t, { backends: [node.backend] }, async (directory) => {
@@ -73,7 +73,7 @@ test("a reload keeps the known node health, so one late response removes no node
   for (const node of nodes) node.silent = true;
   await balanced.write({ backends, loadBalancer: { ...patient, max_body_size: "1Ki" } });
   balanced.process.kill("SIGHUP");
-  await waitForLog(balanced, ({ msg }) => msg === "config taken over");
+  await waitForLog(balanced, ({ msg }) => msg === "config reloaded");
   assert.equal((await fetch(balanced.url)).status, 200);
 });
 
@@ -89,10 +89,14 @@ test("SIGHUP reloads changed files, and rejects a config that nginx rejects", as
   const path = join(balanced.directory, "nginx.conf");
   await writeFile(path, `nonsense;\n${await readFile(path, "utf8")}`);
   balanced.process.kill("SIGHUP");
-  const record = await waitForLog(balanced, ({ msg }) => String(msg).startsWith("changed config refused"));
+  const record = await waitForLog(balanced, ({ msg }) => String(msg).startsWith("config reload rejected"));
   assert.match(String(record["reason"]), /unknown directive "nonsense"/);
   assert.equal(await reloads(balanced, "refused"), (before ?? 0) + 1);
-  assert.equal((await fetch(url, { method: "PUT", body: "x".repeat(2_000) })).status, 413, "the old one is kept");
+  assert.equal(
+    (await fetch(url, { method: "PUT", body: "x".repeat(2_000) })).status,
+    413,
+    "keeping the previous config",
+  );
   // Changes to the nodes are still applied.
   for (const node of nodes) [node.leader, node.term] = ["node-2", 2];
   await until("writes move", 10_000, async () =>
@@ -104,7 +108,7 @@ test("SIGHUP applies a config with fewer nodes", async (t) => {
   const { balanced, backends } = await start(t);
   await balanced.write({ backends: backends.slice(0, 1), loadBalancer: calm });
   balanced.process.kill("SIGHUP");
-  await waitForLog(balanced, ({ msg }) => msg === "config taken over");
+  await waitForLog(balanced, ({ msg }) => msg === "config reloaded");
   assert.equal(await balanced.metric('load_balancer_backend_ready{node_id="node-2"}'), undefined);
   assert.equal(await balanced.metric('load_balancer_backend_ready{node_id="node-1"}'), 1);
 });
@@ -138,7 +142,7 @@ test("exits if nginx dies, so that both are restarted", async (t) => {
   const pid = Number(await readFile(join(balanced.directory, "run", "nginx.pid"), "utf8"));
   process.kill(pid, "SIGKILL");
   assert.equal(await balanced.ended, 1);
-  assert.match(balanced.errors(), /^quorumkit-node: nginx ended by SIGKILL$/m);
+  assert.match(balanced.errors(), /^quorumkit-node: nginx exited on SIGKILL$/m);
 });
 
 test("its metrics match the registry", async (t) => {

@@ -128,7 +128,7 @@ test("reloads a new certificate automatically, but not a broken certificate", as
   );
   assert.equal(await balanced.metric(metric), notAfter.getTime() / 1_000);
   await writeFile(join(directory, "node.crt"), "not a certificate");
-  await waitForLog(balanced, ({ msg }) => String(msg).startsWith("changed certificate refused"));
+  await waitForLog(balanced, ({ msg }) => String(msg).startsWith("new certificate rejected"));
   assert.equal(await served(), notAfter.getTime());
 });
 

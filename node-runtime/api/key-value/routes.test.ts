@@ -118,7 +118,7 @@ test("rejects keys and values that exceed their limits", async (t) => {
   assert.equal((await call(url, keyPath(longest), { method: "PUT", body: 1 })).status, 200);
   const longer = await call(url, keyPath(`${longest}k`), { method: "PUT", body: 1 });
   assert.equal(longer.status, 400);
-  assert.match(String(longer.body["detail"]), /has 4094 bytes, more than the 4093 allowed/);
+  assert.match(String(longer.body["detail"]), /is 4094 bytes long; the limit is 4093/);
   const exact = JSON.stringify("v".repeat(1022));
   const headers = { "content-type": "application/json" };
   assert.equal((await call(url, "/api/v1/kv/v", { method: "PUT", body: exact, headers })).status, 200);

@@ -56,7 +56,7 @@ test("fits the essentials into 80 columns and never exceeds the terminal width",
     "down",
     "2000",
     "leader node-1, term 3",
-    "process-crash of node-3 (70 % sure), for 30s",
+    "process-crash of node-3 (70% confidence), for 30s",
   ]) {
     assert.ok(text.includes(word), `${word} in\n${text}`);
   }

@@ -58,7 +58,7 @@ function cluster(t: TestContext, ids: readonly string[], absent: ReadonlySet<str
       nodeId,
       keys,
       nodes: () => {
-        if (keys.waits.get("certificates")?.includes("waits for gone") === true) waits.resolve(undefined);
+        if (keys.waits.get("certificates")?.includes("waiting for gone") === true) waits.resolve(undefined);
         return entries();
       },
       onStep: () => {
@@ -66,7 +66,7 @@ function cluster(t: TestContext, ids: readonly string[], absent: ReadonlySet<str
         return Promise.resolve();
       },
       acquireRestartPermit: () => {
-        if (restarting > 0) return Promise.resolve("waits until another node is back");
+        if (restarting > 0) return Promise.resolve("waiting until another node is back");
         restarting += 1;
         return Promise.resolve({
           restart: () => {

@@ -39,7 +39,7 @@ async function stopAfter(t: TestContext, step: Step) {
   go(first);
   const formed = third.form();
   if (step === "nothing" || step === "noted") {
-    const words = step === "nothing" ? /node-2: it has only just been started/ : /node-2: it has not agreed/;
+    const words = step === "nothing" ? /node-2: it has just started/ : /node-2: it has not agreed/;
     await third.waitForReason(words);
     const ended = assert.rejects(formed, { name: "AbortError" });
     await third.stop();
@@ -88,7 +88,7 @@ for (const step of steps) {
       for (const { done } of others) assert.deepEqual(await done, started);
       return;
     }
-    await again.waitForReason(/can't join through .*not-ready/);
+    await again.waitForReason(/cannot join through .*not-ready/);
     assert.deepEqual(await readdir(directory).catch(() => []), []);
     const ended = assert.rejects(forming, { name: "AbortError" });
     await again.stop();

@@ -34,7 +34,7 @@ const outcomes = (id: string): fc.Arbitrary<PeerResponse> => {
   });
   const outcome = fc.oneof(
     { weight: 8, arbitrary: report.map((each) => ({ kind: "answered" as const, report: each })) },
-    { weight: 1, arbitrary: fc.constant({ kind: "unreachable" as const, detail: "nothing listens there" }) },
+    { weight: 1, arbitrary: fc.constant({ kind: "unreachable" as const, detail: "connection refused" }) },
     { weight: 1, arbitrary: fc.constant({ kind: "refused" as const, code: "clock-skew", detail: "3 h" }) },
   );
   return outcome.map((each) => ({ id, apiUrl: getApiUrl(id), outcome: each }));
@@ -170,16 +170,16 @@ test("allows removing the old member only if a majority of one running cluster k
 test("reports which peer it is waiting for, and why", () => {
   const own: LocalData = { kind: "fresh" };
   const cases: [Partial<PeerReport>, RegExp][] = [
-    [{ state: "unknown" }, /waits for node-2: .*only just been started/],
+    [{ state: "unknown" }, /waits for node-2: .*has just started/],
     [{ state: "removed" }, /waits for node-2: it was removed/],
-    [{ cluster: "other" }, /node-2: it belongs to the cluster other, not test; correct cluster\.name/],
+    [{ cluster: "other" }, /node-2: it belongs to cluster other, not test; correct cluster\.name/],
     [{ system: "maif" }, /node-2: its system is maif, not coordinator/],
     [{ protocol: 2 }, /node-2: its release 0\.1\.0 .*run the same release/],
-    [{ members: members.slice(1) }, /node-2: .*it does not know node-1: add it/],
-    [{ members: [...members, { id: "node-4", peerUrl: "http://x:1" }] }, /node-2: .*it names node-4 too/],
+    [{ members: members.slice(1) }, /node-2: .*it does not list node-1: add node-1/],
+    [{ members: [...members, { id: "node-4", peerUrl: "http://x:1" }] }, /node-2: .*it also lists node-4/],
     [
       { members: members.map((each) => ({ ...each, peerUrl: "http://x:1" })) },
-      /node-2: .*it has node-1 at http:\/\/x:1, this node at http:\/\/127\.0\.0\.1:2380/,
+      /node-2: .*it lists node-1 at http:\/\/x:1, but this node lists it at http:\/\/127\.0\.0\.1:2380/,
     ],
   ];
   for (const [overrides, words] of cases) {
@@ -193,7 +193,7 @@ test("reports which peer it is waiting for, and why", () => {
   const decision = decideStart({ own, view, answers: [wrongHost, toResponse(createReport("node-3"))] });
   assert.deepEqual(decision, {
     kind: "wait",
-    reasons: ["waits for node-2: node-3 answers at its address; correct host and port of node-2 in cluster.peers"],
+    reasons: ["waits for node-2: node-3 responds at its address; correct the host and port of node-2 in cluster.peers"],
   });
 });
 

@@ -145,7 +145,7 @@ test("nodes wait for a missing peer, report which one, and continue when it star
   const [first, second] = await Promise.all([three.start(0), three.start(1)]);
   const starts = [first.form(), second.form()];
   // This must be the only reason.
-  for (const node of [first, second]) await node.waitForReason(/^waits for node-3: .*nothing listens there.*$/);
+  for (const node of [first, second]) await node.waitForReason(/^waits for node-3: .*connection refused.*$/);
   assert.equal(first.formation.status.state, "fresh");
   starts.push((await three.start(2)).form());
   for (const start of await Promise.all(starts)) assert.deepEqual(start, three.expected);
@@ -159,8 +159,8 @@ test("a node with a different member list waits, reports the difference, and blo
   const odd = await startNode(t, three.config(2, {}, [one, { ...two, peerPort: two.peerPort + 1 }]));
   const nodes = await Promise.all([three.start(0), three.start(1)]);
   for (const node of [odd, ...nodes]) void node.form().catch(() => undefined);
-  await odd.waitForReason(/waits for node-1: the configs name different members; it has node-2 at http/);
-  for (const node of nodes) await node.waitForReason(/waits for node-3: the configs name different members/);
+  await odd.waitForReason(/waits for node-1: the configs list different members; it lists node-2 at http/);
+  for (const node of nodes) await node.waitForReason(/waits for node-3: the configs list different members/);
 });
 
 test("a wiped node rejoins automatically if the cluster removes its old member", async (t) => {
@@ -224,15 +224,19 @@ test("reports a wrong token, a different system and clock skew distinctly, and c
   const { membership, start } = await startWithWipedThirdNode(t);
   const before = [...membership.list];
   const cases: [Overrides, TestNodeOptions, RegExp][] = [
-    [{}, { token: "another-token-of-tests-0123456789abcdef" }, /join-token-wrong: the request was signed with another/],
+    [
+      {},
+      { token: "another-token-of-tests-0123456789abcdef" },
+      /join-token-wrong: the request was signed with a different/,
+    ],
     [{}, { now: () => Date.now() + 5 * 3_600_000 }, /clock-skew: the clock of node-3 is 5 h ahead of that of node-1/],
     [{}, { now: () => Date.now() - 20_000 }, /clock-skew: the clock of node-3 is 20 s behind that of node-1/],
-    [{ cluster: { name: "other" } }, {}, /foreign-data: node-3 belongs to the cluster other, node-1 to test/],
+    [{ cluster: { name: "other" } }, {}, /foreign-data: node-3 belongs to cluster other, but node-1 belongs to test/],
     [{ system: "maif" }, {}, /waits for node-1: its system is coordinator, not maif/],
     [
       { consensus: { engine: "etcd", peer_port: 1 } },
       {},
-      /conflict: node-3 says that its etcd is at .*:1, and cluster\.peers/,
+      /conflict: node-3 reports the etcd peer URL .*:1, but cluster\.peers/,
     ],
   ];
   for (const [overrides, options, words] of cases) {
@@ -255,7 +259,7 @@ test("reports an error if a node tries to join through itself", async (t) => {
     createTestConfig(endpoint, [], await createTestDirectory(t), { cluster: { join_address } }),
   );
   void node.form().catch(() => undefined);
-  await node.waitForReason(/invalid-request: .*node-1 asks itself.*join_address/);
+  await node.waitForReason(/invalid-request: .*node-1 is trying to join through itself.*join_address/);
 });
 
 test("a member resumes without querying peers, and rejects names that do not match its data without changing it", async (t) => {
@@ -278,15 +282,15 @@ test("a member resumes without querying peers, and rejects names that do not mat
   );
   await third.stop();
   for (const [overrides, words] of [
-    [{ cluster: { name: "other" } }, /its cluster\.name is test, the config says other/],
-    [{ system: "maif" }, /its system is coordinator, the config says maif/],
-    [{ node: { id: "node-9" } }, /its node\.id is node-1, the config says node-9/],
+    [{ cluster: { name: "other" } }, /its cluster\.name is test, but the config has other/],
+    [{ system: "maif" }, /its system is coordinator, but the config has maif/],
+    [{ node: { id: "node-9" } }, /its node\.id is node-1, but the config has node-9/],
   ] as const) {
     const node = await three.start(0, overrides);
     await assert.rejects(node.form(), (error) => {
       assert.ok(error instanceof ForeignDataError);
       assert.match(error.message, words);
-      assert.match(error.message, /Give this node a storage\.data_dir of its own/);
+      assert.match(error.message, /Give this node its own storage\.data_dir/);
       return true;
     });
     await node.stop();
@@ -377,7 +381,7 @@ test("a member with data from before a restore does not revive the old cluster",
   await confirmMember(restored.config, restored.formation, { clusterId: "8", memberId: "1" });
   await assert.rejects(old.form(), {
     name: "ForeignDataError",
-    message: /as it was before it was restored on node-1: move it away, and this node takes the state from there/,
+    message: /from before the restore on node-1: move the directory away, so that this node copies the restored state/,
   });
   assert.deepEqual(await restored.form(), start);
 });

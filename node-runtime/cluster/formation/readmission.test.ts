@@ -84,7 +84,7 @@ test("does not readmit if the admission file is invalid", async (t) => {
     const { data, file } = await createMemberDirectory(t, { removedAt: removed, admission: text });
     await assert.rejects(readmit(data, file), (error) => {
       assert.ok(error instanceof ForeignDataError);
-      assert.match(error.message, /QUORUMKIT_ADMISSION_FILE.*is damaged.*pulumi up writes it/s);
+      assert.match(error.message, /QUORUMKIT_ADMISSION_FILE.*is corrupted.*pulumi up writes it/s);
       return true;
     });
     await assertUnchanged(data);
@@ -93,10 +93,10 @@ test("does not readmit if the admission file is invalid", async (t) => {
 
 test("does not readmit if the removal marker is invalid", async (t) => {
   const { data, file } = await createMemberDirectory(t, { removedAt: "some day", admission: admittedAt(later) });
-  await assert.rejects(readmit(data, file), /removed_at is no time: "some day"/);
+  await assert.rejects(readmit(data, file), /removed_at is not a valid time: "some day"/);
   await assertUnchanged(data);
   await writeFile(memberPath(data), "{");
-  await assert.rejects(readmit(data, file), /member\.json is damaged/);
+  await assert.rejects(readmit(data, file), /member\.json is corrupted/);
   await assertUnchanged(data);
 });
 

@@ -47,7 +47,7 @@ test("falls back to formation.json without member.json, and fails if both are mi
   await assert.rejects(readLocalData({ dataDir }), (error) => {
     assert.ok(error instanceof ForeignDataError);
     assert.equal(error.code, "foreign-data");
-    assert.match(error.message, /neither .*member\.json nor .*formation\.json says whose/);
+    assert.match(error.message, /neither .*member\.json nor .*formation\.json identifies its owner/);
     return true;
   });
   await writeFormation(dataDir, formation);
@@ -93,7 +93,7 @@ test("rejects a corrupted record and an unwritable directory with instructions",
     await writeFile(memberPath(dataDir), text);
     await assert.rejects(readLocalData({ dataDir }), (error) => {
       assert.ok(error instanceof ForeignDataError);
-      assert.match(error.message, /member\.json is damaged.*remove-node.*empty storage\.data_dir/s);
+      assert.match(error.message, /member\.json is corrupted.*remove-node.*empty storage\.data_dir/s);
       return true;
     });
   }
@@ -122,7 +122,7 @@ test("does not ignore state that belongs to the other engine", async (t) => {
   await assertNoOtherEngineData(embedded(first));
   await assert.rejects(assertNoOtherEngineData(createTestConfig(endpoint, [], first)), (error) => {
     assert.ok(error instanceof ForeignDataError);
-    assert.match(error.message, /embedded store .*Set consensus\.engine to embedded.*another storage\.data_dir/);
+    assert.match(error.message, /embedded store .*Set consensus\.engine to embedded.*a different storage\.data_dir/);
     return true;
   });
   const second = await createTestDirectory(t);
@@ -132,6 +132,6 @@ test("does not ignore state that belongs to the other engine", async (t) => {
   await assertNoOtherEngineData(createTestConfig(endpoint, [], second));
   await assert.rejects(
     assertNoOtherEngineData(embedded(second)),
-    /member of the cluster test.*Set consensus\.engine to etcd/,
+    /member of cluster test.*Set consensus\.engine to etcd/,
   );
 });

@@ -39,14 +39,14 @@ test("a member that has run or may have voted cannot return under its id without
   for (const own of [learner, moved, neverRun, nameless]) {
     const [code, detail] = evaluateToCode([...three, own]);
     assert.equal(code, "node-id-taken");
-    assert.match(detail, /node-4 .*POST remove-node with node-4/);
+    assert.match(detail, /node-4 .*POST remove-node for node-4/);
   }
 });
 
 test("allows one member per address and one join at a time", () => {
   const [conflict, detail] = evaluateToCode(three, { nodeId: "node-4", peerUrl: "http://127.0.0.1:2380" });
   assert.equal(conflict, "conflict");
-  assert.match(detail, /is the address of node-1; give node-4 another/);
+  assert.match(detail, /is the address of node-1; give node-4 a different/);
   const busy = evaluateToCode([...three, createMember("node-5", { learner: true })]);
   assert.equal(busy[0], "join-busy");
   assert.match(busy[1], /^node-5 \(.*\) is still joining/);

@@ -47,7 +47,10 @@ test("never removes a member that is up, and removes an unresponsive one at most
   const [lost = "", other = ""] = [...cluster.nodes.keys()].filter((name) => name !== leader);
   const member = await fetchMember(cluster, leader, lost);
   assert.match((await tryRemove(cluster, other, lost, member)) ?? "", /^not-leader/);
-  assert.match((await tryRemove(cluster, leader, lost, member)) ?? "", /^node-id-taken: .* is up: its etcd answers/);
+  assert.match(
+    (await tryRemove(cluster, leader, lost, member)) ?? "",
+    /^node-id-taken: .* is running: its etcd is responding/,
+  );
 
   await lose(cluster, lost);
   const said = new Set<string>();
@@ -57,7 +60,7 @@ test("never removes a member that is up, and removes an unresponsive one at most
     return reason === undefined;
   });
   assert.ok(
-    [...said].some((reason) => reason.includes("is a member, and has been silent for n s")),
+    [...said].some((reason) => reason.includes("is a member and has been unresponsive for n s")),
     [...said].join(),
   );
   const { members } = await cluster.node(leader).membership.members();
@@ -89,7 +92,7 @@ test("removes no member and changes nothing while another voter is down", async 
   await until(
     async () =>
       (await tryRemove(cluster, leader, lost, member)) ===
-      `quorum-would-be-lost: ${lost} can't be replaced now: ${missing} can't be reached either; bring them back first`,
+      `quorum-would-be-lost: cannot replace ${lost} now: other members are also unreachable (${missing}); bring them back first`,
   );
   assert.equal((await cluster.node(leader).membership.members()).members.length, 5);
   assert.deepEqual(await cluster.node(leader).events({ limit: 10, types: ["member-data-lost"] }), []);

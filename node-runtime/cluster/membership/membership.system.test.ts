@@ -80,7 +80,7 @@ test("a leaving leader transfers leadership first, and the last member cannot le
   const cluster = await startTestCluster(t, 3);
   const leader = await cluster.leader();
   const { warnings } = await cluster.node(leader).membership.leave();
-  assert.match(warnings.join(), /2 voters can't lose any/);
+  assert.match(warnings.join(), /2 voters tolerate no failure/);
   await cluster.members.waitForExit(leader);
   const rest = [...cluster.nodes.keys()].filter((name) => name !== leader);
   const second = await cluster.leader(rest);
@@ -115,15 +115,15 @@ test("rejects a change that would lose quorum, but removes a dead member", async
   await until(() => cluster.node(other).quorumCheck().status === "degraded");
   await assert.rejects(
     cluster.node(leader).membership.removeNode(other, { force: false }),
-    isRejection("quorum-would-be-lost", /of the 2 voters that it leaves 1 would be healthy/),
+    isRejection("quorum-would-be-lost", /1 of the remaining 2 voters would be healthy/),
   );
   await assert.rejects(
     cluster.node(other).membership.transferLeadership(dead),
-    isRejection("conflict", /can't lead now/),
+    isRejection("conflict", /cannot become the leader now/),
   );
   const { members, warnings } = await cluster.node(other).membership.removeNode(dead, { force: false });
   assert.equal(members.members.length, 2);
-  assert.match(warnings.join(), /2 voters can't lose any/);
+  assert.match(warnings.join(), /2 voters tolerate no failure/);
 });
 
 test("without a quorum, rejects changes immediately and reports unhealthy", async (t) => {

@@ -83,11 +83,11 @@ test("explains rejections and warnings", () => {
   assert.equal(getReason(voters(true, true, true), "node-9"), "unknown-member");
   assert.equal(getReason(voters(true, true, false), "node-1"), "quorum-would-be-lost");
   assert.equal(getReason(voters(true, false, false), "node-2"), "no-quorum");
-  assert.match(getReason(voters(true, true, true), "node-1"), /2 voters can't lose any/);
-  assert.match(getReason(voters(true, true, false), "node-3"), /2 voters can't lose any/);
-  assert.match(getReason(voters(true, true, true, true, true), "node-1"), /4 voters survive no more failures than 3/);
+  assert.match(getReason(voters(true, true, true), "node-1"), /2 voters tolerate no failure/);
+  assert.match(getReason(voters(true, true, false), "node-3"), /2 voters tolerate no failure/);
+  assert.match(getReason(voters(true, true, true, true, true), "node-1"), /4 voters tolerate no more failures than 3/);
   assert.equal(getReason(voters(true, true, true, true), "node-1"), "");
-  assert.match(getReason(voters(true, true), "node-1"), /no other copy/);
+  assert.match(getReason(voters(true, true), "node-1"), /only one copy/);
 });
 
 function createPoll(...healthy: boolean[]): MemberStatusPoll {
@@ -122,11 +122,14 @@ test("healthy with all voters, degraded with one missing, unhealthy without a le
   assert.equal(quorumCheck(led, undefined).status, "healthy");
   const degraded = quorumCheck(led, createPoll(true, false, true));
   assert.equal(degraded.status, "degraded");
-  assert.match(degraded.reason ?? "", /node-2 does not answer .*; 0 more may fail/);
+  assert.match(degraded.reason ?? "", /node-2 is unreachable .*; further failures tolerated: 0/);
   const call = createPoll(true, false, true);
   const reports = call.reports.map((report, index) =>
     index === 1 ? { ...report, complaints: ["memberID:2 alarm:CORRUPT "] } : report,
   );
-  assert.match(quorumCheck(led, { ...call, reports }).reason ?? "", /^node-2 holds other data than the others/);
+  assert.match(
+    quorumCheck(led, { ...call, reports }).reason ?? "",
+    /^node-2 has data that differs from the other members/,
+  );
   assert.equal(quorumCheck({ leader: null, term: 2 }, createPoll(true, true, true)).status, "unhealthy");
 });

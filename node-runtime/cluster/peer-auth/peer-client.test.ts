@@ -47,10 +47,13 @@ test("reports no listener, a timeout and a foreign service as `unreachable`, eac
   const client = createClient(t);
   const [unused] = await allocateEndpoints("nobody");
   const cases: [url: string, words: RegExp, timeoutMilliseconds?: number][] = [
-    [`http://127.0.0.1:${unused?.apiPort ?? 0}`, /nothing listens there/],
-    [await serve(t, () => undefined), /did not answer in time/, 200],
-    [await serve(t, (_request, response) => response.writeHead(404).end("<html>")), /answers 404.*something else/],
-    [await serve(t, (_request, response) => response.writeHead(308).end()), /sends on to HTTPS/],
+    [`http://127.0.0.1:${unused?.apiPort ?? 0}`, /connection refused/],
+    [await serve(t, () => undefined), /request timed out/, 200],
+    [
+      await serve(t, (_request, response) => response.writeHead(404).end("<html>")),
+      /responded with status 404.*another service/,
+    ],
+    [await serve(t, (_request, response) => response.writeHead(308).end()), /redirects to HTTPS/],
   ];
   for (const [url, words, timeoutMilliseconds = 60_000] of cases) {
     await assert.rejects(client.call({ ...request, url, timeoutMilliseconds }), (error) => {

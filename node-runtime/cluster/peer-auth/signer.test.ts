@@ -71,7 +71,7 @@ test("rejects a node with a different cluster name, even with the same token", a
   const { signature } = await createSigner("node-1", { cluster: "other" }).signRequest(parts);
   const error = await expectRejection(createSigner("node-2").verifyRequest(signature, parts));
   assert.equal(error.code, "foreign-data");
-  assert.match(error.message, /node-1 belongs to the cluster other, node-2 to test/);
+  assert.match(error.message, /node-1 belongs to cluster other, but node-2 belongs to test/);
 });
 
 test("reports clock skew separately from a wrong token, with its size and direction", async () => {

@@ -40,10 +40,10 @@ test("accepts an intact multi-file log and detects any changed byte in a record"
   for (const at of [40, 60, 200]) {
     const broken = Buffer.from(one.bytes);
     broken[at] = ~(broken[at] ?? 0) & 0xff;
-    assert.match((await checkLog(await writeLog(t, broken, two.bytes))) ?? "", /damaged at byte \d+/, `byte ${at}`);
+    assert.match((await checkLog(await writeLog(t, broken, two.bytes))) ?? "", /corrupted at byte \d+/, `byte ${at}`);
   }
   const other = file(["fourth"], 4711);
-  assert.match((await checkLog(await writeLog(t, one.bytes, other.bytes))) ?? "", /doesn't go on/);
+  assert.match((await checkLog(await writeLog(t, one.bytes, other.bytes))) ?? "", /does not continue/);
 });
 
 test("does not treat a torn write at the end as corruption", async (t) => {

@@ -110,8 +110,8 @@ test("WAL tail corruption", async (context) => {
       for (const [name, change] of Object.entries(ways)) {
         const error = await failedStart(corruptCopy(bytes, change));
         assert.equal((error as { code?: string }).code, "etcd-data-damaged", `${name}: ${error.message}`);
-        assert.ok(error.message.includes(`(${file} is damaged at byte `), `${name}: ${error.message}`);
-        assert.match(error.message, /\. Replace this node \(replace-node\): it gets its data from them$/);
+        assert.ok(error.message.includes(`(${file} is corrupted at byte `), `${name}: ${error.message}`);
+        assert.match(error.message, /\. Replace this node \(replace-node\), so that it copies their data$/);
       }
       await writeFile(file, bytes);
       const { etcd } = await startTestEtcd(t, plan);
@@ -138,7 +138,7 @@ test("WAL tail corruption", async (context) => {
       const own = parseFrame(small.bytes.subarray(at))?.padding;
       for (const padding of [0, 1, 2, 3, 4, 5, 6, 7].filter((each) => each !== own)) {
         const copy = corruptCopy(small.bytes, (each) => each.writeUInt8(0x80 | padding, at + frameBytes - 1));
-        assert.match((await checkBytes(copy)) ?? "", / is damaged at byte \d+: /, `padding ${padding} at ${at}`);
+        assert.match((await checkBytes(copy)) ?? "", / is corrupted at byte \d+: /, `padding ${padding} at ${at}`);
       }
     }
   });
@@ -162,7 +162,7 @@ test("WAL tail corruption", async (context) => {
       const message = await checkBytes(copy);
       const what = `round ${round}: kind ${kind} at ${at}`;
       if (message === null) assert.deepEqual(readRecordData(copy), data, what);
-      else assert.match(message, / is damaged at byte \d+: /, what);
+      else assert.match(message, / is corrupted at byte \d+: /, what);
       found += message === null ? 0 : 1;
     }
     assert.ok(found > 150, `${found} of 200 damages were found`);

@@ -23,7 +23,7 @@ test("admin routes without a credential are open only to this host", async (t) =
     assert.equal(status, 403);
     assert.equal(body["code"], "admin-closed");
   }
-  assert.ok(node.records.some(({ msg }) => String(msg).includes("open to everyone on this machine")));
+  assert.ok(node.records.some(({ msg }) => String(msg).includes("open to every user on this host")));
 });
 
 test("admin routes are closed if the API is reachable remotely and no credential is configured", async (t) => {
@@ -32,7 +32,7 @@ test("admin routes are closed if the API is reachable remotely and no credential
   assert.equal(status, 403);
   assert.equal(body["code"], "admin-closed");
   assert.equal((await call(node.url, "/api/v1/ready")).status, 200);
-  assert.ok(node.records.some(({ msg }) => String(msg).includes("the admin routes are closed")));
+  assert.ok(node.records.some(({ msg }) => String(msg).includes("the admin routes are disabled")));
 });
 
 test("only the admin token or an admin key grants access to admin routes", async (t) => {

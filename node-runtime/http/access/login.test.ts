@@ -175,6 +175,6 @@ test("bcrypt-72-bytes: rejects passwords that bcrypt would truncate, while scryp
   for (const username of ["ada", "bob", "nobody"]) {
     const { status, body } = await attempt(username, "wrong");
     assert.equal(status, 401);
-    assert.match(String(body["detail"]), /more than 72 bytes needs a scrypt hash/);
+    assert.match(String(body["detail"]), /longer than 72 bytes require a scrypt hash/);
   }
 });

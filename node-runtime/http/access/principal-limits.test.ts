@@ -28,7 +28,7 @@ test("an API key restricted to prefixes cannot read, write, delete or list other
   const refused = await send("billing", "GET", "");
   assert.deepEqual(
     [refused.status, refused.body["detail"]],
-    [403, 'this credential is only for keys that start with "billing/" or "shared/rates"'],
+    [403, 'this credential is restricted to keys that start with "billing/" or "shared/rates"'],
   );
   assert.equal((await send("billing", "GET", "?prefix=orders/")).status, 403);
   assert.equal((await send("billing", "GET", "?prefix=billing/2026")).status, 200);

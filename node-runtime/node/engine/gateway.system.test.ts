@@ -33,7 +33,7 @@ test("a non-voting gateway serves with three members, survives the loss of the l
   // The gateway reports that it is waiting for members that have not started.
   running.launch(gateway);
   const waiting = await running.readiness(gateway, ({ reasons }) =>
-    reasons.join().includes("etcd does not answer yet"),
+    reasons.join().includes("etcd is not responding yet"),
   );
   assert.equal(waiting.ready, false);
   assert.equal((await running.request(gateway, "/api/v1/startup")).status, 503);

@@ -43,7 +43,7 @@ test("a node that lost its volume rejoins as a new member with all data; if two 
   running.launch(other);
   // The first attempts may time out, because only then does the survivor detect that it is alone.
   const waiting = await running.readiness(lost, ({ reasons }) =>
-    /can't join.*(no-quorum|not-ready)/s.test(reasons.join()),
+    /cannot join.*(no-quorum|not-ready)/s.test(reasons.join()),
   );
   assert.equal(waiting.ready, false);
   const [one, two] = await Promise.all([running.readiness(lost), running.readiness(other)]);

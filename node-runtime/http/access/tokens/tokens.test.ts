@@ -28,7 +28,7 @@ test("HS256: signature, algorithm, issuer, audience, expiry and roles", async (t
 
   const put = await call(node.url, "/api/v1/kv/a", { method: "PUT", body: 1, ...bearer(await hs256(good)) });
   assert.equal(put.status, 403);
-  assert.match(String(put.body["detail"]), /data:write, which ada doesn't have/);
+  assert.match(String(put.body["detail"]), /data:write, which ada does not have/);
   const admin = await hs256({ ...good, realm_access: { roles: ["admin"] } });
   assert.equal((await call(node.url, "/api/debug/raft_log", bearer(admin))).status, 200);
   // A permission name in a token's roles grants nothing.
@@ -41,15 +41,15 @@ test("HS256: signature, algorithm, issuer, audience, expiry and roles", async (t
   const none = Buffer.from('{"alg":"none"}').toString("base64url");
   const refused: [string, RegExp][] = [
     [await hs256(good, `${secret}x`), /signature/],
-    [await hs256(good, secret.repeat(2), "HS512"), /another algorithm/],
-    [`${none}.${parts[1] ?? ""}.${parts[2] ?? ""}`, /another algorithm/],
-    [await hs256({ ...good, iss: "them" }), /the iss of the token is not/],
-    [await hs256({ ...good, aud: ["web"] }), /the aud of the token is not/],
+    [await hs256(good, secret.repeat(2), "HS512"), /algorithm is not allowed/],
+    [`${none}.${parts[1] ?? ""}.${parts[2] ?? ""}`, /algorithm is not allowed/],
+    [await hs256({ ...good, iss: "them" }), /invalid iss claim/],
+    [await hs256({ ...good, aud: ["web"] }), /invalid aud claim/],
     [await hs256({ ...good, exp: soon() - 700 }), /has expired/],
-    [await hs256({ ...good, nbf: soon() }), /the nbf of the token is not/],
+    [await hs256({ ...good, nbf: soon() }), /invalid nbf claim/],
     [await hs256(endless), /no exp/],
-    ["a.b.c", /not a JWT/],
-    ["sk-no-such-key-0123456789", /is not known/],
+    ["a.b.c", /not a valid JWT/],
+    ["sk-no-such-key-0123456789", /unknown credential/],
   ];
   for (const [token, reason] of refused) {
     const { status, body, headers } = await read(token);
@@ -88,7 +88,7 @@ test("rejects a file without a valid public key", async (t) => {
     const providers = [{ type: "jwt", algorithm: "RS256", public_key_file }];
     await assert.rejects(
       startTestNode(t, { security: { auth: { providers } } }),
-      /a public RSA key of at least 2048 bits/,
+      /an RSA public key of at least 2048 bits/,
     );
   }
 });
@@ -137,9 +137,18 @@ test("oauth2: discovery, audience, opaque tokens", async (t) => {
   const read = async (token: string) => call(node.url, "/api/v1/kv", bearer(token));
   const claims = { sub: "ada", iss: provider.url, aud: "us", exp: soon(), roles: ["readonly"] };
   assert.equal((await read(await provider.sign(claims))).status, 200);
-  assert.match(String((await read(await provider.sign({ ...claims, aud: "them" }))).body["detail"]), /the aud/);
-  assert.match(String((await read(await provider.sign({ ...claims, iss: "them" }))).body["detail"]), /the iss/);
-  assert.match(String((await read(await hs256(claims, clientSecret.repeat(3)))).body["detail"]), /another algorithm/);
+  assert.match(
+    String((await read(await provider.sign({ ...claims, aud: "them" }))).body["detail"]),
+    /invalid aud claim/,
+  );
+  assert.match(
+    String((await read(await provider.sign({ ...claims, iss: "them" }))).body["detail"]),
+    /invalid iss claim/,
+  );
+  assert.match(
+    String((await read(await hs256(claims, clientSecret.repeat(3)))).body["detail"]),
+    /algorithm is not allowed/,
+  );
 
   provider.opaque.set("opaque-token-1", { active: true, ...claims });
   provider.opaque.set("opaque-token-2", { active: true, username: "bob", client_id: "us", roles: "readonly" });
@@ -162,7 +171,7 @@ test("does not trust a provider that reports a different issuer", async (t) => {
   const token = await provider.sign({ sub: "ada", iss: wrong, aud: "us", exp: soon(), roles: ["admin"] });
   const { status, body } = await call(node.url, "/api/v1/kv", bearer(token));
   assert.equal(status, 503);
-  assert.match(String(body["detail"]), /says that it is another issuer/);
+  assert.match(String(body["detail"]), /reports a different issuer/);
 });
 
 test("checks API keys first and synchronously, then the providers in order", async (t) => {
