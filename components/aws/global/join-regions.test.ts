@@ -163,7 +163,7 @@ test("rejects a secret value that would be published in a DNS record", async () 
   const args = createArgs([{ endpoint: pulumi.secret("https://west.example.com") }]);
   assert.match(
     (await getRejection(() => joinRegions("g", args, account))).join(),
-    /^regions.list.0.endpoint: .*plain value$/,
+    /^regions.list.0.endpoint: .*must be a plain value/,
   );
 });
 

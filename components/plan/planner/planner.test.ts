@@ -26,8 +26,8 @@ const zones = ["west", "east", "eu"].map(zoned);
 
 test("a single node tolerates no failure, and its backups determine the data loss", () => {
   assert.deepEqual(rows({}), [
-    "a member | stop | stop | lost with the disk: no backups | none",
-    "the machine | stop | stop | lost with the disk: no backups | none",
+    "a member | stop | stop | lost with the disk (no backups) | none",
+    "the host | stop | stop | lost with the disk (no backups) | none",
   ]);
   const backup = { enabled: true, storage: { type: "s3", bucket: "orders" } };
   assert.equal(rows({ backup })[0], "a member | stop | stop | last 1m lost | none");
@@ -47,7 +47,7 @@ test("five members in two zones tolerate losing only the smaller zone", () => {
     "a gateway | continue | continue | kept | -",
     "zone a | stop | stale only | latest writes at risk | none",
     "zone b | pause, up to 4 s | continue | kept | none",
-    "region west | stop | stop | lost with the disk: no backups | none",
+    "region west | stop | stop | lost with the disk (no backups) | none",
   ]);
 });
 

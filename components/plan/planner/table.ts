@@ -30,7 +30,7 @@ export function describeLossSubject(kind: Loss["kind"], losses: readonly Loss[],
     return areAll ? `a ${kind}` : `a ${kind} of ${names}`;
   if (areAll && losses.length > 1) return `any ${kind}`;
   if (losses.every(({ name, region }) => name === undefined && region !== undefined)) return `a zone ${names}`;
-  return names === "" ? `the ${kind}` : `${kind} ${names}`;
+  return names === "" ? `the ${kind === "machine" ? "host" : kind}` : `${kind} ${names}`;
 }
 
 /** Zones in different regions may have the same name. */

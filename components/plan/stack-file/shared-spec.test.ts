@@ -64,7 +64,7 @@ test("rejects a shared file that is missing, empty, invalid YAML or a stack file
   const missing = { path: "stacks/prod.yaml", unreadable: "no such file" };
   assert.throws(
     () => read(missing),
-    /Pulumi\.eu\.yaml:2:3 quorumkit:spec: stacks\/prod\.yaml can't be read: there is no/,
+    /Pulumi\.eu\.yaml:2:3 quorumkit:spec: cannot read stacks\/prod\.yaml: no such file/,
   );
   assert.deepEqual(getProblemLocations(""), ["stacks/prod.yaml:1:1 quorumkit:spec"]);
   assert.deepEqual(getProblemLocations("name: a\nname: b\n"), ["stacks/prod.yaml:2:1 quorumkit:spec"]);

@@ -113,7 +113,7 @@ describe("update", () => {
   test("transfers leadership to the member that restarts last", async () => {
     await update();
     assert.deepEqual(model.transfers, [["n1", "n3"]]);
-    assert.deepEqual(lines, ["info: n3 leads while n1, n2 restart"]);
+    assert.deepEqual(lines, ["info: n3 is the leader during the restart of n1, n2"]);
   });
 
   test("does not transfer leadership if the leader already restarts last", async () => {

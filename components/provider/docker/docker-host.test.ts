@@ -186,7 +186,7 @@ describe("a port", () => {
     model.containers = [{ name: "stack-grafana", running: true, labels: stackLabels, ports }];
     assert.match(
       (await reasons(inputs({ ports: [requestPort(port)] }))).join(),
-      /held by stack-grafana of this stack until/,
+      /used by stack-grafana of this stack until/,
     );
   });
 
@@ -203,7 +203,7 @@ describe("a port", () => {
     ];
     const [reason = "", ...others] = await reasons(inputs({ ports }));
     assert.deepEqual(others, []);
-    assert.match(reason, /^ports\[1\]: observability\.grafana\.port: .* that of stack-prometheus too/);
+    assert.match(reason, /^ports\[1\]: observability\.grafana\.port: .* also used by stack-prometheus/);
   });
 });
 
@@ -422,5 +422,5 @@ test("rejects a container that another resource of the program also claims, and 
   const handler = dockerHost(engine, {});
   assert.deepEqual(await handler.check?.({ ...context, urn: "urn:one" }, undefined, inputs()), []);
   const [failure] = (await handler.check?.({ ...context, urn: "urn:two" }, undefined, inputs())) ?? [];
-  assert.match(failure?.reason ?? "", /^container \S+ is that of urn:one too\./);
+  assert.match(failure?.reason ?? "", /^container \S+ is also managed by urn:one\./);
 });

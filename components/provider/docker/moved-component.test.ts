@@ -35,7 +35,7 @@ test("finds a container's component in the ownership record next to its files", 
 test("suggests the full alias if the old URN is known, and none for a lost state", () => {
   const names = ["prod-b", "prod-a"];
   const moved = describeMovedComponent(names, `${compose}::new`, `${compose}::old`);
-  assert.match(moved, /^prod-a, prod-b already exist, made for urn:.*::old\..*add its old URN to its options/);
+  assert.match(moved, /^prod-a, prod-b already exist, created by urn:.*::old\..*add its old URN to its options/);
   assert.ok(moved.includes(`aliases: ["${compose}::old"]`));
   const unknown = describeMovedComponent(names, `${compose}::new`, undefined);
   assert.ok(unknown.includes(`aliases: ["${compose}::<old name>"]`) && unknown.includes("pulumi stack --show-urns"));

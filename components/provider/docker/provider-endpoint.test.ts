@@ -23,17 +23,20 @@ test("requires DOCKER_CONTEXT to point to the same engine", async () => {
     (await find({}, { DOCKER_CONTEXT: "other" })) ?? "",
     /^Pulumi's Docker provider uses the context other from DOCKER_CONTEXT, which points to unix:\/\/\/srv\/other\.sock.*docker_host is unix:\/\/\/srv\/docker\.sock\. Unset DOCKER_CONTEXT, or set target\.compose\.docker_host to unix:\/\/\/srv\/other\.sock$/,
   );
-  assert.match((await find({}, { DOCKER_CONTEXT: "none" })) ?? "", /none of DOCKER_CONTEXT does not exist/);
+  assert.match((await find({}, { DOCKER_CONTEXT: "none" })) ?? "", /none from DOCKER_CONTEXT, which does not exist/);
 });
 
 test("requires a supplied provider to point to the same engine", async () => {
   assert.equal(await find({ provider: { host: dockerHost } }), undefined);
-  assert.match((await find({ provider: { host: "unix:///srv/other.sock" } })) ?? "", /is given leads to unix:.*other/);
-  assert.match((await find({ provider: {} })) ?? "", /is given leads to unix:\/\/\/var\/run\/docker\.sock/);
+  assert.match(
+    (await find({ provider: { host: "unix:///srv/other.sock" } })) ?? "",
+    /Docker provider points to unix:.*other/,
+  );
+  assert.match((await find({ provider: {} })) ?? "", /Docker provider points to unix:\/\/\/var\/run\/docker\.sock/);
   assert.equal(await find({ provider: {} }, { DOCKER_HOST: dockerHost }), undefined);
   assert.match(
     (await find({ provider: { host: dockerHost }, providerContext: "other" })) ?? "",
-    /the context other of/,
+    /the component's Docker provider uses the context other,/,
   );
   assert.equal(await find({ provider: {}, providerContext: "same" }, { DOCKER_CONTEXT: "other" }), undefined);
 });

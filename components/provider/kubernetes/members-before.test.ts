@@ -278,7 +278,7 @@ describe("delete", () => {
   test("waits no longer than the pods' grace period allows", async () => {
     kubernetes.objects.set(path, statefulSet(-30));
     await handler.delete(context, "id", inputs(3));
-    assert.match(lines.join(), /^warning: pods of StatefulSet orders still run/);
+    assert.match(lines.join(), /^warning: pods of StatefulSet orders are still running/);
   });
 
   test("does not wait if the StatefulSet is not being deleted", async () => {

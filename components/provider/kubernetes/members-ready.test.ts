@@ -167,15 +167,19 @@ describe("with the OnDelete strategy", () => {
     simulateReplacement();
     await handler.update(context, "id", {}, inputs());
     assert.deepEqual(removed(), ["orders-3 uid-orders-3", "orders-2 uid-orders-2", "orders-1 uid-orders-1"]);
-    const replaced = lines.filter((line) => line.startsWith("info: replaces"));
-    assert.deepEqual(replaced, ["info: replaces orders-3", "info: replaces orders-2", "info: replaces orders-1"]);
+    const replaced = lines.filter((line) => line.startsWith("info: replacing pod"));
+    assert.deepEqual(replaced, [
+      "info: replacing pod orders-3",
+      "info: replacing pod orders-2",
+      "info: replacing pod orders-1",
+    ]);
   });
 
   test("stops if a replaced pod does not come back", async () => {
     simulateReplacement((id) => id !== "orders-3");
     await assert.rejects(
       handler.update(context, "id", {}, inputs()),
-      /orders-3: ImagePullBackOff.*still serve: orders-1, orders-2/s,
+      /orders-3: ImagePullBackOff.*still serving: orders-1, orders-2/s,
     );
     assert.deepEqual(removed(), ["orders-3 uid-orders-3"]);
   });
@@ -317,7 +321,7 @@ describe("fails early", () => {
       "first\nout of memory\n",
     );
     const wait = handler.update(context, "id", {}, inputs({ readyTimeout: "20ms" }));
-    await assert.rejects(wait, /exit code 1, 1 restarts: first\nout of memory/);
+    await assert.rejects(wait, /exited with code 1, 1 restarts: first\nout of memory/);
   });
 
   test("if the connection points to a different Kubernetes cluster", async () => {

@@ -67,7 +67,7 @@ describe("missing objects", () => {
       objects: [
         { kind: "StorageClass", name: "fast-ssd", option: "target.kubernetes.storage_class" },
         { kind: "ServiceAccount", name: "runner", option: "target.kubernetes.service_account" },
-        { kind: "Secret", name: "api-certificate", option: "target.kubernetes.mounts[0].secret", remedy: "make it" },
+        { kind: "Secret", name: "api-certificate", option: "target.kubernetes.mounts[0].secret", remedy: "create it" },
       ],
       definitions: [
         {
@@ -94,7 +94,7 @@ describe("missing objects", () => {
     const [reason = ""] = await reasons({ objects });
     assert.match(
       reason,
-      /secret join has no key join-token \(target\.kubernetes\.join_token_secret\)\. It has: token\. Fix: add it/,
+      /secret join has no key join-token \(target\.kubernetes\.join_token_secret\)\. Its keys: token\. Fix: add the key/,
     );
     assert.ok(!reason.includes("c2VjcmV0"));
   });

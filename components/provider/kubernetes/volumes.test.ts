@@ -39,8 +39,8 @@ describe("larger volumes", () => {
     const requests = { storage: "20Gi" };
     assert.deepEqual(kubernetes.patches, [[`${folder}/data-orders-1`, { spec: { resources: { requests } } }]]);
     assert.deepEqual(waiting, [
-      "volume data-orders-1 grows from 10Gi to 20Gi",
-      "volume data-orders-2 grows from 10Gi to 20Gi: waits for its pod",
+      "PVC data-orders-1 is being expanded from 10Gi to 20Gi",
+      "PVC data-orders-2 is being expanded from 10Gi to 20Gi: waits for its pod",
     ]);
   });
 

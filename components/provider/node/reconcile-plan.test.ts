@@ -259,7 +259,7 @@ test("shows values and truncates long ones", () => {
 
 test("lists the added, dropped and changed items of a list with IDs", () => {
   assert.ok(a && b && c);
-  assert.equal(describeChange({ before: list(a, b), after: list(b, c) }), "adds c; drops a");
+  assert.equal(describeChange({ before: list(a, b), after: list(b, c) }), "adds c; removes a");
   assert.equal(describeChange({ before: list(), after: list(b, c) }), "adds b, c");
   assert.equal(describeChange({ before: list(a, b), after: list(a, { ...b, port: 2 }) }), "changes b");
   assert.equal(describeChange({ before: list(a, b), after: list(b, a) }), "reordered");

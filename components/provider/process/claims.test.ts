@@ -89,7 +89,7 @@ describe("a new resource whose node is already running", () => {
     assert.deepEqual(await rejectDifferentData(nodeIn(home)), []);
     const [failure, ...more] = await rejectDifferentData(nodeIn(home, "/srv/empty"));
     assert.equal(failure?.property, "config.storage.data_dir");
-    assert.match(failure.reason, /node a-1 runs already.* Set storage.data_dir back/);
+    assert.match(failure.reason, /node a-1 is already running.* Revert storage.data_dir/);
     assert.deepEqual(more, []);
   });
 });

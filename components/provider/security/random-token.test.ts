@@ -36,7 +36,7 @@ test("generates a new token for a new generation, but not if the input is remove
   const state = await generate(48);
   const difference = await randomToken.diff(context, "id", state, { generation: 2 });
   assert.deepEqual(difference.changes, [{ path: "generation", kind: "add", input: true }]);
-  assert.match(difference.notes.join(), /draws another token/);
+  assert.match(difference.notes.join(), /generates a new token/);
   const next = await randomToken.update(context, "id", state, { generation: 2 });
   assert.notEqual(next["token"], state["token"]);
   assert.deepEqual(await randomToken.update(context, "id", next, { generation: 2 }), next);

@@ -86,7 +86,10 @@ test("adopts a running unit only together with its data", async () => {
   const { config } = inputs();
   await writeFile(join(root, "etc/quorumkit/orders-1/node.yaml"), JSON.stringify(config));
   const other = { ...(config as Properties), storage: { data_dir: "/var/lib/empty" } };
-  await assert.rejects(handler.create(context(), inputs({ config: other })), /^Error: node orders-1 runs already/);
+  await assert.rejects(
+    handler.create(context(), inputs({ config: other })),
+    /^Error: node orders-1 is already running/,
+  );
   assert.ok(!existsSync(join(root, "var/lib/empty")));
 });
 
@@ -103,7 +106,7 @@ test("rejects two components that claim the same node on a host", async () => {
     ((await handler.check?.(context(urn), undefined, inputs(more))) ?? []).map(({ reason }) => reason).join();
   for (const urn of ["urn:a", "urn:a"]) assert.equal(await reasons(urn), "");
   assert.equal(await reasons("urn:b", { host: "other.example" }), "");
-  assert.match(await reasons("urn:b"), /^node orders-1 of host.example is that of urn:a too/);
+  assert.match(await reasons("urn:b"), /^node orders-1 on host.example is also managed by urn:a/);
 });
 
 test("reports a Node.js binary that does not run on the host, and the option that selects another", async (t) => {

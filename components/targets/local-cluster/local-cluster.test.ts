@@ -308,11 +308,11 @@ describe("problems", () => {
   test("reports conflicting ports with both options and nodes", () => {
     assertRejected(
       { target: { kind: "local-cluster", localCluster: { portStep: 1 } } },
-      /with a port_step of 1, consensus\.client_port of orders-2 is port 2380, which is consensus\.peer_port of orders-1; want another port_step/,
+      /with a port_step of 1, consensus\.client_port of orders-2 is port 2380, which conflicts with consensus\.peer_port of orders-1; want a different port_step/,
     );
     assertRejected(
       { api: { port: 9080 } },
-      /api\.port of orders-2 is port 9090, which is monitoring\.metrics_port of orders-1/,
+      /api\.port of orders-2 is port 9090, which conflicts with monitoring\.metrics_port of orders-1/,
     );
   });
 

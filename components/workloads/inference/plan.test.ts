@@ -130,7 +130,7 @@ describe("rejects a model server", () => {
         [
           "model_servers.placement",
           "model_servers.placement must be external, with the model server in inference.backends, or " +
-            `target.single_node.run_on: process, got "beside": beside a ${runOn} no model server is made`,
+            `target.single_node.run_on: process, got "beside": no model server is deployed if run_on is ${runOn}`,
         ],
       ]);
     }
@@ -203,7 +203,7 @@ describe("rejects a model server", () => {
       assert.deepEqual(problemsFor(kind, section, true, true), []);
       assert.deepEqual(problemsFor(kind, section, false, false), []);
       assert.deepEqual(problemsFor(kind, section, false, true), [
-        `model_servers.keep_models must be false, as target.${section}.keep_data is, got true: ${because}`,
+        `model_servers.keep_models must be false, the same as target.${section}.keep_data, got true: ${because}`,
       ]);
       assert.equal(problemsFor(kind, section, true, false).length, 1);
     }

@@ -25,9 +25,9 @@ test("files of the load balancer and Prometheus must be in a mount", () => {
   assert.deepEqual(
     getProblems({ ...more, ...onKubernetes({ mounts: [{ secret: "keys", directory: "/etc/keys" }] }) }),
     [
-      `load_balancer.tls.cert_file | load_balancer.tls.cert_file ${want("/etc/o")}, since the load balancer reads it, got "/etc/o/tls.crt"`,
-      `load_balancer.access.admin_password_file | load_balancer.access.admin_password_file ${want("/etc/o")}, since the load balancer reads it, got "/etc/o/users"`,
-      `api.tls.cert_file | api.tls.cert_file ${want("/etc/o")}, since Prometheus reads it, got "/etc/o/tls.crt"`,
+      `load_balancer.tls.cert_file | load_balancer.tls.cert_file ${want("/etc/o")}, because the load balancer reads it, got "/etc/o/tls.crt"`,
+      `load_balancer.access.admin_password_file | load_balancer.access.admin_password_file ${want("/etc/o")}, because the load balancer reads it, got "/etc/o/users"`,
+      `api.tls.cert_file | api.tls.cert_file ${want("/etc/o")}, because Prometheus reads it, got "/etc/o/tls.crt"`,
     ],
   );
   const mounts = ["/etc/o/", "/etc/keys"].map((directory) => ({ secret: "s", directory }));
