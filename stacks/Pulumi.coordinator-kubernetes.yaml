@@ -18,5 +18,7 @@ config:
     load_balancer:
       # A local cluster assigns no address to a Service of type LoadBalancer. Use kubectl port-forward.
       service_type: ClusterIP
+      # With ClusterIP, TLS is off by default.
+      tls: { enabled: true }
     target:
       kind: kubernetes

@@ -17,6 +17,8 @@ backup:
   enabled: true
 load_balancer:
   service_type: ClusterIP
+  # With ClusterIP, TLS is off by default.
+  tls: { enabled: true }
 observability:
   prometheus: { enabled: false }
 target:
