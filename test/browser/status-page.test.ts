@@ -92,7 +92,7 @@ test("shows a task from submission to completion", async () => {
   const changes = await page.locator("#operation-list td:nth-child(4)").allTextContents();
   assert.deepEqual(changes, ["running → completed", "pending → running", "new → pending"]);
   await page.getByRole("button", { name: "0 failed" }).click();
-  await expectText(page, "#task-list", "No task is failed.");
+  await expectText(page, "#task-list", "No failed tasks.");
   assert.equal(await page.locator("[data-state=failed]").getAttribute("aria-pressed"), "true");
   await page.keyboard.press("Enter");
   await expectText(page, "#task-list .tag", "completed");
