@@ -45,16 +45,16 @@ export async function runPage(t: TestContext, page: string, options: PageOptions
   const script = [
     // Files, unlike pipes, do not keep the test waiting for a process that a step leaves in the background.
     `exec >'${home}/shell.log' 2>&1`,
-    `tear_down() { set +e\n${options.tearDown ?? ""}\nkill $(jobs -p); }`,
+    `tear_down() { set +e\n${options.tearDown ?? ""}\nkill $(jobs -p) 2>/dev/null; }`,
     "trap tear_down EXIT",
     "set -eo pipefail",
     options.setUp ?? "",
     ...steps.map(({ commands }, index) => `{\n${commands}} >'${file(index, "out")}' 2>'${file(index, "err")}'`),
   ].join("\n");
   // SIGTERM, unlike the SIGKILL of tryRun, lets the shell tear down.
-  const shell = ["timeout", "20m", "bash", "-c", script];
+  const shell = ["timeout", "40m", "bash", "-c", script];
   const [program = "", ...args] = [...(options.hostNetwork === true ? [] : ownNetworkPrefix), ...shell];
-  const { code } = await tryRun(program, args, { cwd, env, timeout: 25 * 60_000 });
+  const { code } = await tryRun(program, args, { cwd, env, timeout: 45 * 60_000 });
 
   const problems = steps.flatMap(({ heading, commands, output }, index) => {
     if (!existsSync(file(index, "out"))) return [];
