@@ -94,6 +94,7 @@ export type AlertSpec = Pick<
 /** Derives the input for a cluster's rules from its spec. */
 export function alertInputOf(spec: AlertSpec): AlertInput {
   const { consensus, loadBalancer, monitoring, observability, regions } = spec;
+  const { runbookBaseUrl } = observability.alerts;
   const gateways = scalesGateways(spec) ? spec.autoscaling.minGateways : spec.gateways;
   // A region's spec counts only local members. A stretched cluster has at least one in each of three regions.
   const members = regions?.mode === "stretched" ? Math.max(3, spec.members) : spec.members;
@@ -108,6 +109,7 @@ export function alertInputOf(spec: AlertSpec): AlertInput {
     ...(spec.backup === undefined ? {} : { backups: getBackupTargets(spec.backup, observability.alerts.thresholds) }),
     ...(spec.faultTolerance === undefined ? {} : { faultTolerance: getFaultToleranceTargets(spec.faultTolerance) }),
     ...(regions?.mode === undefined ? {} : { regions: { mode: regions.mode, here: regions.here } }),
+    ...(runbookBaseUrl === undefined ? {} : { runbooks: runbookBaseUrl.replace(/\/*$/, "/") }),
     scrapeInterval: monitoring.scrapeInterval,
     parts: {
       loadBalancer: loadBalancer.enabled,

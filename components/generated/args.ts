@@ -1926,6 +1926,8 @@ export interface ObservabilityPrometheusArgs {
 export interface ObservabilityAlertsArgs {
   thresholds?: Input<ObservabilityAlertsThresholdsArgs>;
   objectives?: Input<ObservabilityAlertsObjectivesArgs>;
+  /** URL of your copy of docs/runbooks, in a Git host or on the docs site. The runbook_url of each alert and the links in dashboards append /<AlertName>.md to it. Defaults to the runbooks in quorumkit's repository. Only on target compose or kubernetes. A change is applied: hot. Since 0.1.0. */
+  runbookBaseUrl?: Input<string>;
 }
 
 /** From which value on alerts fire. */

@@ -207,7 +207,7 @@ export function planGrafana(
 ): PlannedService {
   const { system, observability, monitoring, loadBalancer, p2p } = spec;
   const { image, port, adminUser, hostName } = observability.grafana;
-  const { runbooks = runbookBase } = sources;
+  const { runbooks = observability.alerts.runbookBaseUrl ?? runbookBase } = sources;
   const dashboards = dashboardsFor({
     system,
     alerts: observability.alerts,

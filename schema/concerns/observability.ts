@@ -94,7 +94,17 @@ const alerts = section(
     title: "Alerts",
     description: "Settings of the alert rules. The rules are loaded if monitoring.alerting_enabled is true.",
   },
-  { thresholds: thresholds.prefault({}), objectives: objectives.prefault({}) },
+  {
+    thresholds: thresholds.prefault({}),
+    objectives: objectives.prefault({}),
+    runbookBaseUrl: option(httpUrl().optional(), {
+      description:
+        "URL of your copy of docs/runbooks, in a Git host or on the docs site. The runbook_url of each alert and the links in " +
+        "dashboards append the name of the alert and .md to it. Defaults to the runbooks in quorumkit's repository.",
+      apply: "hot",
+      example: "https://docs.example.com/quorumkit/runbooks",
+    }),
+  },
 );
 
 const receiver = section(
