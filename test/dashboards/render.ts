@@ -6,10 +6,12 @@ import { dashboardsFor } from "@quorumkit/dashboards";
 import { runbookBase } from "@quorumkit/alerts";
 import { VectorClient } from "../../node-runtime/workloads/vectors/testing/client.ts";
 import { ensureNeeds } from "../../toolchain/testing/needs.mjs";
+import { parts } from "../../toolchain/testing/parts.mjs";
 import { run } from "../support/command.ts";
 import { type ObservedCluster, startObservedCluster } from "../support/observed-cluster.ts";
 import { nodeCommand, nodeEnvironment } from "../support/running-cluster.ts";
 import { folderFor } from "../support/temporary.ts";
+import { ensureDebianPackages } from "../support/toolchain.ts";
 import { batchOf, dimension, documentOf } from "../vectors/grape-cluster.ts";
 import { draw } from "./render/draw.ts";
 
@@ -19,6 +21,7 @@ const [before, gone, after] = [80, 12, 80];
 const systems = ["coordinator", "grape", "maif"] as const;
 
 const [folder = join(import.meta.dirname, "../../docs/images/dashboards"), only] = process.argv.slice(2);
+await ensureDebianPackages(parts["watching"]?.debian ?? []);
 for (const system of systems) if ((only ?? system) === system) await render(system);
 
 async function render(system: (typeof systems)[number]): Promise<void> {

@@ -1,4 +1,4 @@
-/** Renders an image of a comment for the README, in GitHub's style: `node test/previews/render.ts`. */
+/** Renders an image of a comment for the docs, in GitHub's style: `node test/previews/render.ts`. */
 import { readFileSync } from "node:fs";
 import { join } from "node:path";
 import { parseMarkdown } from "../../cli/preview/text/testing/read-markdown.ts";
@@ -6,7 +6,8 @@ import { startBrowser } from "../browser/browser.ts";
 import { run } from "../support/command.ts";
 import { ensureDebianPackages } from "../support/toolchain.ts";
 
-const comment = readFileSync(join(import.meta.dirname, "comments", "port.md"), "utf8");
+// The recorded comment ends with a footer that has the test's dummy commit IDs.
+const comment = readFileSync(join(import.meta.dirname, "comments", "port.md"), "utf8").replace(/^Commit a{10}.*/ms, "");
 const image = join(import.meta.dirname, "../../docs/images/pull-request.png");
 const style = `
   body { margin: 0; padding: 16px; font: 14px/1.5 "Liberation Sans", sans-serif; color: #1f2328; }

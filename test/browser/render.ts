@@ -1,0 +1,34 @@
+/** Takes the docs' screenshot of the status page, on a three-member cluster under load: `node test/browser/render.ts`. */
+import { join } from "node:path";
+import { setTimeout as delay } from "node:timers/promises";
+import { ensureNeeds } from "../../toolchain/testing/needs.mjs";
+import { run } from "../support/command.ts";
+import { RunningCluster } from "../support/running-cluster.ts";
+import { ensureDebianPackages } from "../support/toolchain.ts";
+import { openPage, startBrowser } from "./browser.ts";
+import { runTraffic } from "./traffic.ts";
+
+const image = join(import.meta.dirname, "../../docs/images/status-page.png");
+
+/** The time range of the page's charts, in ms. */
+const chartRange = 5 * 60_000;
+
+await ensureDebianPackages(["chromium", "fonts-liberation", "pngquant"]);
+Object.assign(process.env, await ensureNeeds(["etcd"]));
+await using cleanup = new AsyncDisposableStack();
+const scope = {
+  after: (work: unknown) => {
+    cleanup.defer(work as () => void);
+  },
+};
+const cluster = await RunningCluster.start(scope, 3, { cluster: { name: "build-farm" } });
+const leader = await cluster.leader();
+await using browser = await startBrowser();
+const { page } = await openPage(browser, cluster.setup(leader).url, { colorScheme: "light" });
+const stop = new AbortController();
+const traffic = runTraffic((path, body) => cluster.expectOk(leader, path, { method: "POST", body }), 14, stop.signal);
+await Promise.race([delay(chartRange), traffic]);
+await page.screenshot({ path: image, fullPage: true });
+stop.abort();
+await traffic.catch(() => undefined);
+await run("pngquant", ["--force", "--strip", "--output", image, image]);
