@@ -1,6 +1,6 @@
 /** Everything that is generated from the model, as texts by path from the repository's root. */
 import { clusterSpecSchema } from "../cluster-spec.ts";
-import { snakeCase, wirePath } from "../kit/naming.ts";
+import { wirePath } from "../kit/naming.ts";
 import { listOptions, sectionDetails, unwrap } from "../kit/walk.ts";
 import { nodeConfigSchema } from "../node-config.ts";
 import { environmentPresets } from "../presets/environments.ts";
@@ -10,7 +10,7 @@ import { clusterRules, nodeRules } from "../rules/all.ts";
 import { workloads } from "../workloads/index.ts";
 import { componentArgs } from "./component-args.ts";
 import { toJsonSchema, stackFileSchema } from "./json-schema.ts";
-import { environmentPage, indexPage, presetsPage, rulesPage, sectionPage } from "./reference.ts";
+import { environmentPage, indexPage, presetsPage, rulesPage, sectionPage, sectionPageName } from "./reference.ts";
 import { z } from "zod";
 
 /** Paths and texts; `npm run generate` writes them, a test compares them with what is checked in. */
@@ -47,7 +47,7 @@ function referencePages(): [string, string][] {
   const leaves = new Set(Object.keys(shape).filter((name) => titleOf(shape[name]) === undefined));
   const sections = Object.entries(shape).filter(([name]) => !leaves.has(name));
   const pages = sections.map(([name, schema]): [string, string, string] => [
-    `${snakeCase(name).replaceAll("_", "-")}.md`,
+    sectionPageName(name),
     titleOf(schema) ?? name,
     sectionPage(schema, [name]),
   ]);

@@ -25,6 +25,10 @@ export function sectionPage(schema: z.core.$ZodType, path: readonly string[]): s
   return `${notice}${heading}${optionTable(listOptions(schema, path))}`;
 }
 
+export function sectionPageName(section: string): string {
+  return `${snakeCase(section).replaceAll("_", "-")}.md`;
+}
+
 /** The index page explains the Apply column. */
 function optionTable(options: readonly OptionNode[]): string {
   const rows = options.map((option) =>
@@ -94,7 +98,7 @@ export function indexPage(pages: readonly (readonly [file: string, title: string
   return `${notice}# Option reference\n\nThese pages list every option of the cluster spec and the node config. Stack files use the snake_case names shown here, and TypeScript uses camelCase.\n\nThe Apply column shows how a change reaches a running cluster:\n\n- **hot**: The nodes reload the option without a restart.\n- **rolling**: The nodes restart one at a time, the leader last.\n- **restart**: All nodes stop before any of them starts again.\n- **migrate**: The change requires a data migration. \`pulumi up\` rejects it and names the procedure.\n\nAn option marked **Planned** is validated but has no effect yet. If you change it from its default, previews, \`quorumkit validate\` and the nodes print a warning. Previews also warn about options that apply only to a different target.\n\n${list}\n`;
 }
 
-function table(head: readonly string[], rows: readonly (readonly string[])[]): string {
+export function table(head: readonly string[], rows: readonly (readonly string[])[]): string {
   const line = (cells: readonly string[]) => `| ${cells.join(" | ")} |\n`;
   return line(head) + line(head.map(() => "---")) + rows.map(line).join("");
 }
@@ -103,6 +107,6 @@ function bold(text: string): string {
   return `**${text}**`;
 }
 
-function escapeCell(text: string): string {
+export function escapeCell(text: string): string {
   return text.replaceAll("|", "\\|").replaceAll("\n", " ");
 }

@@ -94,7 +94,11 @@ export const parts = {
     debian: ["nginx", "curl", "skopeo", "docker.io", "containerd"],
   },
   // Chromium aborts all requests when the host gains a network interface, and other tests create them constantly.
-  browser: { folders: ["node-runtime/status-page"], debian: ["chromium", "iproute2"], ownNetwork: true },
+  browser: {
+    folders: ["node-runtime/status-page", "toolchain/release/docs"],
+    debian: ["chromium", "iproute2"],
+    ownNetwork: true,
+  },
   engine: {
     folders: ["components", "schema", "stacks", "examples", "toolchain"],
     needs: ["pulumi", "etcd", "ollama", "versitygw", "oras"],

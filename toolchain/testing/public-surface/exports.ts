@@ -1,34 +1,6 @@
 /** Lists the names that a TypeScript program can reach through the entry points of the package. */
-import { join } from "node:path";
 import ts from "typescript";
-
-const entryPoints = {
-  quorumkit: "components/index.ts",
-  "quorumkit/alerts": "alerts/index.ts",
-  "quorumkit/aws": "components/aws/index.ts",
-  "quorumkit/dashboards": "dashboards/index.ts",
-  "quorumkit/policy": "policy/index.ts",
-  "quorumkit/schema": "schema/index.ts",
-  "@quorumkit/node-runtime": "node-runtime/index.ts",
-};
-
-/** Large SDKs whose types contribute none of our names. Leaving them unresolved saves most of the time. */
-const skippedModules = /^(@aws-sdk|@grafana|@kubernetes|@libp2p|@peculiar|@pulumi\/(aws|docker|kubernetes))/;
-
-function createProgram(root: string): ts.Program {
-  const options = { module: ts.ModuleKind.NodeNext, target: ts.ScriptTarget.ES2024, strict: true, types: [] };
-  const host = ts.createCompilerHost(options);
-  const cache = ts.createModuleResolutionCache(root, (name) => name, options);
-  host.jsDocParsingMode = ts.JSDocParsingMode.ParseForTypeInfo;
-  host.resolveModuleNameLiterals = (literals, file) =>
-    literals.map(({ text }) =>
-      skippedModules.test(text)
-        ? { resolvedModule: undefined }
-        : ts.resolveModuleName(text, file, options, host, cache, undefined, ts.ModuleKind.ESNext),
-    );
-  const files = Object.values(entryPoints).map((file) => join(root, file));
-  return ts.createProgram(files, options, host);
-}
+import { readExports } from "../../release/entry-points.ts";
 
 /** Options are left out: they have a list of their own, and would be repeated under every component and function. */
 function isListedMember(member: ts.Symbol, owner: ts.Type): boolean {
@@ -43,17 +15,7 @@ function isListedMember(member: ts.Symbol, owner: ts.Type): boolean {
 
 /** Returns each export and the members of its parameters, results and fields, such as `quorumkit Plan.nodes`. */
 export function listExports(root: string): string[] {
-  const program = createProgram(root);
-  const checker = program.getTypeChecker();
-  const exported = Object.entries(entryPoints).flatMap(([entryPoint, file]) => {
-    const source = program.getSourceFile(join(root, file));
-    const module = source && checker.getSymbolAtLocation(source);
-    if (module === undefined) throw new Error(`entry point ${file} is missing`);
-    return checker.getExportsOfModule(module).map((alias) => ({
-      path: `${entryPoint} ${alias.name}`,
-      symbol: alias.flags & ts.SymbolFlags.Alias ? checker.getAliasedSymbol(alias) : alias,
-    }));
-  });
+  const { checker, exported } = readExports(root);
   const exportedTypes = new Set(
     exported.map(({ symbol }) => symbol).filter(({ flags }) => flags & ts.SymbolFlags.Type),
   );
@@ -93,7 +55,8 @@ export function listExports(root: string): string[] {
     }
   }
 
-  for (const { path, symbol } of exported) {
+  for (const { entryPoint, name, symbol } of exported) {
+    const path = `${entryPoint} ${name}`;
     names.push(path);
     if (symbol.flags & ts.SymbolFlags.Type) visit(path, checker.getDeclaredTypeOfSymbol(symbol), []);
     if (symbol.flags & ts.SymbolFlags.Value) visit(path, checker.getTypeOfSymbol(symbol), []);

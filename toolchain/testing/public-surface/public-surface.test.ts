@@ -9,15 +9,12 @@ import { test } from "node:test";
 import * as schema from "@quorumkit/schema";
 import { buildProgram as buildCli } from "../../../cli/program.ts";
 import { buildProgram as buildNodeCli } from "../../../node-runtime/cli/program.ts";
+import { listErrorCodes } from "../../release/docs/reference/errors.ts";
 import { listExports } from "./exports.ts";
 
 const root = join(import.meta.dirname, "../../..");
 
-const problemTables = await Promise.all(
-  globSync("node-runtime/{http/problem,workloads/*/problems}.ts", { cwd: root }).map(
-    (file) => import(`../../../${file}`) as Promise<{ problemCodes: Record<string, { status: number }> }>,
-  ),
-);
+const errorCodes = await listErrorCodes();
 const readJson = (file: string) => JSON.parse(readFileSync(join(root, file), "utf8")) as Json;
 
 interface Json {
@@ -79,10 +76,7 @@ const surface = {
   environment: () => entries(readJson("schema/generated/environment.json")).map(([name]) => name),
   commands: () => [...listFlags(buildCli({} as never, undefined)), ...listFlags(buildNodeCli({} as never))],
   routes: () => globSync("docs/openapi*.json", { cwd: root }).flatMap((file) => listRoutes(readJson(file))),
-  "error-codes": () =>
-    problemTables
-      .flatMap(({ problemCodes }) => Object.entries(problemCodes))
-      .map(([code, { status }]) => `${code} ${status}`),
+  "error-codes": () => errorCodes.map(({ code, status }) => `${code} ${status}`),
   metrics: () => schema.systemNames.flatMap((system) => schema.listMetrics(system).map(({ name }) => name)),
   "type-tokens": listTypeTokens,
 };
