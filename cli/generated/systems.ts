@@ -1,7 +1,7 @@
 // Generated from schema/ by `npm run generate`. Edit the schema, not this file.
 export const systems: Readonly<Record<string, string>> = {
-  "coordinator": "replicated task coordination",
-  "ollamamax": "inference, by the Ollama beside each node",
-  "grape": "vectors",
-  "maif": "artifacts"
+  "coordinator": "replicated task queue",
+  "ollamamax": "inference gateway for Ollama",
+  "grape": "vector database",
+  "maif": "artifact store and OCI registry"
 };
