@@ -9,7 +9,7 @@ import { listOptions, optionDetails, sectionDetails } from "./walk.ts";
  * How a change to an option is applied to a running cluster:
  * - `hot`: the node reloads it and nothing restarts;
  * - `rolling`: nodes restart one at a time, the leader last;
- * - `restart`: all nodes must stop first, because the members must agree on the value;
+ * - `restart`: like `rolling`, but the members must agree on the value, so requests can fail until all have restarted;
  * - `migrate`: data must be migrated; `pulumi up` rejects the change and names the procedure.
  */
 export type Apply = "hot" | "rolling" | "restart" | "migrate";
