@@ -15,6 +15,7 @@ interface Template {
   /** A human-readable description of the deployment. */
   title: string;
   component: string;
+  /** In addition to the outputs that all components have. */
   outputs: readonly string[];
   /** Lines of the stack file in addition to name and system. */
   options: readonly string[];
@@ -24,25 +25,25 @@ const templates: Readonly<Record<Target, Template>> = {
   "single-node": {
     title: "one node on this host",
     component: "SingleNode",
-    outputs: ["address", "statusPage", "dataDirectory", "tryIt"],
+    outputs: ["statusPage", "dataDirectory"],
     options: ["preset: development"],
   },
   "local-cluster": {
     title: "three nodes on this host",
     component: "LocalCluster",
-    outputs: ["addresses", "statusPages", "tryIt"],
+    outputs: ["addresses", "statusPages"],
     options: ["preset: development", "members: 3", "target: { kind: local-cluster }"],
   },
   compose: {
     title: "three nodes in Docker containers, with a load balancer, alerts and dashboards",
     component: "ComposeCluster",
-    outputs: ["address", "grafanaAddress", "grafanaPassword", "tryIt"],
+    outputs: ["grafanaAddress", "grafanaPassword"],
     options: ["preset: development", "members: 3", "target: { kind: compose }"],
   },
   kubernetes: {
     title: "three nodes on Kubernetes, with a load balancer, alerts and dashboards",
     component: "KubernetesCluster",
-    outputs: ["address", "namespace", "grafanaPassword", "tryIt"],
+    outputs: ["namespace", "grafanaPassword"],
     options: ["preset: development", "members: 3", "target: { kind: kubernetes }"],
   },
 };
@@ -82,7 +83,11 @@ function program({ name, target }: ProjectPlan): string {
   return `/** Deploys the cluster that the stack file defines, for example Pulumi.dev.yaml. */
 import { ${["loadStack", component].sort((a, b) => a.localeCompare(b)).join(", ")} } from "quorumkit";
 
-export const { ${outputs.join(", ")} } = new ${component}("${name}", loadStack());
+const cluster = new ${component}("${name}", loadStack());
+
+// \`pulumi stack output\` prints these. A value is missing if it does not apply, such as the CA certificate without TLS.
+export const { address, tryIt, access, adminToken, caCertificate, backupPassword } = cluster;
+export const { ${outputs.join(", ")} } = cluster;
 `;
 }
 
