@@ -1,4 +1,4 @@
-/** `quorumkit import-config`: converts a config file of one of the guides' systems to a stack file. */
+/** `quorumkit import-config`: converts an OllamaMax, Coordinator, Grape or MAIF config to a stack file. */
 import { resolve } from "node:path";
 import { defineImportCommand } from "@quorumkit/schema/import-command";
 import { InvalidArgumentError, type Command } from "commander";

@@ -35,7 +35,7 @@ test("ignores other presets", () => {
 test("is advisory without a mode", () => {
   assert.match(
     getFindings({}, "quorumkit:single-node:SingleNode").join(),
-    /^warning: .* loss of the machine .* on Kubernetes/,
+    /^warning: .* loss of the host .* on Kubernetes/,
   );
   assert.deepEqual(getFindings({ members: 3, placement: three }), []);
 });

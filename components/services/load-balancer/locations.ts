@@ -61,7 +61,7 @@ export function locations(spec: ClusterSpec, nodes: readonly BalancedNode[], lay
   ];
 }
 
-/** Proxies to a node if one is ready (ruling ollamamax.lb_health_static). Not rate-limited, because monitors poll often. */
+/** Proxies to a node if one is ready. Not rate-limited, because monitors poll often. */
 export function healthLocation(spec: ClusterSpec, readers: string): string[] {
   return block("location = /health", [...requireReadyNode, ...retryReads(spec), ...proxiedHeaders(spec), readers]);
 }

@@ -18,32 +18,32 @@ interface Problem {
   outcome?: boolean;
 }
 
-const problems: readonly Problem[] = [
+export const problems: readonly Problem[] = [
   {
     status: 400,
     code: "invalid-request",
     title: "The request is not valid",
-    detail: "the load balancer can't read the request, or it needs a client certificate, or HTTPS",
+    detail: "the request is malformed, or the load balancer requires HTTPS or a client certificate",
     internal: [495, 496, 497],
     early: true,
   },
   {
     status: 401,
     code: "unauthorized",
-    title: "A credential is needed",
-    detail: "admin paths need a name and a password (basic auth); give the node its key in X-API-Key",
+    title: "Authentication is required",
+    detail: "admin paths require a user name and password (basic auth); send the API key in X-API-Key",
   },
   {
     status: 403,
     code: "forbidden",
-    title: "The address does not allow this",
-    detail: "the address of the client is in none of the networks that may do this",
+    title: "Permission denied",
+    detail: "the address of the client is not in a network that may access this path",
   },
-  { status: 404, code: "not-found", title: "There is no such thing", detail: "the load balancer has no such path" },
+  { status: 404, code: "not-found", title: "Not found", detail: "the load balancer has no such path" },
   {
     status: 405,
     code: "method-not-allowed",
-    title: "The path does not take this method",
+    title: "Method not allowed",
     detail: "use GET, HEAD, OPTIONS, POST, PUT, PATCH or DELETE",
   },
   {
@@ -63,30 +63,35 @@ const problems: readonly Problem[] = [
   {
     status: 421,
     code: "misdirected",
-    title: "The host is not served here",
-    detail: "the load balancer serves another host name",
+    title: "Misdirected request",
+    detail: "the load balancer does not serve this host name",
   },
   {
     status: 429,
     code: "too-many-requests",
     title: "Too many requests",
-    detail: "a limit of the address or of the credential is used up",
+    detail: "the rate limit for this client address or credential was exceeded",
     retryAfter: 1,
   },
   {
     status: 431,
     code: "headers-too-large",
     title: "The headers are too large",
-    detail: "the headers are larger than the load balancer takes",
+    detail: "the headers exceed the size limit of the load balancer",
     internal: [494],
     early: true,
   },
-  { status: 500, code: "internal-error", title: "The load balancer failed", detail: "its log has the cause" },
+  {
+    status: 500,
+    code: "internal-error",
+    title: "Internal error in the load balancer",
+    detail: "see the log of the load balancer for the cause",
+  },
   {
     status: 502,
     code: "peer-unreachable",
-    title: "A node did not answer",
-    detail: "the node that was asked did not answer, and the request could not be given to another one",
+    title: "A node did not respond",
+    detail: "the node did not respond, and the request could not be retried on a different node",
     retryAfter: 1,
     outcome: true,
   },
@@ -101,8 +106,8 @@ const problems: readonly Problem[] = [
   {
     status: 504,
     code: "deadline-exceeded",
-    title: "The operation took too long",
-    detail: "the node that was asked did not answer in time",
+    title: "The operation timed out",
+    detail: "the node did not respond in time",
     retryAfter: 1,
     outcome: true,
   },

@@ -1,4 +1,5 @@
 /** The reference of the HTTP API's error codes. */
+import { problems as loadBalancerProblems } from "@quorumkit/components/internal/services/load-balancer/problems.ts";
 import { workloads } from "@quorumkit/schema/internal/workloads.ts";
 import { code, formatPage, formatTable } from "./markdown.ts";
 
@@ -25,7 +26,11 @@ export async function listErrorCodes(): Promise<ErrorCode[]> {
 }
 
 export async function generateErrorsPage(): Promise<string> {
-  const sections = [...Map.groupBy(await listErrorCodes(), ({ system }) => system)].flatMap(([system, codes]) => [
+  const errors = [
+    ...(await listErrorCodes()),
+    ...loadBalancerProblems.map((problem) => ({ ...problem, system: "Load balancer" })),
+  ];
+  const sections = [...Map.groupBy(errors, ({ system }) => system)].flatMap(([system, codes]) => [
     `## ${system ?? "All systems"}`,
     formatTable(
       ["Status", "Code", "Meaning"],
