@@ -1,5 +1,5 @@
 # yaml-language-server: $schema=../schema/generated/stack.schema.json
-# One Grape node as a local process, on port 8080. docs/grape.md has the first requests.
+# One Grape node as a local process, on port 8080. docs/quickstart/grape.md has the first requests.
 config:
   quorumkit:cluster:
     name: grape-dev
