@@ -29,20 +29,30 @@ export function sectionPageName(section: string): string {
   return `${snakeCase(section).replaceAll("_", "-")}.md`;
 }
 
-/** The index page explains the Apply column. */
+/** Three columns, so that the descriptions stay readable on a narrow page. */
 function optionTable(options: readonly OptionNode[]): string {
   const rows = options.map((option) =>
     [
       `\`${optionName(option)}\``,
-      typeOf(option.schema),
       defaultText(option),
-      rangeText(option),
-      option.details.apply,
-      `${describeOption(option.details, bold)}${option.details.unit === undefined ? "" : ` Unit: ${option.details.unit}.`}${option.details.secret === true ? " **Secret.**" : ""}${(option.details.env ?? []).length === 0 ? "" : ` Environment variables: ${(option.details.env ?? []).map((name) => `\`${name}\``).join(", ")}.`}`,
-      option.details.since ?? firstRelease,
+      `${describeOption(option.details, bold)} ${factsText(option)}`,
     ].map(escapeCell),
   );
-  return table(["Option", "Type", "Default", "Range", "Apply", "Description", "Since"], rows);
+  return table(["Option", "Default", "Description"], rows);
+}
+
+function factsText(option: OptionNode): string {
+  const { unit, apply, secret, env = [], since = firstRelease } = option.details;
+  const facts = {
+    Type: typeOf(option.schema),
+    Range: rangeText(option),
+    Unit: unit ?? "",
+    "Apply mode": apply,
+    Environment: env.map((name) => `\`${name}\``).join(", "),
+    Since: since === firstRelease ? "" : since,
+  };
+  const sentences = Object.entries(facts).flatMap(([name, value]) => (value === "" ? [] : [`_${name}:_ ${value}.`]));
+  return [...sentences, ...(secret === true ? [bold("Secret.")] : [])].join(" ");
 }
 
 /** Returns the option's snake_case path. `[]` stands for a list index and `*` for a map key. */
@@ -95,7 +105,7 @@ export function presetsPage(
 
 export function indexPage(pages: readonly (readonly [file: string, title: string])[]): string {
   const list = pages.map(([file, title]) => `- [${title}](${file})`).join("\n");
-  return `${notice}# Option reference\n\nThese pages list every option of the cluster spec and the node config. Stack files use the snake_case names shown here, and TypeScript uses camelCase.\n\nThe Apply column shows how a change reaches a running cluster:\n\n- **hot**: The nodes reload the option without a restart.\n- **rolling**: The nodes restart one at a time, the leader last.\n- **restart**: The nodes restart one at a time, but they must all have the same value, so requests can fail until the last one has restarted.\n- **migrate**: The change requires a data migration. \`pulumi up\` rejects it and names the procedure.\n\nAn option marked **Planned** is validated but has no effect yet. If you change it from its default, previews, \`quorumkit validate\` and the nodes print a warning. Previews also warn about options that apply only to a different target.\n\n${list}\n`;
+  return `${notice}# Option reference\n\nThese pages list every option of the cluster spec and the node config. Stack files use the snake_case names shown here, and TypeScript uses camelCase.\n\nThe apply mode shows how a change reaches a running cluster:\n\n- **hot**: The nodes reload the option without a restart.\n- **rolling**: The nodes restart one at a time, the leader last.\n- **restart**: The nodes restart one at a time, but they must all have the same value, so requests can fail until the last one has restarted.\n- **migrate**: The change requires a data migration. \`pulumi up\` rejects it and names the procedure.\n\nAn option marked **Planned** is validated but has no effect yet. If you change it from its default, previews, \`quorumkit validate\` and the nodes print a warning. Previews also warn about options that apply only to a different target.\n\n${list}\n`;
 }
 
 export function table(head: readonly string[], rows: readonly (readonly string[])[]): string {

@@ -56,6 +56,14 @@ export default defineConfig({
   outDir: join(root, "dist", "docs"),
   cacheDir: join(root, "node_modules", ".cache", "vitepress"),
   rewrites: renameIndex,
+  head: [
+    ["link", { rel: "icon", href: "data:," }],
+    // Long option and metric names would push the descriptions off the page.
+    ["style", {}, ".vp-doc td:not(:last-child) { max-width: 21em; overflow-wrap: break-word }"],
+  ],
+  transformPageData({ frontmatter, relativePath }) {
+    if (/^reference\/(options|metrics)/.test(relativePath)) frontmatter["aside"] = false;
+  },
   markdown: {
     html: false,
     attrs: { disable: true },
