@@ -19,7 +19,7 @@ export interface PodSocket {
 
 function createDialer(config: KubeConfig): (target: PodPort, stream: Duplex) => Promise<void> {
   return async ({ namespace, pod, port }, stream) => {
-    const { PortForward } = await import("@kubernetes/client-node");
+    const { PortForward } = await import("./client.ts");
     // The library only reads its input once it is connected, and may write to a stream that has ended.
     const input = new PassThrough();
     stream.pipe(input);
@@ -114,7 +114,7 @@ export async function loadKubeConfig({ kubeconfig, context }: Connection): Promi
 
 async function loadConfig(kubeconfig: string | undefined): Promise<KubeConfig> {
   // Loaded lazily because it takes half a second, which the provider's other resources should not pay.
-  const { KubeConfig: Config } = await import("@kubernetes/client-node");
+  const { KubeConfig: Config } = await import("./client.ts");
   const config = new Config();
   if (kubeconfig !== undefined && isInlineKubeconfig(kubeconfig)) {
     try {

@@ -19,7 +19,7 @@ export interface ExecRequest {
  */
 export async function execInPod(config: KubeConfig, request: ExecRequest): Promise<number> {
   const { namespace, pod, container, command, stdout, stderr, signal } = request;
-  const { Exec } = await import("@kubernetes/client-node");
+  const { Exec } = await import("./client.ts");
   const failure = (reason: string | undefined): Error =>
     new Error(`cannot run a command in pod ${namespace}/${pod}: ${reason ?? "no reason given"}`);
   const { promise, resolve } = Promise.withResolvers<V1Status | undefined>();

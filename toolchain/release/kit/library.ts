@@ -91,7 +91,6 @@ function rewriteSpecifiers(file: string, text: string): string {
 function resolveSpecifier(file: string, module: string): string {
   const to = (target: string) => posix.relative(posix.dirname(file), target).replace(/^(?!\.)/, "./");
   if (/^\.\.?\/.*\.ts$/.test(module)) return module.replace(/\.ts$/, ".js");
-  if (module === kubernetesClient.name) return to(kubernetesClient.file);
   const [, library, path = "index"] = /^@quorumkit\/([a-z-]+)(?:\/internal\/(.+)\.ts)?$/.exec(module) ?? [];
   if (library !== undefined && library in libraries) return to(`${library}/${path}.js`);
   return file.endsWith(".d.ts") ? resolveTypesSpecifier(file, module) : module;
@@ -99,12 +98,8 @@ function resolveSpecifier(file: string, module: string): string {
 
 /** The Kubernetes client is 15 MB, so only the small part that the kit uses is bundled. */
 async function bundleKubernetesClient(): Promise<void> {
-  const modules = `${kubernetesClient.name}/dist`;
   await build({
-    stdin: {
-      contents: `export { KubeConfig } from "${modules}/config.js"; export { PortForward } from "${modules}/portforward.js";`,
-      resolveDir: join(root, "components"),
-    },
+    entryPoints: [join(root, kubernetesClient.source)],
     outfile: join(kit, kubernetesClient.file),
     bundle: true,
     minify: true,

@@ -27,6 +27,6 @@ export const entries = [...Object.keys(libraries), "components/aws"];
 
 /** The used part of the Kubernetes client, bundled once for programs, the provider and the CLI. */
 export const kubernetesClient = {
-  name: "@kubernetes/client-node",
+  source: "components/provider/kubernetes/client.ts",
   file: "components/provider/kubernetes/client.js",
 };

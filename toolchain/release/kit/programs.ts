@@ -52,7 +52,10 @@ function markExternals(directory: string): Plugin {
         // They would load the whole SDK, including the TypeScript compiler.
         if (/^@pulumi\/(?:aws|docker|kubernetes)$/.test(path))
           return { errors: [{ text: `${directory} loads ${path}` }] };
-        if (path !== kubernetesClient.name) return undefined;
+        return undefined;
+      });
+      builder.onResolve({ filter: /\/client\.ts$/ }, ({ path, resolveDir }) => {
+        if (join(resolveDir, path) !== join(root, kubernetesClient.source)) return undefined;
         return { external: true, path: posix.relative(directory, kubernetesClient.file).replace(/^(?!\.)/, "./") };
       });
     },
