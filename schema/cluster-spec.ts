@@ -97,10 +97,10 @@ export function readClusterSpec(input: unknown): Validation<ClusterSpec> {
 
 /**
  * Like {@link readClusterSpec}, but for component args (camelCase).
- * @param componentKind the component's target, so that the args can omit `target.kind`
+ * @param componentKind the component's target, which takes the place of `target.kind`
  */
 export function readClusterArgs(args: unknown, componentKind?: TargetKind): Validation<ClusterSpec> {
-  const given = fromArgs(clusterSpecSchema, args);
+  const given = withTargetKind(fromArgs(clusterSpecSchema, args), componentKind);
   const presets = fromArgs(clusterSpecSchema, mergePresets(given)) as Record<string, unknown>;
   // Skips the rules, because some options (such as api.tls_port) are valid only together with the secure defaults.
   const parsed = parsePartially(clusterSpecModel, isMap(given) ? layer(presets, given) : given);
@@ -119,6 +119,14 @@ export function readClusterArgs(args: unknown, componentKind?: TargetKind): Vali
     secure ? [] : secureDefaultPaths,
   );
   return withInactiveWarnings(clusterSpecSchema, validation, componentKind ?? validation.value?.target.kind);
+}
+
+/** The secure defaults depend on the target, so it must be the one that is deployed. Invalid values are left for validation. */
+function withTargetKind(args: unknown, kind: TargetKind | undefined): unknown {
+  if (kind === undefined || !isMap(args)) return args;
+  const { target: given = {} } = args;
+  const isValid = isMap(given) && [undefined, ...targetKinds].some((known) => known === given["kind"]);
+  return isValid ? { ...args, target: { ...given, kind } } : args;
 }
 
 /** Whether an autoscaler controls the number of gateways. Without a target, `autoscaling.enabled` decides. */
