@@ -45,10 +45,9 @@ test("creates all files in a new directory and names the project after it", asyn
     "tsconfig.json",
   ]);
   assert.match(read("My Shop/index.ts"), /^const cluster = new LocalCluster\("my-shop", loadStack\(\)\);$/m);
-  assert.match(
-    read("My Shop/index.ts"),
-    /^export const \{ .*adminToken, caCertificate, backupPassword \} = cluster;$/m,
-  );
+  for (const output of ["adminToken", "caCertificate", "backupPassword"]) {
+    assert.match(read("My Shop/index.ts"), new RegExp(`^export const ${output} = cluster[.]${output}[.]`, "m"));
+  }
   assert.match(read("My Shop/Pulumi.yaml"), /^name: my-shop\n/);
   assert.match(out, /\nNext:\n {2}cd 'My Shop'\n {2}npm install\n/);
 });

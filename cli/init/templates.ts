@@ -17,6 +17,8 @@ interface Template {
   component: string;
   /** In addition to the outputs that all components have. */
   outputs: readonly string[];
+  /** Outputs that can be undefined. */
+  optionalOutputs: readonly string[];
   /** Lines of the stack file in addition to name and system. */
   options: readonly string[];
 }
@@ -25,25 +27,29 @@ const templates: Readonly<Record<Target, Template>> = {
   "single-node": {
     title: "one node on this host",
     component: "SingleNode",
-    outputs: ["statusPage", "dataDirectory"],
+    outputs: ["dataDirectory"],
+    optionalOutputs: ["statusPage"],
     options: ["preset: development"],
   },
   "local-cluster": {
     title: "three nodes on this host",
     component: "LocalCluster",
     outputs: ["addresses", "statusPages"],
+    optionalOutputs: [],
     options: ["preset: development", "members: 3", "target: { kind: local-cluster }"],
   },
   compose: {
     title: "three nodes in Docker containers, with a load balancer, alerts and dashboards",
     component: "ComposeCluster",
-    outputs: ["grafanaAddress", "grafanaPassword"],
+    outputs: [],
+    optionalOutputs: ["grafanaAddress", "grafanaPassword"],
     options: ["preset: development", "members: 3", "target: { kind: compose }"],
   },
   kubernetes: {
     title: "three nodes on Kubernetes, with a load balancer, alerts and dashboards",
     component: "KubernetesCluster",
-    outputs: ["namespace", "grafanaPassword"],
+    outputs: ["namespace"],
+    optionalOutputs: ["grafanaPassword"],
     options: ["preset: development", "members: 3", "target: { kind: kubernetes }"],
   },
 };
@@ -79,15 +85,17 @@ ${options}`;
 }
 
 function program({ name, target }: ProjectPlan): string {
-  const { component, outputs } = templates[target];
+  const { component, outputs, optionalOutputs } = templates[target];
+  const optional = ["adminToken", "caCertificate", "backupPassword", ...optionalOutputs];
   return `/** Deploys the cluster that the stack file defines, for example Pulumi.dev.yaml. */
 import { ${["loadStack", component].sort((a, b) => a.localeCompare(b)).join(", ")} } from "quorumkit";
 
 const cluster = new ${component}("${name}", loadStack());
 
-// \`pulumi stack output\` prints these. A value is missing if it does not apply, such as the CA certificate without TLS.
-export const { address, tryIt, access, adminToken, caCertificate, backupPassword } = cluster;
-export const { ${outputs.join(", ")} } = cluster;
+export const { ${["address", "tryIt", "access", ...outputs].join(", ")} } = cluster;
+
+// These do not apply to every cluster. Pulumi omits a null output, but warns about an undefined one.
+${optional.map((output) => `export const ${output} = cluster.${output}.apply((value) => value ?? null);`).join("\n")}
 `;
 }
 
