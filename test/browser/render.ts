@@ -10,8 +10,8 @@ import { runTraffic } from "./traffic.ts";
 
 const image = join(import.meta.dirname, "../../docs/images/status-page.png");
 
-/** The time range of the page's charts, in ms. */
-const chartRange = 5 * 60_000;
+/** Long enough to fill half of the page's charts, in ms. */
+const loadDuration = 5 * 60_000;
 
 await ensureDebianPackages(["chromium", "fonts-liberation", "pngquant"]);
 Object.assign(process.env, await ensureNeeds(["etcd"]));
@@ -27,7 +27,7 @@ await using browser = await startBrowser();
 const { page } = await openPage(browser, cluster.setup(leader).url, { colorScheme: "light" });
 const stop = new AbortController();
 const traffic = runTraffic((path, body) => cluster.expectOk(leader, path, { method: "POST", body }), 14, stop.signal);
-await Promise.race([delay(chartRange), traffic]);
+await Promise.race([delay(loadDuration), traffic]);
 await page.screenshot({ path: image, fullPage: true });
 stop.abort();
 await traffic.catch(() => undefined);

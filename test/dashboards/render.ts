@@ -60,8 +60,9 @@ async function render(system: (typeof systems)[number]): Promise<void> {
   await delay(after * 1000);
   const shown = { start, end: new Date(), step: 2.5 };
   const all = dashboardsFor({ system, alerts: spec.observability.alerts, runbooks: runbookBase });
-  // The dashboards that all systems have are drawn once.
-  const dashboards = all.filter(({ uid }) => system === "coordinator" || /-(?:vectors|artifacts)$/.test(uid ?? ""));
+  // The dashboards that all systems have are drawn once. Fault tolerance would be empty, because its features are off.
+  const wanted = system === "coordinator" ? /(?<!-fault-tolerance)$/ : /-(?:vectors|artifacts)$/;
+  const dashboards = all.filter(({ uid = "" }) => wanted.test(uid));
   await draw({ dashboards, prometheus, cluster: clusterName, shown }, folder, (file, bytes) => {
     process.stdout.write(`${file}: ${Math.round(bytes / 1024)} KiB\n`);
   });
