@@ -2,6 +2,8 @@ import assert from "node:assert/strict";
 import { test } from "node:test";
 import { planCompose } from "./compose/spec.ts";
 import { planKubernetes } from "./kubernetes/plan.ts";
+import { planLocalCluster } from "./local-cluster/spec.ts";
+import { planSingleNode } from "./single-node/spec.ts";
 
 const cluster = { name: "orders", system: "coordinator" };
 
@@ -17,6 +19,14 @@ for (const target of [undefined, {}, { kind: "single-node" }]) {
     }
   });
 }
+
+test("exposed processes require authentication and TLS if target.kind names a different target", () => {
+  const args = { ...cluster, api: { host: "0.0.0.0" }, target: { kind: "compose" } };
+  for (const { value, errors } of [planSingleNode(args, "/srv/orders"), planLocalCluster(args, "/srv/orders")]) {
+    assert.deepEqual(errors, []);
+    assert.deepEqual([value?.spec.security.auth.enabled, value?.spec.api.tls.enabled], [true, true]);
+  }
+});
 
 test("an invalid target.kind is rejected", () => {
   const { errors } = planKubernetes({ ...cluster, target: { kind: "k8s" } });

@@ -60,7 +60,7 @@ export function planLocalCluster(
   args: Readonly<Record<string, unknown>>,
   directory: string,
 ): Validation<LocalClusterPlan> {
-  const { value: spec, errors, warnings } = withUsableDirectories(readClusterArgs(args), unshared);
+  const { value: spec, errors, warnings } = withUsableDirectories(readClusterArgs(args, "local-cluster"), unshared);
   if (spec === undefined) return { value: undefined, errors, warnings };
   const problems = [...errors, ...clusterProblems(spec), ...sidecarProblems(spec), ...sharedPathProblems(spec)];
   if (problems.length > 0) return { value: undefined, errors: problems, warnings };

@@ -62,7 +62,7 @@ export interface SingleNodePlan {
  * host, the schema determines the paths.
  */
 export function planSingleNode(args: Readonly<Record<string, unknown>>, directory = ""): Validation<SingleNodePlan> {
-  const read = readClusterArgs(withDataDirectory(args, `${directory}/data`));
+  const read = readClusterArgs(withDataDirectory(args, `${directory}/data`), "single-node");
   const isContainer = read.value?.target.singleNode.runOn === "container";
   const { value: spec, errors, warnings } = isContainer ? withUsableDirectories(read, onDataVolume) : read;
   const found = spec === undefined ? [] : [...countProblems(spec), ...dockerProblems(spec), ...sidecarProblems(spec)];
