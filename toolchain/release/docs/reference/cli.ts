@@ -13,8 +13,9 @@ function readHelp(command: Command): string {
     getOutHelpWidth: () => 100,
     getOutHasColors: () => false,
   });
-  // Paths are absolute, so they must be shortened before the text is wrapped.
-  command.description(command.description().replaceAll(`${root}/`, "")).outputHelp();
+  // Paths are absolute. Shorten them before the text is wrapped, or the line breaks depend on where the checkout is.
+  for (const shown of [command, ...command.commands]) shown.description(shown.description().replaceAll(`${root}/`, ""));
+  command.outputHelp();
   return help.replaceAll(`${root}/`, "").trim();
 }
 
