@@ -1,4 +1,5 @@
 /** The cluster overview dashboard. */
+import { serverErrorStatuses } from "@quorumkit/schema/internal/slo.ts";
 import {
   units,
   type DashboardDefinition,
@@ -96,7 +97,7 @@ function stateRow({ metrics: { node, engine, exporter }, select: { nodes, chosen
 function requestRow({ metrics: { node }, select: { nodes, chosen }, alerts: { thresholds } }: DashboardContext): Row {
   const limit = toSeconds(thresholds.requestLatency);
   const byRoute = sum(rate(nodes(node.requests)), "method", "route");
-  const errorsByRoute = sum(rate(nodes(node.requests, { status: "=~5.." })), "method", "route");
+  const errorsByRoute = sum(rate(nodes(node.requests, { status: `=~${serverErrorStatuses}` })), "method", "route");
   return {
     title: "Requests",
     panels: [
