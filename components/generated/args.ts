@@ -1844,7 +1844,7 @@ export interface LoadBalancerConnectionsArgs {
   perNode?: Input<number>;
 }
 
-/** HTTPS for clients, with the ciphers in security.tls. It is enabled by default if other hosts can reach the load balancer. If no certificate is set, quorumkit issues one for load_balancer.server_name and security.tls.names. */
+/** HTTPS for clients, with the ciphers in security.tls. It is enabled by default if other hosts can reach the load balancer, so not with service_type: ClusterIP or behind an Ingress. If no certificate is set, quorumkit issues one for load_balancer.server_name and security.tls.names. */
 export interface LoadBalancerTlsArgs {
   /** Enables TLS. Only on target compose or kubernetes. Default: false. Apply mode: rolling. Since 0.1.0. */
   enabled?: Input<boolean>;

@@ -314,7 +314,7 @@ export const loadBalancer = section(
     tls: tls({
       title: "Load balancer TLS",
       description:
-        "HTTPS for clients, with the ciphers in security.tls. It is enabled by default if other hosts can reach the load balancer. If no certificate is set, quorumkit issues one for load_balancer.server_name and security.tls.names.",
+        "HTTPS for clients, with the ciphers in security.tls. It is enabled by default if other hosts can reach the load balancer, so not with service_type: ClusterIP or behind an Ingress. If no certificate is set, quorumkit issues one for load_balancer.server_name and security.tls.names.",
       verifyPeer: false,
     }).prefault({}),
     redirectHttp: option(z.boolean().default(true), {
