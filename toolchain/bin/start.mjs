@@ -24,6 +24,6 @@ await runCommand({ name: "npm start", help, options }, async ({ stack, json, yes
   checkStackFile(stack, root);
   await ensurePackages();
   const stop = stack === "dev" ? "npm run stop" : `npm run stop -- --stack ${stack}`;
-  console.log(await startStack({ project: root, stack, stop, json, yes }));
+  console.log(await startStack({ project: root, stack, stop, pulumiCommand: "npx pulumi", json, yes }));
   return 0;
 });

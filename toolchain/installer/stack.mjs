@@ -28,10 +28,11 @@ const flags = ["--yes", "--skip-preview"];
 
 /**
  * Runs `pulumi up`.
- * @param {ConfirmableRequest & { stop: string, json?: boolean }} request `stop` is the command that destroys the stack
+ * @param {ConfirmableRequest & { stop: string, pulumiCommand?: string, json?: boolean }} request `stop` is the command that
+ * destroys the stack, and `pulumiCommand` is how the user runs Pulumi
  * @returns {Promise<string>} the outputs as JSON, or a summary to print
  */
-export async function startStack({ project, stack, stop, json = false, yes = false }) {
+export async function startStack({ project, stack, stop, pulumiCommand = "pulumi", json = false, yes = false }) {
   checkStackFile(stack, project);
   const pulumi = await openStack(stack, project);
   const select = await selectStack(pulumi, stack, ["--create"]);
@@ -46,7 +47,7 @@ export async function startStack({ project, stack, stop, json = false, yes = fal
   const outputs = await readOutputs(pulumi, stack);
   if (json) return JSON.stringify(outputs, null, 2);
   const { resources } = await readState(pulumi, stack);
-  return summarize(outputs, { stack, stop, stopNote: describeStop(resources) });
+  return summarize(outputs, { stack, stop, pulumiCommand, stopNote: describeStop(resources) });
 }
 
 /**
@@ -293,15 +294,15 @@ function toStackProblem(step, stderr) {
   return new Problem(step, stderr.trim(), remedies);
 }
 
-/** @param {Record<string, unknown>} outputs @param {{ stack: string, stop: string, stopNote: string }} run */
-function summarize(outputs, { stack, stop, stopNote }) {
+/** @param {Record<string, unknown>} outputs @param {{ stack: string, stop: string, pulumiCommand: string, stopNote: string }} run */
+function summarize(outputs, { stack, stop, pulumiCommand, stopNote }) {
   const tryIt = outputs.tryIt ?? (outputs.address && `curl -fsS ${outputs.address}/api/v1/ready`);
   const lines = [
     ["address", outputs.addresses ?? outputs.address],
     ["status page", outputs.statusPages ?? outputs.statusPage],
     ["metrics", outputs.metricsAddresses ?? outputs.metricsAddress],
     ["try it", tryIt],
-    ["admin token", outputs.adminToken && `pulumi stack output adminToken --show-secrets --stack ${stack}`],
+    ["admin token", outputs.adminToken && `${pulumiCommand} stack output adminToken --show-secrets --stack ${stack}`],
     ["stop it", `${stop}${stopNote && style("dim", `  (${stopNote})`, process.stdout)}`],
   ].filter(([, value]) => value !== undefined && value !== null);
   return [
