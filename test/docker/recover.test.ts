@@ -36,7 +36,7 @@ new ComposeCluster("orders", ${JSON.stringify(args)});`;
     await stack.destroy();
   });
   await stack.up();
-  scenario = new RecoverScenario(stack);
+  scenario = await RecoverScenario.create(stack);
   await scenario.writeKeys(address(1), 50);
 });
 

@@ -31,7 +31,7 @@ before(async () => {
   resources.defer(() => stack.remove());
   await stack.up();
   address = await stack.address();
-  scenario = new RecoverScenario(stack.stack);
+  scenario = await RecoverScenario.create(stack.stack);
   await scenario.writeKeys(address, 50);
 });
 

@@ -7,19 +7,26 @@ import { join } from "node:path";
 import type { TestContext } from "node:test";
 import type { Stack } from "@pulumi/pulumi/automation/index.js";
 import { tryRun, type CommandResult } from "./command.ts";
+import { packKit } from "./packed-kit.ts";
 import { root } from "./toolchain.ts";
 import { readValue } from "./under-load.ts";
 import { timed, until } from "./until.ts";
 
-const cli = join(root, "cli", "quorumkit.mjs");
+// The bundle, because it has only some of the Kubernetes client's classes.
+const cli = join(root, "dist", "kit", "cli", "quorumkit.mjs");
 const timeout = 15 * 60_000;
 
 export class RecoverScenario {
   readonly #stack: Stack;
   readonly #written = new Map<string, string>();
 
-  constructor(stack: Stack) {
+  private constructor(stack: Stack) {
     this.#stack = stack;
+  }
+
+  static async create(stack: Stack): Promise<RecoverScenario> {
+    await packKit();
+    return new RecoverScenario(stack);
   }
 
   get #options(): { cwd: string; env: NodeJS.ProcessEnv; timeout: number } {
