@@ -1,11 +1,14 @@
 /** Renders the dashboards with data from live clusters under load: `node test/dashboards/render.ts [folder] [system]`. */
+import { execFileSync } from "node:child_process";
 import { randomBytes } from "node:crypto";
+import { networkInterfaces } from "node:os";
 import { join } from "node:path";
 import { setTimeout as delay } from "node:timers/promises";
 import { dashboardsFor } from "@quorumkit/dashboards";
 import { runbookBase } from "@quorumkit/alerts";
 import { VectorClient } from "../../node-runtime/workloads/vectors/testing/client.ts";
 import { ensureNeeds } from "../../toolchain/testing/needs.mjs";
+import { ownNetworkPrefix } from "../../toolchain/testing/node-tests.mjs";
 import { parts } from "../../toolchain/testing/parts.mjs";
 import { run } from "../support/command.ts";
 import { type ObservedCluster, startObservedCluster } from "../support/observed-cluster.ts";
@@ -22,7 +25,14 @@ const systems = ["coordinator", "grape", "maif"] as const;
 
 const [folder = join(import.meta.dirname, "../../docs/images/dashboards"), only] = process.argv.slice(2);
 await ensureDebianPackages(parts["watching"]?.debian ?? []);
-for (const system of systems) if ((only ?? system) === system) await render(system);
+Object.assign(process.env, await ensureNeeds(["etcd", "weaviate"]));
+const [unshare, ...unshareArgs] = ownNetworkPrefix;
+if (unshare !== undefined && Object.keys(networkInterfaces()).length > 1) {
+  // Two of Weaviate's ports listen on all addresses, so run again with only a loopback interface.
+  execFileSync(unshare, [...unshareArgs, ...process.argv], { stdio: "inherit" });
+} else {
+  for (const system of systems) if ((only ?? system) === system) await render(system);
+}
 
 async function render(system: (typeof systems)[number]): Promise<void> {
   await using cleanup = new AsyncDisposableStack();
@@ -32,7 +42,6 @@ async function render(system: (typeof systems)[number]): Promise<void> {
     },
   };
   const isGrape = system === "grape";
-  Object.assign(process.env, await ensureNeeds(isGrape ? ["etcd", "weaviate"] : ["etcd"]));
   const hasBackups = system === "coordinator";
   const backup = { enabled: true, storage: { path: folderFor(test), encryption: false }, delta: { interval: "10s" } };
   const observed = await startObservedCluster(test, {
