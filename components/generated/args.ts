@@ -314,9 +314,9 @@ export interface ApiArgs {
   docs?: Input<boolean>;
 }
 
-/** HTTPS on api.tls_port. It is enabled by default if other hosts can reach the API of a cluster that has no load balancer. If no certificate is set, quorumkit issues one. */
+/** HTTPS on api.tls_port. */
 export interface ApiTlsArgs {
-  /** Enables TLS. Default: false. Apply mode: rolling. Since 0.1.0. */
+  /** Enables HTTPS on api.tls_port. In a cluster spec, it defaults to true if other hosts can reach the API and the cluster has no load balancer or Ingress. If no certificate is set, quorumkit issues one. Default: false. Apply mode: rolling. Since 0.1.0. */
   enabled?: Input<boolean>;
   /** Path of the PEM certificate, including any intermediate certificates. Apply mode: rolling. Since 0.1.0. */
   certFile?: Input<string>;
@@ -778,7 +778,7 @@ export interface NetworkConnectionPoolArgs {
 export interface MonitoringArgs {
   /** Serves Prometheus metrics, and scrapes them on targets that have a Prometheus. Default: true. Apply mode: rolling. Must not be an Output on: compose, kubernetes. Since 0.1.0. */
   enabled?: Input<boolean>;
-  /** Address that the metrics endpoint binds to. Defaults to api.host. Apply mode: rolling. Since 0.1.0. */
+  /** Address that the metrics endpoint binds to. Defaults to api.host. Metrics are unauthenticated, so on single-node and local-cluster it defaults to 127.0.0.1 if other hosts can reach the API. Apply mode: rolling. Since 0.1.0. */
   metricsHost?: Input<string>;
   /** Port of the metrics endpoint, /metrics. Default: 9090. Range: 1 to 65535. Apply mode: rolling. Since 0.1.0. */
   metricsPort?: Input<number>;
@@ -1844,9 +1844,9 @@ export interface LoadBalancerConnectionsArgs {
   perNode?: Input<number>;
 }
 
-/** HTTPS for clients, with the ciphers in security.tls. It is enabled by default if other hosts can reach the load balancer, so not with service_type: ClusterIP or behind an Ingress. If no certificate is set, quorumkit issues one for load_balancer.server_name and security.tls.names. */
+/** HTTPS for clients, with the ciphers in security.tls. */
 export interface LoadBalancerTlsArgs {
-  /** Enables TLS. Only on target compose or kubernetes. Default: false. Apply mode: rolling. Since 0.1.0. */
+  /** Enables HTTPS for clients. In a cluster spec, it defaults to true if other hosts can reach the load balancer, unless service_type is ClusterIP or an Ingress terminates TLS. If no certificate is set, quorumkit issues one for load_balancer.server_name and security.tls.names. Only on target compose or kubernetes. Default: false. Apply mode: rolling. Since 0.1.0. */
   enabled?: Input<boolean>;
   /** Path of the PEM certificate, including any intermediate certificates. Only on target compose or kubernetes. Apply mode: rolling. Since 0.1.0. */
   certFile?: Input<string>;

@@ -28,8 +28,9 @@ export const api = section(
     }),
     tls: tls({
       title: "API TLS",
-      description:
-        "HTTPS on api.tls_port. It is enabled by default if other hosts can reach the API of a cluster that has no load balancer. If no certificate is set, quorumkit issues one.",
+      description: "HTTPS on api.tls_port.",
+      enabledDescription:
+        "Enables HTTPS on api.tls_port. In a cluster spec, it defaults to true if other hosts can reach the API and the cluster has no load balancer or Ingress. If no certificate is set, quorumkit issues one.",
       // Public APIs rarely require client certificates. Together with a ca_file, this option requires them.
       verifyPeer: false,
     }).prefault({}),

@@ -313,8 +313,9 @@ export const loadBalancer = section(
     connections: connections.prefault({}),
     tls: tls({
       title: "Load balancer TLS",
-      description:
-        "HTTPS for clients, with the ciphers in security.tls. It is enabled by default if other hosts can reach the load balancer, so not with service_type: ClusterIP or behind an Ingress. If no certificate is set, quorumkit issues one for load_balancer.server_name and security.tls.names.",
+      description: "HTTPS for clients, with the ciphers in security.tls.",
+      enabledDescription:
+        "Enables HTTPS for clients. In a cluster spec, it defaults to true if other hosts can reach the load balancer, unless service_type is ClusterIP or an Ingress terminates TLS. If no certificate is set, quorumkit issues one for load_balancer.server_name and security.tls.names.",
       verifyPeer: false,
     }).prefault({}),
     redirectHttp: option(z.boolean().default(true), {

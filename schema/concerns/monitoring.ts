@@ -35,7 +35,8 @@ export const monitoring = section(
       decides: serviceTargets,
     }),
     metricsHost: option(host().optional(), {
-      description: "Address that the metrics endpoint binds to. Defaults to api.host.",
+      description:
+        "Address that the metrics endpoint binds to. Defaults to api.host. Metrics are unauthenticated, so on single-node and local-cluster it defaults to 127.0.0.1 if other hosts can reach the API.",
       apply: "rolling",
       example: "0.0.0.0",
     }),

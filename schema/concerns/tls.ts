@@ -8,6 +8,8 @@ interface TlsSectionOptions extends SectionDetails {
   verifyPeer: boolean;
   /** Set if the node is only a client and uses only the file options. */
   filesAlone?: true;
+  /** The description of `enabled`, if there is more to say than that it enables TLS. */
+  enabledDescription?: string;
   /** The `decides` metadata of `enabled`. */
   enabledDecides?: OptionDetails["decides"];
 }
@@ -19,7 +21,7 @@ export function tls(options: TlsSectionOptions) {
     { title: options.title, description: options.description },
     {
       enabled: option(z.boolean().default(false), {
-        description: "Enables TLS.",
+        description: options.enabledDescription ?? "Enables TLS.",
         apply: "rolling",
         ...(options.enabledDecides && { decides: options.enabledDecides }),
       }),
