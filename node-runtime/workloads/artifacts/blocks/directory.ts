@@ -12,14 +12,19 @@ const reserve = { share: 0.05, maxBytes: 1024 ** 3 };
 export class BlockDirectory {
   readonly root: string;
   readonly #temporary: string;
+  #prepared: Promise<void> | undefined;
 
   constructor(root: string) {
     this.root = root;
     this.#temporary = join(root, ".tmp");
   }
 
-  /** Creates the directory, and deletes the partial files of a crashed process. */
-  async prepare(): Promise<void> {
+  /** Creates the directory, and deletes the partial files of a crashed process. Idempotent. */
+  prepare(): Promise<void> {
+    return (this.#prepared ??= this.#prepareOnce());
+  }
+
+  async #prepareOnce(): Promise<void> {
     await rm(this.#temporary, { recursive: true, force: true });
     await mkdir(this.#temporary, { recursive: true, mode: 0o750 });
     await syncDirectories([dirname(this.root), dirname(dirname(this.root))]);
@@ -32,6 +37,8 @@ export class BlockDirectory {
 
   /** The file appears atomically. @param durable whether it must survive a power loss */
   async write(block: BlockRef, bytes: Buffer, durable: boolean): Promise<void> {
+    // Other members send blocks while this one is still starting, and the cleanup must not run during a write.
+    await this.prepare();
     const temporary = join(this.#temporary, randomBytes(12).toString("hex"));
     const folder = join(this.root, folderOf(block.id));
     try {
