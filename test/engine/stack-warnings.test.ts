@@ -20,7 +20,8 @@ async function stackWarnings(t: TestContext, path: string, text: string): Promis
     .filter((rule) => rule !== "regions-share-a-secret" && !isExpected(rule));
   if (isGlobal(plan.spec)) return rules;
   const { cluster } = readPlainStack(path, text, directory);
-  const secret = plan.spec.regions.mode === undefined ? {} : { regions: { secret: "0123456789abcdef".repeat(4) } };
+  const needsSecret = problems.some(({ rule }) => rule === "regions-share-a-secret");
+  const secret = needsSecret ? { regions: { secret: "0123456789abcdef".repeat(4) } } : {};
   return [...rules, ...(await collectWarnings(t, layer(cluster, secret))).filter((warning) => !isExpected(warning))];
 }
 
