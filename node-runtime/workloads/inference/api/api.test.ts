@@ -394,3 +394,21 @@ test("sends an unload request to every backend that has the model loaded", async
     /still loaded on node-1\/a, node-1\/b/,
   );
 });
+
+test("a delete succeeds if the replicator removes the copy at the same time", async (t) => {
+  const gone = json({ error: "model 'tiny' not found" }, 404);
+  const server = await startStubBackend(t, gone);
+  const gateway = await startGateway(t, { backends: [backend({ url: server.url })] });
+  const remove = async () =>
+    (await fetch(`${gateway.url}/api/delete`, { method: "DELETE", body: JSON.stringify({ model: "tiny" }) })).status;
+  assert.equal(await remove(), 200);
+
+  server.handler = (...args) => {
+    server.handler = gone;
+    json({ error: "remove: no such file or directory" }, 500)(...args);
+  };
+  assert.equal(await remove(), 200);
+
+  server.handler = json({ error: "forbidden" }, 403);
+  assert.equal(await remove(), 400);
+});

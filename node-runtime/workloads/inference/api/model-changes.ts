@@ -52,7 +52,7 @@ export class ModelChanges {
     const { pulls } = this.#deps.settings();
     const change = this.#parse(request, "/api/push", fieldTables.pull);
     requireRegistry("model", change.model, pulls);
-    this.#proxy(change, this.#requireHolder(change.model, request), request, reply);
+    this.#proxy(change, this.#requireHolders(change.model, request)[0], request, reply);
   }
 
   /** Creates the model on a backend that has its source model and blobs. */
@@ -99,18 +99,25 @@ export class ModelChanges {
     requireName("destination", destination);
     const mayUse = getModelFilter(request.holderLimits);
     for (const name of [source, destination]) requireAllowed(withTag(name), mayUse);
-    await this.#applyToHolders(
-      toBackendRequest(request, "POST", "/api/copy", received.bytes, withTag(source)),
-      request,
-    );
+    const outgoing = toBackendRequest(request, "POST", "/api/copy", received.bytes, withTag(source));
+    requireApplied(await applyToAll(this.#deps, this.#requireHolders(source, request), outgoing));
     await confirmModel(this.#deps, withTag(destination), request);
   }
 
   /** Deletes from every backend that has the model. */
-  delete(request: FastifyRequest): Promise<void> {
+  async delete(request: FastifyRequest): Promise<void> {
     const { model, outgoing } = this.#parse(request, "/api/delete", fieldTables.delete, "DELETE");
     requireName("model", model);
-    return this.#applyToHolders(outgoing, request, () => this.#deps.markDeleted(withTag(model)));
+    const holders = this.#requireHolders(model, request);
+    await this.#deps.markDeleted(withTag(model));
+    // The tombstone makes the replicators delete the same copies. Ollama then responds with 404, or with 500 if both overlap.
+    const first = await applyToAll(this.#deps, holders, outgoing);
+    const failed = holders.filter((_, index) => first[index]?.answer === undefined);
+    const outcomes = [
+      ...first.filter(({ answer: response }) => response !== undefined),
+      ...(await applyToAll(this.#deps, failed, outgoing)),
+    ];
+    requireApplied(outcomes.filter(({ answer: response }) => response?.status !== 404));
   }
 
   #parse(request: FastifyRequest, path: string, table: FieldTable, method: "POST" | "DELETE" = "POST"): ModelChange {
@@ -124,9 +131,9 @@ export class ModelChanges {
     return { fields, model, outgoing: toBackendRequest(request, method, path, received.bytes, withTag(model)) };
   }
 
-  #requireHolder(model: string, request: FastifyRequest): Backend {
-    const [holder] = rankHolders(this.#deps.fleet, withTag(model));
-    if (holder !== undefined) return holder;
+  #requireHolders(model: string, request: FastifyRequest): [Backend, ...Backend[]] {
+    const [best, ...others] = rankHolders(this.#deps.fleet, withTag(model));
+    if (best !== undefined) return [best, ...others];
     throw unknownModel({ model: withTag(model), mayUse: getModelFilter(request.holderLimits) }, this.#deps.fleet);
   }
 
@@ -139,29 +146,19 @@ export class ModelChanges {
   ): void {
     proxyChange(this.#deps, { backend, outgoing, request, reply, made: createdModel });
   }
+}
 
-  async #applyToHolders(
-    outgoing: BackendRequest,
-    request: FastifyRequest,
-    before?: () => Promise<void>,
-  ): Promise<void> {
-    const { fleet } = this.#deps;
-    const holders = rankHolders(fleet, outgoing.model);
-    if (holders.length === 0) {
-      throw unknownModel({ model: outgoing.model, mayUse: getModelFilter(request.holderLimits) }, fleet);
-    }
-    await before?.();
-    const outcomes = await applyToAll(this.#deps, holders, outgoing);
-    const failed = outcomes.filter(({ answer: response }) => response === undefined).map(({ id }) => id);
-    if (failed.length > 0) {
-      const detail = `the operation failed on ${failed.join(", ")}; try again when ${failed.length === 1 ? "it responds" : "they respond"}`;
-      throw inferenceProblem("backend-failed", detail);
-    }
-    // A backend that no longer has the model is fine. If all backends reject the request, the request is at fault.
-    const responses = outcomes.flatMap(({ answer: response }) => response ?? []);
-    const rejection = responses.find(({ status }) => status >= 400);
-    if (rejection !== undefined && responses.every(({ status }) => status >= 400)) throw toClientProblem(rejection);
+/** @param outcomes the responses of all backends that had the model */
+function requireApplied(outcomes: Awaited<ReturnType<typeof applyToAll>>): void {
+  const failed = outcomes.filter(({ answer: response }) => response === undefined).map(({ id }) => id);
+  if (failed.length > 0) {
+    const detail = `the operation failed on ${failed.join(", ")}; try again when ${failed.length === 1 ? "it responds" : "they respond"}`;
+    throw inferenceProblem("backend-failed", detail);
   }
+  // A backend that no longer has the model is fine. If all backends reject the request, the request is at fault.
+  const responses = outcomes.flatMap(({ answer: response }) => response ?? []);
+  const rejection = responses.find(({ status }) => status >= 400);
+  if (rejection !== undefined && responses.every(({ status }) => status >= 400)) throw toClientProblem(rejection);
 }
 
 function toBackendRequest(
