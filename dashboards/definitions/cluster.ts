@@ -1,5 +1,4 @@
 /** The cluster overview dashboard. */
-import { serverErrorStatuses } from "@quorumkit/schema/internal/slo.ts";
 import {
   units,
   type DashboardDefinition,
@@ -10,6 +9,7 @@ import {
 import { firingAlerts } from "../kit/annotations.ts";
 import { bars, stat, states, table, timeSeries } from "../kit/panel-kinds.ts";
 import { maximum, median, minimum, orZero, percentiles, quantile, rate, sum } from "../kit/query.ts";
+import { serverErrorStatus } from "../kit/requests.ts";
 import { badAbove, badBelow, badFrom, neutral, toSeconds, yesOrNo } from "../kit/thresholds.ts";
 
 export function clusterDashboard(context: DashboardContext): DashboardDefinition {
@@ -97,7 +97,7 @@ function stateRow({ metrics: { node, engine, exporter }, select: { nodes, chosen
 function requestRow({ metrics: { node }, select: { nodes, chosen }, alerts: { thresholds } }: DashboardContext): Row {
   const limit = toSeconds(thresholds.requestLatency);
   const byRoute = sum(rate(nodes(node.requests)), "method", "route");
-  const errorsByRoute = sum(rate(nodes(node.requests, { status: `=~${serverErrorStatuses}` })), "method", "route");
+  const errorsByRoute = sum(rate(nodes(node.requests, { status: serverErrorStatus })), "method", "route");
   return {
     title: "Requests",
     panels: [

@@ -1,16 +1,14 @@
 /** The dashboard of the `inference` workload: requests, latency and model servers. */
-import { serverErrorStatuses } from "@quorumkit/schema/internal/slo.ts";
 import { units, type DashboardDefinition, type DashboardContext, type Row } from "../../definition.ts";
 import { gauge, stat, table, timeSeries } from "../../kit/panel-kinds.ts";
 import { maximum, mean, orZero, percentiles, quantile, rate, sum } from "../../kit/query.ts";
+import { serverErrorStatus } from "../../kit/requests.ts";
 import { badAbove, badBelow, badFrom, neutral, toSeconds } from "../../kit/thresholds.ts";
 import { rejectionRow } from "./rejections.ts";
 import { replicasRow, serversRow } from "./model-servers.ts";
 
 /** The alert thresholds from alerts/workloads/inference/requests.ts. */
 const [maxErrorRatio, maxQueueUsage] = [0.05, 0.8];
-
-const serverErrors = { code: `=~${serverErrorStatuses}` } as const;
 
 /** The p99 latency that the gateway itself may add. */
 const maxOverheadSeconds = 0.025;
@@ -34,7 +32,7 @@ export function inferenceDashboard(context: DashboardContext): DashboardDefiniti
 
 function stateRow({ metrics: { inference }, select: { nodes }, alerts: { thresholds } }: DashboardContext): Row {
   const all = sum(rate(nodes(inference.requests)));
-  const failures = sum(rate(nodes(inference.requests, serverErrors)));
+  const failures = sum(rate(nodes(inference.requests, { code: serverErrorStatus })));
   const queue = `${maximum(nodes(inference.queued), "instance")} / ${maximum(nodes(inference.queueLimit), "instance")}`;
   return {
     title: "Status",
@@ -132,7 +130,7 @@ function requestRow({ metrics: { inference }, select: { nodes } }: DashboardCont
           },
           {
             title: "Errors",
-            expression: `${orZero(sum(rate(nodes(inference.requests, serverErrors)), "model"), by("model"))} / ${by("model")}`,
+            expression: `${orZero(sum(rate(nodes(inference.requests, { code: serverErrorStatus })), "model"), by("model"))} / ${by("model")}`,
             unit: units.share,
             decimals: 2,
             thresholds: badAbove(maxErrorRatio, maxErrorRatio / 5),
