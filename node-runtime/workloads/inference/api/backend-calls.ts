@@ -26,19 +26,29 @@ export async function tryCallBackend(
   return undefined;
 }
 
-/** Applies a change to each backend through its node, so that the node sees the change immediately. */
+export interface ChangeOutcome {
+  id: BackendId;
+  /** Undefined if the backend failed. */
+  answer: BufferedResponse | undefined;
+}
+
+/** Applies a change to a backend through its node, so that the node sees the change immediately. */
+export async function applyTo(
+  deps: BackendCallDeps,
+  backend: Backend,
+  outgoing: BackendRequest,
+): Promise<ChangeOutcome> {
+  const response = await tryCallBackend(deps, backend, outgoing, true);
+  if (backend.local) await deps.fleet.refresh(backend.name);
+  return { id: backend.id, answer: response };
+}
+
 export function applyToAll(
   deps: BackendCallDeps,
   backends: readonly Backend[],
   outgoing: BackendRequest,
-): Promise<{ id: BackendId; answer: BufferedResponse | undefined }[]> {
-  return Promise.all(
-    backends.map(async (backend) => {
-      const response = await tryCallBackend(deps, backend, outgoing, true);
-      if (backend.local) await deps.fleet.refresh(backend.name);
-      return { id: backend.id, answer: response };
-    }),
-  );
+): Promise<ChangeOutcome[]> {
+  return Promise.all(backends.map((backend) => applyTo(deps, backend, outgoing)));
 }
 
 /** @returns undefined if the backend gave no usable response */

@@ -7,7 +7,7 @@ import { withTag } from "../model-name.ts";
 import type { BufferedResponse } from "../proxy/attempt.ts";
 import type { BackendRequest } from "../proxy/backend-client.ts";
 import type { Backend } from "../types.ts";
-import { tryCallBackend, applyToAll } from "./backend-calls.ts";
+import { applyTo, applyToAll, type ChangeOutcome, tryCallBackend } from "./backend-calls.ts";
 import { parseBody, type Fields } from "./body.ts";
 import {
   backendForCreate,
@@ -76,10 +76,8 @@ export class ModelChanges {
     const { received, fields } = parseBody(request.body);
     checkFields(fields, fieldTables.show);
     const model = getModelName(fields);
-    const mayUse = getModelFilter(request.holderLimits);
-    requireAllowed(withTag(model), mayUse);
-    const holders = rankHolders(this.#deps.fleet, withTag(model));
-    if (holders.length === 0) throw unknownModel({ model: withTag(model), mayUse }, this.#deps.fleet);
+    requireAllowed(withTag(model), getModelFilter(request.holderLimits));
+    const holders = this.#requireHolders(model, request);
     const outgoing = toBackendRequest(request, "POST", "/api/show", received.bytes, withTag(model));
     for (const backend of holders) {
       const response = await tryCallBackend(this.#deps, backend, outgoing);
@@ -111,12 +109,12 @@ export class ModelChanges {
     const holders = this.#requireHolders(model, request);
     await this.#deps.markDeleted(withTag(model));
     // The tombstone makes the replicators delete the same copies. Ollama then responds with 404, or with 500 if both overlap.
-    const first = await applyToAll(this.#deps, holders, outgoing);
-    const failed = holders.filter((_, index) => first[index]?.answer === undefined);
-    const outcomes = [
-      ...first.filter(({ answer: response }) => response !== undefined),
-      ...(await applyToAll(this.#deps, failed, outgoing)),
-    ];
+    const outcomes = await Promise.all(
+      holders.map(async (backend) => {
+        const outcome = await applyTo(this.#deps, backend, outgoing);
+        return outcome.answer === undefined ? applyTo(this.#deps, backend, outgoing) : outcome;
+      }),
+    );
     requireApplied(outcomes.filter(({ answer: response }) => response?.status !== 404));
   }
 
@@ -149,7 +147,7 @@ export class ModelChanges {
 }
 
 /** @param outcomes the responses of all backends that had the model */
-function requireApplied(outcomes: Awaited<ReturnType<typeof applyToAll>>): void {
+function requireApplied(outcomes: readonly ChangeOutcome[]): void {
   const failed = outcomes.filter(({ answer: response }) => response === undefined).map(({ id }) => id);
   if (failed.length > 0) {
     const detail = `the operation failed on ${failed.join(", ")}; try again when ${failed.length === 1 ? "it responds" : "they respond"}`;
