@@ -4,6 +4,7 @@ import { setTimeout as delay } from "node:timers/promises";
 import { ensureNeeds } from "../../toolchain/testing/needs.mjs";
 import { run } from "../support/command.ts";
 import { RunningCluster } from "../support/running-cluster.ts";
+import { toCleanupScope } from "../support/temporary.ts";
 import { ensureDebianPackages } from "../support/toolchain.ts";
 import { openPage, startBrowser } from "./browser.ts";
 import { runTraffic } from "./traffic.ts";
@@ -16,11 +17,7 @@ const loadDuration = 5 * 60_000;
 await ensureDebianPackages(["chromium", "fonts-liberation", "pngquant"]);
 Object.assign(process.env, await ensureNeeds(["etcd"]));
 await using cleanup = new AsyncDisposableStack();
-const scope = {
-  after: (work: unknown) => {
-    cleanup.defer(work as () => void);
-  },
-};
+const scope = toCleanupScope(cleanup);
 const cluster = await RunningCluster.start(scope, 3, { cluster: { name: "build-farm" } });
 const leader = await cluster.leader();
 await using browser = await startBrowser();

@@ -13,7 +13,7 @@ import { parts } from "../../toolchain/testing/parts.mjs";
 import { run } from "../support/command.ts";
 import { type ObservedCluster, startObservedCluster } from "../support/observed-cluster.ts";
 import { nodeCommand, nodeEnvironment } from "../support/running-cluster.ts";
-import { folderFor } from "../support/temporary.ts";
+import { folderFor, toCleanupScope } from "../support/temporary.ts";
 import { ensureDebianPackages } from "../support/toolchain.ts";
 import { batchOf, dimension, documentOf } from "../vectors/grape-cluster.ts";
 import { draw } from "./render/draw.ts";
@@ -36,11 +36,7 @@ if (unshare !== undefined && Object.keys(networkInterfaces()).length > 1) {
 
 async function render(system: (typeof systems)[number]): Promise<void> {
   await using cleanup = new AsyncDisposableStack();
-  const test = {
-    after: (work: unknown) => {
-      cleanup.defer(work as () => void);
-    },
-  };
+  const test = toCleanupScope(cleanup);
   const isGrape = system === "grape";
   const hasBackups = system === "coordinator";
   const backup = { enabled: true, storage: { path: folderFor(test), encryption: false }, delta: { interval: "10s" } };

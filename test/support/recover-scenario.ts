@@ -6,6 +6,7 @@ import { readFile } from "node:fs/promises";
 import { join } from "node:path";
 import type { TestContext } from "node:test";
 import type { Stack } from "@pulumi/pulumi/automation/index.js";
+import { kit } from "../../toolchain/release/kit/paths.ts";
 import { tryRun, type CommandResult } from "./command.ts";
 import { packKit } from "./packed-kit.ts";
 import { root } from "./toolchain.ts";
@@ -13,7 +14,7 @@ import { readValue } from "./under-load.ts";
 import { timed, until } from "./until.ts";
 
 // The bundle, because it has only some of the Kubernetes client's classes.
-const cli = join(root, "dist", "kit", "cli", "quorumkit.mjs");
+const cli = join(kit, "cli", "quorumkit.mjs");
 const timeout = 15 * 60_000;
 
 export class RecoverScenario {

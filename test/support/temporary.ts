@@ -23,3 +23,12 @@ export function folderFor(t: Pick<TestContext, "after">): string {
   });
   return folder.path;
 }
+
+/** Lets a script call helpers that expect a test: their cleanups run when the stack is disposed. */
+export function toCleanupScope(stack: AsyncDisposableStack): Pick<TestContext, "after"> {
+  return {
+    after: (work) => {
+      stack.defer(work as () => Promise<void>);
+    },
+  };
+}

@@ -8,7 +8,7 @@ import { readVersion } from "../../../node-runtime/workloads/vectors/weaviate/ob
 import { ensureNeeds } from "../../../toolchain/testing/needs.mjs";
 import { freePorts } from "../../support/ports.ts";
 import { createNodeSetup, spawnNode } from "../../support/running-cluster.ts";
-import { temporaryFolder } from "../../support/temporary.ts";
+import { temporaryFolder, toCleanupScope } from "../../support/temporary.ts";
 import { until } from "../../support/until.ts";
 import { GrapeCluster } from "../../vectors/grape-cluster.ts";
 import { percentile, readRssMegabytes } from "../measure.ts";
@@ -154,11 +154,7 @@ export async function measureCluster(trial: Trial): Promise<Reports> {
   const { dataset, queries, program } = trial;
   Object.assign(process.env, await ensureNeeds(["etcd", "weaviate"]));
   await using resources = new AsyncDisposableStack();
-  const scope = {
-    after: (work: unknown) => {
-      resources.defer(work as () => Promise<void>);
-    },
-  };
+  const scope = toCleanupScope(resources);
   const cluster = await GrapeCluster.create(scope, 3, { vectors: toOptions(trial) });
   const { running } = cluster;
   const ids = running.others();
