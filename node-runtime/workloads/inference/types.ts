@@ -3,7 +3,12 @@
 /** `<node id>/<name>` of a backend. */
 export type BackendId = string;
 
-export interface ModelCopy {
+interface ExtraFields {
+  /** The fields of Ollama's list entry that the gateway only passes on, such as `capabilities` or `context_length`. */
+  extra?: Readonly<Record<string, unknown>>;
+}
+
+export interface ModelCopy extends ExtraFields {
   /** Includes the tag: `llama3.2:latest`. */
   name: string;
   /** SHA-256 of its manifest, 64 hex digits. */
@@ -14,7 +19,7 @@ export interface ModelCopy {
   /** As reported by Ollama: format, family, parameter_size, quantization_level. */
   details: Readonly<Record<string, unknown>>;
   /** Null if the model is not in memory. */
-  loaded: { sizeVramBytes: number; sizeBytes: number; expiresAt: string } | null;
+  loaded: ({ sizeVramBytes: number; sizeBytes: number; expiresAt: string } & ExtraFields) | null;
 }
 
 /** A model with its load options. Ollama reloads a model if the load options change. */

@@ -1,84 +1,15 @@
 /** The API of Ollama 0.9.6 (server/routes.go), and under `/v1` the subset of OpenAI's API that Ollama supports. */
 import type { FastifyInstance } from "fastify";
 import { ApiProblem } from "../../../http/problem.ts";
-import { sendJson } from "../../../http/send-json.ts";
-import { type ModelFilter, getModelFilter, visibleModels } from "../access.ts";
-import { modelKey } from "../model-name.ts";
 import { responseHeaders } from "../proxy/response.ts";
 import { ollamaStyle, openAiStyle } from "../proxy/style.ts";
-import type { Fleet, ModelCopy } from "../types.ts";
 import { blobRoutes } from "./blobs.ts";
 import { acceptRawBodies } from "./body.ts";
 import type { InferenceApiDeps } from "./index.ts";
 import { ModelChanges } from "./model-changes.ts";
+import { ollamaListRoutes, openAiListRoutes } from "./model-lists.ts";
 import { modelHandler, ollamaModelRoutes, openAiModelRoutes } from "./model-requests.ts";
-import { registerApiHooks, handleOtherMethods, routeOptions, unknownModel } from "./route-options.ts";
-import { inferenceProblem } from "../problems.ts";
-
-// Model lists cover the entire cluster, in the formats of both APIs.
-
-type Catalog = Pick<Fleet, "models" | "served">;
-
-/** Lists the served build of each model, most recently modified first, as Ollama does. */
-function listTags(fleet: Catalog, mayUse: ModelFilter): Record<string, unknown>[] {
-  return visibleModels(fleet, mayUse)
-    .sort(
-      (left, right) => Date.parse(right.modifiedAt) - Date.parse(left.modifiedAt) || (left.name < right.name ? -1 : 1),
-    )
-    .map(({ name, modifiedAt, sizeBytes, digest, details }) => ({
-      name,
-      model: name,
-      modified_at: modifiedAt,
-      size: sizeBytes,
-      digest,
-      details,
-    }));
-}
-
-/** Lists each model that is loaded on any backend, using the copy that expires last. */
-function listLoaded(fleet: Pick<Fleet, "list">, mayUse: ModelFilter): Record<string, unknown>[] {
-  const entries = new Map<string, { copy: ModelCopy; loaded: NonNullable<ModelCopy["loaded"]> }>();
-  for (const copy of fleet.list().flatMap(({ models }) => models)) {
-    const { loaded } = copy;
-    if (loaded === null || !mayUse(copy.name)) continue;
-    const known = entries.get(modelKey(copy.name));
-    if (known === undefined || Date.parse(known.loaded.expiresAt) < Date.parse(loaded.expiresAt)) {
-      entries.set(modelKey(copy.name), { copy, loaded });
-    }
-  }
-  return [...entries.values()]
-    .sort((left, right) => Date.parse(right.loaded.expiresAt) - Date.parse(left.loaded.expiresAt))
-    .map(({ copy: { name, digest, details }, loaded }) => ({
-      name,
-      model: name,
-      size: loaded.sizeBytes,
-      digest,
-      details,
-      expires_at: loaded.expiresAt,
-      size_vram: loaded.sizeVramBytes,
-    }));
-}
-
-/** Lists the models in OpenAI's format, as Ollama does. */
-function listOpenAi(fleet: Catalog, mayUse: ModelFilter): Record<string, unknown>[] {
-  return listTags(fleet, mayUse).map(({ name, modified_at: modifiedAt }) => ({
-    id: name,
-    object: "model",
-    created: Math.floor(Date.parse(String(modifiedAt)) / 1000) || 0,
-    owned_by: getOwner(String(name)),
-  }));
-}
-
-/** Returns the lowest Ollama version among healthy backends, which clients can rely on; undefined if none is healthy. */
-function lowestVersion(fleet: Pick<Fleet, "list">): string | undefined {
-  const versions = fleet.list().flatMap(({ healthy, version }) => (healthy && version !== null ? [version] : []));
-  return versions.sort((left, right) => left.localeCompare(right, "en", { numeric: true }))[0];
-}
-
-/** Returns the namespace, which is `library` for Ollama's own models. */
-function getOwner(name: string): string {
-  return name.split("/").at(-2) ?? "library";
-}
+import { registerApiHooks, handleOtherMethods, routeOptions } from "./route-options.ts";
 
 export function ollamaRoutes(deps: InferenceApiDeps) {
   return async (app: FastifyInstance): Promise<void> => {
@@ -97,36 +28,13 @@ export function ollamaRoutes(deps: InferenceApiDeps) {
       );
       handleOtherMethods(app, path, ["POST"]);
     }
-    listRoutes(app, deps);
+    ollamaListRoutes(app, deps);
     changeRoutes(app, deps);
     await app.register((scope, _options, done) => {
       blobRoutes(scope, deps);
       done();
     });
   };
-}
-
-function listRoutes(app: FastifyInstance, deps: InferenceApiDeps): void {
-  const { fleet } = deps;
-  app.get(
-    "/api/tags",
-    routeOptions(ollamaStyle, "data:read", { summary: "List the models of the cluster" }),
-    (request, reply) => sendJson(reply, { models: listTags(fleet, getModelFilter(request.holderLimits)) }),
-  );
-  app.get("/api/ps", routeOptions(ollamaStyle, "data:read", { summary: "List the loaded models" }), (request, reply) =>
-    sendJson(reply, { models: listLoaded(fleet, getModelFilter(request.holderLimits)) }),
-  );
-  const description = "The lowest version among the responding model servers, so all of them support its features.";
-  app.get(
-    "/api/version",
-    routeOptions(ollamaStyle, "data:read", { summary: "Get the Ollama version", description }),
-    (_request, reply) => {
-      const version = lowestVersion(fleet);
-      if (version !== undefined) return sendJson(reply, { version });
-      throw inferenceProblem("no-backend", "no model server responds", { headers: { "retry-after": "5" } });
-    },
-  );
-  for (const path of ["/api/tags", "/api/ps", "/api/version"]) handleOtherMethods(app, path, ["GET"]);
 }
 
 function changeRoutes(app: FastifyInstance, deps: InferenceApiDeps): void {
@@ -218,26 +126,7 @@ export async function openAiRoutes(parent: FastifyInstance, deps: InferenceApiDe
         );
         handleOtherMethods(app, path, ["POST"]);
       }
-      app.get(
-        "/models",
-        routeOptions(openAiStyle, "data:read", { summary: "List the models of the cluster" }),
-        (request, reply) =>
-          sendJson(reply, { object: "list", data: listOpenAi(deps.fleet, getModelFilter(request.holderLimits)) }),
-      );
-      // Model names can contain slashes.
-      app.get(
-        "/models/*",
-        routeOptions(openAiStyle, "data:read", { summary: "Describe a model" }),
-        (request, reply) => {
-          const model = modelKey((request.params as { "*": string })["*"]);
-          const mayUse = getModelFilter(request.holderLimits);
-          const found = listOpenAi(deps.fleet, mayUse).find(({ id }) => modelKey(String(id)) === model);
-          if (found === undefined) throw unknownModel({ model, mayUse }, deps.fleet);
-          return sendJson(reply, found);
-        },
-      );
-      handleOtherMethods(app, "/models", ["GET"]);
-      handleOtherMethods(app, "/models/*", ["GET"]);
+      openAiListRoutes(app, deps);
       done();
     },
     { prefix: base },

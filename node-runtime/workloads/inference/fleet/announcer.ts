@@ -5,12 +5,14 @@ import { parseJson } from "@quorumkit/schema/internal/kit/json.ts";
 import { RenewableLease } from "../../../cluster/renewable-lease.ts";
 import { Loop } from "../../../common/loop.ts";
 import type { LeaseId, Operation, Store } from "../../../store/store.ts";
-import type { AnnouncedBackend } from "../types.ts";
+import type { AnnouncedBackend, ModelCopy } from "../types.ts";
 
 // `inference/backends/<node id>/<name>` holds a backend's announcement as JSON.
 
 export const backendsPrefix = "inference/backends/";
 export const drainsPrefix = "inference/drains/";
+
+const extraSchema = z.record(z.string(), z.unknown()).exactOptional();
 
 const announcementSchema = z.object({
   node_id: z.string(),
@@ -30,7 +32,10 @@ const announcementSchema = z.object({
       size: z.number(),
       modified_at: z.string(),
       details: z.record(z.string(), z.unknown()),
-      loaded: z.object({ size_vram: z.number(), size: z.number(), expires_at: z.string() }).nullable(),
+      loaded: z
+        .object({ size_vram: z.number(), size: z.number(), expires_at: z.string(), extra: extraSchema })
+        .nullable(),
+      extra: extraSchema,
     }),
   ),
   offers_blocks: z.boolean(),
@@ -46,6 +51,10 @@ export interface Announcement {
   leaving: boolean;
 }
 
+function withExtra(extra: ModelCopy["extra"]): Pick<ModelCopy, "extra"> {
+  return extra === undefined ? {} : { extra };
+}
+
 function serializeAnnouncement(backend: AnnouncedBackend, leaving = false): string {
   const { runners } = backend;
   const body: AnnouncementRecord = {
@@ -59,7 +68,7 @@ function serializeAnnouncement(backend: AnnouncedBackend, leaving = false): stri
     version: backend.version,
     healthy: backend.healthy,
     reason: backend.reason,
-    models: backend.models.map(({ name, digest, sizeBytes, modifiedAt, details, loaded }) => ({
+    models: backend.models.map(({ name, digest, sizeBytes, modifiedAt, details, loaded, extra }) => ({
       name,
       digest,
       size: sizeBytes,
@@ -68,7 +77,13 @@ function serializeAnnouncement(backend: AnnouncedBackend, leaving = false): stri
       loaded:
         loaded === null
           ? null
-          : { size_vram: loaded.sizeVramBytes, size: loaded.sizeBytes, expires_at: loaded.expiresAt },
+          : {
+              size_vram: loaded.sizeVramBytes,
+              size: loaded.sizeBytes,
+              expires_at: loaded.expiresAt,
+              ...withExtra(loaded.extra),
+            },
+      ...withExtra(extra),
     })),
     offers_blocks: backend.offersBlocks,
     ...(runners === undefined ? {} : { runners: { loading: runners.loading, load_options: runners.loadOptions } }),
@@ -96,7 +111,7 @@ export function parseAnnouncement(text: string): Announcement | undefined {
       version: data.version,
       healthy: data.healthy,
       reason: data.reason,
-      models: data.models.map(({ name, digest, size, modified_at: modifiedAt, details, loaded }) => ({
+      models: data.models.map(({ name, digest, size, modified_at: modifiedAt, details, loaded, extra }) => ({
         name,
         digest,
         sizeBytes: size,
@@ -105,7 +120,13 @@ export function parseAnnouncement(text: string): Announcement | undefined {
         loaded:
           loaded === null
             ? null
-            : { sizeVramBytes: loaded.size_vram, sizeBytes: loaded.size, expiresAt: loaded.expires_at },
+            : {
+                sizeVramBytes: loaded.size_vram,
+                sizeBytes: loaded.size,
+                expiresAt: loaded.expires_at,
+                ...withExtra(loaded.extra),
+              },
+        ...withExtra(extra),
       })),
       offersBlocks: data.offers_blocks,
       ...(runners === undefined ? {} : { runners: { loading: runners.loading, loadOptions: runners.load_options } }),

@@ -27,7 +27,7 @@ const versionResponse = z.object({ version: z.string() });
 const tagsResponse = z.object({
   models: z
     .array(
-      z.object({
+      z.looseObject({
         name: z.string().min(1),
         digest: z.string().default(""),
         size: z.number().default(0),
@@ -40,7 +40,7 @@ const tagsResponse = z.object({
 const processesResponse = z.object({
   models: z
     .array(
-      z.object({
+      z.looseObject({
         name: z.string(),
         size: z.number().default(0),
         size_vram: z.number().default(0),
@@ -49,6 +49,13 @@ const processesResponse = z.object({
     )
     .nullable(),
 });
+
+const knownFields = new Set(["name", "model", "digest", "size", "details", "modified_at", "size_vram", "expires_at"]);
+
+function getExtraFields(entry: Record<string, unknown>): Pick<ModelCopy, "extra"> {
+  const extra = Object.entries(entry).filter(([name]) => !knownFields.has(name));
+  return extra.length === 0 ? {} : { extra: Object.fromEntries(extra) };
+}
 
 /** Fetches the version, the models and which of them are loaded. @throws UnexpectedResponseError, or the error of `fetchJson` */
 export async function fetchBackendStatus(
@@ -79,7 +86,13 @@ export async function fetchBackendStatus(
       loaded:
         process === undefined
           ? null
-          : { sizeVramBytes: process.size_vram, sizeBytes: process.size, expiresAt: process.expires_at },
+          : {
+              sizeVramBytes: process.size_vram,
+              sizeBytes: process.size,
+              expiresAt: process.expires_at,
+              ...getExtraFields(process),
+            },
+      ...getExtraFields(model),
     };
   });
   return { version, models: models.sort((a, b) => (a.name < b.name ? -1 : a.name > b.name ? 1 : 0)) };
