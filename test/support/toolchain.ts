@@ -5,7 +5,7 @@ import { ensureEngine } from "../../toolchain/installer/provide.mjs";
 import { ollamaTool } from "../../toolchain/installer/workloads/inference/engine.mjs";
 
 export { contentKey, publishDirectory, withLock } from "../../toolchain/installer/cache.mjs";
-export { ensureDebianPackages } from "../../toolchain/installer/debian.mjs";
+export { ensureDebianPackages } from "../../toolchain/testing/debian.mjs";
 export { root } from "../../toolchain/installer/environment.mjs";
 export { ensureEtcd, ensureTools } from "../../toolchain/installer/provide.mjs";
 export { ensureCfnLint, ensureOpenTofu } from "../../toolchain/testing/aws.mjs";
@@ -16,6 +16,7 @@ export {
   ensureConformance,
   ensureOras,
   ensureVersitygw,
+  provideLlamaServer,
 } from "../../toolchain/testing/needs.mjs";
 
 export function provideOllama(): Promise<string> {

@@ -1,8 +1,18 @@
 import { createHash } from "node:crypto";
-import { chmodSync, createWriteStream, existsSync, mkdirSync, readdirSync, renameSync, rmSync } from "node:fs";
+import {
+  chmodSync,
+  createWriteStream,
+  existsSync,
+  mkdirSync,
+  readdirSync,
+  renameSync,
+  rmSync,
+  symlinkSync,
+} from "node:fs";
 import { join } from "node:path";
 import { Readable, Transform } from "node:stream";
 import { pipeline } from "node:stream/promises";
+import { findOnPath } from "./locate.mjs";
 import { capture } from "./process.mjs";
 
 /** The timeout for the response, and then for each further chunk. */
@@ -57,6 +67,9 @@ export function findChecksum(text, name) {
  * @param {(text: string) => void} onProgress
  */
 export async function downloadRelease(release, folder, onProgress) {
+  if (release.archive.endsWith(".zst") && findOnPath("zstd").length === 0) {
+    throw new Error(`unpacking ${release.archive} requires zstd, which is not on PATH; install the package zstd`);
+  }
   let checksums = "";
   await get(release.checksumsUrl, async (response) => {
     checksums = await response.text();
@@ -109,7 +122,13 @@ async function unpack(file, folder) {
   const names = readdirSync(unpacked, { withFileTypes: true });
   const only = names.length === 1 && names[0]?.isDirectory() ? join(unpacked, names[0].name) : unpacked;
   const programs = existsSync(join(only, "bin")) ? join(only, "bin") : only;
-  for (const name of readdirSync(programs)) renameSync(join(programs, name), join(folder, name));
+  if (programs !== only && existsSync(join(only, "lib"))) {
+    // The executables load their libraries from ../lib, so both folders are kept and the executables are linked.
+    for (const name of ["bin", "lib"]) renameSync(join(only, name), join(folder, name));
+    for (const name of readdirSync(join(folder, "bin"))) symlinkSync(join("bin", name), join(folder, name));
+  } else {
+    for (const name of readdirSync(programs)) renameSync(join(programs, name), join(folder, name));
+  }
   rmSync(unpacked, { recursive: true });
   rmSync(file);
 }

@@ -1,7 +1,7 @@
 import assert from "node:assert/strict";
 import { execFileSync } from "node:child_process";
 import { createHash } from "node:crypto";
-import { readdirSync, readFileSync, statSync } from "node:fs";
+import { readdirSync, readFileSync, realpathSync, statSync } from "node:fs";
 import { createServer } from "node:http";
 import { join } from "node:path";
 import { test } from "node:test";
@@ -19,17 +19,16 @@ import {
 import { kubernetesTool } from "../testing/tools.mjs";
 
 const archive = "pulumi-v1.0.0-linux-x64.tar.gz";
+const pulumiFiles = { "pulumi/pulumi": "#!/bin/sh\necho v1.0.0\n", "pulumi/pulumi-language-nodejs": "#!/bin/sh\n" };
 
 /**
  * Serves a real archive. `checksums` returns the checksums file for the archive's SHA-256.
  * @param {import("node:test").TestContext} context @param {(sha256: string) => string} checksums
+ * @param {Record<string, string>} files
  */
-async function serve(context, checksums) {
-  const folder = temporaryFolder(context, {
-    "pulumi/pulumi": "#!/bin/sh\necho v1.0.0\n",
-    "pulumi/pulumi-language-nodejs": "#!/bin/sh\n",
-  });
-  execFileSync("tar", ["-czf", archive, "pulumi"], { cwd: folder });
+async function serve(context, checksums, files = pulumiFiles) {
+  const folder = temporaryFolder(context, files);
+  execFileSync("tar", ["-czf", archive, ...Object.keys(files)], { cwd: folder });
   const content = readFileSync(join(folder, archive));
   const bodies = /** @type {Record<string, string | Buffer>} */ ({
     "/checksums.txt": checksums(createHash("sha256").update(content).digest("hex")),
@@ -60,6 +59,15 @@ test("unpacks a release with the published checksum, and its programs are execut
     progress.some((text) => text.startsWith("100 %")),
     progress.join(),
   );
+});
+
+test("keeps the libraries of a release where its executables expect them", async (context) => {
+  const files = { "bin/ollama": "#!/bin/sh\n", "lib/ollama/libggml-base.so": "library" };
+  const release = await serve(context, (sha256) => `${sha256}  ./${archive}\n`, files);
+  const folder = temporaryFolder(context);
+  await downloadRelease(release, folder, () => undefined);
+  const executable = realpathSync(join(folder, "ollama"));
+  assert.equal(readFileSync(join(executable, "../../lib/ollama/libggml-base.so"), "utf8"), "library");
 });
 
 test("saves a bare executable under its name, with execute permission", async (context) => {
@@ -161,11 +169,11 @@ test("each Kubernetes executable is downloaded separately, and only for Linux", 
 });
 
 test("resolves Ollama's release and checksum URLs by platform", () => {
-  assert.deepEqual(ollamaTool.release("0.9.6", "linux", "arm64"), {
-    archive: "ollama-linux-arm64.tgz",
-    url: "https://github.com/ollama/ollama/releases/download/v0.9.6/ollama-linux-arm64.tgz",
-    checksumsUrl: "https://github.com/ollama/ollama/releases/download/v0.9.6/sha256sum.txt",
+  assert.deepEqual(ollamaTool.release("0.24.0", "linux", "arm64"), {
+    archive: "ollama-linux-arm64.tar.zst",
+    url: "https://github.com/ollama/ollama/releases/download/v0.24.0/ollama-linux-arm64.tar.zst",
+    checksumsUrl: "https://github.com/ollama/ollama/releases/download/v0.24.0/sha256sum.txt",
   });
-  assert.equal(ollamaTool.release("0.9.6", "darwin", "x64")?.archive, "ollama-darwin.tgz");
-  assert.equal(ollamaTool.release("0.9.6", "win32", "x64"), undefined);
+  assert.equal(ollamaTool.release("0.24.0", "darwin", "x64")?.archive, "ollama-darwin.tgz");
+  assert.equal(ollamaTool.release("0.24.0", "win32", "x64"), undefined);
 });

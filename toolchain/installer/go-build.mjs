@@ -14,9 +14,6 @@ const goSettings = {
   ...{ GOGC: "off", GOMEMLIMIT: "2GiB" },
 };
 
-/** For programs with C or C++ code. Go's default flags would add debug information. */
-const cgoSettings = { CGO_ENABLED: "1", CGO_CFLAGS: "-O2", CGO_CXXFLAGS: "-O2" };
-
 /** @param {import("./tools.mjs").GoBuild} build @returns {string} the folder of its Go module */
 export function sourceFolder(build) {
   return resolve(modules, build.folder);
@@ -73,7 +70,7 @@ function errorLines(text) {
  * @param {import("./tools.mjs").GoBuild} build @param {string} folder @param {(text: string) => void} onProgress
  */
 export async function goBuild(build, folder, onProgress) {
-  const env = { ...process.env, ...goSettings, ...(build.cgo ? cgoSettings : {}) };
+  const env = { ...process.env, ...goSettings };
   const cwd = join(folder, `source-${basename(build.folder)}`);
   cpSync(sourceFolder(build), cwd, { recursive: true });
   for (const { module, path } of build.fromModules ?? []) {

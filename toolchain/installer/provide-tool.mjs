@@ -29,11 +29,21 @@ export async function ensureTool(tool, release, failures = []) {
   );
   const ready = cached || (await findCachedBuild(tool));
   if (ready) return ready;
-  const downloaded = release === null ? {} : await ensureDownloaded(tool, release);
-  const { folder, reason } = downloaded.folder ? downloaded : await ensureFromConda(tool);
-  if (!folder) return ensureBuilt(tool, [...failures, downloaded.reason ?? "", reason ?? ""].filter(Boolean));
-  failures.forEach(logNote);
-  return folder;
+  const fromRelease = async () => (release === null ? {} : ensureDownloaded(tool, release));
+  const fromConda = () => ensureFromConda(tool);
+  const reasons = [...failures];
+  for (const install of tool.preferConda ? [fromConda, fromRelease] : [fromRelease, fromConda]) {
+    const { folder, reason } = /** @type {InstallResult} */ (await install());
+    if (reason) reasons.push(reason);
+    if (!folder) continue;
+    failures.forEach(logNote);
+    return folder;
+  }
+  if (tool.builds.length > 0) return ensureBuilt(tool, reasons);
+  throw new Problem(`Installing ${tool.name} ${tool.version}`, reasons.join("\n"), [
+    `install it yourself: ${tool.install}`,
+    "install micromamba (https://mamba.readthedocs.io), then run this again to get it from conda-forge",
+  ]);
 }
 
 /**
@@ -56,9 +66,9 @@ export async function ensureDownloaded(tool, release) {
 
 /** @param {Tool} tool @param {Release | Release[]} release @returns {string} its folder in the cache */
 function releaseDirectory(tool, release) {
-  // An archive's name includes the version, but a bare executable's name does not.
   const [{ archive, program } = { archive: "", program: "" }] = [release].flat();
-  const name = program ? `${tool.name}-v${tool.version}` : archive.replace(/\.(tar\.gz|tgz|zip)$/, "");
+  const isVersioned = !program && archive.includes(tool.version);
+  const name = isVersioned ? archive.replace(/\.(tar\.gz|tgz|zip)$/, "") : `${tool.name}-v${tool.version}`;
   return join(toolsDirectory(), name);
 }
 
@@ -150,7 +160,6 @@ function buildDirectory(tool, goVersion) {
     build.binary,
     build.package,
     ...buildFlags(build),
-    ...(build.cgo ? ["cgo"] : []),
     ...(build.fromModules ?? []).map(({ module, path }) => `${module}/${path}`),
   ]);
   const key = contentKey(tool.builds.map(sourceFolder), [...builds, process.platform, process.arch]);

@@ -4,8 +4,6 @@ import { dirname, join } from "node:path";
 import process from "node:process";
 import { fileURLToPath } from "node:url";
 import { publishDirectory, toolsDirectory } from "./cache.mjs";
-import { ensureDebianPackages } from "./debian.mjs";
-import { findGo } from "./go-build.mjs";
 import {
   executableName,
   hasLanguageHost,
@@ -13,7 +11,6 @@ import {
   locateEtcd,
   locatePlugin,
   locatePulumi,
-  findOnPath,
   pulumiHome,
 } from "./locate.mjs";
 import { Problem } from "./problem.mjs";
@@ -140,16 +137,8 @@ export async function ensureEngine(tool) {
   const rejected = [];
   const found = await locateEngine(tool, { onRejected: (message) => rejected.push(message) });
   if (found) return found;
-  const inFolder = (/** @type {string} */ folder) => join(folder, executableName(tool.name));
-  const built = await findCachedBuild(tool);
-  if (built) return inFolder(built);
-  if (!tool.preferBuild || !(await findGo()).version) {
-    return inFolder(await ensureTool(tool, tool.release(tool.version, process.platform, process.arch), rejected));
-  }
-  const compilers = tool.builds.some(({ cgo }) => cgo) ? ["gcc", "g++"] : [];
-  const missing = compilers.filter((name) => findOnPath(name).length === 0);
-  if (missing.length > 0) await ensureDebianPackages(missing);
-  return inFolder(await ensureBuilt(tool, rejected));
+  const release = tool.release(tool.version, process.platform, process.arch);
+  return join(await ensureTool(tool, release, rejected), executableName(tool.name));
 }
 
 /**

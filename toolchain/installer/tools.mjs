@@ -4,11 +4,11 @@
  *
  * @typedef {{ module: string, path: string }} ModuleFile a file of a Go module
  * @typedef {{ binary: string, folder: string, package: string, ldflags?: string, fromModules?: ModuleFile[],
- * cgo?: boolean, unoptimized?: string[] }} GoBuild `folder` is absolute or relative to `go/`;
- * `fromModules` are copied next to the sources, which embed them; `cgo` needs gcc and g++;
+ * unoptimized?: string[] }} GoBuild `folder` is absolute or relative to `go/`;
+ * `fromModules` are copied next to the sources, which embed them;
  * `unoptimized` packages are compiled without optimization, to save build time
- * @typedef {{ name: string, version: string, builds: GoBuild[], install: string, condaPackages?: string[] }} Tool
- * `condaPackages` are its packages on conda-forge
+ * @typedef {{ name: string, version: string, builds: GoBuild[], install: string, condaPackages?: string[],
+ * preferConda?: boolean }} Tool `condaPackages` are its packages on conda-forge; `preferConda` tries them before the official release
  */
 
 /**
@@ -102,7 +102,6 @@ export const etcdTool = {
  * it, the provider gets the executable when it starts a node that needs it
  * @property {boolean} [inNodeImage] the node image contains it
  * @property {import("./releases.mjs").ReleaseResolver} release
- * @property {boolean} [preferBuild] build it if Go is installed, instead of downloading the release
  * @typedef {Tool & EngineDetails} EngineTool `name` is that of the executable
  */
 

@@ -14,12 +14,13 @@ import {
   composeTool,
   conformanceTool,
   dockerCliTool,
+  llamaServerTool,
   orasTool,
   versitygwTool,
 } from "./tools.mjs";
 import { ensureKubeconform, ensureKubernetes } from "./kubernetes.mjs";
 
-/** @typedef {"pulumi" | "docker" | "etcd" | "checker" | "compose" | "kubernetes" | "versitygw" | "actionlint" | "oras" | "conformance" | "opentofu" | "cfn-lint" | (string & {})} Need a tool, or the name of an engine */
+/** @typedef {"pulumi" | "docker" | "etcd" | "checker" | "compose" | "kubernetes" | "versitygw" | "actionlint" | "oras" | "llama-server" | "conformance" | "opentofu" | "cfn-lint" | (string & {})} Need a tool, or the name of an engine */
 
 /**
  * Finds, downloads or builds the tools.
@@ -35,6 +36,7 @@ export async function ensureNeeds(needs) {
     ...(needs.includes("actionlint") ? { QUORUMKIT_ACTIONLINT: await ensureActionlint() } : {}),
     ...(needs.includes("versitygw") ? { QUORUMKIT_VERSITYGW: await ensureVersitygw() } : {}),
     ...(needs.includes("oras") ? { QUORUMKIT_ORAS: await ensureOras() } : {}),
+    ...(needs.includes("llama-server") ? { QUORUMKIT_LLAMA_SERVER: await provideLlamaServer() } : {}),
     ...(needs.includes("conformance") ? { QUORUMKIT_OCI_CONFORMANCE: await ensureConformance() } : {}),
   };
   const baseEnv = { ...process.env, ...programs };
@@ -72,6 +74,12 @@ export async function ensureConformance() {
 /** Returns QUORUMKIT_ORAS, or installs or builds oras. */
 export async function ensureOras() {
   return process.env.QUORUMKIT_ORAS || join(await ensureTool(orasTool, null), executableName(orasTool.name));
+}
+
+/** Returns QUORUMKIT_LLAMA_SERVER, or installs llama.cpp's server. */
+export async function provideLlamaServer() {
+  const { name } = llamaServerTool;
+  return process.env.QUORUMKIT_LLAMA_SERVER || join(await ensureTool(llamaServerTool, null), executableName(name));
 }
 
 /** @param {import("../installer/tools.mjs").Tool} tool that is always built @returns {Promise<string>} the executable */

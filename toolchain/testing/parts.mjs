@@ -79,7 +79,7 @@ export const parts = {
   workloads: { folders: ["node-runtime/workloads", "schema/workloads"] },
   inference: {
     folders: ["test/support/mock-ollama", "test/support/ollama", "node-runtime/workloads/inference"],
-    needs: ["etcd", "ollama"],
+    needs: ["etcd", "ollama", "llama-server"],
   },
   // Two ports of Weaviate listen on all addresses.
   vectors: {

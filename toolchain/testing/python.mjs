@@ -3,7 +3,7 @@ import { createHash } from "node:crypto";
 import { existsSync, readFileSync } from "node:fs";
 import { basename, dirname, join } from "node:path";
 import { publishDirectory, toolsDirectory } from "../installer/cache.mjs";
-import { ensureDebianPackages } from "../installer/debian.mjs";
+import { ensureDebianPackages } from "./debian.mjs";
 import { Problem } from "../installer/problem.mjs";
 import { capture } from "../installer/process.mjs";
 

@@ -1,7 +1,7 @@
 /** Runs one test phase and prints its outcome. */
 import { join } from "node:path";
 import process from "node:process";
-import { ensureDebianPackages } from "../installer/debian.mjs";
+import { ensureDebianPackages } from "./debian.mjs";
 import { pinnedNode, root } from "../installer/environment.mjs";
 import { Problem } from "../installer/problem.mjs";
 import { capture } from "../installer/process.mjs";

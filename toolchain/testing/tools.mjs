@@ -201,6 +201,15 @@ export const orasTool = {
   condaPackages: ["oras=1.2.3"],
 };
 
+/** llama.cpp's server, an OpenAI-compatible backend for the inference gateway. @type {Tool} */
+export const llamaServerTool = {
+  name: "llama-server",
+  version: "9222",
+  builds: [],
+  install: "https://github.com/ggml-org/llama.cpp/releases/tag/b9222, and put its path in QUORUMKIT_LLAMA_SERVER",
+  condaPackages: ["llama.cpp=9222=cpu*"],
+};
+
 /** OpenTofu and the Terraform AWS provider, whose schema validates the AWS resources. They take 1.4 GB. @type {Tool} */
 export const openTofuTool = {
   name: "opentofu",

@@ -1,7 +1,7 @@
 import { toLinuxGoArch } from "../../releases.mjs";
 
 /**
- * Ollama. A build from source runs on the CPU only; GPUs need an installation of the official release.
+ * Ollama. The conda-forge build runs on the CPU only; GPUs need the official release.
  *
  * @type {import("../../tools.mjs").EngineTool}
  */
@@ -9,25 +9,18 @@ export const ollamaTool = {
   name: "ollama",
   title: "Ollama",
   variable: "QUORUMKIT_OLLAMA",
-  version: "0.9.6",
+  version: "0.24.0",
   minimumVersion: "0.9.0",
   // Nothing listens there, so it prints its own version instead of that of a running server.
   versionCommand: { args: ["--version"], env: { OLLAMA_HOST: "127.0.0.1:9" } },
   requestedBy: { value: "beside", identifier: "modelServers" },
-  builds: [
-    {
-      binary: "ollama",
-      folder: "ollama",
-      package: "github.com/ollama/ollama",
-      ldflags: "-X github.com/ollama/ollama/version.Version=0.9.6",
-      cgo: true,
-    },
-  ],
-  // The release is over a gigabyte, mostly GPU libraries, which are not kept.
-  preferBuild: true,
+  builds: [],
+  condaPackages: ["ollama=0.24.0=cpu*"],
+  // The release is over a gigabyte, mostly GPU libraries.
+  preferConda: true,
   release: (version, platform, architecture) => {
     const goArch = toLinuxGoArch(platform, architecture);
-    const archive = platform === "darwin" ? "ollama-darwin.tgz" : goArch && `ollama-linux-${goArch}.tgz`;
+    const archive = platform === "darwin" ? "ollama-darwin.tgz" : goArch && `ollama-linux-${goArch}.tar.zst`;
     if (archive === undefined) return undefined;
     const base = `https://github.com/ollama/ollama/releases/download/v${version}`;
     return { archive, url: `${base}/${archive}`, checksumsUrl: `${base}/sha256sum.txt` };

@@ -1,8 +1,8 @@
 import { existsSync, rmSync, writeFileSync } from "node:fs";
 import process from "node:process";
-import { Problem } from "./problem.mjs";
-import { capture } from "./process.mjs";
-import { startProgress } from "./terminal.mjs";
+import { Problem } from "../installer/problem.mjs";
+import { capture } from "../installer/process.mjs";
+import { startProgress } from "../installer/terminal.mjs";
 
 /** Debian packages run this before they start a service. Exit code 101 forbids the start. */
 const policyFile = "/usr/sbin/policy-rc.d";
