@@ -1068,6 +1068,8 @@ export interface TasksKeyValueArgs {
 export interface InferenceArgs {
   /** The model servers of this node. Defaults to the Ollama on the same host. Default: [{"name":"local","url":"http://127.0.0.1:11434","weight":1,"maxConcurrent":2}]. Apply mode: hot. Since 0.1.0. */
   backends?: Input<Input<InferenceBackendsItemArgs>[]>;
+  /** Additional names for models. Apply mode: hot. Since 0.1.0. */
+  aliases?: Input<Input<InferenceAliasesItemArgs>[]>;
   modelServer?: Input<InferenceModelServerArgs>;
   /** How a model server is chosen. `model_affinity` picks the least loaded server that has the model loaded, `least_loaded` the least loaded server overall, and `round_robin` each server in turn. Default: "model_affinity". Apply mode: hot. Since 0.1.0. */
   scheduling?: Input<"model_affinity" | "least_loaded" | "round_robin">;
@@ -1093,18 +1095,36 @@ export interface InferenceArgs {
   genAiMetrics?: Input<boolean>;
 }
 
-/** An Ollama server that the node sends requests to. */
+/** An Ollama or an OpenAI-compatible server that the node sends requests to. */
 export interface InferenceBackendsItemArgs {
   /** Name of the model server, unique on this node. Apply mode: hot. Since 0.1.0. */
   name: Input<string>;
   /** Base URL of the model server. Its path is prepended to every request. Other nodes reach a loopback URL through this node, and connect to any other URL directly. Apply mode: hot. Since 0.1.0. */
   url: Input<string>;
-  /** Relative share of the requests that the model server receives. Default: 1. Range: 1 to 100. Apply mode: hot. Since 0.1.0. */
+  /** API of the model server. Defaults to `ollama`. Use `openai` for any OpenAI-compatible server, such as vLLM or llama.cpp. It gets only the inference requests under /v1, and its URL may end with /v1. Apply mode: hot. Since 0.1.0. */
+  api?: Input<"ollama" | "openai">;
+  /** Bearer token that the node sends with every request to the model server. Nodes that do not have the server in their own config reach it through this node. Apply mode: hot. Secret. Since 0.1.0. */
+  apiKey?: Input<string>;
+  /** Priority tier of the model server. Defaults to 1, the preferred tier. A server gets a request only if no server in a tier with a lower number can take it now. Range: 1 to 100. Apply mode: hot. Since 0.1.0. */
+  tier?: Input<number>;
+  /** Relative capacity of the model server within its tier. With `round_robin` it sets the server's share of the requests. Otherwise it divides the server's load when loads are compared. To prefer a server, use tier. Default: 1. Range: 1 to 100. Apply mode: hot. Since 0.1.0. */
   weight?: Input<number>;
   /** Maximum number of concurrent requests to the model server. Set it to the server's OLLAMA_NUM_PARALLEL, because Ollama silently queues any excess. Default: 2. Range: 1 to 1000. Unit: requests. Apply mode: hot. Since 0.1.0. */
   maxConcurrent?: Input<number>;
   /** Path at which this node can access the server's models (OLLAMA_MODELS). If set, models are copied from other nodes. Otherwise they are pulled from a registry. Apply mode: hot. Since 0.1.0. */
   modelsDirectory?: Input<string>;
+  /** The only models that the gateway uses or places on the model server, with `*` as a wildcard. If unset, all models are included. Apply mode: hot. Since 0.1.0. */
+  includeModels?: Input<Input<string>[]>;
+  /** Models that the gateway does not list, use, place or delete on the model server, with `*` as a wildcard. It takes precedence over include_models. Apply mode: hot. Since 0.1.0. */
+  excludeModels?: Input<Input<string>[]>;
+}
+
+/** A name that clients can use in place of a model's name. */
+export interface InferenceAliasesItemArgs {
+  /** Name of the alias. It hides a model with the same name. Apply mode: hot. Since 0.1.0. */
+  name: Input<string>;
+  /** Models in order of preference. A request uses the first one that is available. Embedding requests always use the first one. Apply mode: hot. Since 0.1.0. */
+  models: Input<Input<string>[]>;
 }
 
 /** An Ollama process that the node starts and supervises as the backend `local`. */

@@ -2,7 +2,8 @@
  * Separates secrets from the rest of a node config. One secret inside a map would hide the entire map in previews and state,
  * so a config is passed as a plain map and a secret map.
  */
-import { camelCase, isMap, layer, listOptions, nodeConfigSchema, schemaAt } from "@quorumkit/schema";
+import { camelCase, fromWire, isMap, layer, listOptions, nodeConfigSchema, schemaAt } from "@quorumkit/schema";
+import { holdsSecret } from "@quorumkit/schema/internal/kit/changes.ts";
 
 /** A map in file format (snake_case). */
 export type WireMap = Record<string, unknown>;
@@ -35,7 +36,8 @@ function split(map: Readonly<WireMap>, path: readonly string[]): { open?: WireMa
       const parts = split(value, optionPath);
       if (parts.open !== undefined) open[key] = parts.open;
       if (parts.secret !== undefined) secret[key] = parts.secret;
-    } else secret[key] = value;
+    } else if (isPlainList(optionPath, value)) open[key] = value;
+    else secret[key] = value;
   }
   return {
     ...(Object.keys(open).length > 0 ? { open } : {}),
@@ -52,6 +54,12 @@ function containsSecret(path: readonly string[]): boolean {
   const holds = secretSchemas.get(schema) ?? listOptions(schema).some((option) => option.details.secret === true);
   secretSchemas.set(schema, holds);
   return holds;
+}
+
+/** A list whose optional secrets are all unset stays readable in previews, unless it defines who has access. */
+function isPlainList(path: readonly string[], wire: unknown): boolean {
+  const schema = schemaAt(nodeConfigSchema, path);
+  return schema !== undefined && path[0] !== "security" && !holdsSecret(schema, fromWire(schema, wire).value);
 }
 
 function isEmpty(value: unknown): boolean {

@@ -1,7 +1,8 @@
 /** Finds world-readable config files that contain secrets. */
 import { constants } from "node:fs";
 import { stat } from "node:fs/promises";
-import { canonicalJson, fromWire, nodeConfigSchema, shellQuote, withoutSecrets } from "@quorumkit/schema";
+import { fromWire, nodeConfigSchema, shellQuote } from "@quorumkit/schema";
+import { holdsSecret } from "@quorumkit/schema/internal/kit/changes.ts";
 import type { ConfigFile } from "./file.ts";
 import { createFileProblem, type LocatedProblem } from "./problems.ts";
 
@@ -24,8 +25,7 @@ export async function findExposedSecrets(files: readonly ConfigFile[]): Promise<
 }
 
 function hasSecrets(wire: unknown): boolean {
-  const { value } = fromWire(nodeConfigSchema, wire);
-  return canonicalJson(withoutSecrets(nodeConfigSchema, value)) !== canonicalJson(value);
+  return holdsSecret(nodeConfigSchema, fromWire(nodeConfigSchema, wire).value);
 }
 
 /**

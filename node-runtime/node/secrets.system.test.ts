@@ -63,6 +63,9 @@ function variants(directory: string, providerUrl: string): Record<string, Varian
             session_token: secrets["backup.storage.sessionToken"],
           },
         },
+        inference: {
+          backends: [{ name: "local", url: "http://127.0.0.1:1", api_key: secrets["inference.backends.[].apiKey"] }],
+        },
         vectors: { embedding: { api_key: secrets["vectors.embedding.apiKey"] } },
         artifacts: {
           storage: {

@@ -3,7 +3,7 @@ import { z } from "zod";
 import { canonicalJson } from "./canonical.ts";
 import { wirePath } from "./naming.ts";
 import { applyOrder, type Apply } from "./option.ts";
-import { hidden, isSecret, valueAt } from "./problems.ts";
+import { hidden, valueAt } from "./problems.ts";
 import { findDetails, listOptions, unionBranch, unwrap, getShape } from "./walk.ts";
 
 /** A changed option. */
@@ -50,7 +50,7 @@ function compare(schema: z.core.$ZodType, path: readonly string[], before: unkno
   if (isEqual(before, after)) return [];
   const details = findDetails(schema);
   if (details !== undefined) {
-    return [{ path: wirePath(path), apply: details.apply, ...formatValues(before, after, isSecret(schema)) }];
+    return [{ path: wirePath(path), apply: details.apply, ...formatValues(schema, before, after) }];
   }
   const inner = unionBranch(unwrap(schema), after);
   if (inner instanceof z.ZodObject) {
@@ -60,7 +60,7 @@ function compare(schema: z.core.$ZodType, path: readonly string[], before: unkno
   }
   const applies = listOptions(schema).map((option) => option.details.apply);
   const apply = applyOrder.findLast((candidate) => applies.includes(candidate)) ?? "rolling";
-  return [{ path: wirePath(path), apply, ...formatValues(before, after, isSecret(schema)) }];
+  return [{ path: wirePath(path), apply, ...formatValues(schema, before, after) }];
 }
 
 function isEqual(before: unknown, after: unknown): boolean {
@@ -69,7 +69,8 @@ function isEqual(before: unknown, after: unknown): boolean {
   );
 }
 
-function formatValues(before: unknown, after: unknown, secret: boolean): { before: string; after: string } {
+function formatValues(schema: z.core.$ZodType, before: unknown, after: unknown): { before: string; after: string } {
+  const secret = holdsSecret(schema, before) || holdsSecret(schema, after);
   const text = (value: unknown) => (value === undefined ? "(none)" : secret ? hidden : canonicalJson(value));
   return { before: text(before), after: text(after) };
 }
@@ -88,6 +89,11 @@ export function withoutHotOptions(schema: z.core.$ZodType, value: unknown): unkn
       return kept === undefined ? [] : [[key, kept]];
     }),
   );
+}
+
+/** Returns whether a value is a secret, or has one that is set. */
+export function holdsSecret(schema: z.core.$ZodType, value: unknown): boolean {
+  return value !== undefined && canonicalJson(withoutSecrets(schema, value)) !== canonicalJson(value);
 }
 
 /** Returns a copy with every secret replaced by `(hidden)`. */

@@ -17,6 +17,7 @@ export const secrets = {
   "backup.storage.sessionToken": "SECRET-session-token-Hw3Rn7cJ",
   "restore.password": "SECRET-restore-password-Gm5Yd1xA",
   "restore.recoveryKey": "SECRET-recovery-key-Bs8Kf3wZ",
+  "inference.backends.[].apiKey": "SECRET-backend-key-Cx4Wb9mQ",
   "vectors.embedding.apiKey": "SECRET-embedding-key-Jq6Ve2hT",
   "artifacts.storage.s3.accessKeyId": "SECRETOBJECTID4D5E6F",
   "artifacts.storage.s3.secretAccessKey": "SECRET-object-key-Nv1Cg5yR",

@@ -2,36 +2,25 @@
 import { type Quota, quotaExceeded, type Quotas } from "../../http/access/quotas.ts";
 import { ApiProblem } from "../../http/problem.ts";
 import type { PrincipalLimits } from "../../http/access/principal-limits.ts";
-import { withTag } from "./model-name.ts";
+import { matchModels, type ModelFilter } from "./model-filter.ts";
 import type { InferenceSettings } from "./settings.ts";
 import type { Fleet, ModelCopy, Priority } from "./types.ts";
 import { inferenceProblem } from "./problems.ts";
 
-export type ModelFilter = (model: string) => boolean;
+export type { ModelFilter };
 
 const allowAll: ModelFilter = () => true;
 const filters = new WeakMap<PrincipalLimits, ModelFilter>();
 
-/** Returns a filter for the tagged model names that a key may see and use. Case-insensitive, like Ollama. */
+/** Returns a filter for the model names that a key may see and use. Case-insensitive, like Ollama. */
 export function getModelFilter(limits: PrincipalLimits | null): ModelFilter {
   if (limits === null || limits.models.length === 0) return allowAll;
   let check = filters.get(limits);
   if (check === undefined) {
-    const patterns = limits.models.map(globToRegExp);
-    check = (model) => patterns.some((pattern) => pattern.test(model));
+    check = matchModels(limits.models);
     filters.set(limits, check);
   }
   return check;
-}
-
-/** A pattern without a tag means `latest`, like a model name. A pattern that ends with `*` matches any tag. */
-function globToRegExp(glob: string): RegExp {
-  const full = glob.includes("*") ? glob : withTag(glob);
-  const source = full
-    .split("*")
-    .map((part) => part.replace(/[.*+?^${}()|[\]\\]/g, "\\$&"))
-    .join(".*");
-  return new RegExp(`^${source}$`, "is");
 }
 
 export function visibleModels(fleet: Pick<Fleet, "models" | "served">, mayUse: ModelFilter): ModelCopy[] {

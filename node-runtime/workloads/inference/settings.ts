@@ -3,11 +3,17 @@ import { type NodeConfig, parseDuration, parseSize, tlsPortOf } from "@quorumkit
 import { localBackend, modelsVolume, volumePath } from "@quorumkit/schema/internal/workloads.ts";
 import { formatUrl } from "../../etcd/plan.ts";
 import { modelKey } from "./model-name.ts";
+import type { BackendApi, ModelGlobs } from "./types.ts";
 
 /** A model server in this node's config. */
 export interface BackendSettings {
   readonly name: string;
+  /** API paths are appended to it, so it never ends with the `/v1` of an OpenAI-compatible server. */
   readonly url: string;
+  readonly api: BackendApi;
+  readonly apiKey: string | undefined;
+  readonly tier: number;
+  readonly filter: ModelGlobs | undefined;
   readonly weight: number;
   readonly maxConcurrent: number;
   /** Local path of its models, also for the managed server; null if the node has no access to them. */
@@ -75,10 +81,14 @@ export function inferenceSettings({
   const { modelServer, affinity, latency, queue, retries, breaker, hedging, limits, pulls } = inference;
   const { redundancy } = faultTolerance;
   return {
-    backends: inference.backends.map(({ modelsDirectory, ...backend }) => {
-      const managed = modelServer.managed && backend.name === localBackend;
+    backends: inference.backends.map((backend) => {
+      const { name, url, api = "ollama", apiKey, tier = 1, weight, maxConcurrent, modelsDirectory } = backend;
+      const { includeModels: include = [], excludeModels: exclude = [] } = backend;
+      const managed = modelServer.managed && name === localBackend;
       return {
-        ...backend,
+        ...{ name, api, apiKey, tier, weight, maxConcurrent },
+        url: api === "openai" ? url.replace(/(?<!\/)\/v1\/*$/, "") : url,
+        filter: include.length + exclude.length === 0 ? undefined : { include, exclude },
         modelsDirectory: modelsDirectory ?? (managed ? volumePath(modelsVolume, storage.dataDir) : null),
       };
     }),

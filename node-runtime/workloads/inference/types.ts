@@ -8,10 +8,20 @@ interface ExtraFields {
   extra?: Readonly<Record<string, unknown>>;
 }
 
+/** `openai`: an OpenAI-compatible server. It gets only inference requests under `/v1`, and its models are not managed. */
+export type BackendApi = "ollama" | "openai";
+
+/** Globs that restrict the models of a backend. */
+export interface ModelGlobs {
+  /** Empty for all models. */
+  readonly include: readonly string[];
+  readonly exclude: readonly string[];
+}
+
 export interface ModelCopy extends ExtraFields {
-  /** Includes the tag: `llama3.2:latest`. */
+  /** As its backend spells it. Ollama's names include the tag: `llama3.2:latest`. */
   name: string;
-  /** SHA-256 of its manifest, 64 hex digits. */
+  /** SHA-256 of its manifest, 64 hex digits; empty on an OpenAI-compatible backend. */
   digest: string;
   sizeBytes: number;
   /** As reported by Ollama (RFC 3339). */
@@ -37,18 +47,24 @@ export interface AnnouncedBackend {
   name: string;
   /** The URL that its own node uses. */
   url: string;
-  /** `direct`: every node calls `url`. `node`: the backend listens on loopback, so its node forwards requests. */
+  api: BackendApi;
+  /** `direct`: every node calls `url`. `node`: its node forwards requests, because it listens on loopback or needs a key. */
   via: "direct" | "node";
   /** API URL of its node, `http://host:port`. */
   nodeUrl: string;
+  /** Priority tier; 1 is preferred. */
+  tier: number;
   weight: number;
   maxConcurrent: number;
-  /** Ollama version; null until the first response. */
+  /** Ollama version; null until the first response, and for other servers. */
   version: string | null;
   healthy: boolean;
   /** Why it is unhealthy, in one sentence; null if it is healthy. */
   reason: string | null;
+  /** Only those that pass `filter`. */
   models: readonly ModelCopy[];
+  /** Undefined if it may hold any model. See `mayHold` in model-filter.ts. */
+  filter?: ModelGlobs | undefined;
   /** Whether other nodes can fetch its models as p2p blocks. */
   offersBlocks: boolean;
   /** Inferred from requests by its node: whether a model is loading, and the load options of loaded models by digest. */

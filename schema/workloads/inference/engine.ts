@@ -75,9 +75,9 @@ function listBackends(
   if (url === undefined) return backends;
   const local = backends.find(({ name }) => name === localBackend);
   if (!deployed) return backends.map((backend) => (backend === local ? { ...backend, url } : backend));
-  const { weight, maxConcurrent } = local ?? { weight: 1, maxConcurrent: 2 };
+  const own = local ?? { name: localBackend, weight: 1, maxConcurrent: 2 };
   const models = managed ? {} : { modelsDirectory: volumePaths?.[modelsVolume.name] ?? volumePath(modelsVolume) };
-  return [{ name: localBackend, weight, maxConcurrent, url, ...models }, ...backends.filter((each) => each !== local)];
+  return [{ ...own, url, ...models }, ...backends.filter((each) => each !== local)];
 }
 
 /** The target overwrites the URL and directory of the local backend, so the spec must not set different ones. */

@@ -7,11 +7,15 @@ import { httpUrl, registryHost } from "../../kit/address.ts";
 import { duration } from "../../kit/duration.ts";
 import { option, section } from "../../kit/option.ts";
 import { size } from "../../kit/size.ts";
-import { absolutePath, dnsLabel, port } from "../../kit/string-formats.ts";
+import { absolutePath, dnsLabel, port, token } from "../../kit/string-formats.ts";
 
 /** An Ollama model name, for example `llama3.2:1b` or `hf.co/owner/model:Q4_K_M`. */
 const modelName = () =>
   z.string().regex(/^[A-Za-z0-9][A-Za-z0-9._/:-]{0,254}$/, "a model name: up to 255 letters, digits and . _ / : -");
+
+/** A model as any server lists it. An OpenAI-compatible server may use a file path. */
+const listedName = () =>
+  z.string().regex(/^[\x21-\x7e]{1,512}$/, "a model name: up to 512 printable ASCII characters without spaces");
 
 const origin = () =>
   z
@@ -22,7 +26,7 @@ const origin = () =>
     );
 
 const backend = section(
-  { title: "Model server", description: "An Ollama server that the node sends requests to." },
+  { title: "Model server", description: "An Ollama or an OpenAI-compatible server that the node sends requests to." },
   {
     name: option(dnsLabel(), {
       description: "Name of the model server, unique on this node.",
@@ -35,8 +39,27 @@ const backend = section(
       example: "http://127.0.0.1:11434",
       apply: "hot",
     }),
+    api: option(z.enum(["ollama", "openai"]).optional(), {
+      description:
+        "API of the model server. Defaults to `ollama`. Use `openai` for any OpenAI-compatible server, such as vLLM or llama.cpp. It gets only the inference requests under /v1, and its URL may end with /v1.",
+      example: "openai",
+      apply: "hot",
+    }),
+    apiKey: option(token(1).optional(), {
+      description:
+        "Bearer token that the node sends with every request to the model server. Nodes that do not have the server in their own config reach it through this node.",
+      apply: "hot",
+      secret: true,
+    }),
+    tier: option(z.int().min(1).max(100).optional(), {
+      description:
+        "Priority tier of the model server. Defaults to 1, the preferred tier. A server gets a request only if no server in a tier with a lower number can take it now.",
+      example: 2,
+      apply: "hot",
+    }),
     weight: option(z.int().min(1).max(100).default(1), {
-      description: "Relative share of the requests that the model server receives.",
+      description:
+        "Relative capacity of the model server within its tier. With `round_robin` it sets the server's share of the requests. Otherwise it divides the server's load when loads are compared. To prefer a server, use tier.",
       apply: "hot",
     }),
     maxConcurrent: option(z.int().min(1).max(1_000).default(2), {
@@ -49,6 +72,35 @@ const backend = section(
       description:
         "Path at which this node can access the server's models (OLLAMA_MODELS). If set, models are copied from other nodes. Otherwise they are pulled from a registry.",
       example: "/var/lib/ollama/models",
+      apply: "hot",
+    }),
+    includeModels: option(z.array(listedName()).min(1).max(256).optional(), {
+      description:
+        "The only models that the gateway uses or places on the model server, with `*` as a wildcard. If unset, all models are included.",
+      example: ["llama3.2:*"],
+      apply: "hot",
+    }),
+    excludeModels: option(z.array(listedName()).max(256).optional(), {
+      description:
+        "Models that the gateway does not list, use, place or delete on the model server, with `*` as a wildcard. It takes precedence over include_models.",
+      example: ["*:70b"],
+      apply: "hot",
+    }),
+  },
+);
+
+const alias = section(
+  { title: "Model alias", description: "A name that clients can use in place of a model's name." },
+  {
+    name: option(modelName(), {
+      description: "Name of the alias. It hides a model with the same name.",
+      example: "chat",
+      apply: "hot",
+    }),
+    models: option(z.array(listedName()).min(1).max(16), {
+      description:
+        "Models in order of preference. A request uses the first one that is available. Embedding requests always use the first one.",
+      example: ["llama3.1:8b", "meta-llama/Llama-3.1-8B-Instruct"],
       apply: "hot",
     }),
   },
@@ -267,6 +319,11 @@ export const inference = section(
         apply: "hot",
       },
     ),
+    aliases: option(z.array(alias).max(256).optional(), {
+      description: "Additional names for models.",
+      example: [{ name: "chat", models: ["llama3.1:8b"] }],
+      apply: "hot",
+    }),
     modelServer: modelServer.prefault({}),
     scheduling: option(z.enum(["model_affinity", "least_loaded", "round_robin"]).default("model_affinity"), {
       description:

@@ -18,8 +18,10 @@ const announcementSchema = z.object({
   node_id: z.string(),
   name: z.string(),
   url: z.string(),
+  api: z.enum(["ollama", "openai"]).optional(),
   via: z.enum(["direct", "node"]),
   node_url: z.string(),
+  tier: z.number().optional(),
   weight: z.number(),
   max_concurrent: z.number(),
   version: z.string().nullable(),
@@ -38,7 +40,12 @@ const announcementSchema = z.object({
       extra: extraSchema,
     }),
   ),
-  offers_blocks: z.boolean(),
+  filter: z.object({ include: z.array(z.string()).readonly(), exclude: z.array(z.string()).readonly() }).optional(),
+  /**
+   * Omitted for a backend that is not an Ollama. Releases without `api` require the field, so they ignore such a backend
+   * instead of managing its models.
+   */
+  offers_blocks: z.boolean().optional(),
   runners: z.object({ loading: z.boolean(), load_options: z.record(z.string(), z.string()) }).optional(),
   /** Set in the last write of a graceful shutdown. A crashed node cannot set it. */
   leaving: z.boolean().optional(),
@@ -61,8 +68,10 @@ function serializeAnnouncement(backend: AnnouncedBackend, leaving = false): stri
     node_id: backend.nodeId,
     name: backend.name,
     url: backend.url,
+    api: backend.api,
     via: backend.via,
     node_url: backend.nodeUrl,
+    tier: backend.tier,
     weight: backend.weight,
     max_concurrent: backend.maxConcurrent,
     version: backend.version,
@@ -85,7 +94,8 @@ function serializeAnnouncement(backend: AnnouncedBackend, leaving = false): stri
             },
       ...withExtra(extra),
     })),
-    offers_blocks: backend.offersBlocks,
+    filter: backend.filter,
+    offers_blocks: backend.api === "ollama" ? backend.offersBlocks : undefined,
     ...(runners === undefined ? {} : { runners: { loading: runners.loading, load_options: runners.loadOptions } }),
     ...(leaving ? { leaving } : {}),
   };
@@ -104,8 +114,10 @@ export function parseAnnouncement(text: string): Announcement | undefined {
       nodeId: data.node_id,
       name: data.name,
       url: data.url,
+      api: data.api ?? "ollama",
       via: data.via,
       nodeUrl: data.node_url,
+      tier: data.tier ?? 1,
       weight: data.weight,
       maxConcurrent: data.max_concurrent,
       version: data.version,
@@ -128,7 +140,8 @@ export function parseAnnouncement(text: string): Announcement | undefined {
               },
         ...withExtra(extra),
       })),
-      offersBlocks: data.offers_blocks,
+      ...(data.filter === undefined ? {} : { filter: data.filter }),
+      offersBlocks: data.offers_blocks ?? false,
       ...(runners === undefined ? {} : { runners: { loading: runners.loading, loadOptions: runners.load_options } }),
     },
   };

@@ -4,7 +4,16 @@
  */
 import { serverHash } from "../scheduling/score.ts";
 import type { InferenceSettings } from "../settings.ts";
-import type { AnnouncedBackend, Backend, BackendId, ModelCopy, Outcome, Runner } from "../types.ts";
+import type {
+  AnnouncedBackend,
+  Backend,
+  BackendApi,
+  BackendId,
+  ModelCopy,
+  ModelGlobs,
+  Outcome,
+  Runner,
+} from "../types.ts";
 import { CircuitBreaker, type BreakerState, DecayingAverage } from "./breaker.ts";
 import { ModelFailures } from "./model-failures.ts";
 import { type ModelLoad, LoadedModels } from "./loaded-models.ts";
@@ -55,14 +64,17 @@ export class LiveBackend implements Backend {
   nodeId!: string;
   name!: string;
   url!: string;
+  api!: BackendApi;
   via!: "direct" | "node";
   nodeUrl!: string;
+  tier!: number;
   weight!: number;
   maxConcurrent!: number;
   version!: string | null;
   healthy = false;
   reason!: string | null;
   models!: readonly ModelCopy[];
+  filter: ModelGlobs | undefined;
   offersBlocks!: boolean;
   local!: boolean;
   draining = false;
@@ -114,7 +126,10 @@ export class LiveBackend implements Backend {
     const { id, nodeId, name, url, via, nodeUrl, weight, maxConcurrent, version, healthy, reason, offersBlocks } =
       announced;
     Object.assign(this, { id, nodeId, name, url, via, nodeUrl, weight, maxConcurrent, version, healthy, reason });
+    this.api = announced.api;
+    this.tier = announced.tier;
     this.models = models;
+    this.filter = announced.filter;
     this.hash = serverHash(announced);
     this.offersBlocks = offersBlocks;
     this.local = local;

@@ -1,6 +1,7 @@
 /** The backends in this node's config: polls them and builds their announcements. */
 import { isLoopback } from "@quorumkit/schema";
 import { Loop } from "../../../common/loop.ts";
+import { passesFilter } from "../model-filter.ts";
 import type { BackendSettings, InferenceSettings } from "../settings.ts";
 import type { AnnouncedBackend, ModelCopy } from "../types.ts";
 import { fetchBackendStatus, type FetchJson, describeFailure } from "./health-checks.ts";
@@ -193,12 +194,13 @@ export class LocalBackends {
 
   #toAnnouncement({ settings, state }: BackendPoller, nodeUrl: string): AnnouncedBackend {
     const { nodeId } = this.#options;
-    const { name, url, weight, maxConcurrent, modelsDirectory } = settings;
+    const { name, url, api, tier, filter, weight, maxConcurrent, modelsDirectory } = settings;
     return {
       id: `${nodeId}/${name}`,
-      ...{ nodeId, name, url, nodeUrl, weight, maxConcurrent },
+      ...{ nodeId, name, url, api, nodeUrl, tier, filter, weight, maxConcurrent },
       via: isLoopback(new URL(url).hostname) ? "node" : "direct",
       ...state,
+      models: filter === undefined ? state.models : state.models.filter((copy) => passesFilter(filter, copy.name)),
       offersBlocks: modelsDirectory !== null,
     };
   }

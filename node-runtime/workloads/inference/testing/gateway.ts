@@ -106,7 +106,7 @@ export function backend(fields: Partial<Backend> & { url: string }): Backend {
     ...{ id: `${nodeId}/${name}`, nodeId, name, via: "direct", nodeUrl: "http://127.0.0.1:1", weight: 1 },
     ...{ maxConcurrent: 1_000, version: "0.9.6", healthy: true, reason: null, models: [fakeCopy("tiny:latest")] },
     ...{ offersBlocks: false, local: true, draining: false, inFlight: 0, load: 0, latencyMilliseconds: null },
-    ...{ breaker: "closed", warmth: 1 },
+    ...{ api: "ollama", tier: 1, breaker: "closed", warmth: 1 },
     ...fields,
   };
 }

@@ -66,7 +66,7 @@ export function announcedBackend(id: string, overrides: Partial<AnnouncedBackend
   return {
     ...{ id, nodeId, name, url: "http://127.0.0.1:11434", via: "node", nodeUrl: `http://${nodeId}:8080` },
     ...{ weight: 1, maxConcurrent: 4, version: "0.9.6", healthy: true, reason: null, offersBlocks: false },
-    models: [modelCopy("llama3:latest")],
+    ...{ api: "ollama", tier: 1, models: [modelCopy("llama3:latest")] },
     ...overrides,
   };
 }
