@@ -167,6 +167,7 @@ export async function assemble(loaded: LoadedConfig, options: StartOptions): Pro
   const stop = options.stop ?? new AbortController().signal;
   const slot: WorkloadSlot = createWorkload(() => ({
     ...{ nodeId, config: () => live.current, store: workloadStore, metrics, log, quotas, term },
+    apiKeys: () => live.credentials.apiKeys.map((key) => ({ name: key.name, quotas: key.quotas })),
     localStore: {
       range: (range) => values.range(range),
       watch: (watch) => values.watch(watch),

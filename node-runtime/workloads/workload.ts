@@ -99,6 +99,8 @@ export interface WorkloadContext {
   p2p: () => Pick<P2pView, "fetchBlock">;
   /** Supervises the declared engine, which the node starts before the workload. Undefined if the node does not run it. */
   engine: Pick<ProcessSupervisor, "state" | "subscribe" | "restart"> | undefined;
+  /** Returns the current API keys without their secrets, including those from `security.api_keys_file`. */
+  apiKeys: () => readonly Pick<NodeConfig["security"]["apiKeys"][number], "name" | "quotas">[];
   /** The daily quotas of API keys. */
   quotas: Quotas;
   /** The cluster's time, in milliseconds since the epoch. */

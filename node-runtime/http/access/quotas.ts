@@ -1,14 +1,15 @@
 /**
  * API key quotas, counted cluster-wide per UTC day. Each node leases part of the day's remainder from the store and counts
- * against it in memory, so a quota is never exceeded, however many nodes there are. A node that stops loses its unused
- * lease: at most a sixteenth of the remainder, and never more than 1000. Lowering a quota during the day does not affect
- * existing leases.
+ * against it in memory, so a quota is never exceeded, however many nodes there are. A node that stops without releasing its
+ * unused lease loses it: at most a sixteenth of the remainder, and never more than 1000. Lowering a quota during the day does
+ * not affect existing leases.
  */
 import { z } from "zod";
-import type { Compare, Operation, Store } from "../../store/store.ts";
+import type { Store } from "../../store/store.ts";
 import { ApiProblem } from "../problem.ts";
 import { StoreError } from "../../store/errors.ts";
 import type { QuotaKind } from "./keyring.ts";
+import { dayMilliseconds, SharedCounter, toUtcDay } from "./shared-counter.ts";
 
 export interface Quota {
   /** Name of the API key. */
@@ -20,7 +21,6 @@ export interface Quota {
 
 /** Keys of the counters: `quota/<API key>/<day>/<kind>`. */
 const prefix = "quota/";
-const dayMilliseconds = 86_400_000;
 const maxLease = 1_000;
 const leaseDivisor = 16;
 
@@ -29,10 +29,8 @@ interface LocalCounter {
   day: string;
   /** Leased but not yet used. */
   credit: number;
-  /** The last value read from the store: used or leased by all nodes. */
-  used: number;
-  /** The revision of that value. 0 if the counter did not exist. */
-  revision: number;
+  /** Used or leased by all nodes. */
+  shared: SharedCounter<{ used: number }>;
   leasing: Promise<void> | undefined;
   /** Spent but not yet deducted. */
   owed: number;
@@ -116,7 +114,7 @@ export class Quotas {
       counter.credit -= part;
       counter.owed -= part;
       if (counter.owed === 0) return;
-      const wanted = Math.min(counter.owed, quota.limit - counter.used);
+      const wanted = Math.min(counter.owed, quota.limit - counter.shared.value.used);
       if (wanted <= 0) {
         counter.owed = 0;
         return;
@@ -133,6 +131,25 @@ export class Quotas {
     }
   }
 
+  /** Returns how much of today's quota all nodes have used or leased. @throws store errors */
+  async readLeased(quota: Quota): Promise<number> {
+    await this.settled(quota);
+    return (await this.#getCounter(quota).shared.read()).used;
+  }
+
+  /** Returns this node's unused leases to the cluster. Call it after the last request. @throws store errors */
+  async releaseLeases(): Promise<void> {
+    const today = toUtcDay(this.#now());
+    const release = async (counter: LocalCounter): Promise<void> => {
+      await Promise.allSettled([counter.settling, counter.leasing]);
+      const unused = counter.credit - counter.owed;
+      if (counter.day !== today || unused <= 0) return;
+      counter.credit -= unused;
+      await counter.shared.update(({ used }) => ({ used: Math.max(0, used - unused) }));
+    };
+    await Promise.all(Array.from(this.#counters.values(), release));
+  }
+
   resetsAt(): Date {
     return new Date((Math.floor(this.#now() / dayMilliseconds) + 1) * dayMilliseconds);
   }
@@ -142,7 +159,13 @@ export class Quotas {
     const name = `${key}/${kind}`;
     const existing = this.#counters.get(name);
     if (existing?.day === day) return existing;
-    const counter = { day, credit: 0, used: 0, revision: 0, leasing: undefined, owed: 0, settling: undefined };
+    const start = `${prefix}${key}/`;
+    const shared = new SharedCounter({
+      ...{ store: this.#store, key: `${start}${day}/${kind}`, schema: counterSchema, initial: { used: 0 } },
+      // Keeps yesterday's counters, which a node with a slow clock may still use.
+      prune: { operation: "deleteRange", start, end: start + toUtcDay(Date.parse(day) - dayMilliseconds) },
+    });
+    const counter = { day, credit: 0, shared, leasing: undefined, owed: 0, settling: undefined };
     this.#counters.set(name, counter);
     return counter;
   }
@@ -160,41 +183,21 @@ export class Quotas {
     return true;
   }
 
-  /** Adds credit, or finds that too little is left. Every failed compare means that another node made progress. */
+  /** Adds credit, or finds that too little is left. */
   async #lease(counter: LocalCounter, quota: Quota, amount: number): Promise<void> {
-    const key = `${prefix}${quota.key}/${counter.day}/${quota.kind}`;
-    while (counter.credit < amount && mayBeAvailable(counter, quota, amount)) {
-      const lease = computeLeaseSize(quota.limit - counter.used, amount - counter.credit);
-      const used = counter.used + lease;
-      const compare: Compare[] = [{ key, target: "modRevision", operator: "=", value: counter.revision }];
-      const then: Operation[] = [{ operation: "put", key, value: JSON.stringify({ used }) }];
-      if (counter.revision === 0) then.push(this.#deleteOldCounters(quota, counter.day));
-      const { succeeded, revision, results } = await this.#store.txn({
-        compare,
-        then,
-        else: [{ operation: "get", key }],
-      });
-      if (succeeded) {
-        Object.assign(counter, { used, revision, credit: counter.credit + lease });
-        return;
-      }
-      const found = results[0];
-      const entry = found?.operation === "get" ? found.entry : null;
-      counter.used = entry === null ? 0 : counterSchema.parse(JSON.parse(entry.value)).used;
-      counter.revision = entry?.modRevision ?? 0;
-    }
-  }
-
-  /** Keeps yesterday's counters, which a node with a slow clock may still use. */
-  #deleteOldCounters(quota: Quota, day: string): Operation {
-    const start = `${prefix}${quota.key}/`;
-    return { operation: "deleteRange", start, end: `${start}${toUtcDay(Date.parse(day) - dayMilliseconds)}` };
+    let lease = 0;
+    const leased = await counter.shared.update(({ used }) => {
+      if (counter.credit >= amount || !mayBeAvailable(counter, quota, amount)) return undefined;
+      lease = computeLeaseSize(quota.limit - used, amount - counter.credit);
+      return { used: used + lease };
+    });
+    if (leased) counter.credit += lease;
   }
 }
 
-/** Whether an amount may still be available in this node's view. A day's counter only increases. */
-function mayBeAvailable({ used, credit }: LocalCounter, { limit }: Quota, amount: number): boolean {
-  return used + amount - credit <= limit;
+/** Whether an amount may still be available in this node's view. A day's counter decreases only if a node stops. */
+function mayBeAvailable({ shared, credit }: LocalCounter, { limit }: Quota, amount: number): boolean {
+  return shared.value.used + amount - credit <= limit;
 }
 
 export function quotaExceeded({ key, kind, limit }: Quota, resetsAt: Date, now: number): ApiProblem {
@@ -211,8 +214,4 @@ export function quotaExceeded({ key, kind, limit }: Quota, resetsAt: Date, now: 
 
 function computeLeaseSize(left: number, wanted: number): number {
   return Math.min(left, Math.max(wanted, Math.min(maxLease, Math.floor(left / leaseDivisor))));
-}
-
-function toUtcDay(milliseconds: number): string {
-  return new Date(milliseconds).toISOString().slice(0, 10);
 }

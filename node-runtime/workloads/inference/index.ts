@@ -16,6 +16,8 @@ import { RequestStats, trackRequests } from "./stats.ts";
 import { inferenceRoutes } from "./routes.ts";
 import { RequestScheduler } from "./scheduling/scheduler.ts";
 import { inferenceSettings, getNodeUrl } from "./settings.ts";
+import { UsageLedger } from "./usage/ledger.ts";
+import { usageRoute } from "./usage/route.ts";
 
 export function createInferenceWorkload(context: WorkloadContext): Workload {
   const { nodeId, config, store, metrics, log, peers, quotas, now, p2p, engine: modelServer } = context;
@@ -39,6 +41,7 @@ export function createInferenceWorkload(context: WorkloadContext): Workload {
     ...{ nodeId, dataDirectory, settings, fleet, store, client, p2p, metrics, log, now },
     p2pEnabled: () => peers !== undefined && p2pRuns(config()),
   });
+  const usage = new UsageLedger({ nodeId, store, quotas, log, now });
   const restarted = registerServerMetrics(metrics);
   modelServer?.subscribe(({ phase }, previous) => {
     if (phase === "starting" && previous.phase === "backing-off") restarted();
@@ -56,6 +59,7 @@ export function createInferenceWorkload(context: WorkloadContext): Workload {
     start: async () => {
       await fleet.start();
       models.start();
+      usage.start();
       unsubscribe = context.onConfig(() => {
         models.wake();
       });
@@ -64,14 +68,15 @@ export function createInferenceWorkload(context: WorkloadContext): Workload {
       unsubscribe?.();
       scheduler.stop();
       await models.stop();
-      await fleet.stop();
+      await Promise.all([fleet.stop(), usage.stop()]);
       await client.close();
     },
     routes: (app: FastifyInstance) => {
       inferenceRoutes(app, { fleet, scheduler, figures, wantedCopies: (model) => models.wanted().get(model) ?? 0 });
       models.routes(app);
+      usageRoute(app, { usage, quotas, apiKeys: context.apiKeys, now });
       registerInferenceApi(app, {
-        ...{ nodeId, scheduler, fleet, settings, metrics: requests, quotas, client, log, now },
+        ...{ nodeId, scheduler, fleet, settings, metrics: requests, quotas, usage, client, log, now },
         maxBlobBytes: () => parseSize(config().storage.maxSize),
         acquireSlot: (name, runner) => fleet.acquireSlot(name, runner),
         onLoad: (backend, load) => fleet.find(backend)?.reportLoad(load),

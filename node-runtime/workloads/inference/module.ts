@@ -36,6 +36,14 @@ export const inferenceModule: WorkloadModule = {
       examples: ["backends --config node.yaml"],
       run: async (request, output) => (await import("./commands.ts")).backendsCommand(request, output),
     },
+    {
+      name: "usage",
+      description: "Show the requests, tokens and remaining quota of each API key, for the entire cluster.",
+      examples: ["usage --config node.yaml", "usage Support --config node.yaml --json"],
+      argument: { name: "[key]", description: "The name of an API key, to show its usage per day" },
+      run: async ({ config, args: [key] }, output) =>
+        (await import("./usage/command.ts")).usageCommand(config, key, output),
+    },
     defineDrainCommand(
       "drain",
       "Stop sending new requests to a model server. Requests in flight finish, and the drain persists across restarts.",

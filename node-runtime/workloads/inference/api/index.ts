@@ -19,6 +19,7 @@ export interface InferenceApiOptions {
   settings: () => InferenceSettings;
   metrics: InferenceMetrics;
   quotas: Pick<Quotas, "hasLeft" | "spend" | "resetsAt">;
+  usage: RelayDeps["usage"];
   client: BackendClient;
   log: Logger;
   /** Milliseconds since the epoch. */
@@ -40,9 +41,9 @@ export interface InferenceApiDeps extends InferenceApiOptions {
 }
 
 export function registerInferenceApi(app: FastifyInstance, options: InferenceApiOptions): void {
-  const { client, fleet, settings, scheduler, metrics, quotas, log, onLoad } = options;
+  const { client, fleet, settings, scheduler, metrics, quotas, usage, log, onLoad } = options;
   const watch = new TimeoutSweeper();
-  const relay = { scheduler, fleet, client, settings, metrics, watch, quotas, log, onLoad };
+  const relay = { scheduler, fleet, client, settings, metrics, watch, quotas, usage, log, onLoad };
   const deps: InferenceApiDeps = { ...options, relay };
   app.addHook("onClose", (_app, done) => {
     watch.stop();

@@ -303,6 +303,9 @@ export class Relay implements PlacementRequest, ResponseListener<PlacedAttempt>,
     // A model also consumes tokens for a client that disconnected.
     const used = code === 200 || (code === clientClosedStatus && this.#running.length > 0);
     const tokens = used ? this.#meter.close(complete) : noTokens;
+    const { credential, holder } = this.#reply.request;
+    if (used && credential === "api-key" && holder !== null)
+      this.#deps.usage.record(holder, tokens.input, tokens.output);
     const { operation, receivedAt } = this.#request;
     metrics.finished({
       operation,

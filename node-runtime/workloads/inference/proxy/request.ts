@@ -4,6 +4,7 @@ import type { Quota, Quotas } from "../../../http/access/quotas.ts";
 import type { InferenceMetrics, Operation } from "../metrics.ts";
 import type { InferenceSettings } from "../settings.ts";
 import type { BackendId, Fleet, Priority, Runner, Scheduler } from "../types.ts";
+import type { UsageLedger } from "../usage/ledger.ts";
 import type { BackendClient } from "./backend-client.ts";
 import type { ApiStyle } from "./style.ts";
 import type { TimeoutSweeper } from "./timeout-sweeper.ts";
@@ -16,6 +17,7 @@ export interface RelayDeps {
   metrics: InferenceMetrics;
   watch: TimeoutSweeper;
   quotas: Pick<Quotas, "hasLeft" | "spend" | "resetsAt">;
+  usage: Pick<UsageLedger, "record">;
   log: Logger;
   /** Called with a backend's in-flight request count, which its node reports with each response. */
   onLoad: (backend: BackendId, load: number) => void;

@@ -284,6 +284,7 @@ export async function startGateway(test: Pick<TestContext, "after">, options: Ga
     ...{ nodeId, scheduler, fleet, metrics: requests, quotas, log, now },
     settings: liveSettings(() => config, inferenceSettings),
     client,
+    usage: { record: noop },
     maxBlobBytes: () => 1_000_000,
     acquireSlot: () => {
       if (entered >= places) return undefined;
