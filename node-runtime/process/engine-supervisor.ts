@@ -1,5 +1,6 @@
 /** Runs a workload's declared engine as a child process that serves HTTP on a port. */
-import { mkdir, readdir, readFile, realpath, rm } from "node:fs/promises";
+import { randomUUID } from "node:crypto";
+import { mkdir, realpath, rm } from "node:fs/promises";
 import { join } from "node:path";
 import { setTimeout as delay } from "node:timers/promises";
 import { type NodeConfig, parseDuration } from "@quorumkit/schema";
@@ -20,8 +21,9 @@ import {
   type ProcessExit,
   startProcess,
 } from "./child-process.ts";
-import { terminateProcess, identifyProcess, readPidFile, writePidFile, signalAndWait } from "./process-identity.ts";
+import { terminateProcess, readPidFile, writePidFile } from "./process-identity.ts";
 import { ProcessSupervisor } from "./supervisor.ts";
+import { killWorkers, runVariable } from "./workers.ts";
 
 /** An engine whose arguments and environment are computed before each start. */
 type SupervisedProgram = EngineProgram &
@@ -59,7 +61,7 @@ export class EngineSupervisor extends ProcessSupervisor {
   readonly #home: string;
   readonly #pidFile: string;
   /** The executable and the settings of the current process. */
-  #current!: { binary: string; host: string; port: number; startTimeout: string };
+  #current!: { binary: string; runId: string; host: string; port: number; startTimeout: string };
 
   constructor(options: EngineOptions) {
     const { engine, log, backoff = { first: 500, most: 30_000 }, stopMilliseconds = defaultStopMilliseconds } = options;
@@ -85,34 +87,34 @@ export class EngineSupervisor extends ProcessSupervisor {
     await this.#stopOrphans();
     const config = this.#options.config();
     const { binary: configured, port, startTimeout } = engine.settings(config);
-    // Workers are started with the resolved path, and are recognized by it.
     const binary = await realpath(await locateEngine(engine, configured, environment));
     const dataDirectory = config.storage.dataDir;
     for (const volume of engine.volumes)
       await mkdir(volumePath(volume, dataDirectory), { recursive: true, mode: 0o750 });
     const context = { host: "127.0.0.1", port, home, dataDirectory };
     const { args, env, host = context.host } = await engine.command(config, context);
-    this.#current = { binary, host, port, startTimeout };
+    const runId = randomUUID();
+    this.#current = { binary, runId, host, port, startTimeout };
     const inherited = Object.entries(environment).filter(([name]) => inheritedVariables.includes(name));
     if (this.isStopping()) throw new Error("the node is stopping");
     return startProcess([binary, ...args], {
       cwd: home,
       // A separate process group makes the workers findable.
       detached: true,
-      env: { ...Object.fromEntries(inherited), ...env },
+      env: { ...Object.fromEntries(inherited), ...env, [runVariable]: runId },
       onLine: (line) => logEngineLine(engine, line, log),
       // Workers would keep the output pipes open.
-      afterExit: (pid) => this.#killWorkers(pid, binary),
+      afterExit: (pid) => killWorkers(pid, runId),
     });
   }
 
   protected async probe({ pid }: ChildProcess, exited: AbortSignal): Promise<void> {
     const { probe, options } = this.#options.engine;
-    const { binary, host, port, startTimeout } = this.#current;
+    const { binary, runId, host, port, startTimeout } = this.#current;
     const timeout = parseDuration(startTimeout);
     const deadline = performance.now() + timeout;
     this.setState({ phase: "starting", serving: false, pid });
-    await writePidFile(this.#pidFile, pid, binary).catch((error: unknown) => {
+    await writePidFile(this.#pidFile, pid, { binary, run_id: runId }).catch((error: unknown) => {
       this.log.warn({ reason: (error as Error).message }, `cannot record the process ID of ${this.#name}`);
     });
     for (let ready = false; !ready;) {
@@ -151,26 +153,16 @@ export class EngineSupervisor extends ProcessSupervisor {
   async #stopOrphans(): Promise<void> {
     const { stopMilliseconds = defaultStopMilliseconds } = this.#options;
     const recorded = await readPidFile(this.#pidFile);
-    if (recorded?.binary === undefined) return;
-    const { pid, binary, running } = recorded;
+    if (recorded === undefined) return;
+    const { pid, run_id: runId, running } = recorded;
     if (running !== undefined) {
       this.log.warn({ pid }, `stopping ${this.#name}, which an earlier run of this node left running`);
       if (!(await terminateProcess(running, stopMilliseconds))) {
         throw new Error(`${this.#name} of an earlier run (process ${pid}) does not exit. Stop it manually`);
       }
     }
-    await this.#killWorkers(pid, binary);
+    if (runId !== undefined) await killWorkers(pid, runId);
     await rm(this.#pidFile, { force: true });
-  }
-
-  async #killWorkers(group: number, binary: string): Promise<void> {
-    const { workerArgument } = this.#options.engine;
-    if (workerArgument === undefined) return;
-    for (const pid of await listProcessGroup(group)) {
-      const worker = await identifyProcess(pid);
-      if (worker?.command[0] !== binary || !worker.command.includes(workerArgument)) continue;
-      await signalAndWait(worker, "SIGKILL", 5_000);
-    }
   }
 }
 
@@ -204,15 +196,6 @@ export function logEngineLine(engine: EngineProgram, line: string, log: Logger):
   const level = record?.level ?? "debug";
   log[level]({ [engine.kind.replaceAll("-", "_")]: text }, `${engineTitle(engine)}: ${record?.message ?? text}`);
   return record?.level === "debug" ? undefined : text;
-}
-
-/** Lists a process group without its leader. The list is empty on systems without /proc. */
-async function listProcessGroup(group: number): Promise<number[]> {
-  const pids = (await readdir("/proc").catch(() => [])).map(Number).filter((pid) => pid > 0 && pid !== group);
-  const stats = await Promise.all(pids.map((pid) => readFile(`/proc/${pid}/stat`, "utf8").catch(() => "")));
-  // The fields after the name in parentheses are state, parent and group.
-  const groups = stats.map((stat) => Number(stat.slice(stat.lastIndexOf(")") + 2).split(" ")[2]));
-  return pids.filter((_, index) => groups[index] === group);
 }
 
 async function responds(url: string, signal: AbortSignal): Promise<boolean> {

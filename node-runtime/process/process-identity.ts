@@ -83,20 +83,28 @@ export async function terminateProcess(identity: ProcessIdentity, limitMilliseco
 const pidFileSchema = z.object({
   pid: z.int().min(2),
   started_at: z.string().min(1),
+  /** Earlier releases ignore the file of an engine if this is missing. */
   binary: z.string().min(1).optional(),
+  /** Identifies the workers of an engine. */
+  run_id: z.string().min(1).optional(),
 });
+type PidRecord = z.output<typeof pidFileSchema>;
 
 /** Records a process so that a later run of the node can terminate it. Does nothing if it has already exited. */
-export async function writePidFile(file: string, pid: number, binary?: string): Promise<void> {
+export async function writePidFile(
+  file: string,
+  pid: number,
+  engine?: Pick<PidRecord, "binary" | "run_id">,
+): Promise<void> {
   const identity = await identifyProcess(pid);
   if (identity === undefined) return;
-  await writeFile(file, `${JSON.stringify({ pid, started_at: identity.startedAt, binary })}\n`, { mode: 0o600 });
+  await writeFile(file, `${JSON.stringify({ pid, started_at: identity.startedAt, ...engine })}\n`, { mode: 0o600 });
 }
 
 /** Reads a PID file. `running` is undefined if the process has exited, even if its PID has been reused. */
 export async function readPidFile(
   file: string,
-): Promise<{ pid: number; binary?: string | undefined; running: ProcessIdentity | undefined } | undefined> {
+): Promise<(PidRecord & { running: ProcessIdentity | undefined }) | undefined> {
   const { data } = pidFileSchema.safeParse(parseJson(await readFile(file, "utf8").catch(() => "")));
   if (data === undefined) return undefined;
   const identity = await identifyProcess(data.pid);

@@ -89,8 +89,6 @@ export interface EngineProgram<Kind extends string = string> {
   /** The snake_case paths of {@link settings}, and of the option that names external instances, if there is one. */
   options: { settings: string; url?: string };
   settings: (config: NodeConfig) => EngineSettings;
-  /** The argument that identifies worker processes of the executable. The node kills them when the engine exits. */
-  workerArgument?: string;
   /** Default: every line is a debug record. */
   parseLog?: (line: string) => EngineLogRecord;
 }

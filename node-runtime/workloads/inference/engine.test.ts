@@ -1,5 +1,7 @@
 /** Tests the supervision of a model server, using a fake Ollama. */
 import assert from "node:assert/strict";
+import { spawn } from "node:child_process";
+import { once } from "node:events";
 import { chmod, mkdir, writeFile } from "node:fs/promises";
 import { join } from "node:path";
 import { test, type TestContext } from "node:test";
@@ -81,14 +83,17 @@ test("runs with the configured variables and without the rest of the node's envi
     "OLLAMA_HOST",
     "OLLAMA_KEEP_ALIVE",
     "OLLAMA_MODELS",
+    "OLLAMA_NO_CLOUD",
     "OLLAMA_NUM_PARALLEL",
     "PATH",
+    "QUORUMKIT_ENGINE_RUN",
     "TZ",
   ]);
   assert.deepEqual(
     [environment["OLLAMA_HOST"], environment["OLLAMA_KEEP_ALIVE"], environment["OLLAMA_MODELS"], environment["HOME"]],
     [`127.0.0.1:${port}`, "420000ms", `${directory}/models`, `${directory}/model-server`],
   );
+  assert.deepEqual([environment["OLLAMA_NO_CLOUD"], environment["OLLAMA_NUM_PARALLEL"]], ["1", "3"]);
 });
 
 test("restarts a killed server and kills its model processes", async (t) => {
@@ -194,6 +199,35 @@ test("stops processes that outlived a killed node before starting a new one", as
   // A zombie process has an empty command line.
   for (const ended of [pid, model]) assert.deepEqual((await identifyProcess(ended))?.command ?? [], []);
 });
+
+/** Leaves a worker in the process group of an engine that has exited. @returns the group and the worker */
+async function leaveWorker(t: TestContext, runId: string): Promise<[number, number]> {
+  const env = { PATH: process.env["PATH"], QUORUMKIT_ENGINE_RUN: runId };
+  const engine = spawn("sh", ["-c", "sleep 600 >/dev/null 2>&1 & echo $!"], { detached: true, env });
+  const [output] = await Promise.all([engine.stdout.toArray(), once(engine, "exit")]);
+  const worker = await identifyProcess(Number(output.join("")));
+  assert.ok(engine.pid !== undefined && worker !== undefined);
+  t.after(async () => {
+    if ((await identifyProcess(worker.pid))?.startedAt === worker.startedAt) process.kill(worker.pid, "SIGKILL");
+  });
+  return [engine.pid, worker.pid];
+}
+
+for (const [title, runId, survives] of [
+  ["kills the model processes of a server that died with its node", "recorded", false],
+  ["does not kill the members of an unrelated process group with the recorded number", "other", true],
+] as const) {
+  test(title, async (t) => {
+    const { modelServer, become: waitForPhase, directory } = await prepare(t);
+    const [pid, worker] = await leaveWorker(t, runId);
+    await mkdir(`${directory}/model-server`);
+    const record = { pid, started_at: "long ago", run_id: "recorded" };
+    await writeFile(`${directory}/model-server/server.pid`, JSON.stringify(record));
+    await modelServer.start();
+    await waitForPhase("running");
+    assert.equal((await identifyProcess(worker)) !== undefined, survives);
+  });
+}
 
 test("prefers the config, then QUORUMKIT_OLLAMA, then the PATH", async (t) => {
   const directory = await temporaryDirectory(t);

@@ -8,8 +8,7 @@ const source = `
 const { createServer } = require("node:http");
 const { spawn } = require("node:child_process");
 const mode = process.env.OLLAMA_TEST;
-if (process.argv[2] === "runner") setInterval(() => {}, 1000);
-else if (mode === "crash") {
+if (mode === "crash") {
   console.error("Error: it is broken");
   process.exitCode = 3;
 } else {
@@ -19,9 +18,10 @@ else if (mode === "crash") {
     if (mode === "silent") return;
     if (request.url === "/environment") response.end(JSON.stringify(process.env));
     else if (request.url === "/load") {
-      const child = spawn(require("node:path").join(__dirname, "ollama"), ["runner"], { stdio: ["ignore", "inherit", "inherit"] });
+      // Since Ollama 0.30, a model process is a different executable.
+      const child = spawn("sleep", ["600"], { stdio: ["ignore", "inherit", "inherit"] });
       response.end(String(child.pid));
-    } else response.end(JSON.stringify({ version: "0.9.6" }));
+    } else response.end(JSON.stringify({ version: "0.24.0" }));
   });
   server.on("error", (error) => {
     console.error("Error: listen tcp: bind: address already in use");
