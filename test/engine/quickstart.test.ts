@@ -20,7 +20,7 @@ async function withOllama(t: TestContext, model: string): Promise<PageOptions> {
   await provideTinyModel(ollama.url, model).finally(ollama.stop);
   return {
     path: [dirname(await provideOllama())],
-    setUp: `HOME='${folder}' OLLAMA_MODELS='${folder}' OLLAMA_HOST=127.0.0.1:11434 ollama serve &
+    setUp: `HOME='${folder}' OLLAMA_MODELS='${folder}' OLLAMA_HOST=127.0.0.1:11434 OLLAMA_NO_CLOUD=1 ollama serve &
       curl -fsS --retry 30 --retry-delay 1 --retry-connrefused 127.0.0.1:11434/api/version`,
   };
 }

@@ -1,9 +1,9 @@
 /**
  * Provides the third-party images that a cluster runs. They are pulled if a registry is reachable. Otherwise, stand-ins with
  * the same names and layout (entry point, paths, user) are built from Debian's packages of the same programs. Debian has no
- * Grafana, so its stand-in only validates its input (stand-ins/grafana.ts). Ollama is the real one, built by toolchain/.
+ * Grafana, so its stand-in only validates its input (stand-ins/grafana.ts). Ollama is the real one, installed by toolchain/.
  */
-import { cpSync, mkdirSync, readFileSync, writeFileSync } from "node:fs";
+import { cpSync, existsSync, mkdirSync, readFileSync, realpathSync, statSync, writeFileSync } from "node:fs";
 import { dirname, join } from "node:path";
 import { build } from "esbuild";
 import { readClusterSpec } from "@quorumkit/schema";
@@ -15,7 +15,7 @@ import { provideOllama, root } from "./toolchain.ts";
 /** The supporting services, named as in the cluster's options. */
 export const imageKinds = ["prometheus", "alertmanager", "grafana", "nodeExporter", "nginxExporter"] as const;
 
-/** Few tests need Ollama. If it cannot be pulled it is built, which takes minutes the first time. */
+/** Few tests need Ollama. Its official image is several gigabytes. */
 export type ImageKind = (typeof imageKinds)[number] | "ollama";
 
 /** An image that the daemon has. */
@@ -207,8 +207,17 @@ async function buildStandIn({ docker }: Docker, name: string, recipe: ImageRecip
 }
 
 async function prepareOllama(imageRoot: string): Promise<void> {
-  mkdirSync(join(imageRoot, "usr/bin"), { recursive: true });
-  cpSync(await provideOllama(), join(imageRoot, "usr/bin/ollama"));
+  const program = realpathSync(await provideOllama());
+  cpSync(program, join(imageRoot, "usr/bin/ollama"));
+  const lib = join(program, "../../lib");
+  const backends = join(lib, "ollama");
+  // Its subdirectories contain GPU libraries.
+  const filter = (path: string): boolean => path === backends || !statSync(path).isDirectory();
+  cpSync(backends, join(imageRoot, "usr/lib/ollama"), { recursive: true, verbatimSymlinks: true, filter });
+  // The conda-forge build needs a newer C++ runtime than Debian's.
+  for (const name of ["libstdc++.so.6", "libgcc_s.so.1"].filter((file) => existsSync(join(lib, file)))) {
+    cpSync(realpathSync(join(lib, name)), join(imageRoot, "usr/lib", name));
+  }
 }
 
 async function prepareGrafana(imageRoot: string): Promise<void> {

@@ -92,6 +92,8 @@ test("both mount the model volume, and the model server is not published", async
     "NVIDIA_VISIBLE_DEVICES=void",
     "OLLAMA_HOST=0.0.0.0:11434",
     "OLLAMA_MODELS=/var/lib/quorumkit/models",
+    "OLLAMA_NO_CLOUD=1",
+    "OLLAMA_NUM_PARALLEL=2",
   ]);
 });
 

@@ -47,7 +47,7 @@ describe("a model server", () => {
 
   test("is unprivileged, has its own limits, and mounts the volume that its node creates", () => {
     const limits = { cpu: "2", memory: "3Gi" };
-    const environment = { OLLAMA_NUM_PARALLEL: "2" };
+    const environment = { OLLAMA_NUM_PARALLEL: "3" };
     const { checksum, ...service } = getService("models-2-ollama", {
       modelServers: { limits, requests: { memory: "1Gi" } },
       inference: { modelServer: { environment, startTimeout: "90s" } },
@@ -56,10 +56,11 @@ describe("a model server", () => {
     assert.deepEqual(service, {
       name: "models-2-ollama",
       kind: "model-server",
-      image: { name: "ollama/ollama:0.9.6", option: "model_servers.image" },
+      image: { name: "ollama/ollama:0.24.0", option: "model_servers.image" },
       command: ["serve"],
       environment: {
-        OLLAMA_NUM_PARALLEL: { text: "2" },
+        OLLAMA_NO_CLOUD: { text: "1" },
+        OLLAMA_NUM_PARALLEL: { text: "3" },
         NVIDIA_VISIBLE_DEVICES: { text: "void" },
         HOME: { text: "/tmp" },
         OLLAMA_HOST: { text: "0.0.0.0:11434" },

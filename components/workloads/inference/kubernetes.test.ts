@@ -22,10 +22,12 @@ describe("the model server of a pod", () => {
     const [, container] = getPod(models({ model_servers })).containers;
     assert.deepEqual(container, {
       name: "ollama",
-      image: "ollama/ollama:0.9.6",
+      image: "ollama/ollama:0.24.0",
       imagePullPolicy: "IfNotPresent",
       args: ["serve"],
       env: [
+        { name: "OLLAMA_NO_CLOUD", value: "1" },
+        { name: "OLLAMA_NUM_PARALLEL", value: "2" },
         { name: "NVIDIA_VISIBLE_DEVICES", value: "void" },
         { name: "HOME", value: "/tmp" },
         { name: "OLLAMA_HOST", value: "127.0.0.1:11434" },
@@ -125,5 +127,5 @@ describe("the model server of a pod", () => {
 test("escapes variable expansion in the model server's variables", () => {
   const inference = { model_server: { environment: { OLLAMA_ORIGINS: "$(HOME)" } } };
   const [, container] = getPod(models({ inference })).containers;
-  assert.deepEqual((container?.["env"] as unknown[])[0], { name: "OLLAMA_ORIGINS", value: "$$(HOME)" });
+  assert.deepEqual((container?.["env"] as unknown[])[2], { name: "OLLAMA_ORIGINS", value: "$$(HOME)" });
 });

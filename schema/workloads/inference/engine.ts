@@ -26,6 +26,7 @@ export const modelsVolume: VolumeSpec = {
 
 /** Ollama's default, in milliseconds. */
 const defaultKeepAlive = 300_000;
+const defaultMaxConcurrent = 2;
 
 export const ollama: EngineSpec<"model-server"> = {
   name: "ollama",
@@ -42,6 +43,10 @@ export const ollama: EngineSpec<"model-server"> = {
     const keepAlive = parseDuration(inference.keepAlive);
     const hidesGpus = container?.gpus?.count === 0 && container.gpus.deviceIds.length === 0;
     const env = {
+      // By default, Ollama polls ollama.com, and forwards requests for cloud models and web searches to it.
+      OLLAMA_NO_CLOUD: "1",
+      // Ollama's default is 1. This is the default of max_concurrent, whose value is not used because it is a hot option.
+      OLLAMA_NUM_PARALLEL: String(defaultMaxConcurrent),
       ...(keepAlive === defaultKeepAlive ? {} : { OLLAMA_KEEP_ALIVE: `${keepAlive}ms` }),
       ...inference.modelServer.environment,
       // The image requests all GPUs, and would get them if NVIDIA's runtime is the default.
@@ -60,7 +65,6 @@ export const ollama: EngineSpec<"model-server"> = {
     };
   },
   validate,
-  workerArgument: "runner",
   parseLog,
 };
 
@@ -75,7 +79,7 @@ function listBackends(
   if (url === undefined) return backends;
   const local = backends.find(({ name }) => name === localBackend);
   if (!deployed) return backends.map((backend) => (backend === local ? { ...backend, url } : backend));
-  const own = local ?? { name: localBackend, weight: 1, maxConcurrent: 2 };
+  const own = local ?? { name: localBackend, weight: 1, maxConcurrent: defaultMaxConcurrent };
   const models = managed ? {} : { modelsDirectory: volumePaths?.[modelsVolume.name] ?? volumePath(modelsVolume) };
   return [{ ...own, url, ...models }, ...backends.filter((each) => each !== local)];
 }

@@ -105,7 +105,7 @@ export const modelServers = section(
       apply: "migrate",
       decides: ["compose"],
     }),
-    image: option(imageName().default("ollama/ollama:0.9.6"), {
+    image: option(imageName().default("ollama/ollama:0.24.0"), {
       description: "Container image of the model server, if it runs as a container.",
       apply: "rolling",
     }),

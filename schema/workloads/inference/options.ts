@@ -143,7 +143,7 @@ const modelServer = section(
         .default({}),
       {
         description:
-          "Additional environment variables for Ollama, for example OLLAMA_NUM_PARALLEL or CUDA_VISIBLE_DEVICES.",
+          "Additional environment variables for Ollama, for example CUDA_VISIBLE_DEVICES. They override the defaults OLLAMA_NUM_PARALLEL=2 and OLLAMA_NO_CLOUD=1.",
         apply: "rolling",
         example: { OLLAMA_NUM_PARALLEL: "4" },
       },

@@ -52,6 +52,8 @@ export async function startOllama(options: OllamaOptions = {}): Promise<RunningO
       HOME: directory,
       // Tests run many servers on few cores.
       OLLAMA_NUM_PARALLEL: "2",
+      // Otherwise it contacts ollama.com when it starts.
+      OLLAMA_NO_CLOUD: "1",
       ...options.environment,
       OLLAMA_HOST: `127.0.0.1:${options.port ?? 0}`,
       OLLAMA_MODELS: modelsDirectory,
@@ -64,7 +66,7 @@ export async function startOllama(options: OllamaOptions = {}): Promise<RunningO
   const listening = Promise.withResolvers<number>();
   createInterface({ input: child.stderr }).on("line", (line) => {
     lines.push(line);
-    if (line.includes("starting llama server")) loads += 1;
+    if (/msg="starting (?:runner|llama-server)".* --model /.test(line)) loads += 1;
     if (lines.length > maxLogLines) lines.shift();
     const port = /Listening on 127\.0\.0\.1:(\d+)/.exec(line)?.[1];
     if (port !== undefined) listening.resolve(Number(port));
