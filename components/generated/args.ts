@@ -1137,7 +1137,7 @@ export interface InferenceModelServerArgs {
   port?: Input<number>;
   /** How long the managed Ollama may take to respond after it starts. Default: "60s". Range: 1s to 10m. Apply mode: hot. Since 0.1.0. */
   startTimeout?: Input<string>;
-  /** Additional environment variables for Ollama, for example OLLAMA_NUM_PARALLEL or CUDA_VISIBLE_DEVICES. Default: {}. Apply mode: rolling. Since 0.1.0. */
+  /** Additional environment variables for Ollama, for example CUDA_VISIBLE_DEVICES. They override the defaults OLLAMA_NUM_PARALLEL=2 and OLLAMA_NO_CLOUD=1. Default: {}. Apply mode: rolling. Since 0.1.0. */
   environment?: Input<Record<string, Input<string>>>;
 }
 
@@ -1460,7 +1460,7 @@ export interface ArtifactsRepairArgs {
 export interface ModelServersArgs {
   /** Whether the target deploys model servers. `beside` deploys one with each member. `external` uses the existing servers in inference.backends. `auto` means `beside` on Compose and Kubernetes, and `external` on other targets. Default: "auto". Apply mode: migrate. Must not be an Output on: compose. Since 0.1.0. */
   placement?: Input<"auto" | "beside" | "external">;
-  /** Container image of the model server, if it runs as a container. Default: "ollama/ollama:0.9.6". Apply mode: rolling. Since 0.1.0. */
+  /** Container image of the model server, if it runs as a container. Default: "ollama/ollama:0.24.0". Apply mode: rolling. Since 0.1.0. */
   image?: Input<string>;
   requests?: Input<ModelServersRequestsArgs>;
   limits?: Input<ModelServersLimitsArgs>;

@@ -64,7 +64,7 @@ test("streams end with the token counts, in the format of each API", async (t) =
 test("serves models, embeddings and errors", async (t) => {
   const mock = await start(t, { models: [{ name: "tiny:latest" }, { name: "other:1b" }] });
   const get = async (path: string): Promise<unknown> => (await fetch(`${mock.url}${path}`)).json();
-  assert.deepEqual(await get("/api/version"), { version: "0.9.6" });
+  assert.deepEqual(await get("/api/version"), { version: "0.24.0" });
   const { models } = (await get("/api/tags")) as { models: { name: string; digest: string }[] };
   assert.deepEqual(
     models.map(({ name }) => name),

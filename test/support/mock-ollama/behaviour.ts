@@ -33,6 +33,8 @@ export interface MockBehaviour {
   models: readonly MockModel[];
   /** Names of the models in memory. */
   loaded: readonly string[];
+  /** The fraction of each loaded model that is in GPU memory, from 0 to 1. */
+  gpuShare: number;
   firstTokenMilliseconds: number;
   /** Rate after the first token. 0 sends all tokens immediately. */
   tokensPerSecond: number;
@@ -50,9 +52,10 @@ export interface MockBehaviour {
 }
 
 export const defaultBehaviour: MockBehaviour = {
-  version: "0.9.6",
+  version: "0.24.0",
   models: [{ name: "tiny:latest" }],
   loaded: [],
+  gpuShare: 1,
   firstTokenMilliseconds: 0,
   tokensPerSecond: 0,
   tokens: 8,

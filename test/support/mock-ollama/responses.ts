@@ -1,4 +1,4 @@
-/** The bytes that Ollama 0.9.6 writes (api/types.go, openai/openai.go, server/routes.go). Pure. */
+/** The bytes that Ollama 0.24.0 writes (api/types.go, openai/openai.go, server/routes.go). Pure. */
 import { createHash } from "node:crypto";
 import type { MockBehaviour, MockModel } from "./behaviour.ts";
 
@@ -42,8 +42,11 @@ function counts(params: ResponseParams): Record<string, number> {
 
 const tokenText = (index: number): string => ` t${index}`;
 
+type ChunkParams = Pick<ResponseParams, "shape" | "model" | "includeUsage">;
+
 /** Returns a stream chunk with one token. */
-export function tokenChunk({ shape, model }: Pick<ResponseParams, "shape" | "model">, text: string): string {
+export function tokenChunk(params: ChunkParams, text: string): string {
+  const { shape, model } = params;
   switch (shape) {
     case "generate":
       return line({ model, created_at: createdAt, response: text, done: false });
@@ -52,15 +55,14 @@ export function tokenChunk({ shape, model }: Pick<ResponseParams, "shape" | "mod
     case "openai-chat":
       return event(chatChunk(model, text, null));
     case "openai-completion":
-      return event(completionChunk(model, text, null));
+      return event(completionChunk(params, text, null));
   }
 }
 
 export function prepareResponse(params: ResponseParams): PreparedResponse {
-  const { shape, model, tokens } = params;
-  const texts = Array.from({ length: tokens }, (_, index) => tokenText(index));
+  const texts = Array.from({ length: params.tokens }, (_, index) => tokenText(index));
   return {
-    chunks: texts.map((text) => Buffer.from(tokenChunk({ shape, model }, text))),
+    chunks: texts.map((text) => Buffer.from(tokenChunk(params, text))),
     end: Buffer.from(streamEnd(params)),
     whole: Buffer.from(nonStreamingBody(params, texts.join(""))),
   };
@@ -79,7 +81,7 @@ function streamEnd(params: ResponseParams): string {
       return `${event(last)}${used}data: [DONE]\n\n`;
     }
     case "openai-completion": {
-      const last = completionChunk(model, "", "stop");
+      const last = completionChunk(params, "", "stop");
       const used = includeUsage ? event({ ...last, choices: [], usage: usage(params) }) : "";
       return `${event(last)}${used}data: [DONE]\n\n`;
     }
@@ -124,7 +126,7 @@ function generateResult(params: ResponseParams, response: string): Record<string
 
 function chatResult(params: ResponseParams, content: string): Record<string, unknown> {
   const message = { role: "assistant", content };
-  return { model: params.model, created_at: createdAt, message, done_reason: "stop", done: true, ...counts(params) };
+  return { model: params.model, created_at: createdAt, message, done: true, done_reason: "stop", ...counts(params) };
 }
 
 function openaiHead(id: string, object: string, model: string): Record<string, unknown> {
@@ -138,9 +140,15 @@ function chatChunk(model: string, content: string, reason: string | null): Recor
   };
 }
 
-function completionChunk(model: string, text: string, reason: string | null): Record<string, unknown> {
-  const { id, object, ...rest } = openaiHead("cmpl-1", "text_completion", model);
-  return { id, object, ...rest, choices: [{ text, index: 0, finish_reason: reason }] };
+function completionChunk(
+  { model, includeUsage }: ChunkParams,
+  text: string,
+  reason: string | null,
+): Record<string, unknown> {
+  const choices = [{ text, index: 0, finish_reason: reason }];
+  // If the request asks for usage, Ollama adds zero counts to every chunk.
+  const zero = includeUsage ? { usage: { prompt_tokens: 0, completion_tokens: 0, total_tokens: 0 } } : {};
+  return { id: "cmpl-1", object: "text_completion", created, choices, model, system_fingerprint: "fp_ollama", ...zero };
 }
 
 function usage({ tokens, promptTokens }: ResponseParams): Record<string, number> {
@@ -181,14 +189,15 @@ export function tags({ models }: MockBehaviour): Record<string, unknown> {
 }
 
 /** `GET /api/ps`. */
-export function processes({ models, loaded }: MockBehaviour): Record<string, unknown> {
+export function processes({ models, loaded, gpuShare }: MockBehaviour): Record<string, unknown> {
   return {
     models: models
       .filter(({ name }) => loaded.includes(name))
       .map((model) => ({
         ...describeModel(model),
         expires_at: "2100-01-01T00:00:00Z",
-        size_vram: model.size ?? 1_000_000,
+        size_vram: Math.round(gpuShare * (model.size ?? 1_000_000)),
+        context_length: 512,
       })),
   };
 }

@@ -1,4 +1,4 @@
-/** A mock of Ollama 0.9.6 with configurable speed and faults. Runs in the test's process or in its own (main.ts). */
+/** A mock of Ollama 0.24.0 with configurable speed and faults. Runs in the test's process or in its own (main.ts). */
 import { once } from "node:events";
 import { createServer, type IncomingMessage, type Server, type ServerResponse } from "node:http";
 import type { AddressInfo } from "node:net";

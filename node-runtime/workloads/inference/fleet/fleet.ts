@@ -261,7 +261,7 @@ export class ClusterFleet implements LiveFleet {
     for (const backend of due) this.#pollThrottled(backend);
   }
 
-  /** Polls the loaded models, but never once per request: Ollama 0.9.6 reads that list without a lock. */
+  /** Polls the loaded models, but never once per request: Ollama 0.24 reads that list without a lock. */
   #pollThrottled(backend: LiveBackend): void {
     const polled = this.#polled.has(backend);
     this.#polled.set(backend, polled);
