@@ -19,9 +19,14 @@ const contentTypes: Readonly<Record<string, string>> = {
 };
 
 /** Adds one route per file, so that unknown paths still return 404. */
-export function statusPageRoutes(app: FastifyInstance, { config }: AppDeps): void {
+export function statusPageRoutes(app: FastifyInstance, { config, slot }: AppDeps): void {
+  const banner = slot.workload.emulation?.banner;
   const route = (path: string, file: string, type: string): void => {
     app.get(path, { config: { always: true, access: "public" }, schema: { hide: true } }, async (request, reply) => {
+      if (banner !== undefined && path === "/") {
+        void reply.header("vary", "accept");
+        if (request.headers.accept?.includes("text/html") !== true) return reply.send(banner);
+      }
       // Some clients check with `HEAD /` that the server is up.
       if (!config.current.api.statusPage && request.method === "HEAD" && path === "/") return reply.send();
       if (!config.current.api.statusPage) throw new ApiProblem("not-found", "api.status_page is disabled");

@@ -73,6 +73,9 @@ const tags = ["status"];
 export function statusRoutes(parent: FastifyInstance, deps: AppDeps): void {
   const app = parent.withTypeProvider<ZodTypeProvider>();
   const { identity, state, store } = deps;
+  const emulated = deps.slot.workload.emulation?.status ?? {};
+  const emulatedField = z.unknown().describe("For the clients of the server that this system emulates");
+  const emulatedShape: object = Object.fromEntries(Object.keys(emulated).map((name) => [name, emulatedField]));
   app.get(
     "/api/status",
     {
@@ -80,7 +83,7 @@ export function statusRoutes(parent: FastifyInstance, deps: AppDeps): void {
         tags,
         summary: "Get the node's status and its role in the cluster",
         description: "A single node is always the leader. Its term is the number of starts with this data directory.",
-        response: { 200: statusResponse, ...problemResponses(503) },
+        response: { 200: statusResponse.extend(emulatedShape), ...problemResponses(503) },
       },
     },
     async () => {
@@ -112,6 +115,7 @@ export function statusRoutes(parent: FastifyInstance, deps: AppDeps): void {
         started_at: identity.startedAt.toISOString(),
         uptime_seconds: uptimeSeconds(deps),
         activity: await getWorkloadActivity(deps),
+        ...emulated,
       };
     },
   );

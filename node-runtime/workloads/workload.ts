@@ -151,6 +151,13 @@ export interface Workload {
   stop(): Promise<void>;
   /** Registers the workload's routes. Called once, before the server listens. */
   routes(app: FastifyInstance): void;
+  /** What the clients of an emulated server expect from two routes that the node itself owns. */
+  readonly emulation?: {
+    /** The response to `GET /` if the client does not ask for HTML. */
+    banner: string;
+    /** Additional fields of `GET /api/status`. */
+    status: Readonly<Record<string, unknown>>;
+  };
   /** Rewrites the URL of every request before routing, for path parameters that contain slashes. */
   rewriteUrl?(url: string): string;
   /** The directory whose files `<folder>/<SHA-256>` peers may fetch over libp2p. */

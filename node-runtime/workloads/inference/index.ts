@@ -5,6 +5,7 @@ import type { FastifyInstance } from "fastify";
 import { liveSettings } from "../live-settings.ts";
 import type { Workload, WorkloadContext } from "../workload.ts";
 import { registerInferenceApi } from "./api/index.ts";
+import { ModelDiscovery } from "./fleet/discovery.ts";
 import { jsonFetcher } from "./fleet/health-checks.ts";
 import { ClusterFleet } from "./fleet/fleet.ts";
 import { checkInference, describeInference, type InferenceHealthDeps } from "./health.ts";
@@ -33,6 +34,7 @@ export function createInferenceWorkload(context: WorkloadContext): Workload {
   fleet.onChange(() => {
     client.retain(fleet.list());
   });
+  const discovery = new ModelDiscovery({ fleet, client });
   const scheduler = new RequestScheduler({ fleet, settings, metrics, now });
   const requests = new InferenceMetrics(metrics, () => settings().genAiMetrics);
   const figures = new RequestStats(now);
@@ -74,9 +76,11 @@ export function createInferenceWorkload(context: WorkloadContext): Workload {
     routes: (app: FastifyInstance) => {
       inferenceRoutes(app, { fleet, scheduler, figures, wantedCopies: (model) => models.wanted().get(model) ?? 0 });
       models.routes(app);
+      discovery.routes(app);
       usageRoute(app, { usage, quotas, apiKeys: context.apiKeys, now });
       registerInferenceApi(app, {
         ...{ nodeId, scheduler, fleet, settings, metrics: requests, quotas, usage, client, log, now },
+        refreshModels: discovery.refresh,
         maxBlobBytes: () => parseSize(config().storage.maxSize),
         acquireSlot: (name, runner) => fleet.acquireSlot(name, runner),
         onLoad: (backend, load) => fleet.find(backend)?.reportLoad(load),
@@ -84,6 +88,8 @@ export function createInferenceWorkload(context: WorkloadContext): Workload {
         clearTombstone: (model) => models.clearTombstone(model),
       });
     },
+    // Cloud features need a sign-in, which the gateway does not support.
+    emulation: { banner: "Ollama is running", status: { cloud: { disabled: true, source: "config" } } },
     engines: [
       {
         name: "model_server",

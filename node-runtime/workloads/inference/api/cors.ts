@@ -12,7 +12,8 @@ const exposedHeaders =
 function isAllowed(origin: string, host: string | undefined, allowed: readonly string[]): boolean {
   if (appOrigins.test(origin) || allowed.includes("*") || allowed.includes(origin.toLowerCase())) return true;
   const named = URL.parse(origin);
-  return named !== null && (named.host === host || isLoopbackHost(named.host));
+  // Development servers often print 0.0.0.0 as their address, and Ollama allows it.
+  return named !== null && (named.host === host || named.hostname === "0.0.0.0" || isLoopbackHost(named.host));
 }
 
 /**

@@ -24,6 +24,8 @@ export interface InferenceApiOptions {
   log: Logger;
   /** Milliseconds since the epoch. */
   now: () => number;
+  /** Looks for models that were added directly on a backend. Rate-limited, and never rejects. */
+  refreshModels: () => Promise<void>;
   /** Size limit for an uploaded blob: storage.max_size. */
   maxBlobBytes: () => number;
   /** Acquires a slot on a local backend. Returns undefined if the backend is full or unknown. */

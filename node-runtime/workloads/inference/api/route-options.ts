@@ -75,7 +75,10 @@ function sendError(problem: ApiProblem, style: ApiStyle, request: FastifyRequest
 
 const allMethods = ["GET", "POST", "PUT", "PATCH", "DELETE", "OPTIONS"] as const satisfies HTTPMethods[];
 
-/** Handles browser preflights and a path's unsupported methods, which would otherwise get a problem document. */
+/**
+ * Handles browser preflights and a path's unsupported methods, which would otherwise get a problem document. Redirects the
+ * path with a trailing slash, as Ollama does.
+ */
 export function handleOtherMethods(app: FastifyInstance, path: string, supported: readonly string[]): void {
   app.route({
     method: allMethods.filter((method) => !supported.includes(method)),
@@ -90,6 +93,15 @@ export function handleOtherMethods(app: FastifyInstance, path: string, supported
       throw new ApiProblem("method-not-allowed", detail, { headers: { allow } });
     },
   });
+  if (path.endsWith("*")) return;
+  app.all(
+    `${path}/`,
+    { schema: { hide: true }, config: { access: "public", bare: true } },
+    ({ url, method }, reply) => {
+      const query = url.includes("?") ? url.slice(url.indexOf("?")) : "";
+      return reply.redirect(app.prefix + path + query, method === "GET" ? 301 : 307);
+    },
+  );
 }
 
 // Client errors for requests that cannot be scheduled.
@@ -117,6 +129,20 @@ export function placementProblem(
     return inferenceProblem(error.code, error.message, { headers: retryAfter(error), cause: error });
   }
   return error;
+}
+
+/** Runs an operation again after a refresh of the catalog if its model is unknown, because it may be new. */
+export async function retryIfUnknown<Result>(
+  { refreshModels }: Pick<InferenceApiDeps, "refreshModels">,
+  operation: () => Result | Promise<Result>,
+): Promise<Result> {
+  try {
+    return await operation();
+  } catch (error) {
+    if (!(error instanceof ApiProblem) || error.code !== "unknown-model") throw error;
+  }
+  await refreshModels();
+  return operation();
 }
 
 /** Creates a 404 that lists the most similar model names and their backends. */

@@ -9,7 +9,8 @@ import type { InferenceApiDeps } from "./index.ts";
 import { ModelChanges } from "./model-changes.ts";
 import { ollamaListRoutes, openAiListRoutes } from "./model-lists.ts";
 import { modelHandler, ollamaModelRoutes, openAiModelRoutes } from "./model-requests.ts";
-import { registerApiHooks, handleOtherMethods, routeOptions } from "./route-options.ts";
+import { registerOmittedRoutes } from "./omitted-routes.ts";
+import { registerApiHooks, handleOtherMethods, retryIfUnknown, routeOptions } from "./route-options.ts";
 
 export function ollamaRoutes(deps: InferenceApiDeps) {
   return async (app: FastifyInstance): Promise<void> => {
@@ -30,6 +31,7 @@ export function ollamaRoutes(deps: InferenceApiDeps) {
     }
     ollamaListRoutes(app, deps);
     changeRoutes(app, deps);
+    registerOmittedRoutes(app);
     await app.register((scope, _options, done) => {
       blobRoutes(scope, deps);
       done();
@@ -45,7 +47,7 @@ function changeRoutes(app: FastifyInstance, deps: InferenceApiDeps): void {
     "/api/show",
     routeOptions(ollamaStyle, "data:read", { summary: "Describe a model" }),
     async (request, reply) => {
-      const { backend, answer: response } = await changes.show(request);
+      const { backend, answer: response } = await retryIfUnknown(deps, () => changes.show(request));
       const origin = { backend, queueMilliseconds: 0, gatewayMilliseconds: 0 };
       const headers = responseHeaders(request.id, response.contentType, origin);
       for (let index = 0; index < headers.length; index += 2) {

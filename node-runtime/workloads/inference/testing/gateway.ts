@@ -285,6 +285,7 @@ export async function startGateway(test: Pick<TestContext, "after">, options: Ga
     settings: liveSettings(() => config, inferenceSettings),
     client,
     usage: { record: noop },
+    refreshModels: () => Promise.resolve(),
     maxBlobBytes: () => 1_000_000,
     acquireSlot: () => {
       if (entered >= places) return undefined;
