@@ -15,7 +15,7 @@ import type { LiveFleet } from "./fleet/fleet.ts";
 import type { LiveBackend } from "./fleet/live-backend.ts";
 import { modelKey } from "./model-name.ts";
 import type { StoppableScheduler } from "./scheduling/scheduler.ts";
-import type { Decision, ModelCopy } from "./types.ts";
+import type { Decision, ModelCopy, Runner } from "./types.ts";
 
 const backendId = z.string().describe("`<node id>/<name>` of a model server");
 const milliseconds = z.number().nullable();
@@ -286,12 +286,17 @@ function backendBody(backend: LiveBackend, mayUse: ModelFilter): Record<string, 
   };
 }
 
-function describeDegradation({ isHung, failing }: LiveBackend, mayUse: ModelFilter): string | null {
+function describeDegradation({ isHung, failing, loadErrors }: LiveBackend, mayUse: ModelFilter): string | null {
   if (isHung) return "it responds to health checks, but not to requests";
-  const names = failing
-    .filter(({ model }) => mayUse(model))
-    .map(({ model, loadOptions }) => (loadOptions === "" ? model : `${model} with ${loadOptions}`));
-  return names.length === 0 ? null : `it keeps failing to run ${names.join("; ")}`;
+  const describe = ({ model, loadOptions }: Runner) => (loadOptions === "" ? model : `${model} with ${loadOptions}`);
+  const names = failing.filter(({ model }) => mayUse(model)).map(describe);
+  const problems = [
+    ...(names.length === 0 ? [] : [`it keeps failing to run ${names.join("; ")}`]),
+    ...loadErrors
+      .filter(({ model }) => mayUse(model))
+      .map((load) => `it cannot load ${describe(load)}: ${load.message}`),
+  ];
+  return problems.length === 0 ? null : problems.join("; ");
 }
 
 /** @param holders the backends that have the model; at least one */

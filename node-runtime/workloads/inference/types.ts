@@ -145,8 +145,8 @@ export type Outcome =
   | { kind: "unreachable" }
   /** The connection closed after the request was sent. */
   | { kind: "dropped" }
-  /** The backend reported that it cannot run the model. */
-  | { kind: "model-failed" }
+  /** The backend reported that it cannot run the model. `loadError` is its redacted reason if the load failed. */
+  | { kind: "model-failed"; loadError?: string }
   /** The backend returned an error that the request may have caused. */
   | { kind: "doubtful" }
   /** The backend reported that its own queue is full. */
@@ -160,6 +160,8 @@ export type Outcome =
 export interface Placement {
   backend: Backend;
   queueMilliseconds: number;
+  /** Whether an Ollama must load the model first, as far as this node knows. */
+  coldStart: boolean;
   /** Called for each chunk of a successful response. */
   recordChunk: () => void;
   release: (outcome: Outcome) => void;

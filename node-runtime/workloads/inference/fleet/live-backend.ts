@@ -15,7 +15,7 @@ import type {
   Runner,
 } from "../types.ts";
 import { CircuitBreaker, type BreakerState, DecayingAverage } from "./breaker.ts";
-import { ModelFailures } from "./model-failures.ts";
+import { type LoadError, ModelFailures } from "./model-failures.ts";
 import { type ModelLoad, LoadedModels } from "./loaded-models.ts";
 import { StallDetector } from "./stall-detector.ts";
 
@@ -211,6 +211,11 @@ export class LiveBackend implements Backend {
     return this.failures.list(this.#now());
   }
 
+  /** Models whose last load has failed, with the reason. */
+  get loadErrors(): LoadError[] {
+    return this.failures.listLoadErrors(this.#now());
+  }
+
   /** Returns until when a repeatedly failing model is blocked on this backend. */
   blockedUntil(runner: Runner): number {
     const until = this.failures.blockedUntil(runner);
@@ -303,7 +308,7 @@ export class LiveBackend implements Backend {
         return;
       }
       case "model-failed":
-        this.failures.fail(runner, beganAt, now, breaker);
+        this.failures.fail(runner, beganAt, now, breaker, outcome.loadError);
         this.#events.requestFailed(this, "model-failed");
         break;
       case "doubtful":

@@ -16,6 +16,11 @@ interface FailureRecord extends Runner {
   lastAt: number;
   avoidedUntil: number;
   refusedUntil: number;
+  loadError?: string | undefined;
+}
+
+export interface LoadError extends Runner {
+  message: string;
 }
 
 export class ModelFailures {
@@ -38,6 +43,14 @@ export class ModelFailures {
       .map(({ model, loadOptions }) => ({ model, loadOptions }));
   }
 
+  /** Lists the recent load errors, even of models that are not blocked yet. */
+  listLoadErrors(now: number): LoadError[] {
+    return [...this.#failures.values()].flatMap(({ model, loadOptions, loadError, avoidedUntil, refusedUntil }) => {
+      const isRecent = now < Math.max(avoidedUntil, refusedUntil) + reportGraceMilliseconds;
+      return loadError !== undefined && isRecent ? [{ model, loadOptions, message: loadError }] : [];
+    });
+  }
+
   /** Records the start of a request. After a failure it serves as the trial, and one trial is enough. */
   begin(runner: Runner, now: number, { openFor }: BreakerSettings): void {
     const known = this.#find(runner);
@@ -50,8 +63,9 @@ export class ModelFailures {
   }
 
   /** @param beganAt start time of the request; concurrent failures count as one */
-  fail(runner: Runner, beganAt: number, now: number, { failures, openFor }: BreakerSettings): void {
+  fail(runner: Runner, beganAt: number, now: number, { failures, openFor }: BreakerSettings, loadError?: string): void {
     const known = this.#getOrCreate(runner);
+    known.loadError = loadError;
     known.avoidedUntil = now + openFor;
     if (beganAt < known.lastAt) return;
     known.lastAt = now;

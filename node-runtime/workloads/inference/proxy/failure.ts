@@ -1,11 +1,12 @@
 /**
  * Classifies a failed attempt: its effect on the backend, whether it can be retried, and the error for the client. The
- * client's error never contains text from the backend.
+ * client gets the backend's text only if the request is at fault.
  */
 import { ApiProblem } from "../../../http/problem.ts";
 import type { RetryReason } from "../metrics.ts";
 import type { Backend, Outcome } from "../types.ts";
 import { inferenceProblem } from "../problems.ts";
+import { getErrorKind, getErrorMessage, redact } from "./backend-errors.ts";
 
 /** The backend's load, reported by its node. Only set on the backend's own responses, never on the node's rejections. */
 export const loadHeader = "x-quorumkit-backend-load";
@@ -14,6 +15,10 @@ export interface Failure {
   outcome: Outcome;
   /** Why it may be retried elsewhere. Unset if a model ran it, because a request that crashed one runner would crash the next. */
   retry?: RetryReason;
+  /** Set if it is retried although a model may have run it. That is done only once. */
+  mayHaveRun?: true;
+  /** Set if the backend responded with an error that the gateway does not know. */
+  unexplained?: true;
   /** Set if the request is at fault. */
   problem?: ApiProblem;
   /** For the log. May contain any text from the backend. */
@@ -55,34 +60,56 @@ export function responseFailure(status: number, body: string): Failure | undefin
     );
     return { outcome: { kind: "doubtful" }, retry: "error-answer", problem, cause };
   }
-  // Ollama uses no other 5xx status, so this comes from a proxy in front of it.
+  if (status === 400) return correctBadRequest(body, cause);
+  // The model or the server lacks a capability, such as embeddings.
+  if (status === 501) return requestFailure(getErrorMessage(body), cause);
+  // Model servers use no other 5xx status, so this comes from a proxy in front of one.
   if (status > 500) return { outcome: { kind: "model-failed" }, cause };
-  return status === 500 ? classifyOllamaError(cause) : undefined;
+  if (status < 500) return undefined;
+  const failure = classifyOllamaError(cause);
+  return failure.outcome.kind === "doubtful" ? { ...failure, unexplained: true } : failure;
 }
 
-/** Client errors for which Ollama returns 500 (api/types.go, llm/server.go, server/routes.go), with our own messages. */
-const clientErrors: readonly (readonly [pattern: RegExp, message: string, code?: "unknown-model"])[] = [
-  [/pull model manifest: file does not exist/, "the registry has no model with that name", "unknown-model"],
-  [/"option .* must be of/, "body options: an option has the wrong type"],
-  [/"invalid format: |"invalid JSON schema in format/, 'body format: must be "json" or a valid JSON Schema'],
-  [/"template: /, "the request's or the model's template cannot be applied to this request"],
-  [
-    /image: unknown format|unable to make llava embedding|missing data required for image/,
-    "the model cannot read an image in the request",
-  ],
-];
-const runnerFailurePattern =
-  /\brunner\b|while running the model|unable to load model|requires more system memory|out of memory/;
+/** Ollama's /api/embed also responds with 400 if the model has crashed. */
+function correctBadRequest(body: string, cause: string): Failure | undefined {
+  const message = getErrorMessage(body);
+  if (getErrorKind(message) === "crash") return { outcome: { kind: "model-failed" }, cause };
+  return redact(message) === message ? undefined : requestFailure(message, cause);
+}
 
-/** Classifies an Ollama error from a response or a stream. Only errors that are clearly its own count against it. */
+function requestFailure(message: string, cause: string): Failure {
+  const problem = new ApiProblem("invalid-request", redact(message) || "the model server rejected the request");
+  return { outcome: { kind: "neutral" }, problem, cause };
+}
+
+/**
+ * Classifies an error from a response or a stream. Only errors that are clearly the backend's own count against it.
+ * @param cause contains the error body or record
+ */
 export function classifyOllamaError(cause: string): Failure {
-  const clientError = clientErrors.find(([pattern]) => pattern.test(cause));
-  if (clientError !== undefined) {
-    const [, message, code] = clientError;
-    const problem = code === undefined ? new ApiProblem("invalid-request", message) : inferenceProblem(code, message);
-    return { outcome: { kind: "neutral" }, problem, cause };
+  const message = getErrorMessage(cause);
+  switch (getErrorKind(message)) {
+    case "request":
+      return requestFailure(message, cause);
+    case "unknown-model": {
+      const problem = inferenceProblem("unknown-model", `the registry has no model with that name (${message})`);
+      return { outcome: { kind: "neutral" }, problem, cause };
+    }
+    case "load": {
+      const loadError = redact(message).replace(/\s+/g, " ");
+      return { outcome: { kind: "model-failed", loadError }, retry: "error-answer", cause };
+    }
+    case "crash":
+      return { outcome: { kind: "model-failed" }, cause };
+    case undefined:
+      return { outcome: { kind: "doubtful" }, cause };
   }
-  return { outcome: { kind: runnerFailurePattern.test(cause) ? "model-failed" : "doubtful" }, cause };
+}
+
+/** Reclassifies the failure of a request that had to load its model. Most load errors have no fixed wording. */
+export function coldStartFailure(failure: Failure): Failure {
+  if (failure.unexplained !== true) return failure;
+  return { outcome: { kind: "model-failed" }, retry: "error-answer", mayHaveRun: true, cause: failure.cause };
 }
 
 /** Returns the error for the client after all attempts failed. @param executions attempts that a backend may have run */
@@ -90,6 +117,10 @@ export function finalProblem({ outcome, retry, problem }: Failure, { id }: Backe
   if (problem !== undefined) return problem;
   if (retry === "busy") {
     return inferenceProblem("backend-busy", "the model servers are at capacity", { headers: retryAfter });
+  }
+  if (outcome.kind === "model-failed" && outcome.loadError !== undefined) {
+    const detail = `the model server ${id} cannot load the model; GET /api/v1/inference/backends shows the reason`;
+    return inferenceProblem("backend-failed", detail);
   }
   if (executions > 1) {
     const detail = `the request failed twice, most recently on the model server ${id}; see the node's log for the causes`;

@@ -99,8 +99,9 @@ test("does not retry a backend's error response, and counts it against the backe
   const server = await startStubBackend(t, hang);
   const gateway = await startGateway(t, { backends: ["a", "b"].map((name) => backend({ url: server.url, name })) });
   const cases = [
-    ["llama runner process has terminated: secret", 502, "model-failed"],
-    ['invalid format: "secret runner"', 400, "neutral"],
+    ["model runner has unexpectedly stopped: secret", 502, "model-failed"],
+    ["open /secret/models/x: no such file or directory", 502, "doubtful"],
+    ["template: cannot open /secret/runner", 400, "neutral"],
     ["secret", 502, "doubtful"],
   ] as const;
   for (const [error, status, kind] of cases) {

@@ -15,7 +15,14 @@ import { responseHeaders, beginResponse } from "./response.ts";
 import { type ResponseListener, pingBackend, PlacedAttempt } from "./attempt.ts";
 import type { BackendRequest } from "./backend-client.ts";
 import { ErrorDelivery, StreamDelivery, BufferedDelivery } from "./delivery.ts";
-import { connectionFailure, interruptedMessage, type Failure, finalProblem, loadHeader } from "./failure.ts";
+import {
+  coldStartFailure,
+  connectionFailure,
+  interruptedMessage,
+  type Failure,
+  finalProblem,
+  loadHeader,
+} from "./failure.ts";
 import type { ModelRequest, RelayDeps } from "./request.ts";
 import { TokenMeter } from "./tokens.ts";
 import type { TimedRequest } from "./timeout-sweeper.ts";
@@ -139,7 +146,7 @@ export class Relay implements PlacementRequest, ResponseListener<PlacedAttempt>,
   onEnd(attempt: PlacedAttempt): void {
     const failure = attempt.delivery?.end();
     if (failure !== undefined) {
-      this.#fail(attempt, failure);
+      this.#fail(attempt, attempt.placement.coldStart ? coldStartFailure(failure) : failure);
       return;
     }
     const first = this.#request.stream && this.#firstByteAt !== undefined ? this.#firstByteAt - attempt.sentAt : null;
@@ -225,12 +232,12 @@ export class Relay implements PlacementRequest, ResponseListener<PlacedAttempt>,
       this.#deps.log.warn(logFields, "a request to a model server failed");
     }
     if (attempt === this.#chosen) {
-      this.#interrupt(attempt, interruptedMessage);
+      this.#interrupt(attempt, failure.problem?.message ?? interruptedMessage);
       return;
     }
     this.#running.splice(this.#running.indexOf(attempt), 1);
     this.#lastFailure = { failure, backend };
-    if (retry === undefined || outcome.kind === "dropped") this.#executions += 1;
+    if (retry === undefined || outcome.kind === "dropped" || failure.mayHaveRun === true) this.#executions += 1;
     if (this.#running.length > 0 || this.#placing) return;
     if (retry === "busy") {
       // The scheduler skips the backend until it has capacity again. Until then the request queues like any other.

@@ -176,6 +176,7 @@ export class RequestScheduler implements StoppableScheduler {
     return {
       backend,
       queueMilliseconds: waited,
+      coldStart: active.load !== undefined && backend.api === "ollama",
       recordChunk: () => {
         backend.recordChunk(active);
       },

@@ -148,6 +148,7 @@ export interface TestScheduler extends Scheduler {
   outcomes: { backend: string; outcome: Outcome }[];
   /** Remaining retries. */
   budget: number;
+  coldStart: boolean;
   /** If set, `place` rejects with this error. */
   refusal: Error | undefined;
 }
@@ -159,6 +160,7 @@ function testScheduler(fleet: Fleet): TestScheduler {
     asked: [],
     outcomes: [],
     budget: 10,
+    coldStart: false,
     refusal: undefined,
     queued: 0,
     place: (request) => {
@@ -172,6 +174,7 @@ function testScheduler(fleet: Fleet): TestScheduler {
       const placement: Placement = {
         backend: chosen,
         queueMilliseconds: 0,
+        coldStart: scheduler.coldStart,
         recordChunk: () => undefined,
         release: (outcome) => {
           if (released) throw new Error("released twice");
