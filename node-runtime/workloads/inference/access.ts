@@ -1,4 +1,5 @@
 /** Enforces the limits of an API key on inference requests. */
+import { isMap } from "@quorumkit/schema";
 import { type Quota, quotaExceeded, type Quotas } from "../../http/access/quotas.ts";
 import { ApiProblem } from "../../http/problem.ts";
 import type { PrincipalLimits } from "../../http/access/principal-limits.ts";
@@ -61,12 +62,14 @@ export function resolvePriority(header: string | string[] | undefined, limits: P
   return ranks[requested] > ranks[highest] ? requested : highest;
 }
 
-// Size limits for the prompt and the output of a request.
+// The size limit for the prompt of a request.
 
 type Limits = InferenceSettings["limits"];
 
 /** Request fields that hold images or earlier model output rather than user-written text. */
-const nonTextFields: ReadonlySet<string> = new Set(["images", "image_url", "context", "input_audio", "file"]);
+const nonTextFields: ReadonlySet<string> = new Set(
+  "images image image_url videos context input_audio file file_data".split(" "),
+);
 
 /** @throws ApiProblem body-too-large if the request's text exceeds the limit */
 export function requireTextSize(body: Buffer, value: unknown, { maxPromptBytes }: Limits): void {
@@ -86,22 +89,14 @@ export function textBytes(value: unknown): number {
   for (let item = rest.pop(); item !== undefined; item = rest.pop()) {
     if (typeof item === "string") bytes += Buffer.byteLength(item);
     else if (Array.isArray(item)) for (const part of item as unknown[]) rest.push(part ?? 0);
-    else if (typeof item === "object" && item !== null) {
-      for (const [name, part] of Object.entries(item)) if (!nonTextFields.has(name)) rest.push((part as unknown) ?? 0);
+    else if (isMap(item)) {
+      // Anthropic's API has images and documents in the `data` of an object of type `base64`.
+      const encoded = item["type"] === "base64" ? "data" : undefined;
+      for (const [name, part] of Object.entries(item))
+        if (!nonTextFields.has(name) && name !== encoded) rest.push(part ?? 0);
     }
   }
   return bytes;
-}
-
-/** @throws ApiProblem invalid-request if the request asks for too many tokens, or for an unlimited number */
-export function requireOutputTokens(field: string, requested: unknown, { maxOutputTokens }: Limits): void {
-  if (maxOutputTokens === null || typeof requested !== "number") return;
-  if (requested >= 0 && requested <= maxOutputTokens) return;
-  throw new ApiProblem(
-    "invalid-request",
-    `body ${field}: ${requested} tokens were requested; inference.limits.max_output_tokens allows 0 to ${maxOutputTokens}`,
-    { members: { field } },
-  );
 }
 
 // The daily token quota of a key is checked before each request. proxy/tokens.ts counts the usage.

@@ -97,7 +97,7 @@ export function registerCopyMetrics(metrics: Metrics, wanted: () => ReadonlyMap<
   };
 }
 
-export type Operation = "generate" | "chat" | "embed";
+export type Operation = "generate" | "chat" | "embed" | "score" | "tokenize" | "transcribe" | "image";
 
 export type RejectionReason =
   | "queue-full"
@@ -145,8 +145,8 @@ interface GenAiSeries {
   token: HistogramSeries;
 }
 
-const genAiOperations: Readonly<Record<Operation, string>> = {
-  chat: "chat",
+/** Operations that have a different name in OpenTelemetry's conventions. */
+const genAiOperations: Readonly<Partial<Record<Operation, string>>> = {
   generate: "text_completion",
   embed: "embeddings",
 };
@@ -297,7 +297,7 @@ function registerGenAiMetrics(metrics: Metrics): (operation: Operation, model: s
   const token = metrics.histogram(genAiMetrics.timePerOutputToken);
   return (operation, model) => {
     const labels = {
-      gen_ai_operation_name: genAiOperations[operation],
+      gen_ai_operation_name: genAiOperations[operation] ?? operation,
       gen_ai_system: "ollama",
       gen_ai_request_model: model,
     };

@@ -21,6 +21,7 @@ export const inferenceModule: WorkloadModule = {
   apiTags: [
     { name: "ollama", description: "Ollama's API, served by all model servers of the cluster" },
     { name: "openai", description: "OpenAI's API, served by all model servers of the cluster" },
+    { name: "anthropic", description: "Anthropic's Messages API, served by all model servers of the cluster" },
     { name: "inference", description: "Model servers, model placement and routing decisions" },
   ],
   commands: [

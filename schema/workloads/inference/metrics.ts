@@ -24,7 +24,7 @@ const genAiTokenSeconds = [0.01, 0.025, 0.05, 0.075, 0.1, 0.15, 0.2, 0.3, 0.4, 0
 export const inferenceMetrics = {
   requests: counter(
     "inference_requests_total",
-    "Completed requests, by operation (generate, chat, embed), model, status code and serving node (empty if there was none).",
+    "Completed requests, by operation (generate, chat, embed, score, tokenize, transcribe, image), model, status code and serving node (empty if there was none).",
     ["operation", "model", "code", "node"],
   ),
   requestSeconds: histogram(

@@ -1,7 +1,7 @@
 import type { ClusterSpec } from "../../cluster-spec.ts";
 import type { WorkloadRoutes } from "../routes.ts";
 
-/** OpenAI's API, and the operations of Ollama's API that any node forwards to a model server. */
+/** OpenAI's and Anthropic's APIs, and the operations of Ollama's API that any node forwards to a model server. */
 const modelPath = "/(?:v1/|api/(?:generate|chat|embed|embeddings|show|pull|push|create|copy|delete)(?:/|$))";
 const blobsPath = "/api/blobs/";
 
@@ -51,7 +51,7 @@ export const routes: WorkloadRoutes = {
   errorField: { path: "/v1/", open: `{"message":`, close: `,"type":"load_balancer_error","param":null,"code":null}` },
   untimed: [
     "/api/(v1/)?(generate|chat|embed|embeddings|pull|push|create|copy|blobs/.*)",
-    "/v1/((chat/)?completions|embeddings)",
+    "/v1/((chat/)?completions|embeddings|responses(/compact)?|messages(/count_tokens)?|audio/.*|images/.*|rerank|systemone)",
   ],
   forwarded: ["/api/v1/inference/backends/[^/]+/forward/.*"],
   openApiFile: "openapi-ollamamax.json",

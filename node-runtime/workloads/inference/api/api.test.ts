@@ -45,7 +45,7 @@ test("reports what is wrong with a request and where, in the API's error format"
     ["/api/chat", { ...chat, messages: [{ role: 1 }] }, 400, /body messages\[0\]\.role: must be a string/],
     ["/api/chat", { ...chat, stream: "yes" }, 400, /body stream: must be a boolean, not a string/],
     ["/api/chat", { ...chat, Model: "other" }, 400, /body Model: must be spelled model/],
-    ["/api/chat", { ...chat, options: { num_predict: 101 } }, 400, /options\.num_predict: 101 tokens.*allows 0 to 100/],
+    ["/api/chat", { ...chat, options: { num_predict: 101 } }, 400, /options\.num_predict: 101 tokens.*allows 1 to 100/],
     ["/api/chat", { ...chat, options: { num_predict: -1 } }, 400, /options\.num_predict/],
     ["/api/generate", { model: "tiny", prompt: "x".repeat(2_000) }, 413, /2004 bytes .*max_prompt allows 1024/],
     ["/api/generate", { model: "tiny", prompt: "x".repeat(5_000) }, 413, /larger than the 4096 bytes/],

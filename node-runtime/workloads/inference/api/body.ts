@@ -1,5 +1,6 @@
 /** Receives request bodies as bytes, which go to the backend unchanged, and parses them once. */
 import type { IncomingMessage } from "node:http";
+import { zstdDecompressSync } from "node:zlib";
 import type { FastifyInstance, FastifyRequest } from "fastify";
 import { describeJsonFault } from "@quorumkit/schema";
 import { parseJson } from "@quorumkit/schema/internal/kit/json.ts";
@@ -46,8 +47,11 @@ export function acceptRawBodies(app: FastifyInstance, limit: () => number, sweep
       payload.removeAllListeners("data");
       payload.removeListener("end", end);
       payload.removeListener("error", settle);
-      if (error !== null) done(error);
-      else done(null, new ReceivedBody(buffer.length === bytes ? buffer : buffer.subarray(0, bytes)));
+      const received = buffer.length === bytes ? buffer : buffer.subarray(0, bytes);
+      const body =
+        error ?? (request.headers["content-encoding"] === "zstd" ? decompress(received, maxBytes) : received);
+      if (body instanceof Error) done(body);
+      else done(null, new ReceivedBody(body));
     };
     const end = (): void => {
       settle(null);
@@ -68,6 +72,17 @@ export function acceptRawBodies(app: FastifyInstance, limit: () => number, sweep
     payload.on("end", end);
     payload.on("error", settle);
   });
+}
+
+/** Ollama accepts zstd for the Responses API, because Codex sends it. */
+function decompress(bytes: Buffer, maxBytes: number): Buffer | ApiProblem {
+  try {
+    return zstdDecompressSync(bytes, { maxOutputLength: maxBytes });
+  } catch (error) {
+    return error instanceof RangeError
+      ? tooLarge(maxBytes)
+      : new ApiProblem("invalid-request", "the body is not valid zstd");
+  }
 }
 
 /** Leaves every body unread and ignores the content type: the `ollama` CLI labels its blobs as JSON. */
@@ -115,11 +130,15 @@ function tooLarge(limit: number): ApiProblem {
   );
 }
 
+/** @throws ApiProblem if the request has no body */
+export function requireBody(body: unknown): ReceivedBody {
+  if (body instanceof ReceivedBody && body.bytes.length > 0) return body;
+  throw new ApiProblem("invalid-request", "missing request body");
+}
+
 /** Parses a JSON body. Large images are replaced by empty strings. @throws ApiProblem with the position of the syntax error */
-export function parseBody(body: unknown): { received: ReceivedBody; fields: Fields } {
-  if (!(body instanceof ReceivedBody) || body.bytes.length === 0) {
-    throw new ApiProblem("invalid-request", "missing request body");
-  }
+export function parseBody(given: unknown): { received: ReceivedBody; fields: Fields } {
+  const body = requireBody(given);
   const { members, depth, light } = scanJson(body.bytes);
   const text = light.toString("utf8");
   const value = parseJson(text);

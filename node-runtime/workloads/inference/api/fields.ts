@@ -1,4 +1,7 @@
-/** Request fields and their types in Ollama 0.9.6 (api/types.go, openai/openai.go). Other fields are not validated. */
+/**
+ * The types of the request fields that the gateway reads, or that Ollama rejects with an unhelpful error. All other fields
+ * pass through unchecked.
+ */
 import { isMap } from "@quorumkit/schema";
 import { ApiProblem } from "../../../http/problem.ts";
 import { describeType, type Fields } from "./body.ts";
@@ -86,6 +89,12 @@ export function formatLoadOptions({ options: given }: Fields): string {
 }
 
 const common: FieldTable = { model: "string", keep_alive: "string or number", options: "options" };
+const streaming: FieldTable = { stream: "boolean", _debug_render_only: "boolean" };
+/** Every route under `/v1` that generates text. Some servers convert strings to numbers, which would evade the output limit. */
+const generation: FieldTable = {
+  ...{ model: "string", ...streaming, n: "number", n_cmpl: "number", best_of: "number" },
+  ...{ max_tokens: "number", max_completion_tokens: "number", max_output_tokens: "number", n_predict: "number" },
+};
 
 export const fieldTables = {
   generate: {
@@ -95,7 +104,7 @@ export const fieldTables = {
     system: "string",
     template: "string",
     context: "array",
-    stream: "boolean",
+    ...streaming,
     raw: "boolean",
     format: "string or object",
     images: "strings",
@@ -104,7 +113,7 @@ export const fieldTables = {
   chat: {
     ...common,
     messages: "messages",
-    stream: "boolean",
+    ...streaming,
     format: "string or object",
     tools: "array",
     think: "string or boolean",
@@ -112,12 +121,9 @@ export const fieldTables = {
   embed: { ...common, input: "string or array", truncate: "boolean", dimensions: "number" },
   embeddings: { ...common, prompt: "string" },
   openAiChat: {
-    model: "string",
+    ...generation,
     messages: "messages of parts",
-    stream: "boolean",
     stream_options: "object",
-    max_tokens: "number",
-    max_completion_tokens: "number",
     seed: "number",
     stop: "string or array",
     temperature: "number",
@@ -128,20 +134,21 @@ export const fieldTables = {
     tools: "array",
   },
   openAiCompletion: {
-    model: "string",
-    prompt: "string",
+    ...generation,
+    prompt: "string or array",
     frequency_penalty: "number",
-    max_tokens: "number",
     presence_penalty: "number",
     seed: "number",
     stop: "string or array",
-    stream: "boolean",
     stream_options: "object",
     temperature: "number",
     top_p: "number",
     suffix: "string",
   },
   openAiEmbedding: { model: "string", input: "string or array", encoding_format: "string" },
+  responses: { ...generation, input: "string or array", instructions: "string", background: "boolean" },
+  messages: { ...generation, messages: "messages of parts", system: "string or array" },
+  modelOnly: { model: "string" },
   show: {
     model: "string",
     name: "string",

@@ -16,17 +16,12 @@ import { loadHeader } from "../proxy/failure.ts";
 import { Passthrough } from "../proxy/passthrough.ts";
 import { ReceivedBody, acceptRawBodies, acceptStreamBodies } from "./body.ts";
 import type { InferenceApiDeps } from "./index.ts";
+import { modelRoutes } from "./model-routes.ts";
 import { inferenceProblem } from "../problems.ts";
 
 /** The paths that other nodes may call. `works`: the request runs a model. `changes`: it modifies models. */
 const forwardablePaths: Readonly<Record<string, { method: BackendRequest["method"]; works?: true; changes?: true }>> = {
-  "/api/generate": { method: "POST", works: true },
-  "/api/chat": { method: "POST", works: true },
-  "/api/embed": { method: "POST", works: true },
-  "/api/embeddings": { method: "POST", works: true },
-  "/v1/chat/completions": { method: "POST", works: true },
-  "/v1/completions": { method: "POST", works: true },
-  "/v1/embeddings": { method: "POST", works: true },
+  ...Object.fromEntries(modelRoutes.map(({ path }) => [path, { method: "POST", works: true } as const])),
   "/api/version": { method: "GET" },
   "/api/show": { method: "POST" },
   "/api/push": { method: "POST" },

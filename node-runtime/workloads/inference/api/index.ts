@@ -1,4 +1,4 @@
-/** The Ollama and OpenAI APIs for clients, and the forwarding routes for other nodes. */
+/** The Ollama, OpenAI and Anthropic APIs for clients, and the forwarding routes for other nodes. */
 import type { FastifyInstance } from "fastify";
 import type { Logger } from "pino";
 import type { Quotas } from "../../../http/access/quotas.ts";
@@ -10,7 +10,7 @@ import { TimeoutSweeper } from "../proxy/timeout-sweeper.ts";
 import type { InferenceSettings } from "../settings.ts";
 import type { BackendId, Fleet, Scheduler } from "../types.ts";
 import { forwardRoute, uploadRoute } from "./forward-route.ts";
-import { ollamaRoutes, openAiRoutes } from "./routes.ts";
+import { anthropicRoutes, ollamaRoutes, openAiRoutes } from "./routes.ts";
 
 export interface InferenceApiOptions {
   nodeId: string;
@@ -43,9 +43,9 @@ export interface InferenceApiDeps extends InferenceApiOptions {
 }
 
 export function registerInferenceApi(app: FastifyInstance, options: InferenceApiOptions): void {
-  const { client, fleet, settings, scheduler, metrics, quotas, usage, log, onLoad } = options;
+  const { client, fleet, settings, scheduler, metrics, quotas, usage, log, now, onLoad } = options;
   const watch = new TimeoutSweeper();
-  const relay = { scheduler, fleet, client, settings, metrics, watch, quotas, usage, log, onLoad };
+  const relay = { scheduler, fleet, client, settings, metrics, watch, quotas, usage, log, now, onLoad };
   const deps: InferenceApiDeps = { ...options, relay };
   app.addHook("onClose", (_app, done) => {
     watch.stop();
@@ -53,7 +53,7 @@ export function registerInferenceApi(app: FastifyInstance, options: InferenceApi
   });
   void app.register(ollamaRoutes(deps));
   void app.register((scope) => openAiRoutes(scope, deps));
-  for (const addRoute of [forwardRoute, uploadRoute]) {
+  for (const addRoute of [anthropicRoutes, forwardRoute, uploadRoute]) {
     void app.register((scope, _options, done) => {
       addRoute(scope, deps);
       done();

@@ -9,11 +9,13 @@ export interface JsonScan {
   light: Buffer;
 }
 
-const [quote, backslash, colon] = [0x22, 0x5c, 0x3a];
-const [openBrace, closeBrace, openBracket, closeBracket] = [0x7b, 0x7d, 0x5b, 0x5d];
+export const [quote, backslash, colon] = [0x22, 0x5c, 0x3a];
+export const [openBrace, closeBrace, openBracket, closeBracket] = [0x7b, 0x7d, 0x5b, 0x5d];
 /** Smaller images are not worth removing. */
 const minImageBytes = 64 * 1024;
-const imageKeys: ReadonlySet<string> = new Set(["images", "image_url"]);
+const imageKeys: ReadonlySet<string> = new Set(["images", "image_url", "image"]);
+/** How PNG, JPEG, GIF and WebP files start in base64. */
+const imageStart = /^(?:iVBOR|\/9j\/|R0lGOD|UklGR)/;
 
 /** Does not validate the syntax; the parser does. */
 export function scanJson(bytes: Buffer): JsonScan {
@@ -44,7 +46,8 @@ export function scanJson(bytes: Buffer): JsonScan {
   return { members, depth, light: kept.length === 0 ? bytes : Buffer.concat([...kept, bytes.subarray(keptUntil)]) };
 }
 
-function endOfString(bytes: Buffer, start: number): number {
+/** Returns the offset of the closing quote. */
+export function endOfString(bytes: Buffer, start: number): number {
   for (let end = bytes.indexOf(quote, start); end !== -1; end = bytes.indexOf(quote, end + 1)) {
     let escapes = 0;
     while (bytes[end - 1 - escapes] === backslash) escapes += 1;
@@ -55,5 +58,8 @@ function endOfString(bytes: Buffer, start: number): number {
 
 function isImage(key: Buffer, value: Buffer): boolean {
   const name = key.toString("latin1", 0, 16);
-  return imageKeys.has(name) || (name === "url" && value.toString("latin1", 0, 10) === "data:image");
+  const start = value.toString("latin1", 0, 10);
+  return (
+    imageKeys.has(name) || (name === "url" && start === "data:image") || (name === "data" && imageStart.test(start))
+  );
 }

@@ -1,10 +1,9 @@
-/** Inference requests of both APIs: generate, chat and embeddings. */
+/** Validates an inference request, applies the limits of its key, and relays it. */
 import type { FastifyReply, FastifyRequest } from "fastify";
 import {
   getModelFilter,
   resolvePriority,
   requireAllowed,
-  requireOutputTokens,
   requireTextSize,
   textBytes,
   checkTokenQuota,
@@ -12,184 +11,115 @@ import {
 import type { Operation } from "../metrics.ts";
 import { modelKey } from "../model-name.ts";
 import { Relay } from "../proxy/relay.ts";
-import { type ApiStyle, ollamaStyle, openAiStyle } from "../proxy/style.ts";
+import { ollamaStyle, openAiStyle, responsesStyle } from "../proxy/style.ts";
 import type { ModelRequest } from "../proxy/request.ts";
-import type { InferenceSettings } from "../settings.ts";
-import { type Fields, parseBody } from "./body.ts";
-import { checkFields, type FieldTable, fieldTables, invalidField, formatLoadOptions } from "./fields.ts";
+import { type Fields, parseBody, requireBody } from "./body.ts";
+import { checkFields, invalidField, formatLoadOptions } from "./fields.ts";
+import { type ParsedForm, parseForm } from "./form.ts";
 import type { InferenceApiDeps } from "./index.ts";
+import { setMembers } from "./json-edit.ts";
+import type { ModelRoute } from "./model-routes.ts";
+import { getOutputLimit, limitOutput } from "./output-limit.ts";
 import { isUnloadRequest, findLoadedBackends, unload } from "./unload.ts";
 
-// A prefix identifies a conversation, because all of its requests start the same way.
-
-/** Enough of a message to distinguish conversations. */
-const maxHashedLength = 1_024;
-/** A shorter prompt leaves too little in the cache to justify affinity. */
-const minPromptLength = 256;
-
-/** Returns a digest of the messages up to the first user message; undefined if there is none. */
-export function chatPrefix({ messages }: Fields): string | undefined {
-  if (!Array.isArray(messages)) return undefined;
-  let text = "";
-  for (const message of messages as readonly Fields[]) {
-    const { role, content } = message;
-    const written = typeof content === "string" ? content : (JSON.stringify(content) as string | undefined);
-    text += `${String(role)}\0${written?.slice(0, maxHashedLength) ?? ""}\0`;
-    if (role === "user") return digest(text);
-  }
-  return undefined;
-}
-
-/** Returns a digest of the system prompt, the context and the start of the prompt; undefined if they are short. */
-export function promptPrefix({ system, context, prompt }: Fields): string | undefined {
-  const begin = Array.isArray(context) ? JSON.stringify(context.slice(0, minPromptLength)) : "";
-  const text = `${typeof system === "string" ? system.slice(0, maxHashedLength) : ""}\0${begin}\0`;
-  const written = typeof prompt === "string" ? prompt : "";
-  if (text.length + written.length < minPromptLength) return undefined;
-  // Related prompts share their start and differ at the end.
-  return digest(text + written.slice(0, minPromptLength));
-}
-
-/**
- * A 64-bit hash (FNV-1a in two halves). It only affects the choice of backend, so it need not be cryptographic. A
- * cryptographic hash would add a tenth to the cost of a request.
- */
-function digest(text: string): string {
-  let low = 0x811c9dc5;
-  let high = 0x01000193;
-  for (let index = 0; index < text.length; index += 1) {
-    const unit = text.charCodeAt(index);
-    low = Math.imul(low ^ unit, 0x01000193);
-    high = Math.imul(high ^ (unit + index), 0x85ebca6b);
-  }
-  return (low >>> 0).toString(36) + (high >>> 0).toString(36);
-}
-
-interface ModelRoute {
-  style: ApiStyle;
-  path: string;
-  operation: Operation;
-  summary: string;
-  table: FieldTable;
-  /** Default for `stream`; undefined if the route never streams. */
-  streams: boolean | undefined;
-  prefix: ((fields: Fields) => string | undefined) | undefined;
-}
-
-export const ollamaModelRoutes: readonly ModelRoute[] = [
-  {
-    ...{ style: ollamaStyle, path: "/api/generate", operation: "generate", summary: "Complete a prompt" },
-    ...{ table: fieldTables.generate, streams: true, prefix: promptPrefix },
-  },
-  {
-    ...{ style: ollamaStyle, path: "/api/chat", operation: "chat", summary: "Generate a chat response" },
-    ...{ table: fieldTables.chat, streams: true, prefix: chatPrefix },
-  },
-  {
-    ...{ style: ollamaStyle, path: "/api/embed", operation: "embed", summary: "Generate embeddings" },
-    ...{ table: fieldTables.embed, streams: undefined, prefix: undefined },
-  },
-  {
-    ...{
-      style: ollamaStyle,
-      path: "/api/embeddings",
-      operation: "embed",
-      summary: "Generate one embedding (legacy API)",
-    },
-    ...{ table: fieldTables.embeddings, streams: undefined, prefix: undefined },
-  },
-];
-
-export const openAiModelRoutes: readonly ModelRoute[] = [
-  {
-    ...{ style: openAiStyle, path: "/v1/chat/completions", operation: "chat", summary: "Generate a chat response" },
-    ...{ table: fieldTables.openAiChat, streams: false, prefix: chatPrefix },
-  },
-  {
-    ...{ style: openAiStyle, path: "/v1/completions", operation: "generate", summary: "Complete a prompt" },
-    ...{ table: fieldTables.openAiCompletion, streams: false, prefix: promptPrefix },
-  },
-  {
-    ...{ style: openAiStyle, path: "/v1/embeddings", operation: "embed", summary: "Generate embeddings" },
-    ...{ table: fieldTables.openAiEmbedding, streams: undefined, prefix: undefined },
-  },
-];
+const operationsWithForms: ReadonlySet<Operation> = new Set(["transcribe", "image"]);
+const operationsWithoutOutput: ReadonlySet<Operation> = new Set(["embed", "score", "tokenize"]);
+const noChanges: Fields = {};
 
 /** Returns the route handler. The handler returns no promise: the response is written as the backend sends it. */
 export function modelHandler(deps: InferenceApiDeps, route: ModelRoute) {
+  const acceptsForms = operationsWithForms.has(route.operation);
   return (request: FastifyRequest, reply: FastifyReply): void => {
-    const modelRequest = parseRequest(deps, route, request);
-    const loaded = modelRequest.unloads ? findLoadedBackends(deps.fleet, modelRequest.model) : [];
-    if (loaded.length > 0) {
-      unload(deps, loaded, modelRequest, request.id).then(
-        ({ contentType, body }) => void reply.type(contentType).send(body),
-        (error: unknown) => void reply.send(error),
-      );
-      return;
-    }
-    const { quota } = modelRequest;
-    const begin = (): void => {
-      new Relay(deps.relay, modelRequest, request, reply).start();
-    };
-    if (quota === undefined) {
-      begin();
-      return;
-    }
-    const settle = (rejection: Error | undefined): void => {
-      if (rejection === undefined) begin();
-      else reply.send(rejection);
-    };
-    const rejection = checkTokenQuota(deps.quotas, quota, deps.now);
-    if (rejection instanceof Promise) {
-      rejection.then(settle, (error: unknown) => reply.send(error));
+    const type = request.headers["content-type"] ?? "";
+    if (acceptsForms && /^multipart\//i.test(type)) {
+      parseForm(requireBody(request.body).bytes, type)
+        .then((form) => {
+          relay(deps, parseRequest(deps, route, request, form), request, reply);
+        })
+        .catch((error: unknown) => reply.send(error));
     } else {
-      settle(rejection);
+      relay(deps, parseRequest(deps, route, request), request, reply);
     }
   };
 }
 
+function relay(deps: InferenceApiDeps, modelRequest: ModelRequest, request: FastifyRequest, reply: FastifyReply): void {
+  const loaded = modelRequest.unloads ? findLoadedBackends(deps.fleet, modelRequest.model) : undefined;
+  if (loaded !== undefined && loaded.length > 0) {
+    unload(deps, loaded, modelRequest, request.id).then(
+      ({ contentType, body }) => void reply.type(contentType).send(body),
+      (error: unknown) => void reply.send(error),
+    );
+    return;
+  }
+  const settle = (rejection: Error | undefined): void => {
+    if (rejection === undefined) new Relay(deps.relay, modelRequest, request, reply).start();
+    else reply.send(rejection);
+  };
+  const { quota } = modelRequest;
+  const rejection = quota === undefined ? undefined : checkTokenQuota(deps.quotas, quota, deps.now);
+  if (rejection instanceof Promise) rejection.then(settle, (error: unknown) => reply.send(error));
+  else settle(rejection);
+}
+
 /** @throws ApiProblem if the request is invalid or its key does not permit it */
-function parseRequest(deps: InferenceApiDeps, route: ModelRoute, request: FastifyRequest): ModelRequest {
-  const settings = deps.settings();
-  const { received, fields } = parseBody(request.body);
+function parseRequest(
+  deps: InferenceApiDeps,
+  route: ModelRoute,
+  request: FastifyRequest,
+  form?: ParsedForm,
+): ModelRequest {
+  const { limits, affinity } = deps.settings();
+  const { style, operation, limitField } = route;
+  const { bytes, receivedAt } = requireBody(request.body);
+  const { fields } = form ?? parseBody(request.body);
   checkFields(fields, route.table);
-  const model = modelKey(requireModel(fields));
+  const name = requireModel(fields);
+  const model = modelKey(name);
   const { holderLimits } = request;
   const mayUse = getModelFilter(holderLimits);
   requireAllowed(model, mayUse);
-  requireTextSize(received.bytes, fields, settings.limits);
-  if (settings.limits.maxOutputTokens !== null) checkOutputTokens(fields, settings);
+  requireTextSize(bytes, fields, limits);
+  if (style === responsesStyle && fields["background"] === true) {
+    throw invalidField("background", "is not supported, because the gateway can neither meter nor return the result");
+  }
   const stream = route.streams !== undefined && (fields["stream"] ?? route.streams) === true;
-  const isOpenAi = route.style === openAiStyle;
-  const bodyWithUsage = isOpenAi && stream ? withUsage(received.bytes) : undefined;
+  const streamOptions = fields["stream_options"] as Fields | null | undefined;
+  // OpenAI's streams include token counts only on request.
+  const hidesUsage = stream && style === openAiStyle && streamOptions?.["include_usage"] !== true;
+  const isLimited = limitField !== undefined && limits.maxOutputTokens !== null;
+  const limited = isLimited ? limitOutput(fields, limitField, limits.maxOutputTokens) : noChanges;
+  const changes = hidesUsage ? { ...limited, stream_options: { ...streamOptions, include_usage: true } } : limited;
   return {
-    style: route.style,
-    operation: route.operation,
+    style,
+    operation,
     path: route.path,
     model,
-    loadOptions: isOpenAi ? "" : formatLoadOptions(fields),
-    stream,
+    loadOptions: style === ollamaStyle ? formatLoadOptions(fields) : "",
+    // Ollama responds to a debug request with one record that does not end a stream.
+    stream: stream && fields["_debug_render_only"] !== true,
     priority: resolvePriority(request.headers["x-priority"], holderLimits),
-    prefix: settings.affinity.prefix ? route.prefix?.(fields) : undefined,
-    body: bodyWithUsage ?? received.bytes,
-    hidesUsage:
-      bodyWithUsage !== undefined &&
-      (fields["stream_options"] as Fields | null | undefined)?.["include_usage"] !== true,
-    unloads: !isOpenAi && route.operation !== "embed" && isUnloadRequest(fields),
-    base64: isOpenAi && route.operation === "embed" && fields["encoding_format"] === "base64",
-    textBytes: () =>
-      textBytes([
-        fields["system"],
-        fields["prompt"],
-        fields["suffix"],
-        fields["messages"],
-        fields["tools"],
-        fields["input"],
-      ]),
-    receivedAt: received.receivedAt,
+    prefix: affinity.prefix ? route.prefix?.(fields) : undefined,
+    contentType: form?.contentType ?? "application/json",
+    bodyFor: () => form?.encode(name) ?? (changes === noChanges ? bytes : setMembers(bytes, changes)),
+    hidesUsage,
+    unloads: style === ollamaStyle && operation !== "embed" && isUnloadRequest(fields),
+    base64: style === openAiStyle && operation === "embed" && fields["encoding_format"] === "base64",
+    promptBytes: () => getPromptBytes(fields),
+    outputLimit: () => {
+      if (limitField !== undefined) return getOutputLimit({ ...fields, ...limited }, limitField);
+      return operationsWithoutOutput.has(operation) ? 0 : Infinity;
+    },
+    receivedAt,
     quota: holderLimits?.tokens,
     mayUse,
   };
+}
+
+/** Counts unknown fields too, because a backend may add them to the prompt. A token in `context` counts as four bytes. */
+function getPromptBytes(fields: Fields): number {
+  const { context } = fields;
+  return textBytes({ ...fields, model: null }) + (Array.isArray(context) ? 4 * context.length : 0);
 }
 
 /** Returns the model name as the client wrote it. @throws ApiProblem if it is missing */
@@ -201,23 +131,4 @@ export function requireModel(fields: Fields, field = "model"): string {
     throw invalidField(field, "must be a model name: up to 512 printable ASCII characters without spaces");
   }
   return name;
-}
-
-function checkOutputTokens(fields: Fields, { limits }: InferenceSettings): void {
-  const { options } = fields;
-  if (typeof options === "object" && options !== null) {
-    requireOutputTokens("options.num_predict", (options as Fields)["num_predict"], limits);
-  }
-  requireOutputTokens("max_tokens", fields["max_tokens"], limits);
-  requireOutputTokens("max_completion_tokens", fields["max_completion_tokens"], limits);
-}
-
-const usageOption = Buffer.from(',"stream_options":{"include_usage":true}}');
-/** Larger bodies are sent in two parts rather than copied. */
-const maxCopyBytes = 256 * 1024;
-
-/** OpenAI streams include token counts only on request. The option is appended because Ollama uses the last value. */
-function withUsage(bytes: Buffer): Buffer | Buffer[] {
-  const parts = [bytes.subarray(0, bytes.lastIndexOf("}")), usageOption];
-  return bytes.length > maxCopyBytes ? parts : Buffer.concat(parts);
 }

@@ -1,34 +1,48 @@
-/** The API of Ollama 0.9.6 (server/routes.go), and under `/v1` the subset of OpenAI's API that Ollama supports. */
+/** Registers Ollama's API, and under `/v1` OpenAI's and Anthropic's. Each has its own scope, for its own error format. */
 import type { FastifyInstance } from "fastify";
 import { ApiProblem } from "../../../http/problem.ts";
 import { responseHeaders } from "../proxy/response.ts";
-import { ollamaStyle, openAiStyle } from "../proxy/style.ts";
+import { anthropicStyle, type ApiStyle, ollamaStyle, openAiStyle } from "../proxy/style.ts";
 import { blobRoutes } from "./blobs.ts";
 import { acceptRawBodies } from "./body.ts";
 import type { InferenceApiDeps } from "./index.ts";
 import { ModelChanges } from "./model-changes.ts";
 import { ollamaListRoutes, openAiListRoutes } from "./model-lists.ts";
-import { modelHandler, ollamaModelRoutes, openAiModelRoutes } from "./model-requests.ts";
+import { modelHandler } from "./model-requests.ts";
+import { modelRoutes } from "./model-routes.ts";
 import { registerOmittedRoutes } from "./omitted-routes.ts";
 import { registerApiHooks, handleOtherMethods, retryIfUnknown, routeOptions } from "./route-options.ts";
+
+const apiOwners = { ollama: "Ollama", openai: "OpenAI", anthropic: "Anthropic" } as const;
+
+function addModelRoutes(app: FastifyInstance, api: ApiStyle["name"], deps: InferenceApiDeps): void {
+  for (const route of modelRoutes.filter(({ style }) => style.name === api)) {
+    const { style, summary, streams } = route;
+    const path = route.path.slice(app.prefix.length);
+    const streaming = streams ? "Streams unless `stream` is false." : "Streams if `stream` is true.";
+    const description =
+      `The request and response have ${apiOwners[api]}'s format, as implemented by the model server.` +
+      (streams === undefined ? "" : ` ${streaming} An interrupted stream ends with an error record.`);
+    app.post(
+      path,
+      routeOptions(style, "data:inference", { summary, description, untimed: true }),
+      modelHandler(deps, route),
+    );
+    handleOtherMethods(app, path, ["POST"]);
+  }
+}
+
+export function anthropicRoutes(app: FastifyInstance, deps: InferenceApiDeps): void {
+  registerApiHooks(app, anthropicStyle, deps);
+  acceptRawBodies(app, () => deps.settings().limits.maxBodyBytes, deps.relay.watch);
+  addModelRoutes(app, "anthropic", deps);
+}
 
 export function ollamaRoutes(deps: InferenceApiDeps) {
   return async (app: FastifyInstance): Promise<void> => {
     registerApiHooks(app, ollamaStyle, deps);
     acceptRawBodies(app, () => deps.settings().limits.maxBodyBytes, deps.relay.watch);
-    for (const route of ollamaModelRoutes) {
-      const { path, summary, streams } = route;
-      const description =
-        streams === undefined
-          ? "The request and response have Ollama's format."
-          : 'The request and response have Ollama\'s format. Streams lines of JSON unless `stream` is false. An interrupted stream ends with a line `{"error": …}`.';
-      app.post(
-        path,
-        routeOptions(ollamaStyle, "data:inference", { summary, description, untimed: true }),
-        modelHandler(deps, route),
-      );
-      handleOtherMethods(app, path, ["POST"]);
-    }
+    addModelRoutes(app, "ollama", deps);
     ollamaListRoutes(app, deps);
     changeRoutes(app, deps);
     registerOmittedRoutes(app);
@@ -114,20 +128,7 @@ export async function openAiRoutes(parent: FastifyInstance, deps: InferenceApiDe
         throw new ApiProblem("not-found", `there is no route ${request.url.split("?")[0] ?? base}`);
       });
       acceptRawBodies(app, () => deps.settings().limits.maxBodyBytes, deps.relay.watch);
-      for (const route of openAiModelRoutes) {
-        const { summary, streams } = route;
-        const path = route.path.slice(base.length);
-        const description =
-          streams === undefined
-            ? "The request and response have OpenAI's format, as implemented by Ollama."
-            : 'The request and response have OpenAI\'s format, as implemented by Ollama. An interrupted stream ends with `data: {"error": …}` and without `[DONE]`.';
-        app.post(
-          path,
-          routeOptions(openAiStyle, "data:inference", { summary, description, untimed: true }),
-          modelHandler(deps, route),
-        );
-        handleOtherMethods(app, path, ["POST"]);
-      }
+      addModelRoutes(app, "openai", deps);
       openAiListRoutes(app, deps);
       done();
     },

@@ -3,7 +3,7 @@ import { modelKey } from "../model-name.ts";
 import type { BufferedResponse } from "../proxy/attempt.ts";
 import type { ModelRequest } from "../proxy/request.ts";
 import type { Backend, Fleet } from "../types.ts";
-import { type BackendCallDeps, applyToAll } from "./backend-calls.ts";
+import { type BackendCallDeps, applyTo } from "./backend-calls.ts";
 import type { Fields } from "./body.ts";
 import { inferenceProblem } from "../problems.ts";
 
@@ -22,12 +22,14 @@ export function findLoadedBackends(fleet: Fleet, model: string): Backend[] {
 export async function unload(
   deps: BackendCallDeps,
   backends: readonly Backend[],
-  { path, body }: ModelRequest,
+  { path, bodyFor }: ModelRequest,
   requestId: string,
 ): Promise<BufferedResponse> {
   // The model is left empty because nothing is run, so even a full backend accepts the request.
-  const outgoing = { path, contentType: "application/json", accept: undefined, body, requestId, model: "" };
-  const outcomes = await applyToAll(deps, backends, { method: "POST", ...outgoing });
+  const outgoing = { path, contentType: "application/json", accept: undefined, requestId, model: "" };
+  const outcomes = await Promise.all(
+    backends.map((backend) => applyTo(deps, backend, { method: "POST", ...outgoing, body: bodyFor(backend) })),
+  );
   const failed = outcomes.filter(({ answer: response }) => response?.status !== 200).map(({ id }) => id);
   const response = outcomes[0]?.answer;
   if (response !== undefined && failed.length === 0) return response;

@@ -39,7 +39,7 @@ export class StreamDelivery implements Delivery {
   push(chunk: Buffer): Failure | undefined {
     const data = this.#records.push(chunk);
     if (data === undefined) return undefined;
-    const error = findErrorRecord(data, this.#context.asked.style.errorStart);
+    const error = findErrorRecord(data, this.#context.asked.style.errorStarts);
     if (error !== 0) this.#forward(error === -1 ? data : data.subarray(0, error));
     return error === -1
       ? undefined

@@ -36,7 +36,7 @@ test("emits an endless record in parts", () => {
 });
 
 test("detects an error by the start of its record, not by the content of other records", () => {
-  const find = (text: string) => findErrorRecord(Buffer.from(text), ollamaStyle.errorStart);
+  const find = (text: string) => findErrorRecord(Buffer.from(text), ollamaStyle.errorStarts);
   assert.equal(find('{"error":"x"}\n'), 0);
   assert.equal(find('{"a":1}\n{"error":"x"}\n'), 8);
   assert.equal(find('{"arguments":{"error":"x"}}\n'), -1);

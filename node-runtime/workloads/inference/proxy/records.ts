@@ -45,12 +45,15 @@ export class RecordSplitter {
   }
 }
 
-/** Returns the offset of an error record, or -1 if there is none. */
-export function findErrorRecord(data: Buffer, start: Buffer): number {
-  for (let index = data.indexOf(start); index !== -1; index = data.indexOf(start, index + 1)) {
-    if (index === 0 || data[index - 1] === newline) return index;
+/** Returns the offset of the first error record, or -1 if there is none. */
+export function findErrorRecord(data: Buffer, starts: readonly Buffer[]): number {
+  let first = -1;
+  for (const start of starts) {
+    let index = data.indexOf(start);
+    while (index > 0 && data[index - 1] !== newline) index = data.indexOf(start, index + 1);
+    if (index !== -1 && (first === -1 || index < first)) first = index;
   }
-  return -1;
+  return first;
 }
 
 const usageMark = Buffer.from('"usage":{');

@@ -8,12 +8,12 @@ import { onTerminate } from "../../../http/access/open-requests.ts";
 import { ApiProblem } from "../../../http/problem.ts";
 import { toProblem } from "../../../http/error-handlers.ts";
 import type { InFlightEntry } from "../../../common/in-flight.ts";
+import { checkTokenQuota } from "../access.ts";
 import { placementProblem } from "../api/route-options.ts";
 import type { RetryReason } from "../metrics.ts";
 import type { Backend, BackendId, Outcome, Placement, PlacementRequest, Priority } from "../types.ts";
 import { responseHeaders, beginResponse } from "./response.ts";
 import { type ResponseListener, pingBackend, PlacedAttempt } from "./attempt.ts";
-import type { BackendRequest } from "./backend-client.ts";
 import { ErrorDelivery, StreamDelivery, BufferedDelivery } from "./delivery.ts";
 import {
   coldStartFailure,
@@ -44,7 +44,7 @@ export class Relay implements PlacementRequest, ResponseListener<PlacedAttempt>,
   waited = 0;
   readonly #deps: RelayDeps;
   readonly #request: ModelRequest;
-  readonly #outgoing: BackendRequest;
+  readonly #accept: string | undefined;
   readonly #reply: FastifyReply;
   readonly #meter: TokenMeter;
   readonly #running: PlacedAttempt[] = [];
@@ -63,6 +63,8 @@ export class Relay implements PlacementRequest, ResponseListener<PlacedAttempt>,
   /** The attempt whose response is being sent to the client. */
   #chosen: PlacedAttempt | undefined;
   #firstByteAt: number | undefined;
+  /** When a backend got the request, or last sent part of a stream; undefined if no backend has worked on it. */
+  #workingSince: number | undefined;
   #overhead: number | undefined;
   #finished = false;
 
@@ -77,10 +79,7 @@ export class Relay implements PlacementRequest, ResponseListener<PlacedAttempt>,
     this.oneBuild = modelRequest.operation === "embed";
     this.priority = modelRequest.priority;
     this.prefix = modelRequest.prefix;
-    const { path, body, model, loadOptions } = modelRequest;
-    const { accept } = request.headers;
-    const contentType = "application/json";
-    this.#outgoing = { method: "POST", path, contentType, accept, body, requestId: request.id, model, loadOptions };
+    this.#accept = request.headers.accept;
   }
 
   /** Aborts when the request ends. Created lazily, because few requests are queued. */
@@ -136,7 +135,10 @@ export class Relay implements PlacementRequest, ResponseListener<PlacedAttempt>,
   }
 
   onData(attempt: PlacedAttempt, chunk: Buffer): void {
-    if (attempt.status === 200) attempt.placement.recordChunk();
+    if (attempt.status === 200) {
+      attempt.placement.recordChunk();
+      if (this.#request.stream) this.#workingSince = performance.now();
+    }
     const failure = attempt.delivery?.push(chunk);
     if (failure === undefined) return;
     attempt.cancel();
@@ -149,6 +151,8 @@ export class Relay implements PlacementRequest, ResponseListener<PlacedAttempt>,
       this.#fail(attempt, attempt.placement.coldStart ? coldStartFailure(failure) : failure);
       return;
     }
+    // The backend rejected the request without running it.
+    if (attempt.status !== 200) this.#workingSince = undefined;
     const first = this.#request.stream && this.#firstByteAt !== undefined ? this.#firstByteAt - attempt.sentAt : null;
     attempt.release(attempt.status === 200 ? { kind: "answered", firstTokenMilliseconds: first } : neutral);
     this.#finish(attempt.status, true);
@@ -170,15 +174,45 @@ export class Relay implements PlacementRequest, ResponseListener<PlacedAttempt>,
       placement.release(neutral);
       return;
     }
+    const rejection = placement.queueMilliseconds > 0 && this.#running.length === 0 ? this.#checkQuota() : undefined;
+    if (rejection !== undefined) {
+      placement.release(neutral);
+      this.#reject(rejection);
+      return;
+    }
     const attempt = new PlacedAttempt(this, placement);
     if (this.#attempts > 0 && this.#running.length > 0) this.#hedged = attempt;
     this.#running.push(attempt);
     this.#attempts += 1;
     this.#overhead ??= attempt.sentAt - this.#request.receivedAt - placement.queueMilliseconds;
-    if (this.#executions === 0) this.#deps.client.send(placement.backend, this.#outgoing, attempt);
+    if (this.#executions === 0) this.#send(attempt);
     else void this.#resend(attempt);
     if (this.#attempts === 1 && this.#request.operation === "embed") this.#scheduleHedge(attempt);
   };
+
+  /** Otherwise a client could queue many requests while its last tokens remain. */
+  #checkQuota(): ApiProblem | undefined {
+    const { quota } = this.#request;
+    const { quotas, now } = this.#deps;
+    const rejection = quota === undefined ? undefined : checkTokenQuota(quotas, quota, now);
+    if (!(rejection instanceof Promise)) return rejection;
+    // A store lookup is in progress. The next request has its result.
+    rejection.catch(() => undefined);
+    return undefined;
+  }
+
+  #send(attempt: PlacedAttempt): void {
+    const { backend } = attempt.placement;
+    const { path, contentType, bodyFor, model, loadOptions } = this.#request;
+    const { requestId } = this;
+    const body = bodyFor(backend);
+    this.#workingSince ??= attempt.sentAt;
+    this.#deps.client.send(
+      backend,
+      { method: "POST", path, contentType, accept: this.#accept, body, requestId, model, loadOptions },
+      attempt,
+    );
+  }
 
   /** There is only one such retry, and servers often fail together, so ping the backend before spending it. */
   async #resend(attempt: PlacedAttempt): Promise<void> {
@@ -189,7 +223,7 @@ export class Relay implements PlacementRequest, ResponseListener<PlacedAttempt>,
     } catch (error) {
       attempt.fail(error as Error);
     }
-    if (!attempt.finished) client.send(backend, this.#outgoing, attempt);
+    if (!attempt.finished) this.#send(attempt);
   }
 
   readonly #onPlacementFailed = (error: unknown): void => {
@@ -238,6 +272,9 @@ export class Relay implements PlacementRequest, ResponseListener<PlacedAttempt>,
     this.#running.splice(this.#running.indexOf(attempt), 1);
     this.#lastFailure = { failure, backend };
     if (retry === undefined || outcome.kind === "dropped" || failure.mayHaveRun === true) this.#executions += 1;
+    // A client pays for a failure that its request may have caused, but not for a rejection or for a backend's own fault.
+    if (this.#running.length === 0 && (retry !== undefined || failure.problem !== undefined))
+      this.#workingSince = undefined;
     if (this.#running.length > 0 || this.#placing) return;
     if (retry === "busy") {
       // The scheduler skips the backend until it has capacity again. Until then the request queues like any other.
@@ -307,11 +344,11 @@ export class Relay implements PlacementRequest, ResponseListener<PlacedAttempt>,
     if (this.#placing) this.#abortController?.abort();
     const { watch, metrics, fleet } = this.#deps;
     if (this.#sweeperEntry !== undefined) watch.remove(this.#sweeperEntry);
-    // A model also consumes tokens for a client that disconnected.
-    const used = code === 200 || (code === clientClosedStatus && this.#running.length > 0);
-    const tokens = used ? this.#meter.close(complete) : noTokens;
+    const finishedAt = performance.now();
+    const since = this.#workingSince;
+    const tokens = since === undefined ? noTokens : this.#meter.close(complete, finishedAt - since);
     const { credential, holder } = this.#reply.request;
-    if (used && credential === "api-key" && holder !== null)
+    if (since !== undefined && credential === "api-key" && holder !== null)
       this.#deps.usage.record(holder, tokens.input, tokens.output);
     const { operation, receivedAt } = this.#request;
     metrics.finished({
@@ -320,7 +357,7 @@ export class Relay implements PlacementRequest, ResponseListener<PlacedAttempt>,
       model: fleet.served(this.model)?.name ?? "(unknown)",
       code,
       node: this.#chosen?.placement.backend.nodeId ?? "",
-      milliseconds: performance.now() - receivedAt,
+      milliseconds: finishedAt - receivedAt,
       firstTokenMilliseconds: this.#firstByteAt === undefined ? null : this.#firstByteAt - receivedAt,
       inputTokens: tokens.input,
       outputTokens: tokens.output,

@@ -3,7 +3,7 @@ import type { Logger } from "pino";
 import type { Quota, Quotas } from "../../../http/access/quotas.ts";
 import type { InferenceMetrics, Operation } from "../metrics.ts";
 import type { InferenceSettings } from "../settings.ts";
-import type { BackendId, Fleet, Priority, Runner, Scheduler } from "../types.ts";
+import type { Backend, BackendId, Fleet, Priority, Runner, Scheduler } from "../types.ts";
 import type { UsageLedger } from "../usage/ledger.ts";
 import type { BackendClient } from "./backend-client.ts";
 import type { ApiStyle } from "./style.ts";
@@ -19,6 +19,8 @@ export interface RelayDeps {
   quotas: Pick<Quotas, "hasLeft" | "spend" | "resetsAt">;
   usage: Pick<UsageLedger, "record">;
   log: Logger;
+  /** Milliseconds since the epoch. */
+  now: () => number;
   /** Called with a backend's in-flight request count, which its node reports with each response. */
   onLoad: (backend: BackendId, load: number) => void;
 }
@@ -31,7 +33,9 @@ export interface ModelRequest extends Runner {
   stream: boolean;
   priority: Priority;
   prefix: string | undefined;
-  body: Buffer | readonly Buffer[];
+  contentType: string;
+  /** Returns the body to send to a backend. */
+  bodyFor: (backend: Backend) => Buffer | readonly Buffer[];
   /** Whether the gateway requested `usage` in the stream and the client did not. */
   hidesUsage: boolean;
   /** Whether it only unloads the model. */
@@ -39,7 +43,9 @@ export interface ModelRequest extends Runner {
   /** Whether the client requested base64 vectors. */
   base64: boolean;
   /** Size of its text, excluding images. */
-  textBytes: () => number;
+  promptBytes: () => number;
+  /** The most tokens that it can generate: 0 for embeddings, Infinity without a limit. */
+  outputLimit: () => number;
   /** When the request was fully received, from `performance.now()`. */
   receivedAt: number;
   /** The quota that its tokens are charged to. */

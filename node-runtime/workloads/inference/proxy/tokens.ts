@@ -1,26 +1,24 @@
 /** Counts a request's tokens as its response passes through, and charges them to the key's quota incrementally. */
 import type { Quotas } from "../../../http/access/quotas.ts";
 import type { ModelRequest } from "./request.ts";
+import { UsageScanner } from "./usage-scanner.ts";
 
 export interface TokenCount {
   input: number;
   output: number;
 }
 
-/** Ollama's counts come last, after a possibly long context. OpenAI's `usage` is the last object before [DONE]. */
-const tailBytes = 512;
-const newline = 10;
-/** The usual rule of thumb, for prompts that no model server has counted. */
+/** The usual rule of thumb, for text that no model server has counted. */
 const bytesPerToken = 4;
+/** The assumed speed of a model whose output the gateway does not see. */
+const tokensPerSecond = 20;
 
-type MeteredRequest = Pick<ModelRequest, "style" | "stream" | "quota" | "textBytes">;
+type MeteredRequest = Pick<ModelRequest, "quota" | "promptBytes" | "outputLimit">;
 
 export class TokenMeter {
   readonly #request: MeteredRequest;
   readonly #quotas: Pick<Quotas, "spend" | "hasLeft">;
-  readonly #tail: Buffer[] = [];
-  #bytes = 0;
-  #newlines = 0;
+  readonly #scanner = new UsageScanner();
   #charged = 0;
 
   constructor(request: MeteredRequest, quotas: Pick<Quotas, "spend" | "hasLeft">) {
@@ -29,22 +27,13 @@ export class TokenMeter {
   }
 
   push(chunk: Buffer): void {
-    if (this.#request.stream) {
-      for (let at = chunk.indexOf(newline); at !== -1; at = chunk.indexOf(newline, at + 1)) this.#newlines += 1;
-    }
-    const tail = this.#tail;
-    tail.push(chunk);
-    this.#bytes += chunk.length;
-    for (let first = tail[0]; first !== undefined && this.#bytes - first.length >= tailBytes; first = tail[0]) {
-      tail.shift();
-      this.#bytes -= first.length;
-    }
+    this.#scanner.push(chunk);
   }
 
-  /** Charges the tokens that a stream has used so far. @returns whether the stream may continue */
+  /** Charges a token for each record that a stream has sent so far. @returns whether the stream may continue */
   charge(): boolean {
-    const { quota } = this.#request;
-    if (quota === undefined || !this.#spendUpTo(this.#streamedTokens)) return true;
+    const { quota, outputLimit } = this.#request;
+    if (quota === undefined || !this.#spendUpTo(Math.min(this.#scanner.records, outputLimit()))) return true;
     const left = this.#quotas.hasLeft(quota);
     if (typeof left === "boolean") return left;
     // A store lookup is in progress. The next check has its result.
@@ -53,23 +42,31 @@ export class TokenMeter {
   }
 
   /**
-   * Charges the remaining tokens, using the backend's counts or else an estimate. @param complete whether the response is
-   * complete; counts anywhere but at its end may be model output
+   * Charges the remaining tokens: the backend's counts, or else an estimate above 0. @param complete whether the response is
+   * complete; an incomplete one may have preliminary counts @param silentMilliseconds how long the backend has worked
+   * since it last sent anything
    */
-  close(complete: boolean): TokenCount {
-    const tokens = (complete ? this.#reported() : undefined) ?? {
-      input: Math.ceil(this.#request.textBytes() / bytesPerToken),
-      output: this.#streamedTokens,
-    };
+  close(complete: boolean, silentMilliseconds: number): TokenCount {
+    const { input, output, textBytes } = this.#scanner;
+    // Ollama reports zeros, or nothing, if it ends a response at its repeat limit.
+    const isReported = complete && (output > 0 || (input > 0 && textBytes === 0));
+    const tokens = isReported ? { input, output } : this.#estimate(complete, silentMilliseconds);
     this.#spendUpTo(tokens.input + tokens.output);
     return tokens;
   }
 
-  /** Each stream record is one token, except for the final record. */
-  get #streamedTokens(): number {
-    const records = Math.floor(this.#newlines / this.#request.style.linesPerToken);
-    const last = this.#tail.at(-1);
-    return last !== undefined && this.#request.style.endsStream(last) === true ? Math.max(0, records - 1) : records;
+  #estimate(complete: boolean, silentMilliseconds: number): TokenCount {
+    const { input, output, records, textBytes } = this.#scanner;
+    const { promptBytes, outputLimit } = this.#request;
+    // The final record carries no token.
+    const seen = Math.max(complete ? records - 1 : records, Math.ceil(textBytes / bytesPerToken));
+    const unseen = Math.floor((silentMilliseconds * tokensPerSecond) / 1000);
+    // A complete response shows all the text that was generated, but not the work for an image or a model load.
+    const generated = complete ? Math.max(seen, unseen) : seen + unseen;
+    return {
+      input: Math.max(1, input, Math.ceil(promptBytes() / bytesPerToken)),
+      output: Math.max(output, Math.min(generated, outputLimit())),
+    };
   }
 
   /** @returns whether any tokens were charged */
@@ -80,21 +77,4 @@ export class TokenMeter {
     this.#charged = tokens;
     return true;
   }
-
-  #reported(): TokenCount | undefined {
-    const [only] = this.#tail;
-    const kept = this.#tail.length === 1 && only !== undefined ? only : Buffer.concat(this.#tail, this.#bytes);
-    const end = kept.toString("latin1", Math.max(0, kept.length - tailBytes));
-    const { counts } = this.#request.style;
-    const input = lastNumber(end, counts.input);
-    const output = lastNumber(end, counts.output);
-    return input === undefined && output === undefined ? undefined : { input: input ?? 0, output: output ?? 0 };
-  }
-}
-
-/** Uses the last occurrence, because `/v1/completions` has zeros in all earlier records. */
-function lastNumber(text: string, name: string): number | undefined {
-  const index = text.lastIndexOf(name);
-  const number = index === -1 ? NaN : Number.parseInt(text.slice(index + name.length, index + name.length + 15), 10);
-  return number >= 0 ? number : undefined;
 }

@@ -1,6 +1,6 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
-import { chatPrefix } from "../api/model-requests.ts";
+import { chatPrefix } from "../api/prefix.ts";
 import { AffinityCache } from "./affinity-cache.ts";
 
 test("a conversation expires, and is tracked separately for each model", () => {

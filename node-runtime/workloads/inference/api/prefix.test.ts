@@ -1,6 +1,6 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
-import { chatPrefix, promptPrefix } from "./model-requests.ts";
+import { chatPrefix, promptPrefix } from "./prefix.ts";
 
 const system = { role: "system", content: "Be brief." };
 const first = { role: "user", content: "Why is the sky blue?" };

@@ -1,0 +1,58 @@
+import assert from "node:assert/strict";
+import { test } from "node:test";
+import fc from "fast-check";
+import { UsageScanner } from "./usage-scanner.ts";
+
+/** Scans the text in chunks that end at the given offsets. */
+function scan(text: string, cuts: readonly number[] = []): UsageScanner {
+  const bytes = Buffer.from(text);
+  const offsets = [...new Set([0, ...cuts.map((cut) => cut % bytes.length), bytes.length])].sort((a, b) => a - b);
+  const scanner = new UsageScanner();
+  for (const [index, end] of offsets.slice(1).entries()) scanner.push(bytes.subarray(offsets[index], end));
+  return scanner;
+}
+
+const events = (...values: object[]) => values.map((value) => `event: x\ndata: ${JSON.stringify(value)}\n\n`).join("");
+
+test("finds the counts of every API, regardless of their position, the chunks and the model's output", () => {
+  const count = fc.nat(1_000_000);
+  const cuts = fc.array(fc.nat(), { maxLength: 40 });
+  fc.assert(
+    fc.property(count, count, fc.string({ unit: "binary" }), cuts, (input, output, said, offsets) => {
+      const zeros = { eval_count: 0, prompt_eval_count: 0, input_tokens: 0, output_tokens: 0, completion_tokens: 0 };
+      // A client can have such keys echoed, or make a model call a tool with them.
+      const forged = { ...zeros, usage: zeros, response: { usage: zeros }, text: `${said}\\","eval_count":9,` };
+      const usage = { input_tokens: input, output_tokens: output, output_tokens_details: zeros };
+      const openAi = { prompt_tokens: input, completion_tokens: output };
+      const responses = [
+        JSON.stringify({
+          prompt_eval_count: input,
+          eval_count: output,
+          message: { tool_calls: [{ arguments: forged }] },
+        }),
+        JSON.stringify({ usage: openAi, choices: [forged] }, null, 2),
+        `: a "comment\n\n${events({ usage: { prompt_tokens: 0 } }, { usage: openAi }, { usage: null })}data: [DONE]\n\n`,
+        JSON.stringify({ usage, metadata: forged, tools: [forged] }),
+        events({ response: { usage, metadata: forged } }),
+        events(
+          { message: { usage: { input_tokens: 0, cache_read_input_tokens: input, output_tokens: 1 } } },
+          { delta: forged, usage: { output_tokens: output } },
+        ),
+      ];
+      for (const response of responses) {
+        const scanner = scan(response, offsets);
+        assert.deepEqual([scanner.input, scanner.output], [input, output], response);
+      }
+    }),
+  );
+});
+
+test("measures the records and the generated text, including the arguments of tool calls", () => {
+  const lines = [
+    { model: "tiny", message: { role: "assistant", content: "12345", thinking: "678" } },
+    { message: { tool_calls: [{ function: { name: "f", arguments: { ab: ["cd"] } } }] }, done_reason: "stop" },
+  ];
+  const { records, textBytes } = scan(lines.map((line) => `${JSON.stringify(line)}\n`).join(""), [30, 70]);
+  assert.deepEqual({ records, textBytes }, { records: 2, textBytes: 12 });
+  assert.equal(scan(`${events({ delta: "a" }, { delta: { text: "b" } })}data: [DONE]\n\n`).records, 2);
+});
