@@ -184,6 +184,8 @@ export interface Backend {
   node_id: string;
   name: string;
   url: string;
+  api: "ollama" | "openai";
+  tier: number;
   via: "direct" | "node";
   version: string | null;
   healthy: boolean;

@@ -56,6 +56,8 @@ export function createFleet(nodes: number, models: number): { backends: Backend[
       node_id: id.split("/")[0] ?? "",
       name: "local",
       url: "http://127.0.0.1:11434",
+      api: "ollama",
+      tier: 1,
       via: "node",
       version: "0.9.6",
       healthy: true,

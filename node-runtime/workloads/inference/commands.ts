@@ -27,6 +27,9 @@ const backend = z.looseObject({
   node_id: z.string(),
   name: z.string(),
   url: z.string(),
+  // Nodes of earlier releases report neither.
+  api: z.string().optional(),
+  tier: z.number().optional(),
   via: z.string(),
   version: z.string().nullable(),
   healthy: z.boolean(),
@@ -128,8 +131,10 @@ export async function backendsCommand({ config: files }: { config: readonly stri
 
 function describeBackends(backends: readonly ListedBackend[], output: Pick<Output, "style">): string {
   if (backends.length === 0) return "the cluster has no model server; set inference.backends on its nodes";
+  const tiered = backends.some(({ tier = 1 }) => tier !== 1);
   const columns = [
     { title: "BACKEND" },
+    ...(tiered ? [{ title: "TIER", right: true }] : []),
     { title: "STATE" },
     { title: "BREAKER" },
     { title: "LOAD", right: true },
@@ -142,20 +147,22 @@ function describeBackends(backends: readonly ListedBackend[], output: Pick<Outpu
   ];
   const healthy = backends.filter((one) => one.healthy).length;
   const total = `${count(backends.length, "model server")}, ${healthy} healthy`;
-  return [formatTable(columns, backends.map(backendRow), output), "", total].join("\n");
+  const rows = backends.map((one) => backendRow(one, tiered));
+  return [formatTable(columns, rows, output), "", total].join("\n");
 }
 
-function backendRow(backend: ListedBackend): Cell[] {
+function backendRow(backend: ListedBackend, tiered: boolean): Cell[] {
   const { breaker, latency_ms: latency, models } = backend;
   return [
     backend.id,
+    ...(tiered ? [String(backend.tier ?? 1)] : []),
     formatState(backend),
     breaker === "closed" ? breaker : { text: breaker, colour: breaker === "open" ? "red" : "yellow" },
     `${backend.load}/${backend.max_concurrent}`,
     latency === null ? "-" : `${latency < 10 ? latency.toFixed(1) : latency.toFixed(0)} ms`,
     String(models.length),
     String(models.filter(({ loaded }) => loaded !== null).length),
-    backend.version ?? "-",
+    backend.api === "openai" ? "no (OpenAI API)" : (backend.version ?? "-"),
     backend.via === "node" ? `through ${backend.node_id}` : backend.url,
     backend.reason ?? "",
   ];
@@ -193,14 +200,15 @@ function describeModels(models: readonly ListedModel[], output: Pick<Output, "st
 
 function modelRow({ name, size, digest, copies, wanted_copies: wanted }: ListedModel): Cell[] {
   const locations = copies.map((copy) => {
-    const older = copy.digest === digest ? "" : " (different version)";
+    // An OpenAI-compatible server reports no digest and no size.
+    const older = copy.digest === digest || copy.digest === "" ? "" : " (different version)";
     return `${copy.backend}${copy.loaded ? "*" : ""}${older}`;
   });
   const share = `${copies.length}/${wanted}`;
   const colour = copies.length === 0 ? "red" : "yellow";
   return [
     name,
-    formatSize(size),
+    digest === "" ? "-" : formatSize(size),
     copies.length < wanted ? { text: share, colour } : share,
     String(copies.filter(({ loaded }) => loaded).length),
     locations.length === 0 ? "-" : locations.join(", "),

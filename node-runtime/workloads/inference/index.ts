@@ -24,7 +24,7 @@ export function createInferenceWorkload(context: WorkloadContext): Workload {
   const { nodeId, config, store, metrics, log, peers, quotas, now, p2p, engine: modelServer } = context;
   const dataDirectory = config().storage.dataDir;
   const settings = liveSettings(config, inferenceSettings);
-  const client = new BackendClient(peers);
+  const client = new BackendClient(peers, (url) => settings().backendKeys.get(url));
   const fleet = new ClusterFleet({
     ...{ nodeId, settings, store, metrics, log, now },
     nodeUrl: () => getNodeUrl(config()),

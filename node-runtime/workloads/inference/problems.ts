@@ -2,6 +2,7 @@
 import { createProblemFactory } from "../../http/problem.ts";
 
 export const problemCodes = {
+  "route-not-supported": { status: 400, title: "No model server supports this route for the model" },
   "model-not-allowed": { status: 403, title: "The API key is not allowed to use this model" },
   "registry-not-allowed": { status: 403, title: "The registry is not allowed" },
   "unknown-model": { status: 404, title: "No model server has that model" },

@@ -53,7 +53,16 @@ describe("the inference routes", () => {
     const { backends } = parseBody(await get("/backends"), backendsResponse);
     assert.deepEqual(backends, [
       {
-        ...{ id: "node-1/local", node_id: "node-1", name: "local", url: standIn.url, via: "node", version: "0.9.6" },
+        ...{
+          id: "node-1/local",
+          node_id: "node-1",
+          name: "local",
+          url: standIn.url,
+          api: "ollama",
+          tier: 1,
+          via: "node",
+          version: "0.9.6",
+        },
         ...{ healthy: true, reason: null, draining: false, breaker: "closed", warmth: 1, in_flight: 0, load: 0 },
         ...{ max_concurrent: 2, weight: 2, latency_ms: null, local: true },
         models: [

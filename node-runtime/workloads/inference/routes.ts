@@ -29,10 +29,15 @@ export const backendsResponse = z
         node_id: z.string(),
         name: z.string(),
         url: z.string().describe("The URL at which its node reaches it"),
+        api: z.enum(["ollama", "openai"]),
+        tier: z.int().describe("Its priority tier; 1 is preferred"),
         via: z
           .enum(["direct", "node"])
           .describe("direct: every node calls the URL itself; node: its node forwards the requests"),
-        version: z.string().nullable().describe("The Ollama version; null until the model server has responded"),
+        version: z
+          .string()
+          .nullable()
+          .describe("The Ollama version; null until the model server has responded, and for other servers"),
         healthy: z.boolean(),
         reason: z.string().nullable().describe("Why it is unhealthy, or receives only probe requests from this node"),
         draining: z.boolean(),
@@ -67,7 +72,9 @@ export const modelsResponse = z
     models: z.array(
       z.object({
         name: z.string(),
-        digest: z.string().describe("The digest of the served build"),
+        digest: z
+          .string()
+          .describe("The digest of the served build; empty if only OpenAI-compatible servers have the model"),
         size: z.number().describe("The size of that build in bytes"),
         details: z.record(z.string(), z.unknown()),
         copies: z.array(z.object({ backend: backendId, node_id: z.string(), loaded: z.boolean(), digest: z.string() })),
@@ -105,6 +112,7 @@ const decision = z.object({
   candidates: z.array(
     z.object({
       backend: backendId,
+      tier: z.int().describe("Only the best tier that can take the request is scored; 1 is preferred"),
       score: z.number().nullable().describe("Higher is better; null if the model server was excluded"),
       parts: z.record(z.string(), z.number()).describe("The components of the score"),
       excluded: z.string().nullable().describe("Why the model server was excluded"),
@@ -262,6 +270,8 @@ function backendBody(backend: LiveBackend, mayUse: ModelFilter): Record<string, 
     node_id: backend.nodeId,
     name: backend.name,
     url: backend.url,
+    api: backend.api,
+    tier: backend.tier,
     via: backend.via,
     version: backend.version,
     healthy: backend.healthy,

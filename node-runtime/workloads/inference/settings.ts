@@ -20,6 +20,13 @@ export interface BackendSettings {
   readonly modelsDirectory: string | null;
 }
 
+export interface Alias {
+  /** As configured. */
+  readonly name: string;
+  /** In order of preference, normalized with `modelKey`. */
+  readonly models: readonly string[];
+}
+
 export type SchedulingPolicy = NodeConfig["inference"]["scheduling"];
 
 export interface BreakerSettings {
@@ -42,6 +49,10 @@ interface RetrySettings {
 /** The `inference` options, and the `fault_tolerance` options that the workload uses. */
 export interface InferenceSettings {
   readonly backends: readonly BackendSettings[];
+  /** The keys of `backends`, by URL. */
+  readonly backendKeys: ReadonlyMap<string, string>;
+  /** By {@link modelKey}. */
+  readonly aliases: ReadonlyMap<string, Alias>;
   readonly scheduling: SchedulingPolicy;
   readonly affinity: { readonly prefix: boolean; readonly prefixLifetime: number; readonly slack: number };
   readonly latency: { readonly enabled: boolean; readonly halfLife: number };
@@ -80,18 +91,23 @@ export function inferenceSettings({
 }: Pick<NodeConfig, "inference" | "faultTolerance" | "storage">): InferenceSettings {
   const { modelServer, affinity, latency, queue, retries, breaker, hedging, limits, pulls } = inference;
   const { redundancy } = faultTolerance;
+  const backends = inference.backends.map((backend): BackendSettings => {
+    const { name, url, api = "ollama", apiKey, tier = 1, weight, maxConcurrent, modelsDirectory } = backend;
+    const { includeModels: include = [], excludeModels: exclude = [] } = backend;
+    const managed = modelServer.managed && name === localBackend;
+    return {
+      ...{ name, api, apiKey, tier, weight, maxConcurrent },
+      url: api === "openai" ? url.replace(/(?<!\/)\/v1\/*$/, "") : url,
+      filter: include.length + exclude.length === 0 ? undefined : { include, exclude },
+      modelsDirectory: modelsDirectory ?? (managed ? volumePath(modelsVolume, storage.dataDir) : null),
+    };
+  });
   return {
-    backends: inference.backends.map((backend) => {
-      const { name, url, api = "ollama", apiKey, tier = 1, weight, maxConcurrent, modelsDirectory } = backend;
-      const { includeModels: include = [], excludeModels: exclude = [] } = backend;
-      const managed = modelServer.managed && name === localBackend;
-      return {
-        ...{ name, api, apiKey, tier, weight, maxConcurrent },
-        url: api === "openai" ? url.replace(/(?<!\/)\/v1\/*$/, "") : url,
-        filter: include.length + exclude.length === 0 ? undefined : { include, exclude },
-        modelsDirectory: modelsDirectory ?? (managed ? volumePath(modelsVolume, storage.dataDir) : null),
-      };
-    }),
+    backends,
+    backendKeys: new Map(backends.flatMap(({ url, apiKey }) => (apiKey === undefined ? [] : [[url, apiKey]]))),
+    aliases: new Map(
+      inference.aliases?.map(({ name, models }) => [modelKey(name), { name, models: models.map(modelKey) }]),
+    ),
     scheduling: inference.scheduling,
     affinity: {
       prefix: affinity.prefix,

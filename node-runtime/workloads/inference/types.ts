@@ -99,6 +99,8 @@ export interface PlacementRequest extends Runner {
   prefix: string | undefined;
   /** Whether to fail rather than use a different build of the model, as embeddings require. */
   oneBuild: boolean;
+  /** Whether it uses Ollama's own API, which OpenAI-compatible backends lack. */
+  ollamaOnly: boolean;
   /** Backends that have already failed this request. */
   exclude: ReadonlySet<BackendId>;
   /** Milliseconds already spent waiting because a chosen backend was busy. Initially 0. */
@@ -110,6 +112,7 @@ export interface PlacementRequest extends Runner {
 /** Explains why a backend was or was not chosen. */
 export interface Candidate {
   backend: BackendId;
+  tier: number;
   /** Higher is better; null if the backend was excluded. */
   score: number | null;
   /** Score components by name; empty if there is no score. */

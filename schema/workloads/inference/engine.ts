@@ -87,7 +87,12 @@ function listBackends(
 /** The target overwrites the URL and directory of the local backend, so the spec must not set different ones. */
 function validate({ inference }: ClusterSpec): Problem[] {
   const localUrls = [engineUrl(ollama.port), engineUrl(inference.modelServer.port)];
-  return inference.backends.flatMap(({ name, url, modelsDirectory }, index) => {
+  return inference.backends.flatMap(({ name, url, api, modelsDirectory }, index) => {
+    if (name === localBackend && api === "openai") {
+      const reason =
+        "the name local is reserved for the Ollama that the target deploys; give other backends a different name";
+      return [engineProblem(ollama, `inference.backends.${index}.api`, api, "unset", reason)];
+    }
     if (name !== localBackend || (localUrls.includes(url) && modelsDirectory === undefined)) return [];
     const path = `inference.backends.${index}.${modelsDirectory === undefined ? "url" : "models_directory"}`;
     const reason =

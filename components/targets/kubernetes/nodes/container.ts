@@ -25,7 +25,7 @@ export function nodeContainer(
     name: containerName,
     image,
     imagePullPolicy,
-    args: ["start", ...configArguments("$(POD_NAME)"), "--watch"],
+    args: ["start", ...configArguments("$(POD_NAME)", node.role), "--watch"],
     env: [
       { name: "POD_NAME", valueFrom: { fieldRef: { fieldPath: "metadata.name" } } },
       ...(node.role === "member" && isClustered(spec)
@@ -61,14 +61,12 @@ export function nodeContainer(
 }
 
 /** Returns the `--config` arguments. Later files override earlier ones. `pod` is the pod name or a variable for it. */
-export function configArguments(pod: string): string[] {
+export function configArguments(pod: string, role: PlannedNode["role"] = "member"): string[] {
   const { cold, secret, hot, credentials } = directories;
-  const files = [
-    `${cold}/${configFile}`,
-    `${secret}/${configFile}`,
-    `${hot}/${pod}.yaml`,
-    `${credentials}/${configFile}`,
-  ];
+  const [own, shared] = [`${hot}/${pod}.yaml`, `${credentials}/${configFile}`];
+  // The credentials are a member's, and contain every list that has a secret. A gateway's own list must replace it.
+  const reloaded = role === "gateway" ? [shared, own] : [own, shared];
+  const files = [`${cold}/${configFile}`, `${secret}/${configFile}`, ...reloaded];
   return files.flatMap((file) => ["--config", file]);
 }
 

@@ -48,7 +48,7 @@ function toCell(node, { name, digest, copies }, byId) {
     node,
     state: nodeCopies.length === 0 ? "none" : nodeCopies.some(({ loaded }) => loaded) ? "loaded" : "copy",
     usable: servers.some(({ healthy, draining }) => healthy && !draining),
-    current: nodeCopies.some((copy) => copy.digest === digest),
+    current: nodeCopies.some((copy) => copy.digest === digest || copy.digest === ""),
     memory: memory.reduce((sum, bytes) => sum + bytes, 0),
     backends: nodeCopies.map(({ backend }) => backend),
   };

@@ -91,10 +91,13 @@ function showBackends(backends) {
 
 /** @param {Backend} backend @returns {Child[]} */
 function backendCells(backend) {
-  const { id, version, breaker, models, via, url, local, node_id: node } = backend;
+  const { id, api, tier, version, breaker, models, via, url, local, node_id: node } = backend;
+  const tags = [api === "openai" ? "OpenAI API" : version, tier > 1 ? `tier ${tier}` : null].filter(
+    (tag) => tag !== null,
+  );
   const loaded = models.filter((model) => model.loaded !== null).length;
   return [
-    element("span", { class: "backend" }, id, ...(version === null ? [] : [" ", element("code", {}, version)])),
+    element("span", { class: "backend" }, id, ...tags.flatMap((tag) => [" ", element("code", {}, tag)])),
     renderState(backend),
     element("span", { class: `mark ${breakerLevels[breaker]}` }, breaker),
     renderLoad(backend),
@@ -182,7 +185,7 @@ function gridTable(nodes, rows) {
       "tr",
       {},
       element("th", { scope: "row", title: name }, name),
-      element("td", { class: "figure" }, formatBytes(size)),
+      element("td", { class: "figure" }, size === 0 ? "–" : formatBytes(size)),
       element("td", { class: copies < wanted ? "figure lacking" : "figure" }, `${copies}/${wanted}`),
       ...cells.map((cell) => element("td", { class: "node" }, ...cellContent(cell, narrow))),
     ),

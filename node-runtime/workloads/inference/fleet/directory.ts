@@ -3,6 +3,7 @@ import { type MirrorChange, PrefixMirror } from "../../../cluster/prefix-mirror.
 import type { Store } from "../../../store/store.ts";
 import type { AnnouncedBackend, BackendId } from "../types.ts";
 import { type Announcement, backendsPrefix, drainsPrefix, parseAnnouncement } from "./announcer.ts";
+import { getServerKey } from "./server-identity.ts";
 
 /** How long a backend stays listed after its node disappeared without a graceful shutdown. */
 const lostRetentionMilliseconds = 10 * 60_000;
@@ -95,7 +96,7 @@ interface MergedBackend {
 }
 
 /**
- * Returns one entry per model server, even if several nodes announce it. Directly reachable servers are identified by URL.
+ * Returns one entry per model server, even if several nodes announce it. Servers that are not on loopback are identified by URL.
  * This node's announcement takes precedence, then the first healthy one by ID, so that all nodes that do not announce the
  * server agree.
  */
@@ -123,12 +124,6 @@ export function mergeBackends(own: readonly AnnouncedBackend[], others: Iterable
         };
   });
   return merged.filter((backend) => backend !== undefined).sort((a, b) => compareIds(a.announced.id, b.announced.id));
-}
-
-function getServerKey({ id, via, url }: AnnouncedBackend): string {
-  if (via === "node") return id;
-  // Another release may announce a URL that this one cannot parse.
-  return `direct ${URL.canParse(url) ? new URL(url).href.replace(/\/+$/, "") : url}`;
 }
 
 function compareIds(a: BackendId, b: BackendId): number {

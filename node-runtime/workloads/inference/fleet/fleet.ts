@@ -7,7 +7,8 @@ import { modelKey } from "../model-name.ts";
 import type { InferenceSettings } from "../settings.ts";
 import type { AnnouncedBackend, Backend, BackendId, Fleet, ModelCopy, Outcome, Runner } from "../types.ts";
 import { Announcer } from "./announcer.ts";
-import { fetchBackendStatus, checkVersion, type FetchJson, BreakerProber } from "./health-checks.ts";
+import { BreakerProber } from "./breaker-prober.ts";
+import { fetchBackendStatus, checkUp, type FetchJson } from "./health-checks.ts";
 import { type CatalogEntry, buildCatalog } from "./catalog.ts";
 import { BackendDirectory, DrainRegistry, mergeBackends } from "./directory.ts";
 import { registerFleetMetrics } from "../metrics.ts";
@@ -274,7 +275,7 @@ export class ClusterFleet implements LiveFleet {
   async #pollDirectly(backend: LiveBackend): Promise<void> {
     const limit = AbortSignal.timeout(loadPollMilliseconds);
     // Errors are ignored: the backend's node and its breaker determine its health.
-    const status = await fetchBackendStatus(this.#options.fetchJson, backend.url, limit).catch(() => undefined);
+    const status = await fetchBackendStatus(this.#options.fetchJson, backend, limit).catch(() => undefined);
     if (status === undefined) return;
     const loaded = new Map(status.models.map((copy) => [copy.name, copy.loaded]));
     const models = backend.models.map((copy) => ({ ...copy, loaded: loaded.get(copy.name) ?? null }));
@@ -334,7 +335,7 @@ export class ClusterFleet implements LiveFleet {
   async #probe(backend: LiveBackend, signal: AbortSignal): Promise<boolean> {
     if (backend.local) return (await this.#local.poll(backend.name)) === true;
     const limited = AbortSignal.any([signal, AbortSignal.timeout(probeTimeoutMilliseconds)]);
-    if (backend.via === "direct") await checkVersion(this.#options.fetchJson, backend.url, limited);
+    if (backend.via === "direct") await checkUp(this.#options.fetchJson, backend, limited);
     else await this.#options.probeThroughNode?.(backend, limited);
     return true;
   }

@@ -2,25 +2,33 @@
 import { z } from "zod";
 import { describeConnectionError, readLimited } from "../../../common/http-client-helpers.ts";
 import { modelKey, withTag } from "../model-name.ts";
-import type { BackendClient } from "../proxy/backend-client.ts";
-import type { ModelCopy } from "../types.ts";
-import type { LiveBackend } from "./live-backend.ts";
+import { type BackendClient, pingPaths } from "../proxy/backend-client.ts";
+import type { AnnouncedBackend, ModelCopy } from "../types.ts";
 
-/** Ollama's responses are small. A larger one comes from some other service. */
+/** A model server's responses are small. A larger one comes from some other service. */
 const maxResponseBytes = 16 * 1024 * 1024;
 
-/** Sends a GET to the backend at `url`. @throws unless the response has status 200 and a JSON body */
-export type FetchJson = (url: string, path: string, signal: AbortSignal) => Promise<unknown>;
+/** Sends a GET to the backend at `url`, or a POST of `json`. @throws unless the response has status 200 and a JSON body */
+export type FetchJson = (url: string, path: string, signal: AbortSignal, json?: object) => Promise<unknown>;
+
+type Server = Pick<AnnouncedBackend, "url" | "api">;
 
 interface BackendStatus {
-  version: string;
+  version: string | null;
   /** Sorted by name. */
   models: ModelCopy[];
 }
 
-/** The server responded, but not like Ollama. */
+/** The server responded, but not as its API prescribes. */
 class UnexpectedResponseError extends Error {
   override readonly name = "UnexpectedResponseError";
+  /** Undefined if the body is at fault. */
+  readonly status: number | undefined;
+
+  constructor(message: string, status?: number) {
+    super(message);
+    this.status = status;
+  }
 }
 
 const versionResponse = z.object({ version: z.string() });
@@ -50,6 +58,8 @@ const processesResponse = z.object({
     .nullable(),
 });
 
+const modelsResponse = z.object({ data: z.array(z.object({ id: z.string().min(1) })) });
+
 const knownFields = new Set(["name", "model", "digest", "size", "details", "modified_at", "size_vram", "expires_at"]);
 
 function getExtraFields(entry: Record<string, unknown>): Pick<ModelCopy, "extra"> {
@@ -60,9 +70,49 @@ function getExtraFields(entry: Record<string, unknown>): Pick<ModelCopy, "extra"
 /** Fetches the version, the models and which of them are loaded. @throws UnexpectedResponseError, or the error of `fetchJson` */
 export async function fetchBackendStatus(
   fetchJson: FetchJson,
-  url: string,
+  { url, api }: Server,
   signal: AbortSignal,
 ): Promise<BackendStatus> {
+  if (api === "openai") return { version: null, models: parseOpenAiModels(await fetchJson(url, "/v1/models", signal)) };
+  try {
+    return await fetchOllamaStatus(fetchJson, url, signal);
+  } catch (error) {
+    if (error instanceof UnexpectedResponseError && error.status === 404)
+      await rejectOpenAiServer(fetchJson, url, signal);
+    throw error;
+  }
+}
+
+function parseOpenAiModels(body: unknown): ModelCopy[] {
+  const { data: response } = modelsResponse.safeParse(body);
+  if (response === undefined) throw new UnexpectedResponseError("the response to /v1/models is not in OpenAI's format");
+  // llama.cpp's `created` is the time of the request, which would change the announcement with every poll.
+  const unknown = { digest: "", sizeBytes: 0, modifiedAt: "1970-01-01T00:00:00Z", details: {}, loaded: null };
+  return [...new Set(response.data.map(({ id }) => id))].sort().map((name) => ({ name, ...unknown }));
+}
+
+/** @throws UnexpectedResponseError with advice if a server without Ollama's routes has OpenAI's */
+async function rejectOpenAiServer(fetchJson: FetchJson, url: string, signal: AbortSignal): Promise<void> {
+  const hasVersion = /\/v1\/*$/.test(url);
+  const body = await fetchJson(url, hasVersion ? "/models" : "/v1/models", signal).catch(() => undefined);
+  if (!modelsResponse.safeParse(body).success) return;
+  const alternative = hasVersion ? ", or remove /v1 from its URL if it is an Ollama" : "";
+  throw new UnexpectedResponseError(`it serves OpenAI's API, but not Ollama's; set api: openai${alternative}`);
+}
+
+/**
+ * Checks the key of an OpenAI-compatible server, because some (llama.cpp) list their models without one. An empty request
+ * runs no model. @throws the same errors as {@link fetchBackendStatus}
+ */
+export async function checkApiKey(fetchJson: FetchJson, url: string, signal: AbortSignal): Promise<void> {
+  try {
+    await fetchJson(url, "/v1/chat/completions", signal, {});
+  } catch (error) {
+    if (!(error instanceof UnexpectedResponseError) || error.status === 401) throw error;
+  }
+}
+
+async function fetchOllamaStatus(fetchJson: FetchJson, url: string, signal: AbortSignal): Promise<BackendStatus> {
   const get = async <Schema extends z.ZodType>(path: string, schema: Schema): Promise<z.output<Schema>> => {
     const response = schema.safeParse(await fetchJson(url, path, signal));
     if (!response.success) throw new UnexpectedResponseError(`the response to ${path} is not in Ollama's format`);
@@ -99,20 +149,22 @@ export async function fetchBackendStatus(
 }
 
 /** Checks only that the backend is up. @throws the same errors as {@link fetchBackendStatus} */
-export async function checkVersion(fetchJson: FetchJson, url: string, signal: AbortSignal): Promise<void> {
-  const response = versionResponse.safeParse(await fetchJson(url, "/api/version", signal));
-  if (!response.success) throw new UnexpectedResponseError("the response to /api/version is not in Ollama's format");
+export async function checkUp(fetchJson: FetchJson, { url, api }: Server, signal: AbortSignal): Promise<void> {
+  const body = await fetchJson(url, pingPaths[api], signal);
+  if ((api === "ollama" ? versionResponse : modelsResponse).safeParse(body).success) return;
+  throw new UnexpectedResponseError(`the response to ${pingPaths[api]} has an unexpected format`);
 }
 
 export function jsonFetcher(client: BackendClient): FetchJson {
-  return async (url, path, signal) => {
-    const { statusCode, body } = await client.request(url, { method: "GET", path, signal });
+  return async (url, path, signal, json) => {
+    const request = json === undefined ? ({ method: "GET" } as const) : ({ method: "POST", json } as const);
+    const { statusCode, body } = await client.request(url, { ...request, path, signal });
     const text = await readLimited(
       body as AsyncIterable<Buffer>,
       maxResponseBytes,
-      () => new UnexpectedResponseError("its response is too large to be from Ollama"),
+      () => new UnexpectedResponseError("its response is too large to be from a model server"),
     );
-    if (statusCode !== 200) throw new UnexpectedResponseError(`${path} responded with ${statusCode}`);
+    if (statusCode !== 200) throw new UnexpectedResponseError(`${path} responded with ${statusCode}`, statusCode);
     try {
       return JSON.parse(text) as unknown;
     } catch {
@@ -121,70 +173,11 @@ export function jsonFetcher(client: BackendClient): FetchJson {
   };
 }
 
-export function describeFailure(error: unknown, timedOut: boolean): string {
+export function describeFailure(error: unknown, timedOut: boolean, hasKey: boolean): string {
   if (timedOut) return "it did not respond in time";
-  if (error instanceof UnexpectedResponseError) return error.message;
-  return describeConnectionError(error) ?? "it is unreachable";
-}
-
-// Probes backends with an open circuit breaker as soon as the breaker allows it.
-
-interface BreakerProberOptions {
-  /** @returns whether the backend responded */
-  probe: (backend: LiveBackend, signal: AbortSignal) => Promise<boolean>;
-  now: () => number;
-}
-
-export class BreakerProber {
-  readonly #options: BreakerProberOptions;
-  readonly #timers = new Map<LiveBackend, NodeJS.Timeout>();
-  readonly #stop = new AbortController();
-
-  constructor(options: BreakerProberOptions) {
-    this.#options = options;
-  }
-
-  /** Schedules the next probe of a backend. Called after each change of its breaker. */
-  schedule(backend: LiveBackend): void {
-    clearTimeout(this.#timers.get(backend));
-    this.#timers.delete(backend);
-    if (this.#stop.signal.aborted || backend.breaker === "closed" || !backend.askedForProbes) return;
-    const wait = Math.max(0, backend.probeAt - this.#options.now());
-    const timer = setTimeout(() => {
-      this.#timers.delete(backend);
-      void this.#probe(backend);
-    }, wait);
-    timer.unref();
-    this.#timers.set(backend, timer);
-  }
-
-  /** Cancels the probes of all other backends. */
-  retain(backends: ReadonlySet<LiveBackend>): void {
-    for (const [backend, timer] of this.#timers) {
-      if (backends.has(backend)) continue;
-      clearTimeout(timer);
-      this.#timers.delete(backend);
-    }
-  }
-
-  stop(): void {
-    this.#stop.abort();
-    this.retain(new Set());
-  }
-
-  async #probe(backend: LiveBackend): Promise<void> {
-    // The clock may lag the timer slightly. Check this first: if the clock caught up between two reads, no probe would run.
-    if (backend.breaker === "open") {
-      this.schedule(backend);
-      return;
-    }
-    if (!backend.beginProbe()) return;
-    let succeeded: boolean;
-    try {
-      succeeded = await this.#options.probe(backend, this.#stop.signal);
-    } catch {
-      succeeded = false;
-    }
-    backend.endProbe(succeeded);
-  }
+  if (!(error instanceof UnexpectedResponseError)) return describeConnectionError(error) ?? "it is unreachable";
+  if (error.status !== 401 && error.status !== 403) return error.message;
+  return hasKey
+    ? `it rejects its api_key (status ${error.status})`
+    : `it denies access (status ${error.status}); if it requires a key, set api_key`;
 }

@@ -127,6 +127,7 @@ export class LiveBackend implements Backend {
       announced;
     Object.assign(this, { id, nodeId, name, url, via, nodeUrl, weight, maxConcurrent, version, healthy, reason });
     this.api = announced.api;
+    this.memory.alwaysLoaded = announced.api === "openai";
     this.tier = announced.tier;
     this.models = models;
     this.filter = announced.filter;

@@ -21,6 +21,8 @@ export interface ModelLoad extends Runner {
 }
 
 export class LoadedModels {
+  /** Set for OpenAI-compatible servers, which do not report loads. Their models count as loaded at all times. */
+  alwaysLoaded = false;
   #copies: ReadonlyMap<string, ModelCopy> = new Map();
   /** These three are keyed by build, because names with the same digest share a runner. */
   #listed: ReadonlySet<string> = new Set();
@@ -65,6 +67,7 @@ export class LoadedModels {
 
   /** Returns whether the backend can respond without loading the model. */
   isLoaded({ model, loadOptions }: Runner, now: number): boolean {
+    if (this.alwaysLoaded) return true;
     const build = this.#getBuild(model);
     const use = this.#uses.get(build);
     return (this.#listed.has(build) || (use?.until ?? 0) > now) && (use?.loadOptions ?? "") === loadOptions;
@@ -108,6 +111,7 @@ export class LoadedModels {
    * listed
    */
   markLoaded(runner: Runner, now: number, ttl: number): void {
+    if (this.alwaysLoaded) return;
     this.#recordUse(this.#getBuild(runner.model), runner.loadOptions, now, ttl);
     if (this.isLoading(runner)) this.#load = undefined;
   }

@@ -4,7 +4,7 @@ import { Loop } from "../../../common/loop.ts";
 import { passesFilter } from "../model-filter.ts";
 import type { BackendSettings, InferenceSettings } from "../settings.ts";
 import type { AnnouncedBackend, ModelCopy } from "../types.ts";
-import { fetchBackendStatus, type FetchJson, describeFailure } from "./health-checks.ts";
+import { checkApiKey, fetchBackendStatus, type FetchJson, describeFailure } from "./health-checks.ts";
 
 const pollTimeoutMilliseconds = 5_000;
 
@@ -29,6 +29,8 @@ interface BackendPollerOptions {
 class BackendPoller {
   settings: BackendSettings;
   state: PolledState = { version: null, healthy: false, reason: "it has not been checked yet", models: [] };
+  /** Periodic polls of a healthy backend skip the check of its key, which shows up as an error in the server's log. */
+  keyChecked = false;
   readonly #options: BackendPollerOptions;
   readonly #stop = new AbortController();
   #loop: Loop | undefined;
@@ -83,9 +85,13 @@ class BackendPoller {
     const { fetchJson } = this.#options;
     const timeout = AbortSignal.timeout(pollTimeoutMilliseconds);
     const before = this.state;
+    const { url, api, apiKey } = this.settings;
+    const checksKey = api === "openai" && !(this.keyChecked && before.healthy);
+    this.keyChecked = true;
     try {
       const signal = AbortSignal.any([timeout, this.#stop.signal]);
-      const { version, models } = await fetchBackendStatus(fetchJson, this.settings.url, signal);
+      const { version, models } = await fetchBackendStatus(fetchJson, { url, api }, signal);
+      if (checksKey) await checkApiKey(fetchJson, url, signal);
       this.#timeouts = 0;
       this.#setState({ version, healthy: true, reason: null, models });
       if (before.healthy) this.#countLoads(before.models, models);
@@ -100,7 +106,7 @@ class BackendPoller {
       this.#setState({
         ...before,
         healthy: false,
-        reason: describeFailure(error, timeout.aborted),
+        reason: describeFailure(error, timeout.aborted, apiKey !== undefined),
         models: markUnloaded(before),
       });
       return false;
@@ -153,7 +159,8 @@ export class LocalBackends {
   reconcile(): void {
     const wanted = new Map(this.#options.settings().backends.map((backend) => [backend.name, backend]));
     for (const [name, backend] of this.#backends) {
-      if (wanted.get(name)?.url === backend.settings.url) continue;
+      const { url, api } = wanted.get(name) ?? {};
+      if (url === backend.settings.url && api === backend.settings.api) continue;
       this.#backends.delete(name);
       void backend.stop();
     }
@@ -161,6 +168,7 @@ export class LocalBackends {
       const known = this.#backends.get(name);
       if (known === undefined) this.#add(settings);
       else {
+        known.keyChecked &&= known.settings.apiKey === settings.apiKey;
         known.settings = settings;
         // The interval may have changed.
         known.wake();
@@ -169,9 +177,11 @@ export class LocalBackends {
     this.#changed();
   }
 
-  /** Polls one backend now. @returns whether it responded; undefined if the name is unknown */
+  /** Polls one backend now, and checks its key. @returns whether it responded; undefined if the name is unknown */
   async poll(name: string): Promise<boolean | undefined> {
-    return this.#backends.get(name)?.poll();
+    const backend = this.#backends.get(name);
+    if (backend !== undefined) backend.keyChecked = false;
+    return backend?.poll();
   }
 
   async pollAll(): Promise<void> {
@@ -194,11 +204,12 @@ export class LocalBackends {
 
   #toAnnouncement({ settings, state }: BackendPoller, nodeUrl: string): AnnouncedBackend {
     const { nodeId } = this.#options;
-    const { name, url, api, tier, filter, weight, maxConcurrent, modelsDirectory } = settings;
+    const { name, url, api, apiKey, tier, filter, weight, maxConcurrent, modelsDirectory } = settings;
     return {
       id: `${nodeId}/${name}`,
       ...{ nodeId, name, url, api, nodeUrl, tier, filter, weight, maxConcurrent },
-      via: isLoopback(new URL(url).hostname) ? "node" : "direct",
+      // The key never leaves this node.
+      via: apiKey !== undefined || isLoopback(new URL(url).hostname) ? "node" : "direct",
       ...state,
       models: filter === undefined ? state.models : state.models.filter((copy) => passesFilter(filter, copy.name)),
       offersBlocks: modelsDirectory !== null,

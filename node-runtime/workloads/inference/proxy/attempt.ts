@@ -2,7 +2,7 @@
 import type { IncomingHttpHeaders } from "node:http";
 import type { Dispatcher } from "undici";
 import type { Backend, Outcome, Placement } from "../types.ts";
-import { type BackendClient, type BackendRequest, bodilessRequest } from "./backend-client.ts";
+import { type BackendClient, type BackendRequest, bodilessRequest, pingPaths } from "./backend-client.ts";
 import type { Delivery } from "./delivery.ts";
 
 /** Receives the response. No events follow `onEnd`, `onFailed` or a cancellation. */
@@ -169,7 +169,9 @@ const callTimeoutMilliseconds = 30_000;
 
 /** Checks that a backend is up. @throws the same errors as {@link callBackend} */
 export async function pingBackend(client: BackendClient, backend: Backend, signal: AbortSignal): Promise<void> {
-  const { status } = await callBackend(client, backend, bodilessRequest("GET", "/api/version", "probe"), { signal });
+  const { status } = await callBackend(client, backend, bodilessRequest("GET", pingPaths[backend.api], "probe"), {
+    signal,
+  });
   if (status !== 200) throw new BackendRequestError(`${backend.id} responded with ${status}`);
 }
 

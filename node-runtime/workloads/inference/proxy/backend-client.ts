@@ -8,7 +8,7 @@ import { type Dispatcher, Pool } from "undici";
 import type { PeerTls } from "../../../cluster/peer-auth/peer-tls.ts";
 import { computeDigestInChunks, computeDigest } from "../../../cluster/peer-auth/signer.ts";
 import type { PeerTransport } from "../../workload.ts";
-import type { Backend } from "../types.ts";
+import type { Backend, BackendApi } from "../types.ts";
 import type { Attempt } from "./attempt.ts";
 import { loadHeader } from "./failure.ts";
 
@@ -126,7 +126,7 @@ type SentAttempt = Dispatcher.DispatchHandler & Pick<Attempt<never>, "finished" 
 
 export interface BackendRequest {
   method: "GET" | "HEAD" | "POST" | "DELETE";
-  /** An Ollama API path, without a query. */
+  /** An API path, without a query. */
   path: string;
   contentType: string | undefined;
   accept: string | undefined;
@@ -138,6 +138,9 @@ export interface BackendRequest {
   model: string;
   loadOptions?: string;
 }
+
+/** The cheapest request that shows that a backend is up. */
+export const pingPaths: Readonly<Record<BackendApi, string>> = { ollama: "/api/version", openai: "/v1/models" };
 
 /** Creates a request without a body that the node sends on its own behalf. */
 export function bodilessRequest(method: "GET" | "HEAD", path: string, requestId: string): BackendRequest {
@@ -170,9 +173,14 @@ export interface ControlRequest {
 export class BackendClient {
   readonly #pools: Pools;
   readonly #peers: PeerTransport | undefined;
+  readonly #getApiKey: (url: string) => string | undefined;
 
-  /** @param peers undefined for a node without a join token */
-  constructor(peers: PeerTransport | undefined) {
+  /**
+   * @param peers undefined for a node without a join token
+   * @param getApiKey returns the key of the backend in this node's config that has this URL
+   */
+  constructor(peers: PeerTransport | undefined, getApiKey: (url: string) => string | undefined = () => undefined) {
+    this.#getApiKey = getApiKey;
     this.#pools = new Pools(peers?.tls);
     this.#peers = peers;
   }
@@ -180,9 +188,15 @@ export class BackendClient {
   /** Calls a backend directly. The caller must consume the body. @throws undici's errors */
   request(url: string, { method, path, json, signal }: ControlRequest): Promise<Dispatcher.ResponseData> {
     const { control, basePath } = this.#pools.direct(url);
-    const content =
-      json === undefined ? {} : { headers: { "content-type": "application/json" }, body: JSON.stringify(json) };
-    return control.request({ method, path: basePath + path, signal, ...content });
+    const headers = this.#withApiKey(url, json === undefined ? [] : ["content-type", "application/json"]);
+    const body = json === undefined ? null : JSON.stringify(json);
+    return control.request({ method, path: basePath + path, signal, headers, body });
+  }
+
+  #withApiKey(url: string, headers: string[]): string[] {
+    const key = this.#getApiKey(url);
+    if (key !== undefined) headers.push("authorization", `Bearer ${key}`);
+    return headers;
   }
 
   /** Sends a signed GET to another node's API. The caller must consume the body. @throws undici's errors */
@@ -224,7 +238,8 @@ export class BackendClient {
       });
     } else {
       const destination = this.#pools.direct(backend.url);
-      dispatch(destination, destination.basePath + request.path, buildHeaders(request), request, attempt);
+      const headers = this.#withApiKey(backend.url, buildHeaders(request));
+      dispatch(destination, destination.basePath + request.path, headers, request, attempt);
     }
   }
 

@@ -40,6 +40,7 @@ export class Relay implements PlacementRequest, ResponseListener<PlacedAttempt>,
   readonly priority: Priority;
   readonly prefix: string | undefined;
   readonly oneBuild: boolean;
+  readonly ollamaOnly: boolean;
   readonly exclude = new Set<BackendId>();
   waited = 0;
   readonly #deps: RelayDeps;
@@ -77,6 +78,7 @@ export class Relay implements PlacementRequest, ResponseListener<PlacedAttempt>,
     this.loadOptions = modelRequest.loadOptions;
     this.#meter = new TokenMeter(modelRequest, deps.quotas);
     this.oneBuild = modelRequest.operation === "embed";
+    this.ollamaOnly = !modelRequest.path.startsWith("/v1/");
     this.priority = modelRequest.priority;
     this.prefix = modelRequest.prefix;
     this.#accept = request.headers.accept;

@@ -5,7 +5,7 @@
 import { RingBuffer } from "../../../common/series.ts";
 import type { LiveBackend } from "../fleet/live-backend.ts";
 import type { SchedulingPolicy } from "../settings.ts";
-import type { BackendId, Candidate, Decision, PlacementRequest, Priority, DecisionFilter } from "../types.ts";
+import type { Candidate, Decision, PlacementRequest, Priority, DecisionFilter } from "../types.ts";
 import type { Evaluation } from "./evaluate.ts";
 import type { Exclusion } from "./exclusions.ts";
 import { affinityBonus, loadCost, loadedBonus } from "./score.ts";
@@ -69,17 +69,17 @@ class DecisionRecord {
       priority: this.#priority,
       chosen: this.#holders[this.#chosen]?.id ?? null,
       queueMilliseconds: this.#queueMilliseconds,
-      candidates: this.#holders.map(({ id }, index) => this.#candidate(id, index)),
+      candidates: this.#holders.map((backend, index) => this.#candidate(backend, index)),
     };
   }
 
-  #candidate(backend: BackendId, index: number): Candidate {
+  #candidate({ id: backend, tier }: LiveBackend, index: number): Candidate {
     const values = this.#values.slice(valuesPerBackend * index, valuesPerBackend * (index + 1));
     const [flags = 0, load = 0, capacity = 1, second = 0, turn = 0, score = 0] = values;
     const excluded = this.#exclusions[index] ?? null;
-    if (excluded !== null) return { backend, score: null, parts: {}, excluded };
+    if (excluded !== null) return { backend, tier, score: null, parts: {}, excluded };
     const parts = this.#policy === "round_robin" ? { turn: -turn } : this.#scoreParts(flags, load, capacity, second);
-    return { backend, score, parts, excluded: null };
+    return { backend, tier, score, parts, excluded: null };
   }
 
   #scoreParts(flags: number, load: number, capacity: number, second: number): Record<string, number> {

@@ -2,7 +2,12 @@
 import { nearest } from "@quorumkit/schema";
 import type { BackendId, Fleet } from "../types.ts";
 
-type SchedulingErrorCode = "unknown-model" | "no-backend" | "model-queue-full" | "queue-timeout";
+type SchedulingErrorCode =
+  | "unknown-model"
+  | "route-not-supported"
+  | "no-backend"
+  | "model-queue-full"
+  | "queue-timeout";
 
 /** The request could not be scheduled, and nothing was sent to a backend. */
 export abstract class SchedulingError extends Error {
@@ -36,6 +41,20 @@ export class UnknownModelError extends SchedulingError {
     );
     this.model = model;
     this.nearest = nearest;
+  }
+}
+
+/** The request uses Ollama's own API, and no Ollama has the model. */
+export class OllamaRouteError extends SchedulingError {
+  override readonly name = "OllamaRouteError";
+  readonly code = "route-not-supported";
+
+  constructor(model: string) {
+    super(
+      `only OpenAI-compatible servers have the model '${model.replace(/:latest$/, "")}', and they lack Ollama's routes; ` +
+        "use the routes under /v1, such as /v1/chat/completions or /v1/embeddings",
+      null,
+    );
   }
 }
 

@@ -67,6 +67,7 @@ export function evaluate(
   evaluation.ensureCapacity(holders.length);
   evaluation.chosen = -1;
   applyExclusions(evaluation, holders, query, context);
+  excludeLowerTiers(evaluation, holders);
   let leastLoad = Infinity;
   let leastLoadedLoad = Infinity;
   let slowest = 0;
@@ -116,6 +117,22 @@ export function evaluate(
       best = score;
       evaluation.chosen = index;
     }
+  }
+}
+
+/** Leaves only the best tier that can take the request now. No state is kept, so traffic returns as soon as a tier recovers. */
+function excludeLowerTiers({ exclusion }: Evaluation, holders: readonly LiveBackend[]): void {
+  let best = Infinity;
+  let worst = 0;
+  for (let index = 0; index < holders.length; index += 1) {
+    if (exclusion[index] !== null) continue;
+    const { tier } = holders[index] as LiveBackend;
+    if (tier < best) best = tier;
+    if (tier > worst) worst = tier;
+  }
+  if (worst <= best) return;
+  for (let index = 0; index < holders.length; index += 1) {
+    if ((holders[index] as LiveBackend).tier > best) exclusion[index] ??= "lower tier";
   }
 }
 

@@ -3,17 +3,23 @@ import type { LiveBackend } from "../fleet/live-backend.ts";
 import type { InferenceSettings } from "../settings.ts";
 import type { PlacementRequest, Runner } from "../types.ts";
 
-export type SchedulingQuery = Pick<PlacementRequest, "model" | "loadOptions" | "prefix" | "exclude">;
+export type SchedulingQuery = Pick<
+  PlacementRequest,
+  "model" | "loadOptions" | "prefix" | "exclude" | "oneBuild" | "ollamaOnly"
+>;
 
-export type Exclusion = ReturnType<typeof rejectionReason | typeof waitReason | typeof lastResortReason>;
+export type Exclusion = ReturnType<typeof rejectionReason | typeof waitReason | typeof lastResortReason> | "lower tier";
 
 /** Returns why the backend is ruled out, or null. @param build digest of the served build; undefined for any */
 export function rejectionReason(backend: LiveBackend, query: SchedulingQuery, build: string | undefined, now: number) {
+  if (query.ollamaOnly && backend.api !== "ollama") return "lacks the route";
   if (query.exclude.size > 0 && query.exclude.has(backend.id)) return "failed already";
   if (!backend.healthy) return "unhealthy";
   if (backend.draining) return "draining";
   if (!backend.admits(now) && !backend.awaitsProbe(now)) return "breaker open";
-  if (build !== undefined && backend.findCopy(query.model)?.digest !== build) return "another build";
+  // The build on an OpenAI-compatible backend is unknown, so it is never outdated, and never equal to an Ollama's.
+  const comparesBuild = build !== undefined && (backend.api === "ollama" || query.oneBuild);
+  if (comparesBuild && backend.findCopy(query.model)?.digest !== build) return "another build";
   return backend.blockedUntil(query) > now ? "model fails there" : null;
 }
 

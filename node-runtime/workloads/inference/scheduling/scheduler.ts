@@ -14,6 +14,7 @@ import { type DecisionInput, DecisionLog, explainDecision } from "./decisions.ts
 import {
   nearestModels,
   NoBackendError,
+  OllamaRouteError,
   QueueFullError,
   QueueTimeoutError,
   type SchedulingError,
@@ -128,7 +129,14 @@ export class RequestScheduler implements StoppableScheduler {
   }
 
   explain({ model, prefix, priority }: Pick<PlacementRequest, "model" | "prefix" | "priority">): Decision {
-    const holders = this.#evaluate({ model, loadOptions: "", oneBuild: false, prefix, exclude: noneExcluded });
+    const holders = this.#evaluate({
+      model,
+      prefix,
+      loadOptions: "",
+      oneBuild: false,
+      ollamaOnly: false,
+      exclude: noneExcluded,
+    });
     return explainDecision(this.#toDecisionInput({ requestId: "", model, priority }, holders, 0));
   }
 
@@ -146,7 +154,7 @@ export class RequestScheduler implements StoppableScheduler {
   }
 
   /** Evaluates the backends that have the model. The result stays in `#evaluation` until the next call. */
-  #evaluate(query: SchedulingQuery & Pick<PlacementRequest, "oneBuild">): readonly LiveBackend[] {
+  #evaluate(query: SchedulingQuery): readonly LiveBackend[] {
     const { fleet, settings, now } = this.#options;
     const holders = fleet.holders(query.model);
     const build = fleet.served(query.model)?.digest;
@@ -204,6 +212,7 @@ export class RequestScheduler implements StoppableScheduler {
     const { fleet, settings } = this.#options;
     const { model } = request;
     if (holders.length === 0) return new UnknownModelError(model, nearestModels(model, fleet));
+    if (request.ollamaOnly && holders.every(({ api }) => api !== "ollama")) return new OllamaRouteError(model);
     const { maxLength } = settings().queue;
     const full = waited === 0 && this.#queue.length >= maxLength;
     if (this.#evaluation.worthWaiting && !full) return undefined;

@@ -63,7 +63,7 @@ function choose(
   evaluate(
     found,
     backends,
-    { ...runner(model), prefix, exclude },
+    { ...runner(model), prefix, exclude, oneBuild: false, ollamaOnly: false },
     { settings, memory, build: modelCopy(model).digest, now: 0, turn: 0 },
   );
   return { found, id: backends[found.chosen]?.id };

@@ -6,6 +6,7 @@
  *   in memory outranks everything.
  * - `round_robin`: the backend whose turn it is wins.
  */
+import { hasSharedUrl } from "../fleet/server-identity.ts";
 import type { SchedulingPolicy } from "../settings.ts";
 import type { AnnouncedBackend } from "../types.ts";
 
@@ -59,9 +60,9 @@ export function hashString(text: string): number {
   return hash >>> 0;
 }
 
-/** Returns a hash that is the same on all nodes. A directly reachable server may be announced under several IDs. */
-export function serverHash({ via, url, id }: AnnouncedBackend): number {
-  return hashString(via === "direct" ? url : id);
+/** Returns a hash that is the same on all nodes. A server may be announced under several IDs. */
+export function serverHash(backend: AnnouncedBackend): number {
+  return hashString(hasSharedUrl(backend) ? backend.url : backend.id);
 }
 
 /**

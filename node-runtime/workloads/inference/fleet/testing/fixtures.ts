@@ -180,7 +180,7 @@ export function createFleet(
 ): { fleet: LiveFleet; metrics: Metrics; stop: () => Promise<void> } {
   const metrics = new Metrics("ollama_");
   const { nodeId, probeThroughNode, ...rest } = options;
-  const client = new BackendClient(undefined);
+  const client = new BackendClient(undefined, (url) => options.settings().backendKeys.get(url));
   const fleet = new ClusterFleet({
     now: Date.now,
     fetchJson: jsonFetcher(client),

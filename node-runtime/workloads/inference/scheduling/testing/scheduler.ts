@@ -69,6 +69,7 @@ export function request(overrides: Partial<PlacementRequest> = {}): PlacementReq
     model: "llama3:latest",
     loadOptions: "",
     oneBuild: false,
+    ollamaOnly: false,
     priority: "normal",
     prefix: undefined,
     exclude: new Set(),

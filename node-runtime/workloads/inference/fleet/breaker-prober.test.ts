@@ -1,6 +1,6 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
-import { BreakerProber } from "./health-checks.ts";
+import { BreakerProber } from "./breaker-prober.ts";
 import type { LiveBackend } from "./live-backend.ts";
 
 test("probes even if the timer fires early and the clock then catches up", (t) => {
