@@ -49,6 +49,11 @@ export function modelKey(name: string): string {
   return withTag(name).toLowerCase();
 }
 
+/** Current Ollama versions read `:local` as "not the cloud model of that name". For older ones it is an ordinary tag. */
+export function withoutLocalSuffix(name: string, catalog: { served(model: string): unknown }): string {
+  return /:local$/i.test(name) && catalog.served(name) === undefined ? name.slice(0, -":local".length) : name;
+}
+
 /** Returns the lowercase registry host of a name, or undefined if the name is invalid. */
 export function getRegistry(name: string): string | undefined {
   return parseModelName(name)?.host.toLowerCase();

@@ -169,7 +169,7 @@ test("lists cover the entire cluster, with the newest copy of each model", async
   assert.deepEqual(await get("/v1/models/hf.co/owner/model:Q4"), {
     ...{ id: "hf.co/owner/model:Q4", object: "model", created: 1_775_001_600, owned_by: "owner" },
   });
-  assert.equal((await get("/v1/models/tiny"))["id"], "tiny:latest");
+  assert.equal((await get("/v1/models/tiny"))["id"], "tiny");
   gateway.fleet.backends = [];
   const version = await fetch(`${gateway.url}/api/version`);
   assert.deepEqual([version.status, version.headers.get("retry-after")], [503, "5"]);

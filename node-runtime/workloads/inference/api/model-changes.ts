@@ -3,7 +3,7 @@ import type { FastifyReply, FastifyRequest } from "fastify";
 import { parseJson } from "@quorumkit/schema/internal/kit/json.ts";
 import { ApiProblem } from "../../../http/problem.ts";
 import { getModelFilter, requireAllowed } from "../access.ts";
-import { withTag } from "../model-name.ts";
+import { withoutLocalSuffix, withTag } from "../model-name.ts";
 import type { BufferedResponse } from "../proxy/attempt.ts";
 import type { BackendRequest } from "../proxy/backend-client.ts";
 import type { Backend } from "../types.ts";
@@ -75,7 +75,7 @@ export class ModelChanges {
   async show(request: FastifyRequest): Promise<{ backend: Backend; answer: BufferedResponse }> {
     const { received, fields } = parseBody(request.body);
     checkFields(fields, fieldTables.show);
-    const model = getModelName(fields);
+    const model = withoutLocalSuffix(getModelName(fields), this.#deps.fleet);
     requireAllowed(withTag(model), getModelFilter(request.holderLimits));
     const holders = this.#requireHolders(model, request);
     const outgoing = toBackendRequest(request, "POST", "/api/show", received.bytes, withTag(model));

@@ -1,13 +1,13 @@
 /** The routes that list the models of the entire cluster. */
-import type { FastifyInstance } from "fastify";
+import type { FastifyInstance, FastifyRequest } from "fastify";
 import { sendJson } from "../../../http/send-json.ts";
 import { type ModelFilter, getModelFilter, visibleModels } from "../access.ts";
-import { modelKey } from "../model-name.ts";
+import { modelKey, withoutLocalSuffix } from "../model-name.ts";
 import { inferenceProblem } from "../problems.ts";
 import { ollamaStyle, openAiStyle } from "../proxy/style.ts";
 import type { Fleet, ModelCopy } from "../types.ts";
 import type { InferenceApiDeps } from "./index.ts";
-import { handleOtherMethods, routeOptions, unknownModel } from "./route-options.ts";
+import { handleOtherMethods, retryIfUnknown, routeOptions, unknownModel } from "./route-options.ts";
 
 type Catalog = Pick<Fleet, "models" | "served">;
 
@@ -97,22 +97,46 @@ export function ollamaListRoutes(app: FastifyInstance, deps: InferenceApiDeps): 
   for (const path of ["/api/tags", "/api/ps", "/api/version"]) handleOtherMethods(app, path, ["GET"]);
 }
 
+/** Anthropic's clients use the same paths as OpenAI's, and identify themselves with a header. */
+function isAnthropic({ headers }: FastifyRequest): boolean {
+  return headers["anthropic-version"] !== undefined;
+}
+
+function withAnthropicFields(model: Record<string, unknown>): Record<string, unknown> {
+  const createdAt = new Date(Number(model["created"]) * 1000).toISOString();
+  return { ...model, type: "model", display_name: model["id"], created_at: createdAt };
+}
+
 /** Adds the routes to the scope with the prefix `/v1`. */
 export function openAiListRoutes(app: FastifyInstance, deps: InferenceApiDeps): void {
+  const description = "If the request has the header `anthropic-version`, the response also has Anthropic's fields.";
   app.get(
     "/models",
-    routeOptions(openAiStyle, "data:read", { summary: "List the models of the cluster" }),
-    (request, reply) =>
-      sendJson(reply, { object: "list", data: listOpenAi(deps.fleet, getModelFilter(request.holderLimits)) }),
+    routeOptions(openAiStyle, "data:read", { summary: "List the models of the cluster", description }),
+    (request, reply) => {
+      const data = listOpenAi(deps.fleet, getModelFilter(request.holderLimits));
+      if (!isAnthropic(request)) return sendJson(reply, { object: "list", data });
+      const page = { has_more: false, first_id: data[0]?.["id"] ?? null, last_id: data.at(-1)?.["id"] ?? null };
+      return sendJson(reply, { object: "list", data: data.map(withAnthropicFields), ...page });
+    },
   );
   // Model names can contain slashes.
-  app.get("/models/*", routeOptions(openAiStyle, "data:read", { summary: "Describe a model" }), (request, reply) => {
-    const model = modelKey((request.params as { "*": string })["*"]);
-    const mayUse = getModelFilter(request.holderLimits);
-    const found = listOpenAi(deps.fleet, mayUse).find(({ id }) => modelKey(String(id)) === model);
-    if (found === undefined) throw unknownModel({ model, mayUse }, deps.fleet);
-    return sendJson(reply, found);
-  });
+  app.get(
+    "/models/*",
+    routeOptions(openAiStyle, "data:read", { summary: "Describe a model", description }),
+    async (request, reply) => {
+      const name = (request.params as { "*": string })["*"];
+      const mayUse = getModelFilter(request.holderLimits);
+      const found = await retryIfUnknown(deps, () => {
+        const model = modelKey(withoutLocalSuffix(name, deps.fleet));
+        const listed = listOpenAi(deps.fleet, mayUse).find(({ id }) => modelKey(String(id)) === model);
+        if (listed === undefined) throw unknownModel({ model, mayUse }, deps.fleet);
+        // Ollama repeats the client's spelling.
+        return { ...listed, id: name };
+      });
+      return sendJson(reply, isAnthropic(request) ? withAnthropicFields(found) : found);
+    },
+  );
   handleOtherMethods(app, "/models", ["GET"]);
   handleOtherMethods(app, "/models/*", ["GET"]);
 }

@@ -9,7 +9,7 @@ import {
   checkTokenQuota,
 } from "../access.ts";
 import type { Operation } from "../metrics.ts";
-import { modelKey } from "../model-name.ts";
+import { modelKey, withoutLocalSuffix } from "../model-name.ts";
 import { Relay } from "../proxy/relay.ts";
 import { ollamaStyle, openAiStyle, responsesStyle } from "../proxy/style.ts";
 import type { ModelRequest } from "../proxy/request.ts";
@@ -34,13 +34,34 @@ export function modelHandler(deps: InferenceApiDeps, route: ModelRoute) {
     if (acceptsForms && /^multipart\//i.test(type)) {
       parseForm(requireBody(request.body).bytes, type)
         .then((form) => {
-          relay(deps, parseRequest(deps, route, request, form), request, reply);
+          handle(deps, route, request, reply, form);
         })
         .catch((error: unknown) => reply.send(error));
     } else {
-      relay(deps, parseRequest(deps, route, request), request, reply);
+      handle(deps, route, request, reply);
     }
   };
+}
+
+function handle(
+  deps: InferenceApiDeps,
+  route: ModelRoute,
+  request: FastifyRequest,
+  reply: FastifyReply,
+  form?: ParsedForm,
+): void {
+  const modelRequest = parseRequest(deps, route, request, form);
+  if (deps.fleet.served(modelRequest.model) !== undefined) {
+    relay(deps, modelRequest, request, reply);
+    return;
+  }
+  // The model may have been added directly on a backend since the last health check.
+  deps
+    .refreshModels()
+    .then(() => {
+      relay(deps, parseRequest(deps, route, request, form), request, reply);
+    })
+    .catch((error: unknown) => reply.send(error));
 }
 
 function relay(deps: InferenceApiDeps, modelRequest: ModelRequest, request: FastifyRequest, reply: FastifyReply): void {
@@ -75,7 +96,7 @@ function parseRequest(
   const { fields } = form ?? parseBody(request.body);
   checkFields(fields, route.table);
   const name = requireModel(fields);
-  const model = modelKey(name);
+  const model = modelKey(withoutLocalSuffix(name, deps.fleet));
   const { holderLimits } = request;
   const mayUse = getModelFilter(holderLimits);
   requireAllowed(model, mayUse);

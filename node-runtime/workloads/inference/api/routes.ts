@@ -100,7 +100,7 @@ function changeRoutes(app: FastifyInstance, deps: InferenceApiDeps): void {
     "/api/copy",
     options("Copy a model", "Copies the model on every model server that has it."),
     async (request, reply) => {
-      await changes.copy(request);
+      await retryIfUnknown(deps, () => changes.copy(request));
       return reply.code(200).send();
     },
   );
@@ -108,7 +108,7 @@ function changeRoutes(app: FastifyInstance, deps: InferenceApiDeps): void {
     "/api/delete",
     options("Delete a model", "Deletes the model from every model server that has it."),
     async (request, reply) => {
-      await changes.delete(request);
+      await retryIfUnknown(deps, () => changes.delete(request));
       return reply.code(200).send();
     },
   );
