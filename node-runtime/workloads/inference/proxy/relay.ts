@@ -273,10 +273,10 @@ export class Relay implements PlacementRequest, ResponseListener<PlacedAttempt>,
     }
     this.#running.splice(this.#running.indexOf(attempt), 1);
     this.#lastFailure = { failure, backend };
-    if (retry === undefined || outcome.kind === "dropped" || failure.mayHaveRun === true) this.#executions += 1;
+    const mayHaveRun = retry === undefined || failure.mayHaveRun === true;
+    if (mayHaveRun || outcome.kind === "dropped") this.#executions += 1;
     // A client pays for a failure that its request may have caused, but not for a rejection or for a backend's own fault.
-    if (this.#running.length === 0 && (retry !== undefined || failure.problem !== undefined))
-      this.#workingSince = undefined;
+    if (this.#running.length === 0 && (!mayHaveRun || failure.problem !== undefined)) this.#workingSince = undefined;
     if (this.#running.length > 0 || this.#placing) return;
     if (retry === "busy") {
       // The scheduler skips the backend until it has capacity again. Until then the request queues like any other.
