@@ -2,6 +2,7 @@
 import {
   type ClusterSpec,
   engineOf,
+  hasModelServers,
   jobs,
   metricsOf,
   nodeJobs,
@@ -42,6 +43,8 @@ export interface AlertInput {
   scrapeInterval: string;
   /** The supporting services that are scraped. */
   parts: { loadBalancer: boolean; nginxExporter: boolean; nodeExporter: boolean; alertmanager: boolean };
+  /** Whether the target deploys model servers with GPUs. */
+  modelServerGpus?: boolean;
   /** Base URL of the runbooks; `<AlertName>.md` is appended. Defaults to the runbooks in this repository. */
   runbooks?: string;
   /** Dashboard URLs by alert group, used for the `dashboard_url` annotation. */
@@ -89,7 +92,7 @@ export type AlertSpec = Pick<
   | "monitoring"
   | "observability"
 > &
-  Partial<Pick<ClusterSpec, "backup" | "faultTolerance" | "regions" | "target">>;
+  Partial<Pick<ClusterSpec, "backup" | "faultTolerance" | "modelServers" | "regions" | "target">>;
 
 /** Derives the input for a cluster's rules from its spec. */
 export function alertInputOf(spec: AlertSpec): AlertInput {
@@ -110,6 +113,7 @@ export function alertInputOf(spec: AlertSpec): AlertInput {
     ...(spec.faultTolerance === undefined ? {} : { faultTolerance: getFaultToleranceTargets(spec.faultTolerance) }),
     ...(regions?.mode === undefined ? {} : { regions: { mode: regions.mode, here: regions.here } }),
     ...(runbookBaseUrl === undefined ? {} : { runbooks: runbookBaseUrl.replace(/\/*$/, "/") }),
+    ...(deploysGpus(spec) ? { modelServerGpus: true } : {}),
     scrapeInterval: monitoring.scrapeInterval,
     parts: {
       loadBalancer: loadBalancer.enabled,
@@ -118,6 +122,12 @@ export function alertInputOf(spec: AlertSpec): AlertInput {
       alertmanager: observability.alertmanager.enabled,
     },
   };
+}
+
+function deploysGpus({ system, target, modelServers }: AlertSpec): boolean {
+  if (target === undefined || modelServers === undefined) return false;
+  const { count, deviceIds } = modelServers.gpus;
+  return hasModelServers({ system, target, modelServers }) && count + deviceIds.length > 0;
 }
 
 /** Allowed lag of incremental backups, in intervals and at least in ms. A single failed attempt should not alert. */

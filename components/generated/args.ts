@@ -1111,6 +1111,8 @@ export interface InferenceBackendsItemArgs {
   weight?: Input<number>;
   /** Maximum number of concurrent requests to the model server. Set it to the server's OLLAMA_NUM_PARALLEL, because Ollama silently queues any excess. Default: 2. Range: 1 to 1000. Unit: requests. Apply mode: hot. Since 0.1.0. */
   maxConcurrent?: Input<number>;
+  /** Whether an Ollama should run its models entirely on a GPU. If it should and does not, it is reported. By default, it should once it has used a GPU. This does not affect routing. Apply mode: hot. Since 0.1.0. */
+  gpu?: Input<boolean>;
   /** Path at which this node can access the server's models (OLLAMA_MODELS). If set, models are copied from other nodes. Otherwise they are pulled from a registry. Apply mode: hot. Since 0.1.0. */
   modelsDirectory?: Input<string>;
   /** The only models that the gateway uses or places on the model server, with `*` as a wildcard. If unset, all models are included. Apply mode: hot. Since 0.1.0. */

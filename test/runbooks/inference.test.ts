@@ -8,7 +8,7 @@ import { RunbookRunner } from "./runbook-runner.ts";
 
 const tiny = { name: "tiny:latest" };
 const rare = { name: "rare:latest" };
-const healthy = { models: [tiny], faults: [], firstTokenMilliseconds: 0 };
+const healthy = { models: [tiny], faults: [], firstTokenMilliseconds: 0, gpuShare: 1 };
 
 test("inference", async (t) => {
   const mocks = await Promise.all([MockOllama.start(), MockOllama.start(), MockOllama.start()]);
@@ -78,6 +78,12 @@ test("inference", async (t) => {
 
   await runner.follow({ alert: "InferenceFirstTokenSlow", cause: all({ firstTokenMilliseconds: 2_000 }), stays: true });
   await runner.follow({ alert: "InferenceQueueFilling", cause: same, actions: { "a smaller model": all({}) } });
+
+  await runner.follow({
+    alert: "InferenceCpuFallback",
+    cause: all({ gpuShare: 0 }),
+    actions: { "restart Ollama": all({}) },
+  });
 
   const dropping = (afterTokens: number) => all({ faults: [{ kind: "drop", afterTokens, share: 0.5 }] });
   await runner.follow({ alert: "InferenceStreamsCut", cause: dropping(2), stays: true });

@@ -18,6 +18,10 @@ const samples: Readonly<Record<string, AlertInput>> = {
   ...Object.fromEntries(systemNames.map((system) => [system, sampleInput(system)])),
   "a region with standbys": regionInput("standby"),
   "a region of a stretched cluster": regionInput("stretched"),
+  "model servers with GPUs": sampleInput("ollamamax", {
+    target: { kind: "compose" },
+    model_servers: { gpus: { count: 1 } },
+  }),
   "a lone node": sampleInput("coordinator", { members: 1 }),
 };
 

@@ -1,4 +1,5 @@
 /** Alerts for model servers and model replicas. */
+import { localBackend } from "@quorumkit/schema/internal/workloads.ts";
 import type { RuleContext } from "../../input.ts";
 import type { AlertDefinitions } from "../../rule.ts";
 
@@ -11,13 +12,23 @@ const thrashingThreshold = 12;
 /** Failed model transfers in 30 minutes. */
 const failedTransfers = 3;
 
-export function modelServerAlerts({ node, nodeIncrease, metrics, window }: RuleContext) {
+export function modelServerAlerts({ input, node, nodeIncrease, metrics, window }: RuleContext) {
   const names = metrics.inference;
   const healthy = node(names.backendHealthy);
   const maxBy = (metric: string, by: string) => `max by (cluster, ${by}) (${node(metric)})`;
   // A backend is `<node>/<name>`. Setting `instance` to its node lets NodeDown inhibit the alert.
   const withNodeInstance = (vector: string) => `label_replace(${vector}, "instance", "$1", "backend", "(.+)/.*")`;
   const missing = `${maxBy(names.modelCopiesWanted, "model")} - ${maxBy(names.modelCopies, "model")}`;
+  const gpuExpected = maxBy(names.backendGpuExpected, "backend");
+  const onCpu = (backend: string) =>
+    `max by (cluster, backend, model) (${node(names.modelCpuRatio, { backend: { matches: backend } })}) > 0`;
+  const fallbacks = [
+    `${onCpu(".+")} and on (cluster, backend) ${gpuExpected} == 1`,
+    // The nodes do not know the spec, so they cannot tell if a deployed server has never used its GPU.
+    ...(input.modelServerGpus === true
+      ? [`${onCpu(`.+/${localBackend}`)} unless on (cluster, backend) ${gpuExpected} == 0`]
+      : []),
+  ];
   return {
     "InferenceBackendDown/warning": {
       expression: withNodeInstance(`max by (cluster, backend) (${healthy}) == 0`),
@@ -40,6 +51,15 @@ export function modelServerAlerts({ node, nodeIncrease, metrics, window }: RuleC
       summary: "Model server {{ $labels.backend }} is still drained",
       description:
         "Model server {{ $labels.backend }} has been drained for more than four hours and receives no requests.",
+    },
+    "InferenceCpuFallback/warning": {
+      expression: withNodeInstance(fallbacks.join(" or ")),
+      for: "2m",
+      // An idle model is unloaded, which fixes nothing.
+      keepFiringFor: "15m",
+      summary: "Model server {{ $labels.backend }} has fallen back from GPU to CPU",
+      description:
+        "Model server {{ $labels.backend }} should use a GPU, but runs {{ $value | humanizePercentage }} of model {{ $labels.model }} on the CPU.",
     },
     "InferenceBreakerOpen/warning": {
       // A model server that is down has its own alert.

@@ -52,6 +52,22 @@ export function serversRow({ metrics: { inference }, select: { nodes, chosen } }
           },
         ],
       }),
+      states("GPU expected", {
+        description: "Whether each model server has used a GPU or has the option gpu. Other servers are not shown.",
+        mayBeEmpty: "no model server has used a GPU",
+        queries: [{ expression: maximum(nodes(inference.backendGpuExpected), "backend"), legend: "{{backend}}" }],
+        meanings: yesOrNo({ text: "no", color: "blue" }, { text: "yes", color: "green" }),
+      }),
+      timeSeries("Models on the CPU", {
+        description:
+          "Percentage of each loaded model that is not in GPU memory. It should be 0% on a server with a GPU, and is 100% on a server without one.",
+        unit: units.share,
+        mayBeEmpty: "no model is loaded",
+        queries: [
+          { expression: maximum(nodes(inference.modelCpuRatio), "backend", "model"), legend: "{{backend}} {{model}}" },
+        ],
+        alerts: ["InferenceCpuFallback"],
+      }),
       timeSeries("Model server restarts", {
         description: "Restarts per second of the model server that each node manages.",
         unit: units.perSecond,

@@ -1,6 +1,7 @@
 /** Health checks and activity report of the inference workload. */
 import type { HealthCheck } from "../../common/health-check.ts";
 import type { ProcessState } from "../../process/supervisor.ts";
+import { listCpuFallbacks } from "./fleet/gpu.ts";
 import type { RecentStats } from "./stats.ts";
 import type { Backend, Fleet, Scheduler } from "./types.ts";
 
@@ -36,6 +37,7 @@ export function checkInference({ nodeId, fleet, scheduler, queueLimit }: Inferen
           reason: `model servers of ${nodeId} do not respond: ${down.map(describeBackend).join("; ")}`,
           details: { backends: localBackends.length, down: down.length },
         },
+    ...checkGpus(localBackends.filter(({ gpu }) => gpu === true)),
     checkQueue(scheduler.queued, queueLimit()),
   ];
 }
@@ -47,6 +49,15 @@ function describeOutage(backends: readonly Backend[]): string {
 
 function describeBackend({ id, reason, breaker }: Backend): string {
   return `${id}: ${reason ?? (breaker === "closed" ? "unknown reason" : "its circuit breaker is open")}`;
+}
+
+/** Names no models, because the caller's key may not be allowed to see them. */
+function checkGpus(backends: readonly Backend[]): HealthCheck[] {
+  if (backends.length === 0) return [];
+  const onCpu = backends.filter((backend) => listCpuFallbacks(backend).length > 0).map(({ id }) => id);
+  const check = { name: "model_server_gpus", details: { backends: backends.length, on_cpu: onCpu.length } };
+  if (onCpu.length === 0) return [{ ...check, status: "healthy" }];
+  return [{ ...check, status: "degraded", reason: `models have fallen back from GPU to CPU on ${onCpu.join(", ")}` }];
 }
 
 function checkQueue(queued: number, limit: number): HealthCheck {

@@ -7,6 +7,7 @@ import type { Workload, WorkloadContext } from "../workload.ts";
 import { registerInferenceApi } from "./api/index.ts";
 import { ModelDiscovery } from "./fleet/discovery.ts";
 import { jsonFetcher } from "./fleet/health-checks.ts";
+import { GpuHistory } from "./fleet/gpu.ts";
 import { ClusterFleet } from "./fleet/fleet.ts";
 import { checkInference, describeInference, type InferenceHealthDeps } from "./health.ts";
 import { InferenceMetrics, registerServerMetrics } from "./metrics.ts";
@@ -25,7 +26,9 @@ export function createInferenceWorkload(context: WorkloadContext): Workload {
   const dataDirectory = config().storage.dataDir;
   const settings = liveSettings(config, inferenceSettings);
   const client = new BackendClient(peers, (url) => settings().backendKeys.get(url));
+  const gpuHistory = new GpuHistory(dataDirectory, log);
   const fleet = new ClusterFleet({
+    gpuHistory,
     ...{ nodeId, settings, store, metrics, log, now },
     nodeUrl: () => getNodeUrl(config()),
     fetchJson: jsonFetcher(client),
@@ -59,6 +62,7 @@ export function createInferenceWorkload(context: WorkloadContext): Workload {
   return {
     name: "inference",
     start: async () => {
+      await gpuHistory.load();
       await fleet.start();
       models.start();
       usage.start();
@@ -71,6 +75,7 @@ export function createInferenceWorkload(context: WorkloadContext): Workload {
       scheduler.stop();
       await models.stop();
       await Promise.all([fleet.stop(), usage.stop()]);
+      await gpuHistory.flush();
       await client.close();
     },
     routes: (app: FastifyInstance) => {

@@ -9,6 +9,7 @@ import type {
   Metrics,
 } from "../../metrics/metrics.ts";
 import type { LiveFleet } from "./fleet/fleet.ts";
+import { getCpuRatio } from "./fleet/gpu.ts";
 import type { LiveBackend } from "./fleet/live-backend.ts";
 import type { Backend } from "./types.ts";
 
@@ -40,6 +41,19 @@ export function registerFleetMetrics(
     for (const { id, models } of fleet.list()) {
       for (const { name, loaded } of models)
         if (loaded !== null) gauge.set({ backend: id, model: modelLabel(name) }, 1);
+    }
+  });
+  metrics.gauge(inferenceMetrics.backendGpuExpected, (gauge) => {
+    gauge.reset();
+    for (const { id, gpu } of fleet.list()) if (gpu !== undefined) gauge.set({ backend: id }, Number(gpu));
+  });
+  metrics.gauge(inferenceMetrics.modelCpuRatio, (gauge) => {
+    gauge.reset();
+    for (const { id, models } of fleet.list()) {
+      for (const copy of models) {
+        const ratio = getCpuRatio(copy);
+        if (ratio !== undefined) gauge.set({ backend: id, model: modelLabel(copy.name) }, ratio);
+      }
     }
   });
   metrics.gauge(inferenceMetrics.modelCopies, (gauge) => {

@@ -12,6 +12,7 @@ import { sendJson } from "../../http/send-json.ts";
 import { type ModelFilter, getModelFilter, requireAllowed, visibleModels } from "./access.ts";
 import type { RequestStats, RecentStats } from "./stats.ts";
 import type { LiveFleet } from "./fleet/fleet.ts";
+import { describeCpuFallback } from "./fleet/gpu.ts";
 import type { LiveBackend } from "./fleet/live-backend.ts";
 import { modelKey } from "./model-name.ts";
 import type { StoppableScheduler } from "./scheduling/scheduler.ts";
@@ -39,7 +40,10 @@ export const backendsResponse = z
           .nullable()
           .describe("The Ollama version; null until the model server has responded, and for other servers"),
         healthy: z.boolean(),
-        reason: z.string().nullable().describe("Why it is unhealthy, or receives only probe requests from this node"),
+        reason: z
+          .string()
+          .nullable()
+          .describe("Why it is unhealthy, receives only probe requests from this node, or is slow"),
         draining: z.boolean(),
         breaker: z.enum(["closed", "open", "half-open"]).describe("As seen by this node"),
         warmth: z
@@ -275,7 +279,7 @@ function backendBody(backend: LiveBackend, mayUse: ModelFilter): Record<string, 
     via: backend.via,
     version: backend.version,
     healthy: backend.healthy,
-    reason: backend.reason ?? describeDegradation(backend, mayUse),
+    reason: backend.reason ?? describeDegradation(backend, mayUse) ?? describeCpuFallback(backend, mayUse),
     draining: backend.draining,
     breaker: backend.breaker,
     warmth: backend.warmth,

@@ -16,6 +16,7 @@ export interface BackendSettings {
   readonly filter: ModelGlobs | undefined;
   readonly weight: number;
   readonly maxConcurrent: number;
+  readonly gpu?: boolean | undefined;
   /** Local path of its models, also for the managed server; null if the node has no access to them. */
   readonly modelsDirectory: string | null;
 }
@@ -98,6 +99,7 @@ export function inferenceSettings({
     return {
       ...{ name, api, apiKey, tier, weight, maxConcurrent },
       url: api === "openai" ? url.replace(/(?<!\/)\/v1\/*$/, "") : url,
+      ...(backend.gpu === undefined ? {} : { gpu: backend.gpu }),
       filter: include.length + exclude.length === 0 ? undefined : { include, exclude },
       modelsDirectory: modelsDirectory ?? (managed ? volumePath(modelsVolume, storage.dataDir) : null),
     };

@@ -65,6 +65,8 @@ export interface AnnouncedBackend {
   models: readonly ModelCopy[];
   /** Undefined if it may hold any model. See `mayHold` in model-filter.ts. */
   filter?: ModelGlobs | undefined;
+  /** Whether it should run models on a GPU, according to its option or its history; undefined if that is unknown. */
+  gpu?: boolean | undefined;
   /** Whether other nodes can fetch its models as p2p blocks. */
   offersBlocks: boolean;
   /** Inferred from requests by its node: whether a model is loading, and the load options of loaded models by digest. */

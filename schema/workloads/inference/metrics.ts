@@ -87,6 +87,11 @@ export const inferenceMetrics = {
     "1 if the model server is draining and receives no new requests.",
     ["backend"],
   ),
+  backendGpuExpected: gauge(
+    "inference_backend_gpu_expected",
+    "1 if the model server has used a GPU or has gpu: true, and 0 if it has gpu: false. Otherwise it is absent.",
+    ["backend"],
+  ),
   breakerOpen: gauge(
     "inference_breaker_open",
     "1 if the model server's circuit breaker is open, 0.5 if it is half-open for the server or one of its models.",
@@ -96,6 +101,11 @@ export const inferenceMetrics = {
     "backend",
     "model",
   ]),
+  modelCpuRatio: gauge(
+    "inference_model_cpu_ratio",
+    "Fraction of a loaded model that is not in GPU memory: 0 if it runs on the GPU, and 1 if it runs on the CPU.",
+    ["backend", "model"],
+  ),
   modelLoads: counter("inference_model_loads_total", "Model loads that this node observed on its own model servers.", [
     "model",
   ]),

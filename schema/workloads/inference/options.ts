@@ -68,6 +68,12 @@ const backend = section(
       unit: "requests",
       apply: "hot",
     }),
+    gpu: option(z.boolean().optional(), {
+      description:
+        "Whether an Ollama should run its models entirely on a GPU. If it should and does not, it is reported. By default, it should once it has used a GPU. This does not affect routing.",
+      example: true,
+      apply: "hot",
+    }),
     modelsDirectory: option(absolutePath().optional(), {
       description:
         "Path at which this node can access the server's models (OLLAMA_MODELS). If set, models are copied from other nodes. Otherwise they are pulled from a registry.",

@@ -1,6 +1,6 @@
 import type { CasesOf } from "../../../testing/case.ts";
 
-export const modelServerCases: CasesOf<"modelServers"> = ({ node, metrics, job }) => {
+export const modelServerCases: CasesOf<"modelServers"> = ({ input, node, metrics, job }) => {
   const names = metrics.inference;
   const backend = "orders-1/local";
   const model = "llama3.2:1b";
@@ -15,6 +15,10 @@ export const modelServerCases: CasesOf<"modelServers"> = ({ node, metrics, job }
   const up = { [node(metrics.exporter.up)]: "1x20" };
   const transfers = (outcome: string) => node(names.transfers, { way: "blocks", outcome });
   const loads = node(names.modelLoads, { model });
+  const onCpu = (ratios: string, of = backend) => ({ [node(names.modelCpuRatio, { backend: of, model })]: ratios });
+  const gpuExpected = (values: string) => ({ [node(names.backendGpuExpected, { backend })]: values });
+  const fallback = (value: string) => [{ labels: { backend, model, instance: "orders-1" }, value }] as const;
+  const neverOnGpu = { about: "it has never used a GPU", series: onCpu("1x10"), at: "5m" };
   return {
     "InferenceBackendDown/warning": {
       fires: [
@@ -81,6 +85,33 @@ export const modelServerCases: CasesOf<"modelServers"> = ({ node, metrics, job }
         },
       ],
       silent: [{ about: "3 hours and 55 minutes", series: { [draining(backend)]: "1x300" }, at: "235m" }],
+    },
+    "InferenceCpuFallback/warning": {
+      fires: [
+        {
+          about: "it has lost its GPU",
+          series: { ...gpuExpected("1x10"), ...onCpu("0 0 1x8") },
+          at: "5m",
+          alerts: fallback("100%"),
+        },
+        {
+          about: "a part of the model did not fit, and the model has been unloaded since",
+          series: { ...gpuExpected("1x20"), ...onCpu("0.25x4 stale") },
+          at: "15m",
+          alerts: fallback("25%"),
+        },
+        ...(input.modelServerGpus === true ? [{ ...neverOnGpu, alerts: fallback("100%") }] : []),
+      ],
+      silent: [
+        { about: "the model is on the GPU", series: { ...gpuExpected("1x10"), ...onCpu("0x10") }, at: "5m" },
+        { about: "it has gpu: false", series: { ...gpuExpected("0x10"), ...onCpu("1x10") }, at: "5m" },
+        {
+          about: "a CPU-only server runs next to one with a GPU",
+          series: { ...gpuExpected("1x10"), ...onCpu("1x10", "orders-1/cpu") },
+          at: "5m",
+        },
+        ...(input.modelServerGpus === true ? [] : [neverOnGpu]),
+      ],
     },
     "InferenceBreakerOpen/warning": {
       fires: [

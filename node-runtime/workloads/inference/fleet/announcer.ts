@@ -41,6 +41,7 @@ const announcementSchema = z.object({
     }),
   ),
   filter: z.object({ include: z.array(z.string()).readonly(), exclude: z.array(z.string()).readonly() }).optional(),
+  gpu: z.boolean().optional(),
   /**
    * Omitted for a backend that is not an Ollama. Releases without `api` require the field, so they ignore such a backend
    * instead of managing its models.
@@ -95,6 +96,7 @@ function serializeAnnouncement(backend: AnnouncedBackend, leaving = false): stri
       ...withExtra(extra),
     })),
     filter: backend.filter,
+    gpu: backend.gpu,
     offers_blocks: backend.api === "ollama" ? backend.offersBlocks : undefined,
     ...(runners === undefined ? {} : { runners: { loading: runners.loading, load_options: runners.loadOptions } }),
     ...(leaving ? { leaving } : {}),
@@ -141,6 +143,7 @@ export function parseAnnouncement(text: string): Announcement | undefined {
         ...withExtra(extra),
       })),
       ...(data.filter === undefined ? {} : { filter: data.filter }),
+      ...(data.gpu === undefined ? {} : { gpu: data.gpu }),
       offersBlocks: data.offers_blocks ?? false,
       ...(runners === undefined ? {} : { runners: { loading: runners.loading, loadOptions: runners.load_options } }),
     },

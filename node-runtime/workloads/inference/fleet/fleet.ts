@@ -12,6 +12,7 @@ import { fetchBackendStatus, checkUp, type FetchJson } from "./health-checks.ts"
 import { type CatalogEntry, buildCatalog } from "./catalog.ts";
 import { BackendDirectory, DrainRegistry, mergeBackends } from "./directory.ts";
 import { registerFleetMetrics } from "../metrics.ts";
+import type { GpuHistory } from "./gpu.ts";
 import { LiveBackend, type BackendEvents } from "./live-backend.ts";
 import { LocalBackends } from "./local-backends.ts";
 
@@ -42,6 +43,7 @@ export interface FleetOptions {
    * of a half-open breaker.
    */
   probeThroughNode?: (backend: Backend, signal: AbortSignal) => Promise<void>;
+  gpuHistory?: Pick<GpuHistory, "observe">;
   /** Default 15 s. */
   leaseMilliseconds?: number;
 }
@@ -117,6 +119,7 @@ export class ClusterFleet implements LiveFleet {
         this.#rebuild();
         this.#announcer.refresh();
       },
+      gpuHistory: options.gpuHistory,
       onLoads: registerFleetMetrics(metrics, this),
     });
     const leaseOption = options.leaseMilliseconds === undefined ? {} : { ttlMilliseconds: options.leaseMilliseconds };

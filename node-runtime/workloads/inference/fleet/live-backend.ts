@@ -75,6 +75,7 @@ export class LiveBackend implements Backend {
   reason!: string | null;
   models!: readonly ModelCopy[];
   filter: ModelGlobs | undefined;
+  gpu: boolean | undefined;
   offersBlocks!: boolean;
   local!: boolean;
   draining = false;
@@ -127,6 +128,7 @@ export class LiveBackend implements Backend {
       announced;
     Object.assign(this, { id, nodeId, name, url, via, nodeUrl, weight, maxConcurrent, version, healthy, reason });
     this.api = announced.api;
+    this.gpu = announced.gpu;
     this.memory.alwaysLoaded = announced.api === "openai";
     this.tier = announced.tier;
     this.models = models;

@@ -4,6 +4,7 @@ import { Loop } from "../../../common/loop.ts";
 import { passesFilter } from "../model-filter.ts";
 import type { BackendSettings, InferenceSettings } from "../settings.ts";
 import type { AnnouncedBackend, ModelCopy } from "../types.ts";
+import type { GpuHistory } from "./gpu.ts";
 import { checkApiKey, fetchBackendStatus, type FetchJson, describeFailure } from "./health-checks.ts";
 
 const pollTimeoutMilliseconds = 5_000;
@@ -140,6 +141,7 @@ interface LocalBackendsOptions {
   settings: () => InferenceSettings;
   /** Advertised URL of this node's API, `http://host:port`. */
   nodeUrl: () => string;
+  gpuHistory: Pick<GpuHistory, "observe"> | undefined;
   fetchJson: FetchJson;
   onChange: () => void;
   onLoads: (models: readonly string[]) => void;
@@ -203,7 +205,7 @@ export class LocalBackends {
   }
 
   #toAnnouncement({ settings, state }: BackendPoller, nodeUrl: string): AnnouncedBackend {
-    const { nodeId } = this.#options;
+    const { nodeId, gpuHistory } = this.#options;
     const { name, url, api, apiKey, tier, filter, weight, maxConcurrent, modelsDirectory } = settings;
     return {
       id: `${nodeId}/${name}`,
@@ -212,6 +214,7 @@ export class LocalBackends {
       via: apiKey !== undefined || isLoopback(new URL(url).hostname) ? "node" : "direct",
       ...state,
       models: filter === undefined ? state.models : state.models.filter((copy) => passesFilter(filter, copy.name)),
+      gpu: settings.gpu ?? (gpuHistory?.observe(url, state.models) === true ? true : undefined),
       offersBlocks: modelsDirectory !== null,
     };
   }
