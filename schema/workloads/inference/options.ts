@@ -282,7 +282,7 @@ const limits = section(
     }),
     maxOutputTokens: option(z.int().min(1).max(10_000_000).optional(), {
       description:
-        "Maximum number of output tokens that a request may ask for (num_predict, max_tokens). If unset, there is no limit.",
+        "Maximum number of output tokens of a request. A request for more is rejected, and one that names no limit gets this one. If unset, there is no limit.",
       unit: "tokens",
       apply: "hot",
     }),
