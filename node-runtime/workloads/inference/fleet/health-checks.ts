@@ -8,6 +8,9 @@ import type { AnnouncedBackend, ModelCopy } from "../types.ts";
 /** A model server's responses are small. A larger one comes from some other service. */
 const maxResponseBytes = 16 * 1024 * 1024;
 
+/** Ollama 0.40 does not respond to /api/ps while it loads a model, which can take minutes. */
+const processesTimeoutMilliseconds = 2_000;
+
 /** Sends a GET to the backend at `url`, or a POST of `json`. @throws unless the response has status 200 and a JSON body */
 export type FetchJson = (url: string, path: string, signal: AbortSignal, json?: object) => Promise<unknown>;
 
@@ -67,15 +70,18 @@ function getExtraFields(entry: Record<string, unknown>): Pick<ModelCopy, "extra"
   return extra.length === 0 ? {} : { extra: Object.fromEntries(extra) };
 }
 
-/** Fetches the version, the models and which of them are loaded. @throws UnexpectedResponseError, or the error of `fetchJson` */
+/**
+ * Fetches the version, the models and which of them are loaded. If only the last query times out, those of the known `models`
+ * that were loaded still count as loaded. @throws UnexpectedResponseError, or the error of `fetchJson`
+ */
 export async function fetchBackendStatus(
   fetchJson: FetchJson,
-  { url, api }: Server,
+  { url, api, models }: Server & Pick<AnnouncedBackend, "models">,
   signal: AbortSignal,
 ): Promise<BackendStatus> {
   if (api === "openai") return { version: null, models: parseOpenAiModels(await fetchJson(url, "/v1/models", signal)) };
   try {
-    return await fetchOllamaStatus(fetchJson, url, signal);
+    return await fetchOllamaStatus(fetchJson, url, models, signal);
   } catch (error) {
     if (error instanceof UnexpectedResponseError && error.status === 404)
       await rejectOpenAiServer(fetchJson, url, signal);
@@ -112,36 +118,46 @@ export async function checkApiKey(fetchJson: FetchJson, url: string, signal: Abo
   }
 }
 
-async function fetchOllamaStatus(fetchJson: FetchJson, url: string, signal: AbortSignal): Promise<BackendStatus> {
-  const get = async <Schema extends z.ZodType>(path: string, schema: Schema): Promise<z.output<Schema>> => {
-    const response = schema.safeParse(await fetchJson(url, path, signal));
+async function fetchOllamaStatus(
+  fetchJson: FetchJson,
+  url: string,
+  known: readonly ModelCopy[],
+  signal: AbortSignal,
+): Promise<BackendStatus> {
+  const get = async <Schema extends z.ZodType>(
+    path: string,
+    schema: Schema,
+    limit = signal,
+  ): Promise<z.output<Schema>> => {
+    const response = schema.safeParse(await fetchJson(url, path, limit));
     if (!response.success) throw new UnexpectedResponseError(`the response to ${path} is not in Ollama's format`);
     return response.data;
   };
+  const timeout = AbortSignal.timeout(processesTimeoutMilliseconds);
   const [{ version }, tags, processes] = await Promise.all([
     get("/api/version", versionResponse),
     get("/api/tags", tagsResponse),
-    get("/api/ps", processesResponse),
+    get("/api/ps", processesResponse, AbortSignal.any([signal, timeout])).catch((error: unknown) => {
+      if (!timeout.aborted && !signal.aborted) throw error;
+    }),
   ]);
-  const loaded = new Map((processes.models ?? []).map((model) => [modelKey(model.name), model]));
+  const loaded = new Map<string, ModelCopy["loaded"]>(
+    processes === undefined
+      ? known.map((copy) => [modelKey(copy.name), copy.loaded])
+      : processes.models?.map((process) => {
+          const { name, size_vram: sizeVramBytes, size: sizeBytes, expires_at: expiresAt } = process;
+          return [modelKey(name), { sizeVramBytes, sizeBytes, expiresAt, ...getExtraFields(process) }];
+        }),
+  );
   const models = (tags.models ?? []).map((model): ModelCopy => {
     const name = withTag(model.name);
-    const process = loaded.get(modelKey(name));
     return {
       name,
       digest: model.digest.replace(/^sha256:/, ""),
       sizeBytes: model.size,
       modifiedAt: model.modified_at,
       details: model.details ?? {},
-      loaded:
-        process === undefined
-          ? null
-          : {
-              sizeVramBytes: process.size_vram,
-              sizeBytes: process.size,
-              expiresAt: process.expires_at,
-              ...getExtraFields(process),
-            },
+      loaded: loaded.get(modelKey(name)) ?? null,
       ...getExtraFields(model),
     };
   });

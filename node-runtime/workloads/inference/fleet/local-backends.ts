@@ -91,7 +91,7 @@ class BackendPoller {
     this.keyChecked = true;
     try {
       const signal = AbortSignal.any([timeout, this.#stop.signal]);
-      const { version, models } = await fetchBackendStatus(fetchJson, { url, api }, signal);
+      const { version, models } = await fetchBackendStatus(fetchJson, { url, api, models: before.models }, signal);
       if (checksKey) await checkApiKey(fetchJson, url, signal);
       this.#timeouts = 0;
       this.#setState({ version, healthy: true, reason: null, models });
