@@ -33,8 +33,11 @@ export function visibleModels(fleet: Pick<Fleet, "models" | "served">, mayUse: M
 
 /** @throws ApiProblem model-not-allowed */
 export function requireAllowed(model: string, mayUse: ModelFilter): void {
-  if (mayUse(model)) return;
-  throw inferenceProblem(
+  if (!mayUse(model)) throw modelNotAllowed(model);
+}
+
+export function modelNotAllowed(model: string): ApiProblem {
+  return inferenceProblem(
     "model-not-allowed",
     `the API key is not allowed to use the model '${model}'; it is restricted to a list of models`,
     {

@@ -79,7 +79,13 @@ export function createInferenceWorkload(context: WorkloadContext): Workload {
       await client.close();
     },
     routes: (app: FastifyInstance) => {
-      inferenceRoutes(app, { fleet, scheduler, figures, wantedCopies: (model) => models.wanted().get(model) ?? 0 });
+      inferenceRoutes(app, {
+        fleet,
+        scheduler,
+        figures,
+        aliases: () => settings().aliases,
+        wantedCopies: (model) => models.wanted().get(model) ?? 0,
+      });
       models.routes(app);
       discovery.routes(app);
       usageRoute(app, { usage, quotas, apiKeys: context.apiKeys, now });

@@ -25,7 +25,13 @@ async function createApp(test: TestContext) {
   app.decorateRequest("holderLimits", null);
   trackRoutes(app);
   registerErrorHandlers(app);
-  inferenceRoutes(app, { fleet, scheduler, figures: new RequestStats(Date.now), wantedCopies: () => 2 });
+  inferenceRoutes(app, {
+    fleet,
+    scheduler,
+    figures: new RequestStats(Date.now),
+    aliases: () => new Map(),
+    wantedCopies: () => 2,
+  });
   test.after(async () => {
     scheduler.stop();
     await app.close();

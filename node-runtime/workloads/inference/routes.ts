@@ -10,11 +10,14 @@ import { invalidFields } from "../../http/error-handlers.ts";
 import { ApiProblem, problemResponses } from "../../http/problem.ts";
 import { sendJson } from "../../http/send-json.ts";
 import { type ModelFilter, getModelFilter, requireAllowed, visibleModels } from "./access.ts";
+import { resolveAlias } from "./aliases.ts";
+import type { InferenceSettings } from "./settings.ts";
 import type { RequestStats, RecentStats } from "./stats.ts";
 import type { LiveFleet } from "./fleet/fleet.ts";
 import { describeCpuFallback } from "./fleet/gpu.ts";
 import type { LiveBackend } from "./fleet/live-backend.ts";
 import { modelKey } from "./model-name.ts";
+import { chooseAliasModel, toAliasModel } from "./scheduling/alias-choice.ts";
 import type { StoppableScheduler } from "./scheduling/scheduler.ts";
 import type { Decision, ModelCopy, Runner } from "./types.ts";
 
@@ -154,8 +157,9 @@ const tags = ["inference"];
 
 interface InferenceRouteDeps {
   fleet: Pick<LiveFleet, "list" | "find" | "models" | "holders" | "served" | "drain" | "isDrained">;
-  scheduler: Pick<StoppableScheduler, "explain" | "decisions" | "queued" | "recentRetries">;
+  scheduler: Pick<StoppableScheduler, "explain" | "availability" | "decisions" | "queued" | "recentRetries">;
   figures: Pick<RequestStats, "read">;
+  aliases: () => InferenceSettings["aliases"];
   /** Returns the desired number of copies of a model. */
   wantedCopies: (model: string) => number;
 }
@@ -205,8 +209,7 @@ export function inferenceRoutes(parent: FastifyInstance, deps: InferenceRouteDep
         throw invalidFields([{ in: "query", field: "request", message: "cannot be combined with model" }]);
       }
       if (model !== undefined) {
-        requireAllowed(modelKey(model), mayUse);
-        const decision = scheduler.explain({ model: modelKey(model), prefix, priority });
+        const decision = scheduler.explain({ model: chooseModel(deps, model, mayUse), prefix, priority });
         void sendJson(reply, { decision: decisionBody(decision) });
         return;
       }
@@ -230,6 +233,18 @@ export function inferenceRoutes(parent: FastifyInstance, deps: InferenceRouteDep
     },
   );
   drainRoutes(parent, fleet);
+}
+
+/** Returns the model that a chat request under `/v1` would use now. @throws ApiProblem model-not-allowed */
+function chooseModel({ aliases, fleet, scheduler }: InferenceRouteDeps, name: string, mayUse: ModelFilter): string {
+  const alias = aliases().get(modelKey(name));
+  if (alias === undefined) {
+    requireAllowed(modelKey(name), mayUse);
+    return modelKey(name);
+  }
+  const query = { mayUse, oneBuild: false, ollamaOnly: false, loadOptions: "", prefix: undefined };
+  const names = resolveAlias(alias, query, fleet);
+  return chooseAliasModel(scheduler, names.map(toAliasModel), query)?.model ?? modelKey(names[0]);
 }
 
 function drainRoutes(parent: FastifyInstance, fleet: InferenceRouteDeps["fleet"]): void {
@@ -300,11 +315,15 @@ function backendBody(backend: LiveBackend, mayUse: ModelFilter): Record<string, 
   };
 }
 
-function describeDegradation({ isHung, failing, loadErrors }: LiveBackend, mayUse: ModelFilter): string | null {
+function describeDegradation(
+  { isHung, failing, loadErrors, deniedStatus }: LiveBackend,
+  mayUse: ModelFilter,
+): string | null {
   if (isHung) return "it responds to health checks, but not to requests";
   const describe = ({ model, loadOptions }: Runner) => (loadOptions === "" ? model : `${model} with ${loadOptions}`);
   const names = failing.filter(({ model }) => mayUse(model)).map(describe);
   const problems = [
+    ...(deniedStatus === undefined ? [] : [`it denied a request (status ${deniedStatus}); check its api_key`]),
     ...(names.length === 0 ? [] : [`it keeps failing to run ${names.join("; ")}`]),
     ...loadErrors
       .filter(({ model }) => mayUse(model))

@@ -22,9 +22,8 @@ export interface BackendSettings {
 }
 
 export interface Alias {
-  /** As configured. */
   readonly name: string;
-  /** In order of preference, normalized with `modelKey`. */
+  /** In order of preference, spelled as configured. */
   readonly models: readonly string[];
 }
 
@@ -107,9 +106,7 @@ export function inferenceSettings({
   return {
     backends,
     backendKeys: new Map(backends.flatMap(({ url, apiKey }) => (apiKey === undefined ? [] : [[url, apiKey]]))),
-    aliases: new Map(
-      inference.aliases?.map(({ name, models }) => [modelKey(name), { name, models: models.map(modelKey) }]),
-    ),
+    aliases: new Map(inference.aliases?.map((alias) => [modelKey(alias.name), alias])),
     scheduling: inference.scheduling,
     affinity: {
       prefix: affinity.prefix,

@@ -111,6 +111,12 @@ export interface PlacementRequest extends Runner {
   signal: AbortSignal;
 }
 
+/** The parts of a request that determine which backends can take it. */
+export type SchedulingQuery = Pick<
+  PlacementRequest,
+  "model" | "loadOptions" | "prefix" | "exclude" | "oneBuild" | "ollamaOnly"
+>;
+
 /** Explains why a backend was or was not chosen. */
 export interface Candidate {
   backend: BackendId;
@@ -156,6 +162,8 @@ export type Outcome =
   | { kind: "doubtful" }
   /** The backend reported that its own queue is full. */
   | { kind: "overloaded" }
+  /** The backend responded with 401 or 403. */
+  | { kind: "denied"; status: number }
   /** The backend's node reported that it is at capacity. */
   | { kind: "busy" }
   /** The client disconnected or the request was invalid. Does not count for or against the backend. */
@@ -179,6 +187,8 @@ export interface Scheduler {
    * of `signal`
    */
   place(request: PlacementRequest): Promise<Placement>;
+  /** Returns whether a request would get a slot now, could wait for one, or would be rejected. */
+  availability(query: SchedulingQuery): "now" | "later" | "never";
   /** Takes one retry from the retry budget. Returns false if the budget is exhausted. */
   tryAcquireRetry(): boolean;
   /** Returns the decision that the scheduler would take now, without side effects. */

@@ -23,6 +23,7 @@ import { inferenceProblem } from "../problems.ts";
 const forwardablePaths: Readonly<Record<string, { method: BackendRequest["method"]; works?: true; changes?: true }>> = {
   ...Object.fromEntries(modelRoutes.map(({ path }) => [path, { method: "POST", works: true } as const])),
   "/api/version": { method: "GET" },
+  "/v1/models": { method: "GET" },
   "/api/show": { method: "POST" },
   "/api/push": { method: "POST" },
   "/api/pull": { method: "POST", changes: true },

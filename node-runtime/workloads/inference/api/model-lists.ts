@@ -9,11 +9,26 @@ import type { Fleet, ModelCopy } from "../types.ts";
 import type { InferenceApiDeps } from "./index.ts";
 import { handleOtherMethods, retryIfUnknown, routeOptions, unknownModel } from "./route-options.ts";
 
-type Catalog = Pick<Fleet, "models" | "served">;
+type Catalog = Pick<InferenceApiDeps, "fleet" | "settings">;
+
+/** Returns the served build of each model and alias. @param ollamaOnly omit the models that no Ollama has */
+function listModels({ fleet, settings }: Catalog, mayUse: ModelFilter, ollamaOnly: boolean): ModelCopy[] {
+  const { aliases } = settings();
+  const models = visibleModels(fleet, mayUse).filter(
+    ({ name }) =>
+      !aliases.has(modelKey(name)) && (!ollamaOnly || fleet.holders(name).some(({ api }) => api === "ollama")),
+  );
+  for (const alias of aliases.values()) {
+    const [model] = listUsableModels(alias, { mayUse, ollamaOnly, oneBuild: false }, fleet);
+    const copy = model === undefined ? undefined : fleet.served(model);
+    if (copy !== undefined) models.push({ ...copy, name: ollamaOnly ? withTag(alias.name) : alias.name });
+  }
+  return models;
+}
 
 /** Lists the served build of each model, most recently modified first, as Ollama does. */
-function listTags(fleet: Catalog, mayUse: ModelFilter): Record<string, unknown>[] {
-  return visibleModels(fleet, mayUse)
+function listTags(catalog: Catalog, mayUse: ModelFilter, ollamaOnly = true): Record<string, unknown>[] {
+  return listModels(catalog, mayUse, ollamaOnly)
     .sort(
       (left, right) => Date.parse(right.modifiedAt) - Date.parse(left.modifiedAt) || (left.name < right.name ? -1 : 1),
     )
@@ -54,8 +69,8 @@ function listLoaded(fleet: Pick<Fleet, "list">, mayUse: ModelFilter): Record<str
 }
 
 /** Lists the models in OpenAI's format, as Ollama does. */
-function listOpenAi(fleet: Catalog, mayUse: ModelFilter): Record<string, unknown>[] {
-  return listTags(fleet, mayUse).map(({ name, modified_at: modifiedAt }) => ({
+function listOpenAi(catalog: Catalog, mayUse: ModelFilter): Record<string, unknown>[] {
+  return listTags(catalog, mayUse, false).map(({ name, modified_at: modifiedAt }) => ({
     id: name,
     object: "model",
     created: Math.floor(Date.parse(String(modifiedAt)) / 1000) || 0,
@@ -79,7 +94,7 @@ export function ollamaListRoutes(app: FastifyInstance, deps: InferenceApiDeps): 
   app.get(
     "/api/tags",
     routeOptions(ollamaStyle, "data:read", { summary: "List the models of the cluster" }),
-    (request, reply) => sendJson(reply, { models: listTags(fleet, getModelFilter(request.holderLimits)) }),
+    (request, reply) => sendJson(reply, { models: listTags(deps, getModelFilter(request.holderLimits)) }),
   );
   app.get("/api/ps", routeOptions(ollamaStyle, "data:read", { summary: "List the loaded models" }), (request, reply) =>
     sendJson(reply, { models: listLoaded(fleet, getModelFilter(request.holderLimits)) }),

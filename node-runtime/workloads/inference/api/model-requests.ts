@@ -8,6 +8,8 @@ import {
   textBytes,
   checkTokenQuota,
 } from "../access.ts";
+import { resolveAlias } from "../aliases.ts";
+import { getListedName } from "../fleet/listed-name.ts";
 import type { Operation } from "../metrics.ts";
 import { modelKey, withoutLocalSuffix } from "../model-name.ts";
 import { Relay } from "../proxy/relay.ts";
@@ -90,7 +92,7 @@ function parseRequest(
   request: FastifyRequest,
   form?: ParsedForm,
 ): ModelRequest {
-  const { limits, affinity } = deps.settings();
+  const { limits, affinity, aliases } = deps.settings();
   const { style, operation, limitField } = route;
   const { bytes, receivedAt } = requireBody(request.body);
   const { fields } = form ?? parseBody(request.body);
@@ -99,7 +101,11 @@ function parseRequest(
   const model = modelKey(withoutLocalSuffix(name, deps.fleet));
   const { holderLimits } = request;
   const mayUse = getModelFilter(holderLimits);
-  requireAllowed(model, mayUse);
+  const alias = aliases.get(key);
+  if (alias === undefined) requireAllowed(key, mayUse);
+  const aliasModels =
+    alias &&
+    resolveAlias(alias, { mayUse, oneBuild: operation === "embed", ollamaOnly: style === ollamaStyle }, deps.fleet);
   requireTextSize(bytes, fields, limits);
   if (style === responsesStyle && fields["background"] === true) {
     throw invalidField("background", "is not supported, because the gateway can neither meter nor return the result");
@@ -115,14 +121,20 @@ function parseRequest(
     style,
     operation,
     path: route.path,
-    model,
+    model: aliasModels === undefined ? key : modelKey(aliasModels[0]),
+    aliasModels,
     loadOptions: style === ollamaStyle ? formatLoadOptions(fields) : "",
     // Ollama responds to a debug request with one record that does not end a stream.
     stream: stream && fields["_debug_render_only"] !== true,
     priority: resolvePriority(request.headers["x-priority"], holderLimits),
     prefix: affinity.prefix ? route.prefix?.(fields) : undefined,
     contentType: form?.contentType ?? "application/json",
-    bodyFor: () => form?.encode(name) ?? (changes === noChanges ? bytes : setMembers(bytes, changes)),
+    bodyFor: (backend, aliasModel = aliasModels?.[0]) => {
+      const model = getListedName(backend, aliasModel ?? name);
+      if (form !== undefined) return form.encode(model);
+      if (model !== name) return setMembers(bytes, { ...changes, model });
+      return changes === noChanges ? bytes : setMembers(bytes, changes);
+    },
     hidesUsage,
     unloads: style === ollamaStyle && operation !== "embed" && isUnloadRequest(fields),
     base64: style === openAiStyle && operation === "embed" && fields["encoding_format"] === "base64",

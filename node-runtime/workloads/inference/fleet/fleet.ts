@@ -317,8 +317,8 @@ export class ClusterFleet implements LiveFleet {
     return new LiveBackend({ announced, local, settings, now, events: this.#events });
   }
 
-  #handleFailure(backend: LiveBackend, outcome: "unreachable" | "model-failed"): void {
-    if (outcome === "model-failed") {
+  #handleFailure(backend: LiveBackend, outcome: "unreachable" | "model-failed" | "denied"): void {
+    if (outcome !== "unreachable") {
       this.#pollThrottled(backend);
       return;
     }

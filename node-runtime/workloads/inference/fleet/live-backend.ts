@@ -25,13 +25,15 @@ const busyPauseMilliseconds = 100;
 const overloadPauseMilliseconds = { first: 500, most: 8_000 };
 /** How long a load reported by the backend's node stays valid. */
 const loadReportTtlMilliseconds = 5_000;
+/** How long a denied request is reported. */
+const denialReportMilliseconds = 60_000;
 /** Minimum slow-start factor, so that a recovered backend gets some requests. */
 const minWarmth = 0.1;
 
 export interface BackendEvents {
   /** Its breaker opened, closed, or can be probed. */
   breakerChanged: (backend: LiveBackend) => void;
-  requestFailed: (backend: LiveBackend, outcome: "unreachable" | "model-failed") => void;
+  requestFailed: (backend: LiveBackend, outcome: "unreachable" | "model-failed" | "denied") => void;
   /** A model load has started or was abandoned. */
   loading: (backend: LiveBackend) => void;
   /** It responded with a model that was not known to be loaded. */
@@ -101,6 +103,7 @@ export class LiveBackend implements Backend {
   readonly #latency = new DecayingAverage();
   /** Since when its node has reported that a model is loading. */
   #reportedLoadingAt: number | undefined;
+  #denial: { status: number; at: number } | undefined;
   #wasHealthy = false;
   #recoveredAt = -Infinity;
   #othersLoad = 0;
@@ -139,6 +142,7 @@ export class LiveBackend implements Backend {
     if (healthy && !before && this.#wasHealthy) {
       this.#recoveredAt = now;
       this.failures.clear();
+      this.#denial = undefined;
     }
     this.#wasHealthy ||= healthy;
     return healthy !== before;
@@ -207,6 +211,12 @@ export class LiveBackend implements Backend {
   /** Whether it passes health checks but does not respond to requests. */
   get isHung(): boolean {
     return this.silence.isHung(this.#now(), this.#settings().breaker.silence);
+  }
+
+  /** The status, 401 or 403, with which it has recently denied a request. */
+  get deniedStatus(): number | undefined {
+    const denial = this.#denial;
+    return denial !== undefined && this.#now() - denial.at < denialReportMilliseconds ? denial.status : undefined;
   }
 
   /** Models that keep failing on this backend. */
@@ -313,6 +323,12 @@ export class LiveBackend implements Backend {
       case "model-failed":
         this.failures.fail(runner, beganAt, now, breaker, outcome.loadError);
         this.#events.requestFailed(this, "model-failed");
+        break;
+      // It may concern only this model or request, so the health check decides about the backend.
+      case "denied":
+        this.#denial = { status: outcome.status, at: now };
+        this.failures.avoid(runner, now, breaker);
+        this.#events.requestFailed(this, "denied");
         break;
       case "doubtful":
         this.failures.avoid(runner, now, breaker);

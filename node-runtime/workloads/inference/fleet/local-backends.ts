@@ -89,6 +89,7 @@ class BackendPoller {
     const { url, api, apiKey } = this.settings;
     const checksKey = api === "openai" && !(this.keyChecked && before.healthy);
     this.keyChecked = true;
+    let known = markUnloaded(before);
     try {
       const signal = AbortSignal.any([timeout, this.#stop.signal]);
       const { version, models } = await fetchBackendStatus(fetchJson, { url, api, models: before.models }, signal);
@@ -108,7 +109,7 @@ class BackendPoller {
         ...before,
         healthy: false,
         reason: describeFailure(error, timeout.aborted, apiKey !== undefined),
-        models: markUnloaded(before),
+        models: known,
       });
       return false;
     }

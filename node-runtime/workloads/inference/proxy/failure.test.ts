@@ -62,7 +62,7 @@ test("reports a client's mistake as 400 with the backend's reason, in the format
     "undefined template specified",
     "input (362 tokens) is too large to process. increase the physical batch size (current batch size: 32)",
   ]) {
-    for (failing.handler of [json({ error }, 500), json({ error }, 501), lines({ error })]) {
+    for (failing.handler of [json({ error }, 500), lines({ error })]) {
       const response = await post(gateway, "/api/chat", chat);
       assert.deepEqual([response.status, getErrorMessage(response), outcomes()], [400, error, ["neutral"]]);
     }

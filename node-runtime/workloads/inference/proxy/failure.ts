@@ -19,6 +19,8 @@ export interface Failure {
   mayHaveRun?: true;
   /** Set if the backend responded with an error that the gateway does not know. */
   unexplained?: true;
+  /** Set if the backend does not implement the route. Another one may. */
+  lacksRoute?: true;
   /** Set if the request is at fault. */
   problem?: ApiProblem;
   /** For the log. May contain any text from the backend. */
@@ -44,15 +46,22 @@ export function connectionFailure(error: Error, sent: boolean): Failure {
 export function nodeFailure(status: number, body: string): Failure {
   const cause = `its node responded with ${status}: ${body.slice(0, 2_000)}`;
   if (body.includes('"backend-busy"')) return { outcome: { kind: "busy" }, retry: "busy", cause };
+  // A node of an earlier release forwards fewer routes.
+  if (status === 404 && body.includes("cannot be forwarded")) return missingRoute(status, cause);
   const kind = body.includes('"backend-failed"') ? "dropped" : "unreachable";
   return { outcome: { kind }, retry: "unreachable", cause };
 }
 
 /** Classifies a backend's error response. @returns undefined if the client should get it unchanged */
 export function responseFailure(status: number, body: string): Failure | undefined {
+  // The body is not logged, because it may quote the key.
+  if (isDenied(status))
+    return { outcome: { kind: "denied", status }, retry: "error-answer", cause: `responded with ${status}` };
   const cause = `responded with ${status}: ${body.slice(0, 2_000)}`;
-  // Ollama returns 503 if its queue is full.
-  if (status === 503) return { outcome: { kind: "overloaded" }, retry: "busy", cause };
+  // Ollama returns 503 if its queue is full, and a hosted API 429 at its rate limit.
+  if (status === 503 || status === 429) return { outcome: { kind: "overloaded" }, retry: "busy", cause };
+  // Servers mention the model if it is missing, and respond to an unknown path with a generic message.
+  if (status === 405 || (status === 404 && !/model/i.test(body))) return missingRoute(status, cause);
   if (status === 404) {
     const problem = inferenceProblem(
       "unknown-model",
@@ -62,12 +71,24 @@ export function responseFailure(status: number, body: string): Failure | undefin
   }
   if (status === 400) return correctBadRequest(body, cause);
   // The model or the server lacks a capability, such as embeddings.
-  if (status === 501) return requestFailure(getErrorMessage(body), cause);
+  if (status === 501)
+    return { ...requestFailure(getErrorMessage(body), cause), retry: "error-answer", lacksRoute: true };
   // Model servers use no other 5xx status, so this comes from a proxy in front of one.
   if (status > 500) return { outcome: { kind: "model-failed" }, cause };
   if (status < 500) return undefined;
   const failure = classifyOllamaError(cause);
   return failure.outcome.kind === "doubtful" ? { ...failure, unexplained: true } : failure;
+}
+
+/** Whether a backend's status concerns the node's credentials. The client's own are never forwarded. */
+export function isDenied(status: number): boolean {
+  return status === 401 || status === 403;
+}
+
+function missingRoute(status: number, cause: string): Failure {
+  const detail = `no model server that has the model supports this route (status ${status}); try a different route or model`;
+  const problem = inferenceProblem("route-not-supported", detail);
+  return { outcome: { kind: "neutral" }, retry: "error-answer", lacksRoute: true, problem, cause };
 }
 
 /** Ollama's /api/embed also responds with 400 if the model has crashed. */
@@ -120,6 +141,10 @@ export function finalProblem({ outcome, retry, problem }: Failure, { id }: Backe
   }
   if (outcome.kind === "model-failed" && outcome.loadError !== undefined) {
     const detail = `the model server ${id} cannot load the model; GET /api/v1/inference/backends shows the reason`;
+    return inferenceProblem("backend-failed", detail);
+  }
+  if (outcome.kind === "denied") {
+    const detail = `the model server ${id} denied the gateway access; the operator must check its api_key`;
     return inferenceProblem("backend-failed", detail);
   }
   if (executions > 1) {

@@ -11,6 +11,8 @@ import type { InFlightEntry } from "../../../common/in-flight.ts";
 import { checkTokenQuota } from "../access.ts";
 import { placementProblem } from "../api/route-options.ts";
 import type { RetryReason } from "../metrics.ts";
+import { type AliasModel, chooseAliasModel, toAliasModel } from "../scheduling/alias-choice.ts";
+import { NoBackendError } from "../scheduling/errors.ts";
 import type { Backend, BackendId, Outcome, Placement, PlacementRequest, Priority } from "../types.ts";
 import { responseHeaders, beginResponse } from "./response.ts";
 import { type ResponseListener, pingBackend, PlacedAttempt } from "./attempt.ts";
@@ -35,13 +37,13 @@ const clientClosedStatus = 499;
 
 export class Relay implements PlacementRequest, ResponseListener<PlacedAttempt>, TimedRequest {
   readonly requestId: string;
-  readonly model: string;
+  model: string;
   readonly loadOptions: string;
   readonly priority: Priority;
   readonly prefix: string | undefined;
   readonly oneBuild: boolean;
   readonly ollamaOnly: boolean;
-  readonly exclude = new Set<BackendId>();
+  exclude = new Set<BackendId>();
   waited = 0;
   readonly #deps: RelayDeps;
   readonly #request: ModelRequest;
@@ -49,6 +51,8 @@ export class Relay implements PlacementRequest, ResponseListener<PlacedAttempt>,
   readonly #reply: FastifyReply;
   readonly #meter: TokenMeter;
   readonly #running: PlacedAttempt[] = [];
+  readonly #aliasModels: readonly AliasModel[] | undefined;
+  #aliasModel: AliasModel | undefined;
   #sweeperEntry: InFlightEntry<TimedRequest> | undefined;
   #abortController: AbortController | undefined;
   #placing = false;
@@ -75,6 +79,7 @@ export class Relay implements PlacementRequest, ResponseListener<PlacedAttempt>,
     this.#reply = reply;
     this.requestId = request.id;
     this.model = modelRequest.model;
+    this.#aliasModels = modelRequest.aliasModels?.map(toAliasModel);
     this.loadOptions = modelRequest.loadOptions;
     this.#meter = new TokenMeter(modelRequest, deps.quotas);
     this.oneBuild = modelRequest.operation === "embed";
@@ -164,7 +169,18 @@ export class Relay implements PlacementRequest, ResponseListener<PlacedAttempt>,
     this.#fail(attempt, connectionFailure(error, attempt.sent));
   }
 
+  /** @returns whether it switched to a different model of the alias */
+  #chooseModel(): boolean {
+    const chosen = this.#aliasModels && chooseAliasModel(this.#deps.scheduler, this.#aliasModels, this);
+    if (chosen === undefined || chosen === this.#aliasModel) return false;
+    this.#aliasModel = chosen;
+    this.model = chosen.model;
+    this.exclude = chosen.exclude;
+    return true;
+  }
+
   #place(): void {
+    this.#chooseModel();
     this.#placing = true;
     this.#deps.scheduler.place(this).then(this.#onPlaced, this.#onPlacementFailed);
   }
@@ -205,9 +221,9 @@ export class Relay implements PlacementRequest, ResponseListener<PlacedAttempt>,
 
   #send(attempt: PlacedAttempt): void {
     const { backend } = attempt.placement;
-    const { path, contentType, bodyFor, model, loadOptions } = this.#request;
-    const { requestId } = this;
-    const body = bodyFor(backend);
+    const { path, contentType, bodyFor, loadOptions } = this.#request;
+    const { requestId, model } = this;
+    const body = bodyFor(backend, this.#aliasModel?.name);
     this.#workingSince ??= attempt.sentAt;
     this.#deps.client.send(
       backend,
@@ -231,8 +247,16 @@ export class Relay implements PlacementRequest, ResponseListener<PlacedAttempt>,
   readonly #onPlacementFailed = (error: unknown): void => {
     this.#placing = false;
     if (this.#finished || this.#running.length > 0) return;
-    if (this.#lastFailure === undefined) this.#reject(placementProblem(error, this.#request, this.#deps.fleet));
-    else this.#reject(finalProblem(this.#lastFailure.failure, this.#lastFailure.backend, this.#executions));
+    const { fleet } = this.#deps;
+    const last = this.#lastFailure;
+    // A backend that is only down or full may have the route that another one lacks.
+    const isTemporary =
+      last?.failure.lacksRoute === true && fleet.holders(this.model).some(({ id }) => !this.exclude.has(id));
+    // The backends of the model may have failed while the request was queued.
+    if (error instanceof NoBackendError && this.#chooseModel()) this.#place();
+    else if (last === undefined || isTemporary)
+      this.#reject(placementProblem(error, { model: this.model, mayUse: this.#request.mayUse }, fleet));
+    else this.#reject(finalProblem(last.failure, last.backend, this.#executions));
   };
 
   /** Also sends an embedding request to a second backend if the first is slow. */
@@ -263,7 +287,7 @@ export class Relay implements PlacementRequest, ResponseListener<PlacedAttempt>,
     const { backend } = attempt.placement;
     const { outcome, retry, cause } = failure;
     attempt.release(outcome);
-    if (outcome.kind !== "busy") {
+    if (outcome.kind !== "busy" && failure.lacksRoute !== true) {
       const logFields = { backend: backend.id, request: this.requestId, model: this.model, cause };
       this.#deps.log.warn(logFields, "a request to a model server failed");
     }
@@ -286,7 +310,10 @@ export class Relay implements PlacementRequest, ResponseListener<PlacedAttempt>,
       // The only holder is not excluded, because a keep-alive connection may close just as it is reused.
       this.exclude.add(backend.id);
     }
-    if (retry !== undefined && this.#shouldRetry(retry)) {
+    // Looking for a backend that has the route runs no model, so it takes nothing from the retry budget.
+    if (failure.lacksRoute === true) {
+      this.#place();
+    } else if (retry !== undefined && this.#shouldRetry(retry)) {
       this.#deps.metrics.retried(retry);
       this.#place();
     } else {

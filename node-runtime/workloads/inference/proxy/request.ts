@@ -34,8 +34,10 @@ export interface ModelRequest extends Runner {
   priority: Priority;
   prefix: string | undefined;
   contentType: string;
-  /** Returns the body to send to a backend. */
-  bodyFor: (backend: Backend) => Buffer | readonly Buffer[];
+  /** If the client named an alias: its models in order of preference, starting with `model`. */
+  aliasModels: readonly string[] | undefined;
+  /** Returns the body to send to a backend. @param aliasModel one of `aliasModels`; the first by default */
+  bodyFor: (backend: Backend, aliasModel?: string) => Buffer | readonly Buffer[];
   /** Whether the gateway requested `usage` in the stream and the client did not. */
   hidesUsage: boolean;
   /** Whether it only unloads the model. */

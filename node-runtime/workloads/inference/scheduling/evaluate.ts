@@ -1,7 +1,8 @@
 /** Scores all backends that have a model. This is the hot path, so the results go into reused arrays. */
 import type { LiveBackend } from "../fleet/live-backend.ts";
 import type { InferenceSettings } from "../settings.ts";
-import { waitReason, type Exclusion, type SchedulingQuery, rejectionReason, lastResortReason } from "./exclusions.ts";
+import type { SchedulingQuery } from "../types.ts";
+import { waitReason, type Exclusion, rejectionReason, lastResortReason } from "./exclusions.ts";
 import type { AffinityCache } from "./affinity-cache.ts";
 import { computeCapacity, hashString, loadCost, rendezvous, computeScore, withinSlack } from "./score.ts";
 

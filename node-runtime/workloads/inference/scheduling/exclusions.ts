@@ -1,12 +1,7 @@
 /** Reasons why a backend does not get a request. The strings appear in `explain`. */
 import type { LiveBackend } from "../fleet/live-backend.ts";
 import type { InferenceSettings } from "../settings.ts";
-import type { PlacementRequest, Runner } from "../types.ts";
-
-export type SchedulingQuery = Pick<
-  PlacementRequest,
-  "model" | "loadOptions" | "prefix" | "exclude" | "oneBuild" | "ollamaOnly"
->;
+import type { Runner, SchedulingQuery } from "../types.ts";
 
 export type Exclusion = ReturnType<typeof rejectionReason | typeof waitReason | typeof lastResortReason> | "lower tier";
 

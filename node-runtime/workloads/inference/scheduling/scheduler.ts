@@ -9,7 +9,15 @@ import type { TypedCounter, HistogramSeries, Metrics } from "../../../metrics/me
 import type { LiveFleet } from "../fleet/fleet.ts";
 import type { LiveBackend } from "../fleet/live-backend.ts";
 import type { InferenceSettings } from "../settings.ts";
-import type { Decision, Placement, PlacementRequest, Priority, Scheduler, DecisionFilter } from "../types.ts";
+import type {
+  Decision,
+  Placement,
+  PlacementRequest,
+  Priority,
+  Scheduler,
+  SchedulingQuery,
+  DecisionFilter,
+} from "../types.ts";
 import { type DecisionInput, DecisionLog, explainDecision } from "./decisions.ts";
 import {
   nearestModels,
@@ -21,7 +29,6 @@ import {
   UnknownModelError,
 } from "./errors.ts";
 import { evaluate, Evaluation } from "./evaluate.ts";
-import type { SchedulingQuery } from "./exclusions.ts";
 import { AffinityCache } from "./affinity-cache.ts";
 import { RequestQueue, type ServeResult } from "./queue.ts";
 
@@ -120,6 +127,12 @@ export class RequestScheduler implements StoppableScheduler {
     if (placement !== undefined) return Promise.resolve(placement);
     const rejection = this.#findRejection(request, holders, request.waited);
     return rejection === undefined ? this.#enqueue(request) : Promise.reject(rejection);
+  }
+
+  availability(query: SchedulingQuery): "now" | "later" | "never" {
+    this.#evaluate(query);
+    if (this.#evaluation.chosen !== -1) return "now";
+    return this.#evaluation.worthWaiting ? "later" : "never";
   }
 
   tryAcquireRetry(): boolean {

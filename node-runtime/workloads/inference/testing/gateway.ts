@@ -185,6 +185,8 @@ function testScheduler(fleet: Fleet): TestScheduler {
       };
       return Promise.resolve(placement);
     },
+    availability: ({ model, exclude }) =>
+      fleet.holders(model).some(({ id, healthy }) => healthy && !exclude.has(id)) ? "now" : "never",
     tryAcquireRetry: () => {
       scheduler.budget -= 1;
       return scheduler.budget >= 0;
