@@ -2,7 +2,8 @@
 import type { FastifyInstance, FastifyRequest } from "fastify";
 import { sendJson } from "../../../http/send-json.ts";
 import { type ModelFilter, getModelFilter, visibleModels } from "../access.ts";
-import { modelKey, withoutLocalSuffix } from "../model-name.ts";
+import { listUsableModels } from "../aliases.ts";
+import { modelKey, withoutLocalSuffix, withTag } from "../model-name.ts";
 import { inferenceProblem } from "../problems.ts";
 import { ollamaStyle, openAiStyle } from "../proxy/style.ts";
 import type { Fleet, ModelCopy } from "../types.ts";
@@ -129,7 +130,7 @@ export function openAiListRoutes(app: FastifyInstance, deps: InferenceApiDeps): 
     "/models",
     routeOptions(openAiStyle, "data:read", { summary: "List the models of the cluster", description }),
     (request, reply) => {
-      const data = listOpenAi(deps.fleet, getModelFilter(request.holderLimits));
+      const data = listOpenAi(deps, getModelFilter(request.holderLimits));
       if (!isAnthropic(request)) return sendJson(reply, { object: "list", data });
       const page = { has_more: false, first_id: data[0]?.["id"] ?? null, last_id: data.at(-1)?.["id"] ?? null };
       return sendJson(reply, { object: "list", data: data.map(withAnthropicFields), ...page });
@@ -144,7 +145,7 @@ export function openAiListRoutes(app: FastifyInstance, deps: InferenceApiDeps): 
       const mayUse = getModelFilter(request.holderLimits);
       const found = await retryIfUnknown(deps, () => {
         const model = modelKey(withoutLocalSuffix(name, deps.fleet));
-        const listed = listOpenAi(deps.fleet, mayUse).find(({ id }) => modelKey(String(id)) === model);
+        const listed = listOpenAi(deps, mayUse).find(({ id }) => modelKey(String(id)) === model);
         if (listed === undefined) throw unknownModel({ model, mayUse }, deps.fleet);
         // Ollama repeats the client's spelling.
         return { ...listed, id: name };

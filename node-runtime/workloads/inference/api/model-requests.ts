@@ -98,7 +98,8 @@ function parseRequest(
   const { fields } = form ?? parseBody(request.body);
   checkFields(fields, route.table);
   const name = requireModel(fields);
-  const model = modelKey(withoutLocalSuffix(name, deps.fleet));
+  const plainName = withoutLocalSuffix(name, deps.fleet);
+  const key = modelKey(plainName);
   const { holderLimits } = request;
   const mayUse = getModelFilter(holderLimits);
   const alias = aliases.get(key);
@@ -130,7 +131,7 @@ function parseRequest(
     prefix: affinity.prefix ? route.prefix?.(fields) : undefined,
     contentType: form?.contentType ?? "application/json",
     bodyFor: (backend, aliasModel = aliasModels?.[0]) => {
-      const model = getListedName(backend, aliasModel ?? name);
+      const model = getListedName(backend, aliasModel ?? (backend.api === "ollama" ? name : plainName));
       if (form !== undefined) return form.encode(model);
       if (model !== name) return setMembers(bytes, { ...changes, model });
       return changes === noChanges ? bytes : setMembers(bytes, changes);

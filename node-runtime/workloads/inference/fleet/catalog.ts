@@ -44,7 +44,10 @@ export function findNewestCopy(held: readonly HeldCopy<Backend>[]): ModelCopy {
  * wins, and the newest breaks ties. A new build is served once it has spread, or if no healthy backend has the old one. An
  * outage never causes a return to an older build.
  */
-export function chooseServedCopy(held: readonly HeldCopy<Backend>[]): ModelCopy {
+export function chooseServedCopy(all: readonly HeldCopy<Backend>[]): ModelCopy {
+  // The build on an OpenAI-compatible backend is unknown, so it is served only if no Ollama has the model.
+  const versioned = all.filter(({ backend }) => backend.api === "ollama");
+  const held = versioned.length > 0 ? versioned : all;
   const inService = held.filter(({ backend }) => !backend.draining);
   if (inService.length === 0) return findNewestCopy(held);
   const { digest: newest } = findNewestCopy(inService);

@@ -318,6 +318,7 @@ export class ClusterFleet implements LiveFleet {
   }
 
   #handleFailure(backend: LiveBackend, outcome: "unreachable" | "model-failed" | "denied"): void {
+    if (outcome === "denied" && backend.local) this.#local.suspectKey(backend.name);
     if (outcome !== "unreachable") {
       this.#pollThrottled(backend);
       return;

@@ -30,7 +30,7 @@ interface BackendPollerOptions {
 class BackendPoller {
   settings: BackendSettings;
   state: PolledState = { version: null, healthy: false, reason: "it has not been checked yet", models: [] };
-  /** Periodic polls of a healthy backend skip the check of its key, which shows up as an error in the server's log. */
+  /** The key is checked only when in doubt, because each check shows up as an error in the server's log. */
   keyChecked = false;
   readonly #options: BackendPollerOptions;
   readonly #stop = new AbortController();
@@ -93,6 +93,7 @@ class BackendPoller {
     try {
       const signal = AbortSignal.any([timeout, this.#stop.signal]);
       const { version, models } = await fetchBackendStatus(fetchJson, { url, api, models: before.models }, signal);
+      known = models;
       if (checksKey) await checkApiKey(fetchJson, url, signal);
       this.#timeouts = 0;
       this.#setState({ version, healthy: true, reason: null, models });
@@ -180,11 +181,15 @@ export class LocalBackends {
     this.#changed();
   }
 
-  /** Polls one backend now, and checks its key. @returns whether it responded; undefined if the name is unknown */
+  /** Polls one backend now. @returns whether it responded; undefined if the name is unknown */
   async poll(name: string): Promise<boolean | undefined> {
+    return this.#backends.get(name)?.poll();
+  }
+
+  /** Makes the next poll of a backend check its key. */
+  suspectKey(name: string): void {
     const backend = this.#backends.get(name);
     if (backend !== undefined) backend.keyChecked = false;
-    return backend?.poll();
   }
 
   async pollAll(): Promise<void> {

@@ -296,7 +296,7 @@ export class Relay implements PlacementRequest, ResponseListener<PlacedAttempt>,
       return;
     }
     this.#running.splice(this.#running.indexOf(attempt), 1);
-    this.#lastFailure = { failure, backend };
+    if (failure.lacksRoute !== true || this.#lastFailure === undefined) this.#lastFailure = { failure, backend };
     const mayHaveRun = retry === undefined || failure.mayHaveRun === true;
     if (mayHaveRun || outcome.kind === "dropped") this.#executions += 1;
     // A client pays for a failure that its request may have caused, but not for a rejection or for a backend's own fault.
