@@ -43,6 +43,7 @@ import { registerOpenApi } from "./openapi.ts";
 import { p2pRoutes } from "./p2p.ts";
 import { predictionRoutes } from "./prediction.ts";
 import { probeRoutes } from "./probes.ts";
+import { profileRoutes } from "./profile.ts";
 import { requirePrimaryRegion, regionRoutes } from "./regions.ts";
 import { repairRoutes } from "./repair.ts";
 import { shardRoutes } from "./shards.ts";
@@ -56,7 +57,7 @@ const scopes: readonly (readonly AddRoutes[])[] = [
   [
     ...[probeRoutes, healthRoutes, statusRoutes, loadRoutes, loginRoutes, clusterRoutes, consensusRoutes, eventRoutes],
     ...[adminNodeRoutes, p2pRoutes, configRoutes, faultToleranceRoutes, predictionRoutes, backupRoutes, debugRoutes],
-    ...[regionRoutes, statusPageRoutes],
+    ...[profileRoutes, regionRoutes, statusPageRoutes],
     (scope, { formation }) => {
       formationRoutes(scope, formation);
     },
