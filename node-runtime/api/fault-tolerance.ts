@@ -83,6 +83,7 @@ const healthResponse = z.object({
 });
 
 const switchResponse = z.object({
+  node_id: z.string().describe("The only node that the request affects"),
   enabled: z.boolean(),
   outcome: z.enum(["written", "memory", "unchanged"]),
   detail: z.string(),
@@ -138,24 +139,36 @@ function switchRoute(parent: FastifyInstance, deps: AppDeps, name: "disable" | "
         tags,
         summary: enabled ? "Enable fault tolerance" : "Disable fault tolerance",
         description:
-          "Writes the setting to the config file (the last one, if there are several), preserves comments, and reloads. If the file cannot be written, the setting applies until the next reload, and the response says so.",
+          "Affects only the node that receives the request, so send it to each node. Writes the setting to the config file (the last one, if there are several), preserves comments, and reloads. If the file cannot be written, the setting applies until the next reload, and the response says so.",
         response: { 200: switchResponse, ...problemResponses(401, 403, 422) },
       },
     },
     async () => {
       const { overrides } = deps.faultTolerance;
       const result = await switchFaultTolerance({ config, configFile, overrides }, enabled);
-      const now = { enabled, checksum: config.checksum, generation: config.generation };
-      const state = enabled ? "on" : "off";
+      const { nodeId } = deps.identity;
+      const now = { node_id: nodeId, enabled, checksum: config.checksum, generation: config.generation };
+      const state = `${enabled ? "enabled" : "disabled"} on ${nodeId}`;
+      const scope = "Other nodes are not affected; send the request to each of them";
       switch (result.outcome) {
         case "written":
-          return { ...now, outcome: result.outcome, file: result.file, detail: `fault tolerance is ${state}` };
+          return {
+            ...now,
+            outcome: result.outcome,
+            file: result.file,
+            detail: `fault tolerance is ${state}. ${scope}`,
+          };
         case "memory": {
-          const detail = `fault tolerance is ${state} until the next reload: ${result.detail}. To make this permanent, set fault_tolerance.enabled: ${String(enabled)} in the config file`;
+          const detail = `fault tolerance is ${state} until the next reload: ${result.detail}. To make this permanent, set fault_tolerance.enabled: ${String(enabled)} in the config file. ${scope}`;
           return { ...now, outcome: result.outcome, file: null, detail };
         }
         case "unchanged":
-          return { ...now, outcome: result.outcome, file: null, detail: `fault tolerance was already ${state}` };
+          return {
+            ...now,
+            outcome: result.outcome,
+            file: null,
+            detail: `fault tolerance was already ${state}. ${scope}`,
+          };
       }
     },
   );

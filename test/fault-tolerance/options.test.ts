@@ -271,6 +271,10 @@ test("disable and enable update the file, keep its comments, and toggle the same
   const enabled = async () => (await reloaded.get("/api/v1/metrics/fault-tolerance"))["enabled"];
   const off = await post("disable");
   assert.equal((off.body as Tree)["outcome"], "written", JSON.stringify(off.body));
+  assert.match(
+    String((off.body as Tree)["detail"]),
+    /^fault tolerance is disabled on \S+\. Other nodes are not affected/,
+  );
   assert.equal(await enabled(), false);
   assert.match(await readFile(place.file, "utf8"), /^# kept\n[^]*enabled: false/);
   assert.equal(((await post("disable")).body as Tree)["outcome"], "unchanged");
