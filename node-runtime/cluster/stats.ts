@@ -27,6 +27,7 @@ export function registerClusterGauges(metrics: Metrics, { nodeId, stats }: Clust
   registerGauge(nodeMetrics.clusterSize, ({ size }) => size);
   registerGauge(nodeMetrics.nodesConnected, ({ connected }) => connected);
   registerGauge(nodeMetrics.term, ({ term }) => term);
+  registerGauge(nodeMetrics.leaderElectionCount, ({ elections }) => elections);
   registerGauge(nodeMetrics.quorumOk, ({ quorumOk }) => Number(quorumOk));
   registerGauge(nodeMetrics.integrityOk, ({ integrityOk }) => Number(integrityOk), 1);
   metrics.gauge(nodeMetrics.leaderStatus, (gauge) => {

@@ -83,6 +83,7 @@ test("reports the activity of the node and its store", async (t) => {
   assert.equal(getSeriesValue(text, "coordinator_cluster_quorum_ok"), 1);
   assert.equal(getSeriesValue(text, "coordinator_cluster_integrity_ok"), 1);
   assert.equal(getSeriesValue(text, "coordinator_raft_election_count_total"), 1);
+  assert.equal(getSeriesValue(text, "coordinator_leader_election_count"), 1);
   assert.equal(getSeriesValue(text, "coordinator_store_revision"), body["revision"]);
   assert.equal(getSeriesValue(text, "coordinator_store_healthy"), 1);
   assert.ok((getSeriesValue(text, "coordinator_store_commits_total") ?? 0) >= 1);

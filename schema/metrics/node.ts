@@ -26,6 +26,11 @@ export const nodeMetrics = {
     "raft_election_count_total",
     "Elections that this process has taken part in; a single node wins one when it starts.",
   ),
+  // A gauge, because the name of a counter must end in _total.
+  leaderElectionCount: gauge(
+    "leader_election_count",
+    "The same value as raft_election_count_total, under the name that OllamaMax's dashboards use.",
+  ),
   leadershipChanges: counter("raft_leadership_changes_total", "Leader changes since the process started."),
   logEntries: gauge("raft_log_entries", "Number of revisions retained for watches."),
   requestDuration: histogram(

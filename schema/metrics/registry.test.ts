@@ -50,7 +50,7 @@ test("every metric of the OllamaMax dashboards has a counterpart", () => {
   const counterparts = {
     ollama_node_status: ["ollama_node_status"],
     ollama_cluster_size: ["ollama_cluster_size"],
-    ollama_leader_election_count: ["ollama_raft_election_count_total", "ollama_raft_leadership_changes_total"],
+    ollama_leader_election_count: ["ollama_leader_election_count"],
     ollama_request_duration_seconds: ["ollama_request_duration_seconds"],
     ollama_request_total: ["ollama_request_total"],
     ollama_fault_tolerance_healing_attempts_total: ["ollama_fault_tolerance_healing_attempts_total"],
