@@ -78,6 +78,18 @@ test("validate-config accepts a valid file", async (t) => {
   assert.deepEqual([json["ok"], json["problems"]], [true, []]);
 });
 
+test("validate-config points to import-config for another system's file, but not for a typo", async (t) => {
+  const [foreign = "", typo = ""] = await files(
+    t,
+    "inference: { fault_tolerance: { enabled: true } }\n",
+    `${base}api: { prot: 1 }\n`,
+  );
+  const { code, err } = await run("validate-config", "--config", foreign);
+  assert.equal(code, 78);
+  assert.match(err, /a config of the original ollamamax system.*quorumkit import-config --config /);
+  assert.doesNotMatch((await run("validate-config", "--config", typo)).err, /import-config/);
+});
+
 test("rust-log: validate-config checks the environment like start, unless that is disabled", async (t) => {
   const [file = ""] = await files(t, `${base}api: { prot: 1 }\n`);
   const { env } = process;

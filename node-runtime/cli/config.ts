@@ -7,10 +7,13 @@ import {
   listChanges,
   type NodeConfig,
   nodeConfigSchema,
+  shellQuote,
   strongestApply,
 } from "@quorumkit/schema";
+import { detectImportFormat } from "@quorumkit/schema/import-command";
+import { tryReadText } from "../common/files.ts";
 import { checkConfig, type ConfigFiles, toFileList, toFileOrList } from "../config/load.ts";
-import { ConfigError } from "../config/problems.ts";
+import { ConfigError, createFileProblem } from "../config/problems.ts";
 import { resetComponent } from "../config/reset.ts";
 import { loadNodeConfig, requireFromNode } from "../command/node-client.ts";
 import {
@@ -27,7 +30,12 @@ export async function validateCommand(
   { config: files, withoutEnvironment }: { config: readonly string[]; withoutEnvironment: boolean },
   output: Output,
 ): Promise<void> {
-  const { config, warnings } = await checkConfig({ file: files, environment: withoutEnvironment ? {} : process.env });
+  const { config, warnings } = await checkConfig({
+    file: files,
+    environment: withoutEnvironment ? {} : process.env,
+  }).catch(async (error: unknown) => {
+    throw error instanceof ConfigError ? await withImportHints(error, files) : error;
+  });
   if (warnings.length > 0) output.err(formatProblems(output, warnings));
   const checksum = configChecksum(config);
   printResult(
@@ -35,6 +43,20 @@ export async function validateCommand(
     { ok: true, file: toFileOrList(files), checksum, problems: warnings.map(toProblemDocument) },
     `${files.join(", ")} ${files.length > 1 ? "are" : "is"} valid: node ${config.node.id}, system ${config.system}, checksum ${checksum.slice(0, 12)}`,
   );
+}
+
+/** Adds a pointer to `import-config` for each file that has unknown keys because it belongs to another system. */
+async function withImportHints(error: ConfigError, files: readonly string[]): Promise<ConfigError> {
+  const problems = [...error.problems];
+  for (const file of files) {
+    if (!error.problems.some(({ rule, where }) => rule === "unknown-key" && where.startsWith(file))) continue;
+    const format = await detectImportFormat((await tryReadText(file)) ?? "");
+    if (format === undefined) continue;
+    const message = `the file looks like a config of the original ${format} system, which nodes do not read directly`;
+    const want = `it converted to a stack file: quorumkit import-config --config ${shellQuote(file)}`;
+    problems.push(createFileProblem(file, message, want));
+  }
+  return new ConfigError(problems);
 }
 
 const effects: Readonly<Record<Apply, string>> = {

@@ -29,6 +29,12 @@ interface ImportHost {
   fail: (message: string, document: ImportReport["document"], json: boolean) => void;
 }
 
+/** Returns the system whose config file this is; undefined if the text has a key that the system does not know. */
+export async function detectImportFormat(text: string): Promise<string | undefined> {
+  const { format, problems } = (await import("./import-config.ts")).importConfig(text);
+  return problems.some(({ rule }) => rule === "unknown-key") ? undefined : format;
+}
+
 /** Adds the description, the options and the action to a command. */
 export function defineImportCommand<Option>(command: CommandBuilder<Option>, host: ImportHost): void {
   const format = command.createOption("--format <system>", "format of the file (default: detected from its keys)");
