@@ -28,7 +28,11 @@ const crossRegion = section(
 );
 
 export const replication = section(
-  { title: "Replication", description: "Replication of workload data.", planned: true },
+  {
+    title: "Replication",
+    description: "Replication of workload data.",
+    planned: { supersededBy: "the members' quorum within a region, and regions.mode between regions" },
+  },
   {
     mode: option(z.enum(["sync", "async"]).default("sync"), {
       description:

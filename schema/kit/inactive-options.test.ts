@@ -16,7 +16,7 @@ test("a planned option that is set gets one warning, in a spec and in a node con
     assert.deepEqual(errors, []);
     assert.deepEqual(warnings.map(describeProblem), [
       "storage.database.path is planned, and has no effect yet: the database is store.sqlite in storage.data_dir; want it removed",
-      "replication.mode is planned, and has no effect yet; want it removed",
+      "replication.mode has no effect, and is superseded by the members' quorum within a region, and regions.mode between regions; want it removed",
     ]);
   }
 });

@@ -28,6 +28,9 @@ export function describeOption(
   { description, planned, onlyOn, onlyChecked }: Described,
   emphasize = (mark: string) => mark,
 ): string {
+  if (typeof planned === "object") {
+    return `${emphasize("No effect:")} ${description} It is superseded by ${planned.supersededBy}.`;
+  }
   if (planned !== undefined) {
     return `${emphasize("Planned, no effect yet:")} ${description}${planned === true ? "" : ` Currently, ${planned}.`}`;
   }
@@ -137,6 +140,8 @@ function createWarning(
           "other-target",
           `${have} no effect on target ${String(target)}: only ${toTargetList(onlyOn).join(" or ")} uses ${them}`,
         ]
-      : ["planned", `${are} planned, and ${have} no effect yet${planned === true ? "" : `: ${planned}`}`];
+      : typeof planned === "object"
+        ? ["planned", `${have} no effect, and ${are} superseded by ${planned.supersededBy}`]
+        : ["planned", `${are} planned, and ${have} no effect yet${planned === true ? "" : `: ${planned}`}`];
   return [{ severity: "warning", path, message: `${paths.join(", ")} ${predicate}`, want: `${them} removed`, rule }];
 }

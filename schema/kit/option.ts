@@ -37,9 +37,10 @@ interface Details extends Restrictions {
 export interface Restrictions {
   /**
    * Not implemented yet; a string describes the current behavior. The option is validated, marked and warned about, and
-   * changing it disrupts no node, regardless of `apply`.
+   * changing it disrupts no node, regardless of `apply`. With `supersededBy`, it is treated the same way but will never be
+   * implemented.
    */
-  planned?: true | string;
+  planned?: true | string | { supersededBy: string };
   /** The single target that uses the option, or the targets that create services. */
   onlyOn?: TargetKind | typeof serviceTargets;
 }
