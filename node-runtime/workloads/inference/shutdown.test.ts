@@ -1,7 +1,7 @@
 /** Tests what clients of a full node receive if their requests outlast api.drain_timeout. */
 import assert from "node:assert/strict";
 import { test } from "node:test";
-import { startTestNode } from "../../node/testing/in-process-node.ts";
+import { call, startTestNode } from "../../node/testing/in-process-node.ts";
 import { tagEntry } from "./fleet/testing/fixtures.ts";
 import { json, startStubBackend } from "./testing/gateway.ts";
 
@@ -58,4 +58,26 @@ test("shutdown ends every stream with its protocol's error record, and other req
   );
   // The backend's work is cancelled too.
   await Promise.all(hanging);
+});
+
+test("a request that is still queued at the end of the drain gets a 503, and never reaches the backend", async (t) => {
+  let started = 0;
+  const backend = await startStubBackend(t, (request, response) => {
+    if (request.method === "GET") json({ models: [tagEntry("m:1")] })(request, response);
+    else started += 1;
+  });
+  const node = await startTestNode(t, {
+    system: "ollamamax",
+    api: { drain_timeout: "0s" },
+    inference: { backends: [{ name: "a", url: backend.url, max_concurrent: 1 }] },
+  });
+  while (!(await (await fetch(`${node.url}/api/tags`)).text()).includes("m:1"));
+  const body = JSON.stringify({ model: "m:1", messages });
+  const responses = [1, 2].map(() => fetch(`${node.url}/api/chat`, { method: "POST", body }));
+  while ((await call(node.url, "/api/v1/inference/stats")).body["queued"] !== 1 || started === 0);
+  await node.stop();
+  for (const response of await Promise.all(responses)) {
+    assert.deepEqual([response.status, await response.text()], [503, ollamaError]);
+  }
+  assert.equal(started, 1);
 });
