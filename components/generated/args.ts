@@ -581,26 +581,26 @@ export interface StorageDatabaseArgs {
   synchronous?: Input<"FULL" | "EXTRA" | "NORMAL">;
 }
 
-/** Planned, no effect yet: Replication of workload data. */
+/** No effect: Replication of workload data. It is superseded by the members' quorum within a region, and regions.mode between regions. */
 export interface ReplicationArgs {
-  /** Planned, no effect yet: Whether a write waits for min_replicas replicas before it is acknowledged (`sync`) or not (`async`). Default: "sync". Apply mode: hot. Since 0.1.0. */
+  /** No effect: Whether a write waits for min_replicas replicas before it is acknowledged (`sync`) or not (`async`). It is superseded by the members' quorum within a region, and regions.mode between regions. Default: "sync". Apply mode: hot. Since 0.1.0. */
   mode?: Input<"sync" | "async">;
-  /** Planned, no effect yet: Number of replicas that a write waits for in sync mode. Defaults to 2, or to 1 in a single-member cluster. Range: 1 to 7. Unit: copies. Apply mode: hot. Since 0.1.0. */
+  /** No effect: Number of replicas that a write waits for in sync mode. Defaults to 2, or to 1 in a single-member cluster. It is superseded by the members' quorum within a region, and regions.mode between regions. Range: 1 to 7. Unit: copies. Apply mode: hot. Since 0.1.0. */
   minReplicas?: Input<number>;
-  /** Planned, no effect yet: How long a write waits for its replicas before it fails. Default: "30s". Range: 100ms to 10m. Apply mode: hot. Since 0.1.0. */
+  /** No effect: How long a write waits for its replicas before it fails. It is superseded by the members' quorum within a region, and regions.mode between regions. Default: "30s". Range: 100ms to 10m. Apply mode: hot. Since 0.1.0. */
   timeout?: Input<string>;
-  /** Planned, no effect yet: How conflicting writes from different regions are resolved: `last_write_wins` keeps the newer write, and `reject` keeps the older one. Default: "last_write_wins". Apply mode: hot. Since 0.1.0. */
+  /** No effect: How conflicting writes from different regions are resolved: `last_write_wins` keeps the newer write, and `reject` keeps the older one. It is superseded by the members' quorum within a region, and regions.mode between regions. Default: "last_write_wins". Apply mode: hot. Since 0.1.0. */
   conflictResolution?: Input<"last_write_wins" | "reject">;
   crossRegion?: Input<ReplicationCrossRegionArgs>;
 }
 
 /** Replication of workload data to other regions. */
 export interface ReplicationCrossRegionArgs {
-  /** Planned, no effect yet: Replicates data to the other regions. Default: false. Apply mode: hot. Since 0.1.0. */
+  /** No effect: Replicates data to the other regions. It is superseded by the members' quorum within a region, and regions.mode between regions. Default: false. Apply mode: hot. Since 0.1.0. */
   enabled?: Input<boolean>;
-  /** Planned, no effect yet: Regions that store replicas. Default: []. Apply mode: hot. Since 0.1.0. */
+  /** No effect: Regions that store replicas. It is superseded by the members' quorum within a region, and regions.mode between regions. Default: []. Apply mode: hot. Since 0.1.0. */
   regions?: Input<Input<string>[]>;
-  /** Planned, no effect yet: How often changes are sent to other regions. The loss of a region can lose the writes of one interval. Default: "30s". Range: 1s to 24h. Apply mode: hot. Since 0.1.0. */
+  /** No effect: How often changes are sent to other regions. The loss of a region can lose the writes of one interval. It is superseded by the members' quorum within a region, and regions.mode between regions. Default: "30s". Range: 1s to 24h. Apply mode: hot. Since 0.1.0. */
   syncInterval?: Input<string>;
 }
 
@@ -1203,7 +1203,7 @@ export interface InferenceLimitsArgs {
   maxBody?: Input<string>;
   /** Maximum size of a request's text, excluding images. Default: "1Mi". Range: 1Ki to 1Gi. Apply mode: hot. Since 0.1.0. */
   maxPrompt?: Input<string>;
-  /** Maximum number of output tokens that a request may ask for (num_predict, max_tokens). If unset, there is no limit. Range: 1 to 10000000. Unit: tokens. Apply mode: hot. Since 0.1.0. */
+  /** Maximum number of output tokens of a request. A request for more is rejected, and one that names no limit gets this one. If unset, there is no limit. Range: 1 to 10000000. Unit: tokens. Apply mode: hot. Since 0.1.0. */
   maxOutputTokens?: Input<number>;
 }
 
