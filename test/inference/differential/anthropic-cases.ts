@@ -59,9 +59,9 @@ export const anthropicCases: Case[] = [
     name: "count_tokens, which Ollama lacks",
     call: ({ anthropic }) => anthropic.beta.messages.countTokens({ model: tiny, messages }),
     shows: /NotFoundError/,
-    differs: otherError("Ollama's error is plain text", {
-      type: "not_found_error",
-      reason: "the model servers that have this model do not support this route",
+    differs: otherError("the gateway has the route, so the request is at fault for choosing this model", {
+      ...{ class: "BadRequestError", status: 400, type: "invalid_request_error" },
+      reason: "no model server that has the model supports this route (status 404); try a different route or model",
     }),
   },
   {

@@ -62,5 +62,5 @@ test("a backend that lacks count_tokens is skipped without a penalty or a retry"
   assert.equal((await messages.countTokens(body)).input_tokens, 3);
   assert.deepEqual(scheduler.outcomes[0], { backend: "node-1/local", outcome: { kind: "neutral" } });
   fleet.backends.pop();
-  await assert.rejects(messages.countTokens(body), { status: 404, message: /do not support this route/ });
+  await assert.rejects(messages.countTokens(body), { status: 400, message: /no model server .* supports this route/ });
 });
