@@ -77,7 +77,7 @@ export function profileRoutes(parent: FastifyInstance): void {
       async ({ query }, reply) => {
         const signal = createClientSignal(reply);
         const profile = await recordProfile(profiler, query.seconds, signal);
-        signal.throwIfAborted();
+        if (signal.reason instanceof ApiProblem) throw signal.reason;
         return sendJson(reply, JSON.stringify(profile));
       },
     );
