@@ -13,6 +13,7 @@ import { ClusterFleet, type LiveFleet } from "../../node-runtime/workloads/infer
 import { jsonFetcher } from "../../node-runtime/workloads/inference/fleet/health-checks.ts";
 import { BackendClient } from "../../node-runtime/workloads/inference/proxy/backend-client.ts";
 import { createModelManager, type ModelManager } from "../../node-runtime/workloads/inference/models/index.ts";
+import { ModelRecords } from "../../node-runtime/workloads/inference/models/records.ts";
 import { inferenceSettings } from "../../node-runtime/workloads/inference/settings.ts";
 import { startOllama, type RunningOllama } from "../support/ollama/ollama.ts";
 
@@ -21,6 +22,7 @@ export interface ModelNode {
   ollama: RunningOllama;
   fleet: LiveFleet;
   keeping: ModelManager;
+  changes: ModelRecords;
   metrics: Metrics;
   peer: TestPeer;
   records: Record<string, unknown>[];
@@ -50,7 +52,7 @@ export async function startModelNode(
   t.after(() => node.stop());
   return node;
 
-  async function run(): Promise<Pick<ModelNode, "fleet" | "keeping" | "metrics" | "stop" | "start">> {
+  async function run(): Promise<Pick<ModelNode, "fleet" | "keeping" | "changes" | "metrics" | "stop" | "start">> {
     const metrics = new Metrics("ollama_");
     const app = fastify();
     app.setValidatorCompiler(validatorCompiler);
@@ -64,7 +66,10 @@ export async function startModelNode(
       authorize: async (request) => `Bearer ${(await signer.signRequest(request)).signature}`,
       tls: () => Promise.resolve({ minVersion: "TLSv1.2" }),
     });
+    const changes = new ModelRecords({ store, log, now: Date.now });
+    changes.start();
     const fleet = new ClusterFleet({
+      records: changes,
       ...{ nodeId, store, metrics, log, now: Date.now },
       settings: () => settings,
       nodeUrl: () => url,
@@ -73,6 +78,7 @@ export async function startModelNode(
     const manager = createModelManager({
       ...{ nodeId, dataDirectory: directory, fleet, store, metrics, log, now: Date.now },
       settings: () => settings,
+      records: changes,
       client,
       p2p: () => peer.p2p,
       p2pEnabled: () => true,
@@ -91,7 +97,7 @@ export async function startModelNode(
       await app.close();
     };
     return {
-      ...{ fleet, keeping: manager, metrics },
+      ...{ fleet, keeping: manager, changes, metrics },
       stop: () => (stopped ??= end()),
       start: async () => {
         Object.assign(node, await run());

@@ -112,8 +112,12 @@ test("a model that was deleted while a node was down does not return with that n
   await first.fleet.refresh("local");
   await waitForFleet(second.fleet, () => copies(second, "tiny:latest").length === 2, "two copies");
   await second.stop();
-  await first.keeping.markDeleted("tiny");
-  await waitForFleet(first.fleet, () => copies(first, "tiny:latest").length === 0, "no copy on the first");
+  const lock = await first.keeping.locks.acquire("tiny", "exclusive", t.signal);
+  await first.changes.commit("tiny", { digests: [], pulled: false, seen: [], reached: [], updated: [] }, lock);
+  await lock.release();
+  await until("no copy on the first", timeout, async () =>
+    (await fetchTag(first.ollama.url, "tiny:latest")) === undefined ? true : undefined,
+  );
   assert.notEqual(await fetchTag(second.ollama.url, "tiny:latest"), undefined);
   await second.start();
   await until("no copy on the second", timeout, async () =>
@@ -122,7 +126,6 @@ test("a model that was deleted while a node was down does not return with that n
   assert.equal(await fetchTag(first.ollama.url, "tiny:latest"), undefined);
   // Once recreated, the model behaves like any other.
   await provideTinyModel(first.ollama.url, "tiny", { seed: 9 });
-  await first.keeping.clearTombstone("tiny");
   await first.fleet.refresh("local");
   await waitForFleet(second.fleet, () => copies(second, "tiny:latest").length === 2, "two copies again");
 });

@@ -52,8 +52,15 @@ const modelsResponse = z.looseObject({
       digest: z.string(),
       size: z.number(),
       copies: z.array(
-        z.looseObject({ backend: z.string(), node_id: z.string(), loaded: z.boolean(), digest: z.string() }),
+        z.looseObject({
+          backend: z.string(),
+          node_id: z.string(),
+          loaded: z.boolean(),
+          digest: z.string(),
+          build: z.string().optional(),
+        }),
       ),
+      reason: z.string().optional(),
       wanted_copies: z.number(),
     }),
   ),
@@ -195,13 +202,15 @@ function describeModels(models: readonly ListedModel[], output: Pick<Output, "st
   ];
   const missing = models.filter(({ copies, wanted_copies: wanted }) => copies.length < wanted).length;
   const total = `${count(models.length, "model")}${missing === 0 ? "" : `, ${missing} with fewer copies than desired`}`;
-  return [formatTable(columns, models.map(modelRow), output), "", `${total}; * is loaded`].join("\n");
+  const reasons = models.flatMap(({ name, reason }) => (reason === undefined ? [] : [`${name}: ${reason}`]));
+  return [formatTable(columns, models.map(modelRow), output), "", `${total}; * is loaded`, ...reasons].join("\n");
 }
 
 function modelRow({ name, size, digest, copies, wanted_copies: wanted }: ListedModel): Cell[] {
+  const build = copies.find((copy) => copy.digest === digest)?.build ?? digest;
   const locations = copies.map((copy) => {
     // An OpenAI-compatible server reports no digest and no size.
-    const older = copy.digest === digest || copy.digest === "" ? "" : " (different version)";
+    const older = (copy.build ?? copy.digest) === build || copy.digest === "" ? "" : " (different version)";
     return `${copy.backend}${copy.loaded ? "*" : ""}${older}`;
   });
   const share = `${copies.length}/${wanted}`;

@@ -12,6 +12,7 @@ import { ClusterFleet } from "./fleet/fleet.ts";
 import { checkInference, describeInference, type InferenceHealthDeps } from "./health.ts";
 import { InferenceMetrics, registerServerMetrics } from "./metrics.ts";
 import { createModelManager } from "./models/index.ts";
+import { ModelRecords } from "./models/records.ts";
 import { pingBackend } from "./proxy/attempt.ts";
 import { BackendClient } from "./proxy/backend-client.ts";
 import { RequestStats, trackRequests } from "./stats.ts";
@@ -27,9 +28,10 @@ export function createInferenceWorkload(context: WorkloadContext): Workload {
   const settings = liveSettings(config, inferenceSettings);
   const client = new BackendClient(peers, (url) => settings().backendKeys.get(url));
   const gpuHistory = new GpuHistory(dataDirectory, log);
+  const records = new ModelRecords({ store, log, now });
   const fleet = new ClusterFleet({
     gpuHistory,
-    ...{ nodeId, settings, store, metrics, log, now },
+    ...{ nodeId, settings, store, records, metrics, log, now },
     nodeUrl: () => getNodeUrl(config()),
     fetchJson: jsonFetcher(client),
     probeThroughNode: (backend, signal) => pingBackend(client, backend, signal),
@@ -43,7 +45,7 @@ export function createInferenceWorkload(context: WorkloadContext): Workload {
   const figures = new RequestStats(now);
   trackRequests(figures, requests);
   const models = createModelManager({
-    ...{ nodeId, dataDirectory, settings, fleet, store, client, p2p, metrics, log, now },
+    ...{ nodeId, dataDirectory, settings, fleet, store, records, client, p2p, metrics, log, now },
     p2pEnabled: () => peers !== undefined && p2pRuns(config()),
   });
   const usage = new UsageLedger({ nodeId, store, quotas, log, now });
@@ -63,6 +65,7 @@ export function createInferenceWorkload(context: WorkloadContext): Workload {
     name: "inference",
     start: async () => {
       await gpuHistory.load();
+      records.start();
       await fleet.start();
       models.start();
       usage.start();
@@ -85,6 +88,7 @@ export function createInferenceWorkload(context: WorkloadContext): Workload {
         figures,
         aliases: () => settings().aliases,
         wantedCopies: (model) => models.wanted().get(model) ?? 0,
+        findObstacle: models.findObstacle,
       });
       models.routes(app);
       discovery.routes(app);
@@ -95,8 +99,9 @@ export function createInferenceWorkload(context: WorkloadContext): Workload {
         maxBlobBytes: () => parseSize(config().storage.maxSize),
         acquireSlot: (name, runner) => fleet.acquireSlot(name, runner),
         onLoad: (backend, load) => fleet.find(backend)?.reportLoad(load),
-        markDeleted: (model) => models.markDeleted(model),
-        clearTombstone: (model) => models.clearTombstone(model),
+        records,
+        locks: models.locks,
+        announce: () => fleet.announce(),
       });
     },
     // Cloud features need a sign-in, which the gateway does not support.

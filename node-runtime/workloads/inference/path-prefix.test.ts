@@ -105,7 +105,7 @@ test("automatic pulls and deletes keep the path of the backend URL", async (t) =
   const models = { "/team-a": new Set(["m:1"]), "/team-b": new Set<string>() };
   const proxy = await startProxy(t, models);
   const backends = ["a", "b"].map((name) => ({ name, url: `${proxy.url}/team-${name}` }));
-  const node = await startTestNode(t, { system: "ollamamax", inference: { backends } });
+  const node = await startTestNode(t, { system: "ollamamax", inference: { backends, pulls: { automatic: ["*"] } } });
   await proxy.received("POST /team-b/api/pull");
   // The backends keep listing the model, so the node deletes it again in the background.
   for (const set of Object.values(models)) set.delete = () => true;

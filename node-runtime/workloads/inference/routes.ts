@@ -84,8 +84,22 @@ export const modelsResponse = z
           .describe("The digest of the served build; empty if only OpenAI-compatible servers have the model"),
         size: z.number().describe("The size of that build in bytes"),
         details: z.record(z.string(), z.unknown()),
-        copies: z.array(z.object({ backend: backendId, node_id: z.string(), loaded: z.boolean(), digest: z.string() })),
+        copies: z.array(
+          z.object({
+            backend: backendId,
+            node_id: z.string(),
+            loaded: z.boolean(),
+            digest: z.string(),
+            build: z
+              .string()
+              .optional()
+              .describe(
+                "The same for all copies that one change through the gateway produced, even if their digests differ",
+              ),
+          }),
+        ),
         wanted_copies: z.int(),
+        reason: z.string().optional().describe("Why a missing or outdated copy cannot be replicated, and what to do"),
       }),
     ),
   })
@@ -162,11 +176,13 @@ interface InferenceRouteDeps {
   aliases: () => InferenceSettings["aliases"];
   /** Returns the desired number of copies of a model. */
   wantedCopies: (model: string) => number;
+  /** Returns why a copy of a model cannot be created. */
+  findObstacle?: (model: string) => string | undefined;
 }
 
 export function inferenceRoutes(parent: FastifyInstance, deps: InferenceRouteDeps): void {
   const app = parent.withTypeProvider<ZodTypeProvider>();
-  const { fleet, scheduler, figures: stats, wantedCopies } = deps;
+  const { fleet, scheduler, figures: stats, wantedCopies, findObstacle } = deps;
   app.get(
     `${base}/backends`,
     {
@@ -187,7 +203,10 @@ export function inferenceRoutes(parent: FastifyInstance, deps: InferenceRouteDep
     { schema: { tags, summary: "List models", response: { 200: modelsResponse, ...problemResponses(401, 403) } } },
     ({ holderLimits }, reply) => {
       const served = visibleModels(fleet, getModelFilter(holderLimits));
-      const models = served.map((copy) => modelBody(copy, fleet.holders(copy.name), wantedCopies(copy.name)));
+      const models = served.map((copy) => ({
+        ...modelBody(copy, fleet.holders(copy.name), wantedCopies(copy.name)),
+        reason: findObstacle?.(copy.name),
+      }));
       void sendJson(reply, { models });
     },
   );
@@ -316,7 +335,7 @@ function backendBody(backend: LiveBackend, mayUse: ModelFilter): Record<string, 
 }
 
 function describeDegradation(
-  { isHung, failing, loadErrors, deniedStatus }: LiveBackend,
+  { isHung, failing, loadErrors, deniedStatus, superseded = [] }: LiveBackend,
   mayUse: ModelFilter,
 ): string | null {
   if (isHung) return "it responds to health checks, but not to requests";
@@ -328,6 +347,9 @@ function describeDegradation(
     ...loadErrors
       .filter(({ model }) => mayUse(model))
       .map((load) => `it cannot load ${describe(load)}: ${load.message}`),
+    ...superseded
+      .filter(({ name }) => mayUse(name))
+      .map(({ name }) => `its copy of ${name} is superseded, and is not served`),
   ];
   return problems.length === 0 ? null : problems.join("; ");
 }
@@ -352,6 +374,7 @@ function modelBody(
       node_id: backend.nodeId,
       loaded: copy.loaded !== null,
       digest: copy.digest,
+      build: copy.change?.build,
     })),
     wanted_copies: wantedCopies,
   };

@@ -71,7 +71,12 @@ export interface InferenceSettings {
     /** Null for no limit. */
     readonly maxOutputTokens: number | null;
   };
-  readonly pulls: { readonly enabled: boolean; readonly registries: readonly string[]; readonly insecure: boolean };
+  readonly pulls: {
+    readonly enabled: boolean;
+    readonly registries: readonly string[];
+    readonly insecure: boolean;
+    readonly automatic: readonly string[];
+  };
   /** Lowercase. */
   readonly allowedOrigins: readonly string[];
   readonly genAiMetrics: boolean;
@@ -137,7 +142,12 @@ export function inferenceSettings({
       maxPromptBytes: parseSize(limits.maxPrompt),
       maxOutputTokens: limits.maxOutputTokens ?? null,
     },
-    pulls: { enabled: pulls.enabled, registries: pulls.registries, insecure: pulls.insecure },
+    pulls: {
+      enabled: pulls.enabled,
+      registries: pulls.registries,
+      insecure: pulls.insecure,
+      automatic: pulls.automatic ?? [],
+    },
     allowedOrigins: inference.allowedOrigins.map((origin) => origin.toLowerCase()),
     genAiMetrics: inference.genAiMetrics,
     healthCheckInterval: parseDuration(faultTolerance.healthCheckInterval),

@@ -22,9 +22,8 @@ const cases: readonly { path: string; body: object; sent?: string; status: numbe
   },
   { path: "/v1/completions", body: { prompt: "hi", stream: true }, status: 503, last: openAiError("shutting_down") },
   { path: "/api/pull", body: {}, sent: progress, status: 200, last: `${ollamaError}\n` },
-  { path: "/api/create", body: { from: "m:1" }, sent: progress, status: 200, last: `${ollamaError}\n` },
-  // Interrupted in the middle of a record.
-  { path: "/api/push", body: {}, sent: '{"sta', status: 200, last: `\n${ollamaError}\n` },
+  { path: "/api/create", body: { model: "new", from: "m:1" }, sent: progress, status: 200, last: `${ollamaError}\n` },
+  { path: "/api/push", body: {}, sent: progress, status: 200, last: `${ollamaError}\n` },
   { path: `/api/blobs/sha256:${"a".repeat(64)}`, body: {}, status: 503, last: ollamaError },
 ];
 

@@ -28,6 +28,11 @@ export interface ModelCopy extends ExtraFields {
   modifiedAt: string;
   /** As reported by Ollama: format, family, parameter_size, quantization_level. */
   details: Readonly<Record<string, unknown>>;
+  /**
+   * Set if the model's last change through the gateway produced this copy. All such copies have the same `build`, even if
+   * their digests differ. `pulled`: the build came from its registry.
+   */
+  change?: { build: string; pulled: boolean };
   /** Null if the model is not in memory. */
   loaded: ({ sizeVramBytes: number; sizeBytes: number; expiresAt: string } & ExtraFields) | null;
 }
@@ -63,6 +68,8 @@ export interface AnnouncedBackend {
   reason: string | null;
   /** Only those that pass `filter`. */
   models: readonly ModelCopy[];
+  /** Copies that a change through the gateway has replaced or deleted. The fleet moves them here from `models`. */
+  superseded?: readonly (ModelCopy & { deleted: boolean })[] | undefined;
   /** Undefined if it may hold any model. See `mayHold` in model-filter.ts. */
   filter?: ModelGlobs | undefined;
   /** Whether it should run models on a GPU, according to its option or its history; undefined if that is unknown. */

@@ -305,6 +305,12 @@ const pulls = section(
       description: "Allows clients to send `insecure`, with which Ollama uses plain HTTP to reach the registry.",
       apply: "hot",
     }),
+    automatic: option(z.array(listedName()).max(256).optional(), {
+      description:
+        "Models that nodes may pull to create missing copies, with `*` as a wildcard. A pull sends the model's name to its registry, so by default nodes pull only models that a client has pulled through the gateway.",
+      apply: "hot",
+      example: ["llama3.2:*"],
+    }),
   },
 );
 

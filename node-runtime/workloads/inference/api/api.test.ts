@@ -11,8 +11,7 @@ import {
   startGateway,
   startStubBackend,
   tiny,
-  type StubHandler,
-  type StubBackend,
+  listing,
 } from "../testing/gateway.ts";
 import { NoBackendError, QueueFullError, QueueTimeoutError } from "../scheduling/errors.ts";
 
@@ -175,7 +174,7 @@ test("lists cover the entire cluster, with the newest copy of each model", async
   assert.deepEqual([version.status, version.headers.get("retry-after")], [503, "5"]);
 });
 
-test("show, copy and delete go to the holders; pull streams progress and refreshes the backend before it ends", async (t) => {
+test("show goes to the holders, and tries the next one after a failure", async (t) => {
   const first = await startStubBackend(t, json({ modelfile: "FROM x" }));
   const second = await startStubBackend(t, json({ modelfile: "FROM x" }));
   const backends = [backend({ url: first.url }), backend({ url: second.url, name: "b", load: 3 })];
@@ -185,47 +184,10 @@ test("show, copy and delete go to the holders; pull streams progress and refresh
   first.handler = json({ error: "secret" }, 500);
   assert.equal((await post(gateway, "/api/show", { name: "tiny" })).headers.get("x-quorumkit-backend"), "node-1/b");
   assert.equal((await post(gateway, "/api/show", { model: "nothing" })).status, 404);
-  first.handler = json({});
-  assert.equal((await post(gateway, "/api/copy", { source: "tiny", destination: "big" })).status, 200);
-  assert.deepEqual([first.seen.at(-1)?.url, second.seen.at(-1)?.url], ["/api/copy", "/api/copy"]);
-  const remove = () =>
-    fetch(`${gateway.url}/api/delete`, { method: "DELETE", body: JSON.stringify({ model: "tiny" }) });
-  assert.equal((await remove()).status, 200);
-  assert.equal(second.seen.at(-1)?.method, "DELETE");
-  assert.deepEqual(gateway.fleet.refreshed, ["local", "b", "local", "b"]);
-  second.handler = json({ error: "secret" }, 500);
-  const failed = await remove();
-  assert.equal(failed.status, 502);
-  assert.match(await failed.text(), /failed on node-1\/b; try again/);
-  gateway.fleet.backends.pop();
-  first.handler = lines({ status: "pulling manifest" }, { status: "success" });
-  const pulled = await post(gateway, "/api/pull", { model: "tiny" });
-  assert.equal(pulled.text, '{"status":"pulling manifest"}\n{"status":"success"}\n');
-  assert.equal(gateway.fleet.refreshed.at(-1), "local");
-  assert.deepEqual(gateway.kept, [
-    "remember big:latest",
-    "forget tiny:latest",
-    "forget tiny:latest",
-    "remember tiny:latest",
-  ]);
-  first.handler = lines({ status: "pulling manifest" }, { error: "pull model manifest: file does not exist" });
-  assert.match((await post(gateway, "/api/pull", { model: "none" })).text, /file does not exist/);
-  first.handler = lines({ status: "verifying sha256 digest" });
-  assert.match(
-    (await post(gateway, "/api/pull", { model: "none" })).text,
-    /digest"}\n{"error":"the model server's response was interrupted/,
-  );
-  first.handler = json({ error: "pull model manifest: file does not exist" }, 500);
-  assert.equal((await post(gateway, "/api/pull", { model: "none", stream: false })).status, 404);
-  assert.equal(gateway.kept.length, 4, "what failed isn't there");
-  first.handler = json({ error: "secret" }, 500);
-  const broken = await post(gateway, "/api/pull", { model: "tiny" });
-  assert.equal(broken.status, 502);
-  assert.doesNotMatch(broken.text, /secret/);
 });
 
 test("pulls models only from configured registries", async (t) => {
-  const server = await startStubBackend(t, lines({ status: "success" }));
+  const server = await startStubBackend(t, listing([], lines({ status: "success" })));
   const config = { inference: { pulls: { registries: ["registry.ollama.ai", "hf.co"] } } };
   const gateway = await startGateway(t, { backends: [backend({ url: server.url })], config });
   const digest = `sha256:${"0".repeat(64)}`;
@@ -255,7 +217,10 @@ test("pulls models only from configured registries", async (t) => {
     assert.equal(response.status, status, `${path} ${JSON.stringify(body)}: ${response.text}`);
     getErrorMessage(response);
   }
-  assert.equal(server.seen.length, 0);
+  assert.deepEqual(
+    server.seen.filter(({ url }) => url !== "/api/tags"),
+    [],
+  );
   const models = [
     "owner/model:1b",
     "hf.co/owner/model:Q4_K_M",
@@ -263,6 +228,7 @@ test("pulls models only from configured registries", async (t) => {
     "tiny:latest",
     "new:latest",
   ];
+  server.handler = listing(models, lines({ status: "success" }));
   gateway.fleet.backends = [backend({ url: server.url, models: models.map((name) => fakeCopy(name)) })];
   for (const model of ["tiny", "owner/model:1b", "hf.co/owner/model:Q4_K_M", "HF.co/owner/model"]) {
     assert.equal((await post(gateway, "/api/pull", { model })).status, 200, model);
@@ -312,30 +278,6 @@ test("rejects cross-site model changes and inference, in the API's error format"
   );
   assert.equal((await post(gateway, "/v1/chat/completions", { model: "tiny", messages: [] }, headers)).status, 403);
   assert.equal(server.seen.length, 0);
-});
-
-test("creates a model on the backend that has its blobs or its source model", async (t) => {
-  const digest = `sha256:${"1".repeat(64)}`;
-  const respondWith =
-    (hasBlob: boolean): StubHandler =>
-    (seen, response) => {
-      if (seen.method === "HEAD") response.writeHead(hasBlob ? 200 : 404).end();
-      else lines({ status: "success" })(seen, response);
-    };
-  const without = await startStubBackend(t, respondWith(false));
-  const having = await startStubBackend(t, respondWith(true));
-  const backends = [
-    backend({ url: without.url, name: "a" }),
-    backend({ url: having.url, name: "b", models: [fakeCopy("base:latest")] }),
-  ];
-  const gateway = await startGateway(t, { backends });
-  const created = async (body: Record<string, unknown>): Promise<StubBackend | undefined> => {
-    assert.equal((await post(gateway, "/api/create", { model: "tiny", ...body })).status, 200);
-    return [without, having].find(({ seen }) => seen.splice(0).some(({ url }) => url === "/api/create"));
-  };
-  assert.equal(await created({ files: { "model.gguf": digest } }), having);
-  assert.equal(await created({ from: "base" }), having);
-  assert.ok(await created({ from: "nobody-has-it" }), "any one pulls it");
 });
 
 test("an allowed origin passes the preflight and can read responses and errors", async (t) => {
@@ -393,22 +335,4 @@ test("sends an unload request to every backend that has the model loaded", async
     getErrorMessage(await post(gateway, "/api/chat", { model: "tiny", keep_alive: 0 })),
     /still loaded on node-1\/a, node-1\/b/,
   );
-});
-
-test("a delete succeeds if the replicator removes the copy at the same time", async (t) => {
-  const gone = json({ error: "model 'tiny' not found" }, 404);
-  const server = await startStubBackend(t, gone);
-  const gateway = await startGateway(t, { backends: [backend({ url: server.url })] });
-  const remove = async () =>
-    (await fetch(`${gateway.url}/api/delete`, { method: "DELETE", body: JSON.stringify({ model: "tiny" }) })).status;
-  assert.equal(await remove(), 200);
-
-  server.handler = (...args) => {
-    server.handler = gone;
-    json({ error: "remove: no such file or directory" }, 500)(...args);
-  };
-  assert.equal(await remove(), 200);
-
-  server.handler = json({ error: "forbidden" }, 403);
-  assert.equal(await remove(), 400);
 });

@@ -1,18 +1,18 @@
-/** Blob uploads for new models, streamed to a backend as they arrive. */
-import { Transform, type Readable } from "node:stream";
+/** Blob uploads for new models, streamed to as many backends as a model has copies. */
+import { PassThrough, Transform, type Readable } from "node:stream";
 import type { FastifyInstance, FastifyReply, FastifyRequest } from "fastify";
 import { allowSlowBody } from "../../../http/error-handlers.ts";
 import { ApiProblem } from "../../../http/problem.ts";
-import type { BackendRequest } from "../proxy/backend-client.ts";
 import { ollamaStyle } from "../proxy/style.ts";
 import type { Backend } from "../types.ts";
 import { hasBlob } from "./backend-calls.ts";
 import { acceptStreamBodies } from "./body.ts";
-import { proxyChange } from "./proxy-change.ts";
+import { requirePullsEnabled } from "./change-guards.ts";
+import { ChangeResponse } from "./change-response.ts";
+import { sendChange } from "./send-change.ts";
 import type { InferenceApiDeps } from "./index.ts";
-import { backendForUpload, requirePullsEnabled } from "./targets.ts";
+import { backendsForUpload, requireSome } from "./targets.ts";
 import { routeOptions } from "./route-options.ts";
-import { inferenceProblem } from "../problems.ts";
 
 const path = "/api/blobs/:digest";
 
@@ -32,8 +32,9 @@ export function blobRoutes(app: FastifyInstance, deps: InferenceApiDeps): void {
       bodyLimit: Number.MAX_SAFE_INTEGER,
     },
     (request, reply) => {
-      handleUpload(deps, request, reply).catch((error: unknown) => {
-        reply.send(error);
+      const response = new ChangeResponse(request, reply, false);
+      handleUpload(deps, request, response).catch((error: unknown) => {
+        response.fail(error);
       });
     },
   );
@@ -41,20 +42,23 @@ export function blobRoutes(app: FastifyInstance, deps: InferenceApiDeps): void {
 
 async function handleHead(deps: InferenceApiDeps, request: FastifyRequest, reply: FastifyReply): Promise<FastifyReply> {
   requirePullsEnabled(deps.settings().pulls);
-  return reply.code((await blobExists(deps, backendForUpload(deps.fleet), request)) ? 200 : 404).send();
+  return reply.code((await findMissing(deps, request)).length === 0 ? 200 : 404).send();
 }
 
-async function blobExists(deps: InferenceApiDeps, backend: Backend, request: FastifyRequest): Promise<boolean> {
-  const found = await hasBlob(deps, backend, parseDigest(request), request.id);
-  if (found !== undefined) return found;
-  throw inferenceProblem("no-backend", "the model server does not respond; try again", {
-    headers: { "retry-after": "5" },
-  });
+/** Returns the upload backends that lack the blob. @throws ApiProblem if none of them responds */
+async function findMissing(deps: InferenceApiDeps, request: FastifyRequest): Promise<Backend[]> {
+  const digest = parseDigest(request);
+  const backends = backendsForUpload(deps.fleet, deps.settings().redundancy.factor);
+  const found = await Promise.all(backends.map((backend) => hasBlob(deps, backend, digest, request.id)));
+  requireSome(
+    backends.filter((_backend, index) => found[index] !== undefined),
+    "the model server does not respond; try again",
+  );
+  return backends.filter((_backend, index) => found[index] === false);
 }
 
-async function handleUpload(deps: InferenceApiDeps, request: FastifyRequest, reply: FastifyReply): Promise<void> {
+async function handleUpload(deps: InferenceApiDeps, request: FastifyRequest, response: ChangeResponse): Promise<void> {
   requirePullsEnabled(deps.settings().pulls);
-  const backend = backendForUpload(deps.fleet);
   const maxBytes = deps.maxBlobBytes();
   const tooLarge = new ApiProblem(
     "body-too-large",
@@ -66,24 +70,39 @@ async function handleUpload(deps: InferenceApiDeps, request: FastifyRequest, rep
   if (Number(request.headers["content-length"] ?? 0) > maxBytes) throw tooLarge;
   allowSlowBody(request.raw);
   // For an existing blob, Ollama responds without reading the body and closes the connection, which looks like a failure.
-  if (await blobExists(deps, backend, request)) {
-    void reply.code(200).send();
+  const backends = await findMissing(deps, request);
+  if (backends.length === 0 || response.signal.aborted) {
+    response.succeedEmpty();
     return;
   }
-  if (reply.raw.closed) return;
-  const body = limitSize(maxBytes, request.raw, () => {
-    if (!reply.sent) reply.send(tooLarge);
+  const source = limitSize(maxBytes, request.raw, () => {
+    response.fail(tooLarge);
   });
-  const outgoing: BackendRequest = {
+  const outgoing = {
     method: "POST",
     path: `/api/blobs/${parseDigest(request)}`,
     contentType: "application/octet-stream",
-    accept: request.headers.accept,
-    body,
-    requestId: request.id,
-    model: "",
-  };
-  proxyChange(deps, { backend, outgoing, request, reply });
+    ...{ accept: request.headers.accept, requestId: request.id, model: "" },
+  } as const;
+  // Each backend adds its listeners.
+  source.setMaxListeners(0);
+  const results = await Promise.allSettled(
+    backends.map(async (backend) => {
+      const body = source.pipe(new PassThrough()).on("error", () => undefined);
+      source.once("error", (error) => body.destroy(error));
+      try {
+        await sendChange(deps, backend, { ...outgoing, body }, { signal: response.signal });
+        response.setBackend(backend);
+      } finally {
+        // A backend that has failed must not block the others.
+        source.unpipe(body);
+      }
+    }),
+  );
+  // The model is created on the backends that have its blobs, so one is enough.
+  const [first] = results;
+  if (first?.status === "rejected" && results.every(({ status }) => status === "rejected")) throw first.reason;
+  response.succeedEmpty(201);
 }
 
 function parseDigest({ params }: FastifyRequest): string {

@@ -26,6 +26,7 @@ const ollamaHandlers: Readonly<Record<string, StubHandler>> = {
   ),
   "/api/embed": json({ model: "tiny", embeddings: [[0.5, 0.25]] }),
   "/api/show": json({ modelfile: "FROM tiny", details: {} }),
+  "/api/tags": json({ models: [{ name: "tiny:latest" }] }),
   "/api/pull": lines(
     { status: "pulling manifest" },
     { status: "pulling", total: 2, completed: 1 },

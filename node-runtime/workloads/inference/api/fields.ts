@@ -174,6 +174,8 @@ export const fieldTables = {
     from: "string",
     files: "object",
     adapters: "object",
+    draft_files: "object",
+    list: "strings",
     template: "string",
     system: "string",
     parameters: "object",

@@ -24,6 +24,7 @@ const forwardablePaths: Readonly<Record<string, { method: BackendRequest["method
   ...Object.fromEntries(modelRoutes.map(({ path }) => [path, { method: "POST", works: true } as const])),
   "/api/version": { method: "GET" },
   "/v1/models": { method: "GET" },
+  "/api/tags": { method: "GET" },
   "/api/show": { method: "POST" },
   "/api/push": { method: "POST" },
   "/api/pull": { method: "POST", changes: true },
@@ -89,21 +90,21 @@ function forward(deps: InferenceApiDeps, request: FastifyRequest, reply: Fastify
   const id = typeof requestId === "string" ? requestId : request.id;
   const { contentType, body } = getForwardedBody(request);
   const passage = new Passthrough({
-    ...{ client: deps.client, backend, reply, passErrors: true },
+    ...{ client: deps.client, backend, reply },
     headers: (type) => [
       ...["content-type", type, "x-content-type-options", "nosniff", requestIdHeader, request.id],
       ...[loadHeader, String(slot?.load ?? backend.load)],
     ],
-    ...(unloads || known?.changes === true ? { beforeEnd: () => deps.fleet.refresh(name).then(() => "") } : {}),
+    ...(unloads || known?.changes === true ? { beforeEnd: () => deps.fleet.refresh(name) } : {}),
     onChunk: slot?.recordChunk,
     onFailure: ({ cause, outcome }) => {
       deps.log.warn({ backend: backend.id, request: id, cause }, "a request to a model server failed");
+      // A change waits until the backend is announced as down.
+      if (path === "/api/tags") void deps.fleet.refresh(name);
       // The code indicates to the calling node whether a model may have run the request.
       const code = outcome.kind === "dropped" ? "backend-failed" : "backend-unreachable";
       reply.send(inferenceProblem(code, `the model server ${backend.id} did not respond`));
     },
-    // The calling node writes the error for its client.
-    onInterrupted: (raw) => raw.destroy(),
     onFinished: (outcome) => slot?.release(outcome),
   });
   passage.start({ method, path, contentType, accept: request.headers.accept, body, requestId: id, model: "" });

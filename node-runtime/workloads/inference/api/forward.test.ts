@@ -5,6 +5,7 @@ import {
   getErrorMessage,
   json,
   lines,
+  listing,
   post,
   startGateway,
   startStubBackend,
@@ -104,12 +105,12 @@ test("admits only cluster nodes, and only to model server paths", async (t) => {
 });
 
 test("model changes on other nodes go through those nodes, so that they refresh their backends", async (t) => {
-  const server = await startStubBackend(t, lines({ status: "success" }));
+  const server = await startStubBackend(t, listing(["tiny"], lines({ status: "success" })));
   const owner = await startGateway(t, { joinToken, backends: [backend({ url: server.url })] });
   const remote = backend({ url: server.url, via: "direct", nodeUrl: owner.url, local: false });
   const gateway = await startGateway(t, { nodeId: "node-2", joinToken, backends: [remote] });
   assert.equal((await post(gateway, "/api/pull", { model: "tiny" })).status, 200);
-  assert.equal((await post(gateway, "/api/copy", { source: "tiny", destination: "big" })).status, 200);
+  assert.equal((await post(gateway, "/api/copy", { source: "tiny", destination: "tiny" })).status, 200);
   assert.deepEqual(owner.fleet.refreshed, ["local", "local"]);
   assert.equal((await post(gateway, "/api/chat", { ...chat, stream: false })).status, 200);
   assert.deepEqual(owner.left, [], "requests for models go straight to it");

@@ -4,6 +4,8 @@ import type { Logger } from "pino";
 import type { Quotas } from "../../../http/access/quotas.ts";
 import type { LiveFleet } from "../fleet/fleet.ts";
 import type { InferenceMetrics } from "../metrics.ts";
+import type { ChangeLocks } from "../models/change-locks.ts";
+import type { ModelRecords } from "../models/records.ts";
 import type { BackendClient } from "../proxy/backend-client.ts";
 import type { RelayDeps } from "../proxy/request.ts";
 import { TimeoutSweeper } from "../proxy/timeout-sweeper.ts";
@@ -32,10 +34,10 @@ export interface InferenceApiOptions {
   acquireSlot: LiveFleet["acquireSlot"];
   /** Called with a backend's in-flight request count, which its node reports with each response. */
   onLoad: (backend: BackendId, load: number) => void;
-  /** Called before a model is deleted, so that no copy of it returns. @throws store errors */
-  markDeleted: (model: string) => Promise<void>;
-  /** Called after a model was pulled, created or copied under this name. @throws store errors */
-  clearTombstone: (model: string) => Promise<void>;
+  records: Pick<ModelRecords, "find" | "read" | "commit" | "onChange">;
+  locks: Pick<ChangeLocks, "acquire">;
+  /** Resolves when the state of the local backends has been written to the store. It may stay pending. */
+  announce: () => Promise<void>;
 }
 
 export interface InferenceApiDeps extends InferenceApiOptions {

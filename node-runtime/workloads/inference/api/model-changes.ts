@@ -1,37 +1,53 @@
-/** Ollama's model management operations. The workload replicates models to other backends automatically. */
+/** Ollama's model management operations. */
 import type { FastifyReply, FastifyRequest } from "fastify";
-import { parseJson } from "@quorumkit/schema/internal/kit/json.ts";
 import { ApiProblem } from "../../../http/problem.ts";
 import { getModelFilter, requireAllowed } from "../access.ts";
+import { mayHold } from "../model-filter.ts";
 import { withoutLocalSuffix, withTag } from "../model-name.ts";
+import { inferenceProblem } from "../problems.ts";
 import type { BufferedResponse } from "../proxy/attempt.ts";
 import type { BackendRequest } from "../proxy/backend-client.ts";
 import type { Backend } from "../types.ts";
-import { applyTo, applyToAll, type ChangeOutcome, tryCallBackend } from "./backend-calls.ts";
+import { deleteModel, replaceModel } from "./apply-change.ts";
+import { hasBlob, tryCallBackend } from "./backend-calls.ts";
 import { parseBody, type Fields } from "./body.ts";
 import {
-  backendForCreate,
-  backendForPull,
-  rankHolders,
+  isCloudName,
   requireBlobs,
-  requireSafeOptions,
+  requireLocalName,
   requireName,
   requirePullsEnabled,
   requireRegistry,
-} from "./targets.ts";
-import { checkFields, fieldTables, type FieldTable } from "./fields.ts";
-import { requireModel } from "./model-requests.ts";
+  requireSafeOptions,
+} from "./change-guards.ts";
+import { ChangeResponse } from "./change-response.ts";
+import { checkFields, fieldTables, type FieldTable, invalidField } from "./fields.ts";
 import type { InferenceApiDeps } from "./index.ts";
-import { proxyChange, confirmModel } from "./proxy-change.ts";
+import { requireModel } from "./model-requests.ts";
+import { findCopies, type Inventory } from "./model-survey.ts";
 import { unknownModel } from "./route-options.ts";
-import { inferenceProblem } from "../problems.ts";
+import { sendChange } from "./send-change.ts";
+import {
+  backendsForCreate,
+  backendsForPull,
+  findSourceHolders,
+  rankHolders,
+  requireSome,
+  sortBackends,
+} from "./targets.ts";
 
 interface ModelChange {
   fields: Fields;
+  /** As the client wrote it. */
+  name: string;
   model: string;
   outgoing: BackendRequest;
 }
 
+/** The fields of a create request that map file names to blobs. */
+const blobFields = ["files", "adapters", "draft_files"];
+
+/** The methods that take a reply throw if the request is invalid, and otherwise write the response themselves. */
 export class ModelChanges {
   readonly #deps: InferenceApiDeps;
 
@@ -39,37 +55,51 @@ export class ModelChanges {
     this.#deps = deps;
   }
 
-  /** Pulls onto one backend and streams the progress. */
+  /** Pulls onto every holder of the model, or onto one backend. */
   pull(request: FastifyRequest, reply: FastifyReply): void {
-    const { pulls } = this.#deps.settings();
-    const change = this.#parse(request, "/api/pull", fieldTables.pull);
-    requireRegistry("model", change.model, pulls);
-    this.#proxy(change, backendForPull(this.#deps.fleet, change.model), request, reply, withTag(change.model));
+    const { fields, name, model, outgoing } = this.#parse(request, "/api/pull", fieldTables.pull);
+    requireRegistry("model", name, this.#deps.settings().pulls);
+    this.#requirePlace(model);
+    respond(request, reply, fields, (response) =>
+      replaceModel(this.#deps, {
+        ...{ model, outgoing, response },
+        origin: fields["insecure"] === true ? "insecure-registry" : "registry",
+        chooseTargets: (inventories) => Promise.resolve(backendsForPull(inventories, model)),
+      }),
+    );
   }
 
   /** Pushes from any backend that has the model. */
   push(request: FastifyRequest, reply: FastifyReply): void {
-    const { pulls } = this.#deps.settings();
-    const change = this.#parse(request, "/api/push", fieldTables.pull);
-    requireRegistry("model", change.model, pulls);
-    this.#proxy(change, this.#requireHolders(change.model, request)[0], request, reply);
+    const { fields, name, outgoing } = this.#parse(request, "/api/push", fieldTables.pull);
+    requireRegistry("model", name, this.#deps.settings().pulls);
+    const [backend] = this.#requireHolders(name, request);
+    respond(request, reply, fields, (response) => {
+      response.setBackend(backend);
+      return sendChange(this.#deps, backend, outgoing, { signal: response.signal, onProgress: response.progress });
+    });
   }
 
-  /** Creates the model on a backend that has its source model and blobs. */
-  async create(request: FastifyRequest, reply: FastifyReply): Promise<void> {
-    const { pulls } = this.#deps.settings();
-    const change = this.#parse(request, "/api/create", fieldTables.create);
-    const { from, files, adapters } = change.fields;
-    requireName("model", change.model);
-    if (typeof from === "string" && from !== "") {
-      // Ollama pulls the source model if it is missing.
-      requireRegistry("from", from, pulls);
-      requireAllowed(withTag(from), getModelFilter(request.holderLimits));
-    }
-    requireBlobs("files", files);
-    requireBlobs("adapters", adapters);
-    const backend = await backendForCreate(this.#deps, change.fields, request);
-    this.#proxy(change, backend, request, reply, withTag(change.model));
+  /** Creates the model on backends that have its source model and blobs. */
+  create(request: FastifyRequest, reply: FastifyReply): void {
+    const { fleet, settings } = this.#deps;
+    const { fields, name, model, outgoing } = this.#parse(request, "/api/create", fieldTables.create);
+    requireLocalName("model", name);
+    const from = withoutLocalSuffix((fields["from"] ?? "") as string, fleet);
+    const listed = (fields["list"] ?? []) as readonly string[];
+    for (const source of from === "" ? listed : [from, ...listed])
+      requireAllowed(withTag(source), getModelFilter(request.holderLimits));
+    for (const field of blobFields) requireBlobs(field, fields[field]);
+    this.#requirePlace(model);
+    const chooseTargets = async (candidates: readonly Inventory[], inventories: readonly Inventory[]) => {
+      let able = candidates.filter(({ reached }) => reached);
+      if (from !== "") able = await this.#withSource(able, inventories, from, request, "pull");
+      for (const source of listed) able = await this.#withSource(able, inventories, source, request, "reject");
+      return backendsForCreate(await this.#withBlobs(able, fields, request), model, settings().redundancy.factor);
+    };
+    respond(request, reply, fields, (response) =>
+      replaceModel(this.#deps, { model, outgoing, response, origin: "client", chooseTargets }),
+    );
   }
 
   async show(request: FastifyRequest): Promise<{ backend: Backend; answer: BufferedResponse }> {
@@ -83,39 +113,111 @@ export class ModelChanges {
       const response = await tryCallBackend(this.#deps, backend, outgoing);
       if (response !== undefined) return { backend, answer: response };
     }
-    throw noBackendProblem(model);
+    const detail = `none of the model servers that have '${model}' responds; try again`;
+    throw inferenceProblem("no-backend", detail, { headers: { "retry-after": "5" } });
   }
 
   /** Copies on every backend that has the source. */
-  async copy(request: FastifyRequest): Promise<void> {
+  copy(request: FastifyRequest, reply: FastifyReply): void {
     requirePullsEnabled(this.#deps.settings().pulls);
     const { received, fields } = parseBody(request.body);
     checkFields(fields, fieldTables.copy);
     const source = requireModel(fields, "source");
     const destination = requireModel(fields, "destination");
     requireName("source", source);
-    requireName("destination", destination);
+    // A cloud model may keep a cloud name.
+    (isCloudName(source) ? requireName : requireLocalName)("destination", destination);
     const mayUse = getModelFilter(request.holderLimits);
     for (const name of [source, destination]) requireAllowed(withTag(name), mayUse);
+    const model = withTag(destination);
+    this.#requirePlace(model);
     const outgoing = toBackendRequest(request, "POST", "/api/copy", received.bytes, withTag(source));
-    requireApplied(await applyToAll(this.#deps, this.#requireHolders(source, request), outgoing));
-    await confirmModel(this.#deps, withTag(destination), request);
+    const chooseTargets = async (candidates: readonly Inventory[], inventories: readonly Inventory[]) => {
+      const able = candidates.filter(({ reached }) => reached);
+      const holders = await this.#withSource(able, inventories, source, request, "reject");
+      return requireSome(
+        sortBackends(
+          holders.map(({ backend }) => backend),
+          model,
+        ),
+      );
+    };
+    respond(request, reply, undefined, (response) =>
+      replaceModel(this.#deps, { model, outgoing, response, origin: "client", chooseTargets }),
+    );
   }
 
   /** Deletes from every backend that has the model. */
-  async delete(request: FastifyRequest): Promise<void> {
-    const { model, outgoing } = this.#parse(request, "/api/delete", fieldTables.delete, "DELETE");
-    requireName("model", model);
-    const holders = this.#requireHolders(model, request);
-    await this.#deps.markDeleted(withTag(model));
-    // The tombstone makes the replicators delete the same copies. Ollama then responds with 404, or with 500 if both overlap.
-    const outcomes = await Promise.all(
-      holders.map(async (backend) => {
-        const outcome = await applyTo(this.#deps, backend, outgoing);
-        return outcome.answer === undefined ? applyTo(this.#deps, backend, outgoing) : outcome;
-      }),
+  delete(request: FastifyRequest, reply: FastifyReply): void {
+    const { name, model, outgoing } = this.#parse(request, "/api/delete", fieldTables.delete, "DELETE");
+    requireName("model", name);
+    respond(request, reply, undefined, (response) =>
+      deleteModel(this.#deps, { model, outgoing, response }, () => this.#unknown(model, request)),
     );
-    requireApplied(outcomes.filter(({ answer: response }) => response?.status !== 404));
+  }
+
+  /**
+   * Narrows the backends to those that have a source model. Ollama would send the name of a missing one to its registry.
+   * @param ifUnknown `pull` allows that for a name that the cluster has no trace of
+   */
+  async #withSource(
+    able: readonly Inventory[],
+    all: readonly Inventory[],
+    source: string,
+    request: FastifyRequest,
+    ifUnknown: "pull" | "reject",
+  ): Promise<Inventory[]> {
+    const { records, settings } = this.#deps;
+    const record = await records.read(source);
+    const holders = findSourceHolders(all, source, record);
+    if (holders !== undefined) {
+      const found = able.filter((inventory) => holders.includes(inventory));
+      const detail = `the model servers that have '${withTag(source)}' are down, or their model filters exclude the new name`;
+      requireSome(
+        found.map(({ backend }) => backend),
+        detail,
+      );
+      return found;
+    }
+    // A backend may also have a superseded copy, or one that its filter hides.
+    const isKnown = record !== undefined || all.some((inventory) => findCopies(inventory, source).length > 0);
+    if (ifUnknown === "reject" || isKnown || this.#deps.fleet.holders(source).length > 0)
+      throw this.#unknown(source, request);
+    requireRegistry("from", source, settings().pulls);
+    if (isCloudName(source)) {
+      throw new ApiProblem("forbidden", "body from: a cloud model must be pulled first", {
+        members: { field: "from" },
+      });
+    }
+    return able.filter(({ backend }) => mayHold(backend, source));
+  }
+
+  /** Narrows the backends to those that have all blobs of a create request. */
+  async #withBlobs(able: readonly Inventory[], fields: Fields, { id }: FastifyRequest): Promise<readonly Inventory[]> {
+    let remaining = able;
+    for (const field of blobFields) {
+      for (const [file, digest] of Object.entries((fields[field] ?? {}) as Readonly<Record<string, string>>)) {
+        const found = await Promise.all(remaining.map(({ backend }) => hasBlob(this.#deps, backend, digest, id)));
+        if (found.length > 0 && found.every((has) => has === false)) {
+          throw invalidField(
+            `${field}.${file.slice(0, 100)}`,
+            `no model server that can create the model has the blob ${digest}; upload it first`,
+          );
+        }
+        remaining = remaining.filter((_inventory, index) => found[index] === true);
+      }
+    }
+    return remaining;
+  }
+
+  /** @throws ApiProblem if the config allows the model on no backend, so that a retry cannot help */
+  #requirePlace(model: string): void {
+    const backends = this.#deps.fleet.list();
+    if (backends.length === 0 || backends.some((backend) => mayHold(backend, model))) return;
+    throw new ApiProblem(
+      "forbidden",
+      `no model server may hold '${model}'; check api, include_models and exclude_models in inference.backends`,
+    );
   }
 
   #parse(request: FastifyRequest, path: string, table: FieldTable, method: "POST" | "DELETE" = "POST"): ModelChange {
@@ -124,39 +226,49 @@ export class ModelChanges {
     const { received, fields } = parseBody(request.body);
     requireSafeOptions(fields, pulls);
     checkFields(fields, table);
-    const model = getModelName(fields);
-    requireAllowed(withTag(model), getModelFilter(request.holderLimits));
-    return { fields, model, outgoing: toBackendRequest(request, method, path, received.bytes, withTag(model)) };
+    const name = getModelName(fields);
+    const model = withTag(name);
+    requireAllowed(model, getModelFilter(request.holderLimits));
+    return { fields, name, model, outgoing: toBackendRequest(request, method, path, received.bytes, model) };
   }
 
   #requireHolders(model: string, request: FastifyRequest): [Backend, ...Backend[]] {
     const [best, ...others] = rankHolders(this.#deps.fleet, withTag(model));
     if (best !== undefined) return [best, ...others];
-    throw unknownModel({ model: withTag(model), mayUse: getModelFilter(request.holderLimits) }, this.#deps.fleet);
+    throw this.#unknown(model, request);
   }
 
-  #proxy(
-    { outgoing }: ModelChange,
-    backend: Backend,
-    request: FastifyRequest,
-    reply: FastifyReply,
-    createdModel?: string,
-  ): void {
-    proxyChange(this.#deps, { backend, outgoing, request, reply, made: createdModel });
+  #unknown(name: string, request: FastifyRequest): ApiProblem {
+    const { fleet } = this.#deps;
+    const model = withTag(name);
+    const holders = fleet.holders(model);
+    if (holders.length === 0 || holders.some(({ api }) => api === "ollama")) {
+      return unknownModel({ model, mayUse: getModelFilter(request.holderLimits) }, fleet);
+    }
+    return new ApiProblem(
+      "invalid-request",
+      `only OpenAI-compatible servers have '${name}', and they support only inference`,
+    );
   }
 }
 
-/** @param outcomes the responses of all backends that had the model */
-function requireApplied(outcomes: readonly ChangeOutcome[]): void {
-  const failed = outcomes.filter(({ answer: response }) => response === undefined).map(({ id }) => id);
-  if (failed.length > 0) {
-    const detail = `the operation failed on ${failed.join(", ")}; try again when ${failed.length === 1 ? "it responds" : "they respond"}`;
-    throw inferenceProblem("backend-failed", detail);
-  }
-  // A backend that no longer has the model is fine. If all backends reject the request, the request is at fault.
-  const responses = outcomes.flatMap(({ answer: response }) => response ?? []);
-  const rejection = responses.find(({ status }) => status >= 400);
-  if (rejection !== undefined && responses.every(({ status }) => status >= 400)) throw toClientProblem(rejection);
+/** @param fields the request, if the operation reports progress; otherwise a success has no body */
+function respond(
+  request: FastifyRequest,
+  reply: FastifyReply,
+  fields: Fields | undefined,
+  work: (response: ChangeResponse) => Promise<void>,
+): void {
+  const response = new ChangeResponse(request, reply, fields !== undefined && fields["stream"] !== false);
+  work(response).then(
+    () => {
+      if (fields === undefined) response.succeedEmpty();
+      else response.succeed();
+    },
+    (error: unknown) => {
+      response.fail(error);
+    },
+  );
 }
 
 function toBackendRequest(
@@ -176,18 +288,4 @@ function getModelName(fields: Fields): string {
     fields,
     fields["model"] === undefined || fields["model"] === "" ? ("name" in fields ? "name" : "model") : "model",
   );
-}
-
-function noBackendProblem(model: string): ApiProblem {
-  const headers = { "retry-after": "5" };
-  return inferenceProblem("no-backend", `none of the model servers that have '${model}' responds; try again`, {
-    headers,
-  });
-}
-
-/** A 4xx from Ollama concerns the request, so its message is passed to the client. */
-function toClientProblem({ status, body }: BufferedResponse): ApiProblem {
-  const { error } = (parseJson(body.toString()) ?? {}) as { error?: unknown };
-  const text = typeof error === "string" ? error : "the model server rejected the request";
-  return new ApiProblem(status === 404 ? "not-found" : "invalid-request", text);
 }

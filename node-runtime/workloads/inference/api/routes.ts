@@ -75,7 +75,7 @@ function changeRoutes(app: FastifyInstance, deps: InferenceApiDeps): void {
     "/api/pull",
     options(
       "Pull a model",
-      `Pulls the model to one model server, which every node chooses alike, and then replicates it to others. Progress is streamed. ${registries}`,
+      `Pulls the model to every model server that has it, or else to one, from which it is replicated. Progress is streamed. ${registries}`,
     ),
     (request, reply) => {
       changes.pull(request, reply);
@@ -91,25 +91,21 @@ function changeRoutes(app: FastifyInstance, deps: InferenceApiDeps): void {
       `Creates the model from an existing model or from uploaded blobs. Progress is streamed. ${registries}`,
     ),
     (request, reply) => {
-      changes.create(request, reply).catch((error: unknown) => {
-        reply.send(error);
-      });
+      changes.create(request, reply);
     },
   );
   app.post(
     "/api/copy",
     options("Copy a model", "Copies the model on every model server that has it."),
-    async (request, reply) => {
-      await retryIfUnknown(deps, () => changes.copy(request));
-      return reply.code(200).send();
+    (request, reply) => {
+      changes.copy(request, reply);
     },
   );
   app.delete(
     "/api/delete",
     options("Delete a model", "Deletes the model from every model server that has it."),
-    async (request, reply) => {
-      await retryIfUnknown(deps, () => changes.delete(request));
-      return reply.code(200).send();
+    (request, reply) => {
+      changes.delete(request, reply);
     },
   );
   for (const path of ["/api/show", "/api/pull", "/api/push", "/api/create", "/api/copy"])

@@ -1,46 +1,77 @@
 /** Chooses the backends for model changes and model queries. */
-import type { FastifyRequest } from "fastify";
-import { ApiProblem } from "../../../http/problem.ts";
-import { copiesByModel, findNewestCopy } from "../fleet/catalog.ts";
-import { modelKey, parseModelName, withTag } from "../model-name.ts";
-import { hashString, rendezvous, serverHash } from "../scheduling/score.ts";
-import type { InferenceSettings } from "../settings.ts";
-import type { Backend, Fleet } from "../types.ts";
-import { type BackendCallDeps, hasBlob } from "./backend-calls.ts";
-import type { Fields } from "./body.ts";
-import { invalidField } from "./fields.ts";
+import { chooseServedCopy, getBuild } from "../fleet/catalog.ts";
+import { mayHold } from "../model-filter.ts";
+import { modelKey } from "../model-name.ts";
+import { applyRecords, type ChangeRecord } from "../models/change-record.ts";
+import { desiredCopies } from "../models/plan.ts";
 import { inferenceProblem } from "../problems.ts";
+import { hashString, rendezvous, serverHash } from "../scheduling/score.ts";
+import type { Backend, Fleet } from "../types.ts";
+import { findCopies, type Inventory } from "./model-survey.ts";
 
-const retryAfter = { "retry-after": "5" };
+type Targets = [Backend, ...Backend[]];
 
 /**
- * Every node picks the same backend, because Ollama merges concurrent pulls of a model. Prefers a backend with an older
- * build, then any holder, then any backend. @throws ApiProblem if no backend is healthy
+ * Returns the holders of a model, or else one backend. Every node starts with the same one, because Ollama merges concurrent
+ * pulls of a model. @throws ApiProblem if no backend is available
  */
-export function backendForPull(fleet: Pick<Fleet, "list">, model: string): Backend {
-  const usable = usableBackends(fleet, modelKey(model));
-  const held = copiesByModel(usable).get(modelKey(model)) ?? [];
-  if (held.length === 0) return requireOne(usable[0]);
-  const { digest } = findNewestCopy(held);
-  const outdated = held.find(({ copy }) => copy.digest !== digest);
-  return requireOne((outdated ?? held[0])?.backend);
+export function backendsForPull(inventories: readonly Inventory[], model: string): Targets {
+  const reached = inventories.filter((inventory) => inventory.reached);
+  const holders = sortBackends(reached.filter((inventory) => holds(inventory, model)).map(toBackend), model);
+  if (holders.some(isUsable)) return requireSome(holders);
+  return [requireSome(sortBackends(reached.map(toBackend).filter(isUsable), model))[0], ...holders];
 }
 
 /**
- * Every node picks the same backend, because a load balancer spreads a model's uploads and its create request over all
- * nodes. @throws ApiProblem if no backend is healthy
+ * Returns the holders of a model, and further backends up to the desired number of copies.
+ * @param able the backends that have what the model is created from @throws ApiProblem if there are none
  */
-export function backendForUpload(fleet: Pick<Fleet, "list">): Backend {
-  return requireOne(usableBackends(fleet)[0]);
+export function backendsForCreate(able: readonly Inventory[], model: string, copies: number): Targets {
+  const holders = able.filter((inventory) => holds(inventory, model)).map(toBackend);
+  const chosen = spread(able.map(toBackend), holders, model, copies);
+  const targets = sortBackends([...new Set([...holders, ...chosen])], model);
+  return requireSome(targets.length > 0 ? targets : able.slice(0, 1).map(toBackend));
 }
 
-/** Returns the backends that have a model: healthy ones first, then those with the served build, then local ones. */
+/**
+ * Returns as many backends as a model has copies. Every node picks the same ones, because a load balancer spreads a model's
+ * uploads over all nodes. An upload does not name its model, so each model filter gets its own set.
+ * @throws ApiProblem if no backend is available
+ */
+export function backendsForUpload(fleet: Pick<Fleet, "list">, copies: number): Targets {
+  const managed = fleet.list().filter(({ api }) => api === "ollama");
+  const groups = Map.groupBy(managed, ({ filter }) => JSON.stringify(filter ?? null));
+  return requireSome([...groups.values()].flatMap((group) => spread(group, [], "", copies)));
+}
+
+/**
+ * Returns the backends that have the served build of a model. All other backends would pull the model, or use a different
+ * build. @returns undefined if the cluster has no usable copy
+ */
+export function findSourceHolders(
+  inventories: readonly Inventory[],
+  source: string,
+  record: ChangeRecord | undefined,
+): Inventory[] | undefined {
+  const held = inventories.flatMap((inventory) => {
+    const { backend } = inventory;
+    const { id, via, url } = backend;
+    const models = mayHold(backend, source) ? findCopies(inventory, source) : [];
+    return applyRecords({ id, via, url, models }, () => record).models.map((copy) => ({ backend, copy, inventory }));
+  });
+  if (held.length === 0) return undefined;
+  const build = getBuild(chooseServedCopy(held));
+  return [...new Set(held.filter(({ copy }) => getBuild(copy) === build).map(({ inventory }) => inventory))];
+}
+
+/** Returns the Ollamas that have a model: healthy ones first, then those with the served build, then local ones. */
 export function rankHolders(fleet: Pick<Fleet, "holders" | "served">, model: string): Backend[] {
-  const build = fleet.served(model)?.digest;
+  const served = fleet.served(model);
   const serves = ({ models }: Backend): number =>
-    Number(models.some(({ name, digest }) => digest === build && modelKey(name) === modelKey(model)));
+    Number(findCopies({ models }, model).some((copy) => served !== undefined && getBuild(copy) === getBuild(served)));
   return fleet
     .holders(model)
+    .filter(({ api }) => api === "ollama")
     .toSorted(
       (left, right) =>
         Number(right.healthy) - Number(left.healthy) ||
@@ -49,104 +80,43 @@ export function rankHolders(fleet: Pick<Fleet, "holders" | "served">, model: str
     );
 }
 
-/** Returns the backends that can accept changes, in an order that depends on `subject` and is the same on all nodes. */
-function usableBackends(fleet: Pick<Fleet, "list">, subject = ""): Backend[] {
-  const rank = (backend: Backend): number => rendezvous(hashString(subject), serverHash(backend));
-  return fleet
-    .list()
-    .filter(({ healthy, draining, breaker }) => healthy && !draining && breaker !== "open")
-    .sort((left, right) => rank(left) - rank(right));
-}
-
-function requireOne(backend: Backend | undefined): Backend {
-  if (backend !== undefined) return backend;
-  throw inferenceProblem("no-backend", "no model server is available; try again", { headers: retryAfter });
-}
-
-// A model is created on a backend that has its source model and blobs, wherever they were uploaded.
-
-/**
- * The blobs may have been uploaded through another node. If no backend has all of them, the upload backend is chosen and
- * reports what is missing. @throws ApiProblem if no backend is healthy
- */
-export async function backendForCreate(
-  deps: BackendCallDeps,
-  { from, files, adapters }: Fields,
-  { id: requestId }: FastifyRequest,
-): Promise<Backend> {
-  const { fleet } = deps;
-  const fallback = backendForUpload(fleet);
-  const source = typeof from === "string" && from !== "" ? withTag(from) : undefined;
-  const digests = [files, adapters].flatMap((part) => Object.values((part ?? {}) as Readonly<Record<string, string>>));
-  const holders = source === undefined ? [] : rankHolders(fleet, source);
-  const usable = usableBackends(fleet);
-  // If no backend has the source model, the first one pulls it.
-  const candidates = holders.length === 0 ? usable : holders.filter((backend) => usable.includes(backend));
-  if (digests.length === 0) return candidates[0] ?? fallback;
-  for (const backend of candidates) {
-    const found = await Promise.all(digests.map((digest) => hasBlob(deps, backend, digest, requestId)));
-    if (found.every(Boolean)) return backend;
-  }
-  return fallback;
-}
-
-// Restricts registries, so that a client cannot use a model name to make a model server call an arbitrary host.
-
-type Pulls = InferenceSettings["pulls"];
-
-/** Only letters, digits and Ollama's separators: no scheme, user info or escapes. */
-const plainName = /^[A-Za-z0-9_.:/-]{1,255}$/;
-
-/** @throws ApiProblem forbidden if clients may not change models */
-export function requirePullsEnabled({ enabled }: Pulls): void {
-  if (enabled) return;
-  throw new ApiProblem("forbidden", "models cannot be changed through this gateway: inference.pulls.enabled is off");
-}
-
-/** Validates a name that is only used on the model server and never fetched. @throws ApiProblem if it is invalid */
-export function requireName(field: string, name: string): void {
-  if (!plainName.test(name) || name.includes("//") || parseModelName(name) === undefined) {
-    throw invalidField(field, `'${name.slice(0, 300)}' is not a valid model name, such as llama3.2:1b`);
-  }
-}
-
-/** @throws ApiProblem registry-not-allowed if the name's registry is not in the config, or is hidden in a URL */
-export function requireRegistry(field: string, name: string, { registries }: Pulls): void {
-  const host = plainName.test(name) && !name.includes("//") ? parseModelName(name)?.host.toLowerCase() : undefined;
-  if (host !== undefined && registries.some((registry) => registry.toLowerCase() === host)) return;
-  if (host === undefined && plainName.test(name) && !name.includes("//")) requireName(field, name);
-  throw inferenceProblem(
-    "registry-not-allowed",
-    `body ${field}: the registry ${host ?? `'${name.slice(0, 300)}'`} is not allowed (allowed: ${registries.join(", ") || "none"}); ` +
-      "see inference.pulls.registries",
-    { members: { field } },
+/** Sorts usable backends first, and otherwise in an order that depends on the model and is the same on all nodes. */
+export function sortBackends(backends: readonly Backend[], model: string): Backend[] {
+  const rank = (backend: Backend): number => rendezvous(hashString(modelKey(model)), serverHash(backend));
+  return backends.toSorted(
+    (left, right) => Number(isUsable(right)) - Number(isUsable(left)) || rank(left) - rank(right),
   );
 }
 
-/** @throws ApiProblem if the request skips the registry's certificate check, or delegates to a remote host */
-export function requireSafeOptions(fields: Fields, { insecure }: Pulls): void {
-  if (fields["insecure"] === true && !insecure) {
-    throw new ApiProblem("forbidden", "body insecure: inference.pulls.insecure is off", {
-      members: { field: "insecure" },
-    });
-  }
-  const remote = Object.keys(fields).find((name) => /^remote_/i.test(name));
-  if (remote !== undefined) {
-    throw new ApiProblem("forbidden", `body ${remote}: remote models are not supported`, {
-      members: { field: remote },
-    });
-  }
+/** @throws ApiProblem no-backend if the list is empty */
+export function requireSome(
+  [first, ...rest]: readonly Backend[],
+  detail = "no model server is available; try again",
+): Targets {
+  if (first !== undefined) return [first, ...rest];
+  throw inferenceProblem("no-backend", detail, { headers: { "retry-after": "5" } });
 }
 
-/** Checks that the files of a new model refer to uploaded blobs. @throws ApiProblem otherwise */
-export function requireBlobs(field: string, files: unknown): void {
-  if (files === undefined || files === null) return;
-  for (const [name, digest] of Object.entries(files as Fields)) {
-    if (name.split(/[/\\]/).includes("..") || /^[/\\]|^[a-z]+:/i.test(name)) {
-      throw invalidField(`${field}.${name.slice(0, 100)}`, "must be a relative file name without ..");
-    }
-    if (typeof digest !== "string" || !/^sha256[:-][0-9a-f]{64}$/.test(digest)) {
-      throw invalidField(`${field}.${name.slice(0, 100)}`, "must be a blob digest, sha256:<64 hex digits>");
-    }
-  }
+/** Places copies as the replicator does, on different nodes if possible. */
+function spread(backends: readonly Backend[], holders: readonly Backend[], model: string, copies: number): Backend[] {
+  const candidates = backends.filter(isUsable).map((backend) => {
+    // Each node has its own ID for a server that several nodes list.
+    const id = String(serverHash(backend));
+    const nodeId = backend.via === "direct" && !backend.offersBlocks ? id : backend.nodeId;
+    return { backend, id, nodeId, holds: holders.includes(backend), eligible: true, loadedBytes: 0 };
+  });
+  const chosen = desiredCopies(model, copies, candidates);
+  return candidates.filter(({ id }) => chosen.has(id)).map(toBackend);
+}
+
+function isUsable({ healthy, draining, breaker }: Backend): boolean {
+  return healthy && !draining && breaker !== "open";
+}
+
+function holds(inventory: Inventory, model: string): boolean {
+  return findCopies(inventory, model).length > 0;
+}
+
+function toBackend({ backend }: { backend: Backend }): Backend {
+  return backend;
 }

@@ -3,7 +3,7 @@ import { modelKey } from "../model-name.ts";
 import type { BufferedResponse } from "../proxy/attempt.ts";
 import type { ModelRequest } from "../proxy/request.ts";
 import type { Backend, Fleet } from "../types.ts";
-import { type BackendCallDeps, applyTo } from "./backend-calls.ts";
+import { type BackendCallDeps, tryCallBackend } from "./backend-calls.ts";
 import type { Fields } from "./body.ts";
 import { inferenceProblem } from "../problems.ts";
 
@@ -27,11 +27,21 @@ export async function unload(
 ): Promise<BufferedResponse> {
   // The model is left empty because nothing is run, so even a full backend accepts the request.
   const outgoing = { path, contentType: "application/json", accept: undefined, requestId, model: "" };
-  const outcomes = await Promise.all(
-    backends.map((backend) => applyTo(deps, backend, { method: "POST", ...outgoing, body: bodyFor(backend) })),
+  const responses = await Promise.all(
+    backends.map(async (backend) => {
+      // The backend's node sees the effect immediately if it forwards the request.
+      const response = await tryCallBackend(
+        deps,
+        backend,
+        { method: "POST", ...outgoing, body: bodyFor(backend) },
+        { throughNode: true },
+      );
+      if (backend.local) await deps.fleet.refresh(backend.name);
+      return response;
+    }),
   );
-  const failed = outcomes.filter(({ answer: response }) => response?.status !== 200).map(({ id }) => id);
-  const response = outcomes[0]?.answer;
+  const failed = backends.filter((_backend, index) => responses[index]?.status !== 200).map(({ id }) => id);
+  const [response] = responses;
   if (response !== undefined && failed.length === 0) return response;
   throw inferenceProblem("backend-failed", `the model is still loaded on ${failed.join(", ")}; try again`);
 }

@@ -172,6 +172,7 @@ export class Announcer {
   readonly #options: AnnouncerOptions;
   readonly #ttl: number;
   #loop: Loop | undefined;
+  #flushed: PromiseWithResolvers<undefined> | undefined;
   readonly #lease: RenewableLease;
   readonly #written = new Map<string, { text: string; at: number }>();
 
@@ -203,6 +204,13 @@ export class Announcer {
     this.#loop?.wake();
   }
 
+  /** Like {@link refresh}, and resolves after the write. It stays pending if the write fails. */
+  flush(): Promise<void> {
+    this.#flushed ??= Promise.withResolvers();
+    this.refresh();
+    return this.#flushed.promise;
+  }
+
   /** Marks the backends as leaving, then removes the announcements. */
   async withdraw(): Promise<void> {
     await this.#loop?.close();
@@ -223,6 +231,8 @@ export class Announcer {
   async #round(): Promise<number> {
     const { id: lease, isNew } = await this.#lease.renew();
     if (isNew) this.#written.clear();
+    const flushed = this.#flushed;
+    this.#flushed = undefined;
     const now = this.#options.now();
     const texts = new Map(this.#options.backends().map((backend) => [backend.id, serializeAnnouncement(backend)]));
     const stale = [...texts].filter(([id, text]) => this.#isStale(id, text, now));
@@ -233,6 +243,7 @@ export class Announcer {
     ]);
     for (const [id, text] of stale) this.#written.set(id, { text, at: now });
     for (const id of gone) this.#written.delete(id);
+    flushed?.resolve(undefined);
     return this.#ttl / 3;
   }
 

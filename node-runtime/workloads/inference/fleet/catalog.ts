@@ -29,12 +29,22 @@ export function copiesByModel<Holder extends Backend>(backends: readonly Holder[
   return Map.groupBy(all, ({ copy }) => modelKey(copy.name));
 }
 
-/** Returns the most recently modified copy, to which the others should converge. @param held at least one */
+/** Returns the same string for all copies of a build. */
+export function getBuild(copy: ModelCopy): string {
+  return copy.change?.build ?? copy.digest;
+}
+
+/**
+ * Returns the newest copy, to which the others should converge. Next to the result of a change through the gateway, any other
+ * copy is newer, because the older ones are superseded. @param held at least one
+ */
 export function findNewestCopy(held: readonly HeldCopy<Backend>[]): ModelCopy {
   return held
     .map(({ copy }) => copy)
     .reduce((best, copy) => {
-      const difference = (Date.parse(copy.modifiedAt) || 0) - (Date.parse(best.modifiedAt) || 0);
+      const difference =
+        Number(copy.change === undefined) - Number(best.change === undefined) ||
+        (Date.parse(copy.modifiedAt) || 0) - (Date.parse(best.modifiedAt) || 0);
       return difference > 0 || (difference === 0 && copy.digest > best.digest) ? copy : best;
     });
 }
@@ -50,9 +60,9 @@ export function chooseServedCopy(all: readonly HeldCopy<Backend>[]): ModelCopy {
   const held = versioned.length > 0 ? versioned : all;
   const inService = held.filter(({ backend }) => !backend.draining);
   if (inService.length === 0) return findNewestCopy(held);
-  const { digest: newest } = findNewestCopy(inService);
-  const builds = [...Map.groupBy(inService, ({ copy }) => copy.digest)]
-    .filter(([digest, copies]) => digest === newest || copies.some(({ backend }) => backend.healthy))
+  const newest = getBuild(findNewestCopy(inService));
+  const builds = [...Map.groupBy(inService, ({ copy }) => getBuild(copy))]
+    .filter(([build, copies]) => build === newest || copies.some(({ backend }) => backend.healthy))
     .map(([, copies]) => copies);
   const maxCopies = Math.max(...builds.map(({ length }) => length));
   return findNewestCopy(builds.filter(({ length }) => length === maxCopies).flat());

@@ -4,6 +4,7 @@ import type { Logger } from "pino";
 import type { Metrics } from "../../../metrics/metrics.ts";
 import type { Store } from "../../../store/store.ts";
 import { modelKey } from "../model-name.ts";
+import type { ModelRecords } from "../models/records.ts";
 import type { InferenceSettings } from "../settings.ts";
 import type { AnnouncedBackend, Backend, BackendId, Fleet, ModelCopy, Outcome, Runner } from "../types.ts";
 import { Announcer } from "./announcer.ts";
@@ -44,6 +45,8 @@ export interface FleetOptions {
    */
   probeThroughNode?: (backend: Backend, signal: AbortSignal) => Promise<void>;
   gpuHistory?: Pick<GpuHistory, "observe">;
+  /** Keeps superseded copies out of the catalog. */
+  records?: Pick<ModelRecords, "apply" | "onChange" | "ready">;
   /** Default 15 s. */
   leaseMilliseconds?: number;
 }
@@ -126,6 +129,7 @@ export class ClusterFleet implements LiveFleet {
     this.#announcer = new Announcer({ store, backends: () => this.#getAnnouncements(), now, log, ...leaseOption });
     this.#directory = new BackendDirectory({ store, nodeId, now, onChange: settled, onError });
     this.#drains = new DrainRegistry({ store, now, onChange: rebuild, onError });
+    options.records?.onChange(rebuild);
     this.#prober = new BreakerProber({ probe: (backend, signal) => this.#probe(backend, signal), now });
     this.#events = {
       breakerChanged: (backend) => {
@@ -175,6 +179,11 @@ export class ClusterFleet implements LiveFleet {
   async refresh(name: string): Promise<void> {
     this.#syncConfig();
     await this.#local.poll(name);
+  }
+
+  /** Resolves when the state of the local backends has been written to the store. */
+  announce(): Promise<void> {
+    return this.#announcer.flush();
   }
 
   acquireSlot(name: string, runner: Runner): ForwardedSlot | undefined {
@@ -231,7 +240,7 @@ export class ClusterFleet implements LiveFleet {
       this.#pollLoading();
     }, loadPollMilliseconds);
     this.#timers = [tick.unref(), loads.unref()];
-    const first = Promise.all([this.#local.pollAll(), this.#directory.ready]);
+    const first = Promise.all([this.#local.pollAll(), this.#directory.ready, this.#options.records?.ready]);
     await Promise.race([first, delay(startMilliseconds, undefined, { ref: false })]);
   }
 
@@ -291,7 +300,8 @@ export class ClusterFleet implements LiveFleet {
     const byId = new Map<BackendId, LiveBackend>();
     const seenAt = this.#options.now();
     const recovered: LiveBackend[] = [];
-    this.#list = merged.map(({ key, announced, local, gone, ids }) => {
+    this.#list = merged.map(({ key, announced: listed, local, gone, ids }) => {
+      const announced = this.#options.records?.apply(listed) ?? listed;
       const known = this.#states.get(key)?.backend;
       const backend = known ?? this.#createBackend(announced, local);
       this.#states.set(key, { backend, seenAt });

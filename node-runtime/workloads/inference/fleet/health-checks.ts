@@ -118,6 +118,24 @@ export async function checkApiKey(fetchJson: FetchJson, url: string, signal: Abo
   }
 }
 
+/** Parses the response to `/api/tags`. No copy is marked as loaded. @returns undefined if it is not in Ollama's format */
+export function parseTags(body: unknown): ModelCopy[] | undefined {
+  const { data: tags } = tagsResponse.safeParse(body);
+  return tags === undefined ? undefined : toCopies(tags);
+}
+
+function toCopies({ models }: z.output<typeof tagsResponse>): ModelCopy[] {
+  return (models ?? []).map((model) => ({
+    name: withTag(model.name),
+    digest: model.digest.replace(/^sha256:/, ""),
+    sizeBytes: model.size,
+    modifiedAt: model.modified_at,
+    details: model.details ?? {},
+    loaded: null,
+    ...getExtraFields(model),
+  }));
+}
+
 async function fetchOllamaStatus(
   fetchJson: FetchJson,
   url: string,
@@ -149,18 +167,7 @@ async function fetchOllamaStatus(
           return [modelKey(name), { sizeVramBytes, sizeBytes, expiresAt, ...getExtraFields(process) }];
         }),
   );
-  const models = (tags.models ?? []).map((model): ModelCopy => {
-    const name = withTag(model.name);
-    return {
-      name,
-      digest: model.digest.replace(/^sha256:/, ""),
-      sizeBytes: model.size,
-      modifiedAt: model.modified_at,
-      details: model.details ?? {},
-      loaded: loaded.get(modelKey(name)) ?? null,
-      ...getExtraFields(model),
-    };
-  });
+  const models = toCopies(tags).map((copy) => ({ ...copy, loaded: loaded.get(modelKey(copy.name)) ?? null }));
   return { version, models: models.sort((a, b) => (a.name < b.name ? -1 : a.name > b.name ? 1 : 0)) };
 }
 

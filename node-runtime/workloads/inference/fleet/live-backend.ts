@@ -76,6 +76,7 @@ export class LiveBackend implements Backend {
   healthy = false;
   reason!: string | null;
   models!: readonly ModelCopy[];
+  superseded: AnnouncedBackend["superseded"];
   filter: ModelGlobs | undefined;
   gpu: boolean | undefined;
   offersBlocks!: boolean;
@@ -135,6 +136,7 @@ export class LiveBackend implements Backend {
     this.memory.alwaysLoaded = announced.api === "openai";
     this.tier = announced.tier;
     this.models = models;
+    this.superseded = announced.superseded;
     this.filter = announced.filter;
     this.hash = serverHash(announced);
     this.offersBlocks = offersBlocks;

@@ -79,8 +79,8 @@ interface CopyDeps {
   p2p: () => Pick<P2pView, "fetchBlock">;
   /** Where p2p stores blocks: `<data_dir>/blocks`. */
   blocksDirectory: string;
-  /** Returns whether the model is still wanted. Checked before the model becomes visible. */
-  isWanted: () => boolean;
+  /** Rejects if the copy is no longer wanted. Called before the model becomes visible. */
+  requireWanted: () => Promise<void>;
   /** Called with the number of bytes received. */
   onBytes: (bytes: number) => void;
   /** Replaced in tests. */
@@ -108,9 +108,11 @@ export async function copyByBlocks(request: CopyRequest, deps: CopyDeps, signal:
     deps.onBytes(sizeBytes - result.resumedFrom);
     fetched.push({ digest: block, path: result.path });
   }
-  if (!deps.isWanted()) throw new Error("it was deleted during the copy");
+  await deps.requireWanted();
   // Install all blobs at the end, because Ollama removes unreferenced blobs when it starts.
   for (const block of fetched) await installBlob(modelsDirectory, block.digest, block.path);
+  // Moving the blobs to another file system can take minutes.
+  await deps.requireWanted();
   await installManifest(modelsDirectory, { model, bytes, modifiedAt, layers });
   await removeTransferMarker(blocksDirectory, digest);
 }

@@ -30,8 +30,9 @@ function watchFleet(
 
 function fingerprint(backends: readonly Backend[]): string {
   return JSON.stringify(
-    backends.map(({ id, healthy, draining, offersBlocks, nodeUrl, models }) => [
-      [id, healthy, draining, offersBlocks, nodeUrl],
+    backends.map(({ id, healthy, draining, offersBlocks, nodeUrl, filter, models, superseded = [] }) => [
+      [id, healthy, draining, offersBlocks, nodeUrl, filter],
+      superseded.map(({ name }) => name),
       models.map(({ name, digest, modifiedAt, loaded }) => [name, digest, modifiedAt, loaded !== null]),
     ]),
   );
@@ -79,8 +80,11 @@ export interface LocalBackend {
   modelsDirectory: string | null;
 }
 
+/** Lists the local backends whose models are managed. */
 export function listLocalBackends(nodeId: string, { backends }: Pick<InferenceSettings, "backends">): LocalBackend[] {
-  return backends.map(({ name, url, modelsDirectory }) => ({ id: `${nodeId}/${name}`, name, url, modelsDirectory }));
+  return backends
+    .filter(({ api }) => api === "ollama")
+    .map(({ name, url, modelsDirectory }) => ({ id: `${nodeId}/${name}`, name, url, modelsDirectory }));
 }
 
 /** Tracks exponential backoff per key: each wait is twice the previous one. */

@@ -1,4 +1,4 @@
-/** Model management: placement and replication of copies, tombstones for deleted models, and preloading. */
+/** Model management: placement and replication of copies, locks for changes, and preloading. */
 import type { FastifyInstance } from "fastify";
 import type { Logger } from "pino";
 import type { Metrics } from "../../../metrics/metrics.ts";
@@ -15,7 +15,9 @@ import { listLocalBackends } from "./fleet-watch.ts";
 import { ModelOperations } from "./operations.ts";
 import { Preloader } from "./preloader.ts";
 import { DiskSpaceTracker } from "./disk-space.ts";
-import { Tombstones } from "./tombstones.ts";
+import { ChangeLocks } from "./change-locks.ts";
+import type { ModelRecords } from "./records.ts";
+import { modelKey } from "../model-name.ts";
 
 export interface ModelManagerOptions extends Pick<
   ModelReplicatorOptions,
@@ -27,6 +29,8 @@ export interface ModelManagerOptions extends Pick<
   settings: () => InferenceSettings;
   fleet: Fleet;
   store: Store;
+  /** Already started, because the fleet needs them first. The manager stops them. */
+  records: ModelRecords;
   client: BackendClient;
   p2p: () => Pick<P2pView, "fetchBlock">;
   /** `p2p.enabled` is set, and the node has a join token. */
@@ -45,23 +49,21 @@ export interface ModelManager {
   routes: (app: FastifyInstance) => void;
   /** Reconciles now, for example after a config change. */
   wake: () => void;
-  /** Called before a model is deleted. All existing copies will be removed, even on nodes that are down. @throws store errors */
-  markDeleted: (model: string) => Promise<void>;
-  /** Called after a model was pulled, created or copied under this name. @throws store errors */
-  clearTombstone: (model: string) => Promise<void>;
+  locks: Pick<ChangeLocks, "acquire">;
+  /** Returns why a copy of a model cannot be created; undefined if nothing prevents it. */
+  findObstacle: (model: string) => string | undefined;
   /** Returns the desired number of copies of each model. */
   wanted: () => ReadonlyMap<string, number>;
 }
 
 export function createModelManager(options: ModelManagerOptions): ModelManager {
-  const { nodeId, dataDirectory, settings, fleet, store, client, p2p, p2pEnabled, log, now } = options;
+  const { nodeId, dataDirectory, settings, fleet, store, records, client, p2p, p2pEnabled, log, now } = options;
   const { awaitMilliseconds, retryMilliseconds, pauseMilliseconds } = options;
   const localBackends = () => listLocalBackends(nodeId, settings());
   const blocksDirectory = getBlockDirectory({ dataDir: dataDirectory });
-  const tombstones = new Tombstones({
+  const locks = new ChangeLocks({
     store,
     log,
-    now,
     onChange: () => {
       replicator.wake();
     },
@@ -78,7 +80,8 @@ export function createModelManager(options: ModelManagerOptions): ModelManager {
       p2p,
       p2pEnabled,
       blocksDirectory,
-      tombstones,
+      records,
+      locks,
       room: diskSpace,
       offers,
       log,
@@ -97,14 +100,19 @@ export function createModelManager(options: ModelManagerOptions): ModelManager {
   });
   return {
     start: () => {
-      tombstones.start();
+      records.onChange(() => {
+        // Another node may have changed a server that both nodes list.
+        for (const { name } of localBackends()) void fleet.refresh(name);
+        replicator.wake();
+      });
+      locks.start();
       diskSpace.start();
       replicator.start();
       preloader.start();
     },
     stop: async () => {
-      // Stopping the tombstones unblocks a replicator that is waiting for them.
-      await Promise.all([tombstones.stop(), diskSpace.stop(), replicator.stop(), preloader.stop()]);
+      // Stopping the records unblocks a replicator that is waiting for them.
+      await Promise.all([records.stop(), locks.stop(), diskSpace.stop(), replicator.stop(), preloader.stop()]);
     },
     routes: (app) => {
       offers.routes(app);
@@ -113,8 +121,8 @@ export function createModelManager(options: ModelManagerOptions): ModelManager {
       replicator.wake();
       preloader.wake();
     },
-    markDeleted: (model) => tombstones.markDeleted(model),
-    clearTombstone: (model) => tombstones.clear(model),
+    locks,
+    findObstacle: (model) => replicator.stuck.get(modelKey(model)),
     wanted: () => replicator.wanted,
   };
 }

@@ -2,11 +2,14 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
 import fc from "fast-check";
+import type { ModelCopy } from "../types.ts";
 import { type CandidateBackend, type CopyPlanInput, desiredCopies, planCopies } from "./plan.ts";
 import { fakeBackend, fakeCopy } from "./testing/fake-fleet.ts";
 
 const own = { id: "node-2/local", name: "local", url: "http://127.0.0.1:1", modelsDirectory: "/models" };
 const [older, newer] = ["a".repeat(64), "b".repeat(64)];
+
+const pulls = { enabled: true, registries: ["registry.ollama.ai"], automatic: [] };
 
 function plan(overrides: Partial<CopyPlanInput>) {
   return planCopies({
@@ -14,9 +17,11 @@ function plan(overrides: Partial<CopyPlanInput>) {
     own: [own],
     factor: 2,
     fits: () => true,
-    isDeleted: () => false,
+    isLocked: () => false,
+    isSuperseded: () => false,
+    p2pEnabled: true,
     inGracePeriod: () => false,
-    pulls: { enabled: true, registries: ["registry.ollama.ai"] },
+    pulls,
     ...overrides,
   });
 }
@@ -40,21 +45,64 @@ test("fetches a second copy as blocks from the node that has the first", () => {
   assert.deepEqual([...wanted], [["tiny:latest", 2]]);
 });
 
-test("pulls the model if no blocks are available and pulls are allowed", () => {
-  const backends = [{ ...first, offersBlocks: false }, fakeBackend("node-2/local")];
-  assert.deepEqual(plan({ backends }).needs[0]?.way, { kind: "pull" });
-  assert.deepEqual(
-    plan({ backends, own: [{ ...own, modelsDirectory: null }] }).needs.map(({ way }) => way.kind),
-    ["pull"],
+test("pulls a model only if a client pulled it or the operator opted in, and otherwise says what to do", () => {
+  const outcome = (change: ModelCopy["change"], options: Partial<CopyPlanInput["pulls"]> = {}): string | undefined => {
+    const models = [fakeCopy("tiny:latest", change === undefined ? {} : { change })];
+    const backends = [{ ...first, models, offersBlocks: false }, fakeBackend("node-2/local")];
+    const { needs, stuck } = plan({ backends, pulls: { ...pulls, ...options } });
+    return needs[0]?.way.kind ?? stuck.get("tiny:latest");
+  };
+  const [pulled, created] = [true, false].map((flag) => ({ build: older, pulled: flag }));
+  assert.equal(outcome(pulled), "pull");
+  assert.equal(outcome(undefined, { automatic: ["tin*"], registries: ["Registry.Ollama.ai"] }), "pull");
+  assert.match(
+    outcome(undefined, { automatic: ["other"] }) ?? "",
+    /^node-2\/local cannot copy it .* inference\.pulls\.automatic$/,
   );
-  const mixedCase = plan({ backends, pulls: { enabled: true, registries: ["Registry.Ollama.ai"] } });
-  assert.deepEqual(mixedCase.needs[0]?.way, { kind: "pull" });
-  const denied = plan({ backends, pulls: { enabled: true, registries: ["example.com"] } });
-  assert.deepEqual(
-    [denied.needs, denied.stuck.map(({ reason }) => reason)],
-    [[], ["no node offers its blocks to this backend, and registry.ollama.ai is not in inference.pulls.registries"]],
+  assert.match(outcome(created, { automatic: ["*"] }) ?? "", /was not pulled from a registry/);
+  assert.match(
+    outcome(pulled, { registries: ["example.com"] }) ?? "",
+    /ollama\.ai is not in inference\.pulls\.registries/,
   );
-  assert.match(plan({ backends, pulls: { enabled: false, registries: [] } }).stuck[0]?.reason ?? "", /pulls\.enabled/);
+  assert.match(outcome(pulled, { enabled: false }) ?? "", /pulls\.enabled/);
+});
+
+test("replaces a superseded copy even if it is surplus or dated later, but never removes it", () => {
+  const current = { ...first, models: [fakeCopy("tiny:latest", { change: { build: older, pulled: false } })] };
+  const old = { ...fakeCopy("tiny:latest", { digest: newer, modifiedAt: "2030-01-01T00:00:00Z" }), deleted: false };
+  const backends = [current, fakeBackend("node-2/local", { superseded: [old] })];
+  assert.deepEqual(
+    plan({ backends, factor: 1 }).needs.map(({ digest }) => digest),
+    [older],
+  );
+  for (const input of [
+    { p2pEnabled: false },
+    { isLocked: () => true },
+    { isSuperseded: () => true },
+    { backends: backends.slice(1) },
+  ]) {
+    const { needs, deletions } = plan({ backends, ...input });
+    assert.deepEqual([needs, deletions], [[], []]);
+  }
+});
+
+test("treats the digests of one change as one build, and a direct change as newer", () => {
+  const change = { build: older, pulled: false };
+  const second = fakeBackend("node-2/local", { models: [fakeCopy("tiny:latest", { change })] });
+  const needs = (overrides: Partial<ModelCopy>): string[] => {
+    const backends = [{ ...first, models: [fakeCopy("tiny:latest", { digest: newer, ...overrides })] }, second];
+    return plan({ backends }).needs.map(({ digest }) => digest);
+  };
+  assert.deepEqual(needs({ change, modifiedAt: "2030-01-01T00:00:00Z" }), []);
+  assert.deepEqual(needs({ modifiedAt: "2001-01-01T00:00:00Z" }), [newer]);
+});
+
+test("ignores OpenAI-compatible backends, and those whose filter excludes the model", () => {
+  for (const state of [{ api: "openai" }, { filter: { include: [], exclude: ["tiny"] } }] as const) {
+    const { needs, wanted, stuck } = plan({ backends: [first, fakeBackend("node-2/local", state)] });
+    assert.deepEqual([needs, [...wanted], stuck.size], [[], [["tiny:latest", 1]], 0]);
+  }
+  assert.equal(plan({ backends: [{ ...first, api: "openai" }, fakeBackend("node-2/local")] }).wanted.size, 0);
 });
 
 test("replaces an older version with the newest, but never by a pull", () => {
@@ -67,7 +115,7 @@ test("replaces an older version with the newest, but never by a pull", () => {
   );
   const without = backends.map((backend) => ({ ...backend, offersBlocks: false }));
   assert.deepEqual(plan({ backends: without }).needs, []);
-  assert.equal(plan({ backends: without }).stuck.length, 1);
+  assert.equal(plan({ backends: without }).stuck.size, 1);
 });
 
 test("gives no copy to an unhealthy, draining or full backend", () => {
@@ -88,16 +136,10 @@ test("counts the copies on a backend that is only briefly down", () => {
   );
 });
 
-test("removes deleted copies and does not replicate them", () => {
-  const backends = [
-    first,
-    fakeBackend("node-2/local", { models: [fakeCopy("tiny:latest"), fakeCopy("other:latest")] }),
-  ];
-  const { deletions, needs, wanted } = plan({ backends, isDeleted: ({ name }) => name === "tiny:latest" });
-  assert.deepEqual(
-    [deletions.map(({ model }) => model), needs, [...wanted.keys()]],
-    [["tiny:latest"], [], ["other:latest"]],
-  );
+test("removes deleted copies, unless a client is changing the model", () => {
+  const backends = [fakeBackend("node-2/local", { superseded: [{ ...fakeCopy("tiny:latest"), deleted: true }] })];
+  assert.deepEqual(plan({ backends }).deletions, [{ backend: own, model: "tiny:latest" }]);
+  assert.deepEqual(plan({ backends, isLocked: () => true }).deletions, []);
 });
 
 // Property tests of copy placement, over fleets generated by fast-check.

@@ -1,7 +1,8 @@
 /** Plans this node's replication work from the state of the fleet. Pure. */
 import { createHash } from "node:crypto";
-import { copiesByModel, type HeldCopy, findNewestCopy, chooseServedCopy } from "../fleet/catalog.ts";
-import { getRegistry } from "../model-name.ts";
+import { copiesByModel, type HeldCopy, findNewestCopy, chooseServedCopy, getBuild } from "../fleet/catalog.ts";
+import { matchModels, mayHold } from "../model-filter.ts";
+import { getRegistry, modelKey } from "../model-name.ts";
 import type { Backend, BackendId, ModelCopy } from "../types.ts";
 import type { CopySource } from "./copy-by-blocks.ts";
 import type { LocalBackend } from "./fleet-watch.ts";
@@ -69,10 +70,15 @@ export interface CopyPlanInput {
   factor: number;
   /** Returns whether a model of this size fits on a backend. */
   fits: (backend: Backend, bytes: number) => boolean;
-  isDeleted: (copy: ModelCopy) => boolean;
+  /** Returns whether a client is changing the model. Its copies are left alone until then. */
+  isLocked: (model: string) => boolean;
+  /** Returns whether a copy would count as superseded on a backend. */
+  isSuperseded: (backend: Backend, copy: ModelCopy) => boolean;
+  /** Whether this node can fetch blocks from other nodes. */
+  p2pEnabled: boolean;
   /** Returns whether the copies on an unhealthy backend still count, because it may recover soon. */
   inGracePeriod: (backend: Backend) => boolean;
-  pulls: { enabled: boolean; registries: readonly string[] };
+  pulls: { enabled: boolean; registries: readonly string[]; automatic: readonly string[] };
 }
 
 /** A copy that a local backend should receive. */
@@ -90,28 +96,30 @@ export interface CopyPlan {
   deletions: readonly { backend: LocalBackend; model: string }[];
   /** Desired number of copies of each model. */
   wanted: ReadonlyMap<string, number>;
-  /** Desired copies that cannot be created, with the reason. */
-  stuck: readonly { backend: LocalBackend; model: string; reason: string }[];
+  /** Why a desired copy cannot be created on some backend of the cluster, and what to do, by `modelKey`. */
+  stuck: ReadonlyMap<string, string>;
 }
 
 type Holder = HeldCopy<Backend>;
 
 export function planCopies(input: CopyPlanInput): CopyPlan {
-  const { backends, own, factor, isDeleted } = input;
+  const { own, factor, isLocked } = input;
+  const backends = input.backends.filter(({ api }) => api === "ollama");
   const needs: PlannedCopy[] = [];
-  const stuck: { backend: LocalBackend; model: string; reason: string }[] = [];
-  const deletions: { backend: LocalBackend; model: string }[] = [];
+  const stuck = new Map<string, string>();
   const wanted = new Map<string, number>();
-  const available = backends.filter(isAvailable);
-  for (const backend of own) {
-    const seen = backends.find(({ id }) => id === backend.id);
-    if (seen?.healthy !== true) continue;
-    for (const copy of seen.models) if (isDeleted(copy)) deletions.push({ backend, model: copy.name });
-  }
-  for (const holders of undeletedCopies(input)) {
+  // A replaced copy is never removed here, because it may be all that remains if the new build is lost.
+  const deletions = own.flatMap((backend) => {
+    const seen = backends.find(({ id, healthy }) => id === backend.id && healthy);
+    const deleted = (seen?.superseded ?? []).filter((copy) => copy.deleted && !isLocked(copy.name));
+    return deleted.map(({ name }) => ({ backend, model: name }));
+  });
+  for (const [key, holders] of [...copiesByModel(backends)].sort(([left], [right]) => (left < right ? -1 : 1))) {
     const newest = findNewestCopy(holders);
     const model = newest.name;
+    const available = backends.filter((backend) => isAvailable(backend) && mayHold(backend, model));
     wanted.set(chooseServedCopy(holders).name, Math.max(1, Math.min(factor, available.length)));
+    if (isLocked(model)) continue;
     const desired = desiredCopies(
       model,
       factor,
@@ -122,57 +130,80 @@ export function planCopies(input: CopyPlanInput): CopyPlan {
           holders.some((holder) => holder.backend.id === backend.id) &&
           !backend.draining &&
           (backend.healthy || input.inGracePeriod(backend)),
-        eligible: isAvailable(backend) && input.fits(backend, newest.sizeBytes),
+        eligible: available.includes(backend) && input.fits(backend, newest.sizeBytes),
         loadedBytes: backend.models.reduce((sum, { loaded }) => sum + (loaded?.sizeBytes ?? 0), 0),
       })),
     );
-    for (const backend of own) {
-      if (!desired.has(backend.id) || !available.some(({ id }) => id === backend.id)) continue;
-      const held = holders.find((holder) => holder.backend.id === backend.id);
-      if (held?.copy.digest === newest.digest) continue;
-      if (held !== undefined && held.copy.name !== model) {
-        // The new copy would exist next to the old one, and Ollama could serve either.
-        stuck.push({ backend, model, reason: `the backend has a different version of it, spelled ${held.copy.name}` });
-        continue;
-      }
-      const method = chooseTransfer(input, { backend, model, newest, holders, outdated: held !== undefined });
-      if (typeof method !== "string") needs.push({ backend, model, digest: newest.digest, way: method });
-      else stuck.push({ backend, model, reason: method });
+    for (const backend of available) {
+      const held = holders.find((holder) => holder.backend === backend)?.copy;
+      const old = held ?? backend.superseded?.find(({ name }) => modelKey(name) === key);
+      if (old === undefined && !desired.has(backend.id)) continue;
+      if (held !== undefined && getBuild(held) === getBuild(newest)) continue;
+      const transfer = chooseTransfer(input, { backend, newest, holders, old, oldIsServed: held !== undefined });
+      const local = own.find(({ id }) => id === backend.id);
+      if (typeof transfer === "string") stuck.set(key, `${backend.id} ${transfer}`);
+      else if (local !== undefined) needs.push(toPlannedCopy(local, model, transfer));
     }
   }
   return { needs, deletions, wanted, stuck };
 }
 
-/** Returns the copies that were not deleted, grouped by model and sorted by name. */
-function undeletedCopies({ backends, isDeleted }: CopyPlanInput): Holder[][] {
-  return [...copiesByModel(backends)]
-    .sort(([left], [right]) => (left < right ? -1 : 1))
-    .map(([, holders]) => holders.filter(({ copy }) => !isDeleted(copy)))
-    .filter(({ length }) => length > 0);
+/** Without sources, the copy is pulled. */
+interface Transfer {
+  digest: string;
+  sources: readonly CopySource[];
 }
 
-/** Returns the transfer method for a copy, or a string with the reason why there is none. */
-function chooseTransfer(
-  { pulls }: CopyPlanInput,
-  need: {
-    backend: LocalBackend;
-    model: string;
-    newest: ModelCopy;
-    holders: readonly Holder[];
-    outdated: boolean;
-  },
-): PlannedCopy["way"] | string {
-  const { modelsDirectory, id } = need.backend;
-  const node = id.slice(0, id.indexOf("/"));
-  const sources = findSources(need.holders, need.newest.digest, node);
-  if (modelsDirectory !== null && sources.length > 0) return { kind: "blocks", sources, modelsDirectory };
-  // The registry may have a different version than the newest copy, so a pull never replaces an existing copy.
-  if (need.outdated)
-    return "the backend has a different version of it, and no node offers blocks of the newest version";
-  const registry = getRegistry(need.model) ?? "";
-  if (!pulls.enabled) return "no node offers its blocks to this backend, and inference.pulls.enabled is false";
-  if (pulls.registries.some((allowed) => allowed.toLowerCase() === registry)) return { kind: "pull" };
-  return `no node offers its blocks to this backend, and ${registry} is not in inference.pulls.registries`;
+function toPlannedCopy(backend: LocalBackend, model: string, { digest, sources }: Transfer): PlannedCopy {
+  const { modelsDirectory } = backend;
+  const byBlocks = modelsDirectory !== null && sources.length > 0;
+  return { backend, model, digest, way: byBlocks ? { kind: "blocks", sources, modelsDirectory } : { kind: "pull" } };
+}
+
+interface MissingCopy {
+  backend: Backend;
+  newest: ModelCopy;
+  holders: readonly Holder[];
+  /** The backend's copy of a different build. */
+  old: ModelCopy | undefined;
+  /** Whether that copy can still be served. */
+  oldIsServed: boolean;
+}
+
+/** Returns how a backend gets its copy, or the reason why it cannot. */
+function chooseTransfer({ pulls, p2pEnabled, isSuperseded }: CopyPlanInput, missing: MissingCopy): Transfer | string {
+  const { backend, newest, holders, old, oldIsServed } = missing;
+  // The new copy would exist next to the old one, and Ollama could serve either.
+  if (old !== undefined && old.name !== newest.name)
+    return `has a different build, spelled ${old.name}; ${repeatChange}`;
+  if (isSuperseded(backend, newest))
+    return `missed the model's last change, so it would not serve this build; ${repeatChange}`;
+  if (p2pEnabled && backend.offersBlocks) {
+    for (const { copy } of holders.filter((holder) => getBuild(holder.copy) === getBuild(newest))) {
+      const sources = findSources(holders, copy.digest, backend.nodeId);
+      if (sources.length > 0) return { digest: copy.digest, sources };
+    }
+  }
+  // The registry may have a different version than the newest copy, so a pull never replaces a usable copy.
+  if (oldIsServed) return `has a different build, and no node offers it the blocks of the newest one; ${repeatChange}`;
+  const reason = findPullObstacle(newest, pulls);
+  return reason === undefined
+    ? { digest: newest.digest, sources: [] }
+    : `cannot copy it from another node, and ${reason}`;
+}
+
+const repeatChange = "pull, create or copy the model through the gateway";
+
+/** A pull sends the model's name to its registry, so it requires a client's or the operator's consent. */
+function findPullObstacle({ name, change }: ModelCopy, pulls: CopyPlanInput["pulls"]): string | undefined {
+  const registry = getRegistry(name) ?? "";
+  if (!pulls.enabled) return "inference.pulls.enabled is false; add the model directly on the backend";
+  if (change?.pulled === false) return `it was not pulled from a registry over HTTPS; ${repeatChange} again`;
+  if (change === undefined && !matchModels(pulls.automatic)(name)) {
+    return `the gateway does not know whether it is public; ${repeatChange}, or add it to inference.pulls.automatic`;
+  }
+  const allowed = pulls.registries.some((other) => other.toLowerCase() === registry);
+  return allowed ? undefined : `${registry} is not in inference.pulls.registries`;
 }
 
 /** Returns the distinct nodes that offer this version as blocks. */

@@ -13,7 +13,8 @@ import { BlockOffers } from "./offers.ts";
 import { ModelReplicator } from "./replicator.ts";
 import { DiskSpaceTracker } from "./disk-space.ts";
 import { fakeBackend, fakeCopy, TestFleet, testSettings } from "./testing/fake-fleet.ts";
-import { Tombstones } from "./tombstones.ts";
+import { ChangeLocks } from "./change-locks.ts";
+import { ModelRecords } from "./records.ts";
 
 interface RecordedRequest {
   path: string;
@@ -42,26 +43,23 @@ async function prepare(t: TestContext, respond: (asked: RecordedRequest) => { st
   const own = [{ id: "node-2/local", name: "local", url, modelsDirectory: null }];
   const first = fakeBackend("node-1/local", { models: [fakeCopy("tiny:latest")] });
   const fleet = new TestFleet();
-  const setModels = (models: readonly ModelCopy[]): void => {
-    fleet.set([first, fakeBackend("node-2/local", { models, local: true })]);
-  };
-  setModels([]);
   const { log, records } = recordingLog();
+  const setModels = (models: readonly ModelCopy[]): void => {
+    const backends = [first, fakeBackend("node-2/local", { models, local: true })];
+    fleet.set(backends.map((backend) => ({ ...backend, ...changes.apply(backend) })));
+  };
   const outcomes: string[] = [];
   let counted = Promise.withResolvers<undefined>();
   let now = Date.parse("2026-03-01T00:00:00Z");
-  const tombstones = new Tombstones({
-    ...{ store, log, now: () => now },
-    onChange: () => {
-      known.resolve(undefined);
-      replicator.wake();
-    },
-  });
-  const known = Promise.withResolvers<undefined>();
-  /** Deletes the model and waits until this node has seen the tombstone. */
-  const markDeleted = async (): Promise<void> => {
-    await tombstones.markDeleted("tiny");
-    await known.promise;
+  const changes = new ModelRecords({ store, log, now: () => now });
+  const locks = new ChangeLocks({ store, log, onChange: () => undefined });
+  setModels([]);
+  /** Records a client's change, and waits until this node has seen it. @param digests none for a delete */
+  const change = async (digests: string[]): Promise<void> => {
+    const seen = new Promise<void>((resolve) => changes.onChange(resolve));
+    const lock = await locks.acquire("tiny", "exclusive", t.signal);
+    await changes.commit("tiny", { digests, pulled: false, seen: [], reached: [], updated: [] }, lock);
+    await Promise.all([seen, lock.release()]);
   };
   const diskSpace = new DiskSpaceTracker({ store, localBackends: () => own, log });
   const blocksDirectory = join(directory, "blocks");
@@ -72,8 +70,8 @@ async function prepare(t: TestContext, respond: (asked: RecordedRequest) => { st
     return Promise.resolve();
   };
   const replicator: ModelReplicator = new ModelReplicator({
-    ...{ fleet, blocksDirectory, tombstones, room: diskSpace, offers, log },
-    settings: () => testSettings(),
+    ...{ fleet, blocksDirectory, records: changes, locks, room: diskSpace, offers, log },
+    settings: () => testSettings({ pulls: { automatic: ["*"] } }),
     localBackends: () => own,
     client: new BackendClient(undefined),
     p2p: () => ({ fetchBlock: () => Promise.reject(new Error("no blocks in this test")) }),
@@ -89,9 +87,10 @@ async function prepare(t: TestContext, respond: (asked: RecordedRequest) => { st
     retryMilliseconds: 20,
     pauseMilliseconds: 1,
   });
-  tombstones.start();
+  changes.start();
+  await changes.ready;
   diskSpace.start();
-  t.after(() => Promise.all([tombstones.stop(), diskSpace.stop(), replicator.stop()]));
+  t.after(() => Promise.all([changes.stop(), diskSpace.stop(), replicator.stop()]));
   const nextOutcome = async (): Promise<string | undefined> => {
     if (outcomes.length === 0) await counted.promise;
     counted = Promise.withResolvers();
@@ -113,7 +112,8 @@ async function prepare(t: TestContext, respond: (asked: RecordedRequest) => { st
     records,
     nextOutcome,
     round,
-    forgotten: markDeleted,
+    change,
+    locks,
     pass: advanceClock,
   };
 }
@@ -139,7 +139,7 @@ test("pulls a copy if no blocks are available, and retries on failure", async (t
 test("undoes a pull that returned a different version, and does not retry it", async (t) => {
   const fixture = await prepare(t, () => ({ lines: [{ status: "success" }] }));
   fixture.fleet.onRefresh = () => {
-    const deleted = fixture.asked.some(({ path }) => path === "/api/delete");
+    const deleted = fixture.asked.at(-1)?.path !== "/api/pull";
     const modifiedAt = "2026-02-28T00:00:00Z";
     fixture.become(deleted ? [] : [fakeCopy("tiny:latest", { digest: "b".repeat(64), modifiedAt })]);
     return Promise.resolve();
@@ -160,30 +160,36 @@ test("undoes a pull that returned a different version, and does not retry it", a
 
 test("removes the copies of a deleted model", async (t) => {
   const fixture = await prepare(t, () => ({ status: 404, lines: [{ error: "model 'tiny' not found" }] }));
-  const removed = Promise.withResolvers<undefined>();
-  fixture.fleet.onRefresh = () => {
-    fixture.become([]);
-    removed.resolve(undefined);
-    return Promise.resolve();
-  };
+  await fixture.change([]);
   fixture.become([fakeCopy("tiny:latest")]);
+  const round = fixture.round();
   fixture.keeper.start();
-  await fixture.forgotten();
-  await removed.promise;
+  await round;
   assert.deepEqual(fixture.asked, [{ path: "/api/delete", body: { model: "tiny:latest" } }]);
 });
 
-test("discards a model that was deleted during the pull", async (t) => {
-  const fixture = await prepare(t, ({ path }) => ({ lines: path === "/api/pull" ? [{ status: "success" }] : [] }));
+test("does not remove the build that a client created during its pull", async (t) => {
+  const fixture = await prepare(t, () => ({ lines: [{ status: "success" }] }));
   fixture.fleet.onRefresh = async () => {
-    const deleted = fixture.asked.some(({ path }) => path === "/api/delete");
-    if (!deleted) await fixture.forgotten();
-    fixture.become(deleted ? [] : [fakeCopy("tiny:latest", { modifiedAt: "2026-03-01T00:00:01Z" })]);
+    if (fixture.asked.length === 0) return;
+    await fixture.change(["b".repeat(64)]);
+    fixture.become([fakeCopy("tiny:latest", { digest: "b".repeat(64) })]);
   };
+  const round = fixture.round();
   fixture.keeper.start();
-  assert.equal(await fixture.nextOutcome(), "pull failed");
+  await round;
   assert.deepEqual(
     fixture.asked.map(({ path }) => path),
-    ["/api/pull", "/api/delete"],
+    ["/api/pull"],
   );
+});
+
+test("starts no transfer during a change, even if it has not seen the lock yet", async (t) => {
+  const fixture = await prepare(t, () => ({ lines: [{ status: "success" }] }));
+  const lock = await fixture.locks.acquire("tiny", "exclusive", t.signal);
+  const round = fixture.round();
+  fixture.keeper.start();
+  await round;
+  await lock.release();
+  assert.deepEqual(fixture.asked, []);
 });

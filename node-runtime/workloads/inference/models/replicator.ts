@@ -14,7 +14,9 @@ import type { CopyMetrics } from "../metrics.ts";
 import { ModelOperations } from "./operations.ts";
 import { planCopies, type PlannedCopy, type CopyPlan } from "./plan.ts";
 import type { DiskSpaceTracker } from "./disk-space.ts";
-import type { Tombstones } from "./tombstones.ts";
+import type { ChangeLocks } from "./change-locks.ts";
+import { classifyCopy } from "./change-record.ts";
+import type { ModelRecords } from "./records.ts";
 
 export interface ModelReplicatorOptions {
   settings: () => InferenceSettings;
@@ -25,7 +27,8 @@ export interface ModelReplicatorOptions {
   /** Whether models can be copied as blocks: `p2p.enabled` is set and the node has a join token. */
   p2pEnabled: () => boolean;
   blocksDirectory: string;
-  tombstones: Tombstones;
+  records: ModelRecords;
+  locks: ChangeLocks;
   room: DiskSpaceTracker;
   offers: BlockOffers;
   metrics: CopyMetrics;
@@ -47,15 +50,19 @@ const deleteTimeoutMilliseconds = 30_000;
 /** The registry has a different version of the model than the cluster. */
 class VersionMismatchError extends Error {}
 
+/** The planned work is obsolete. The change that made it so starts a new round. */
+class ModelChangedError extends Error {}
+
 export class ModelReplicator {
   readonly #options: ModelReplicatorOptions;
   readonly #log: Logger;
   readonly #operations: ModelOperations;
   readonly #retries: BackoffTable;
   readonly #unhealthySince = new Map<BackendId, number>();
-  readonly #logged = new Set<string>();
   readonly #loop: FleetLoop;
-  #wanted: ReadonlyMap<string, number> = new Map();
+  #wanted: CopyPlan["wanted"] = new Map();
+  #stuck: CopyPlan["stuck"] = new Map();
+  #transfer: { model: string; revision: number | undefined; controller: AbortController } | undefined;
 
   constructor(options: ModelReplicatorOptions) {
     this.#options = options;
@@ -74,12 +81,22 @@ export class ModelReplicator {
     return this.#wanted;
   }
 
+  /** Why copies cannot be created, by `modelKey`, from the last plan. */
+  get stuck(): ReadonlyMap<string, string> {
+    return this.#stuck;
+  }
+
   start(): void {
     this.#loop.start();
   }
 
-  /** Reconciles now, or after the transfer in progress. */
+  /** Reconciles now, or after the transfer in progress. Cancels that transfer if a client changes its model. */
   wake(): void {
+    const { records, locks } = this.#options;
+    if (this.#transfer !== undefined) {
+      const { model, revision, controller } = this.#transfer;
+      if (locks.isLocked(model) || records.find(model)?.revision !== revision) controller.abort();
+    }
     this.#loop.wake();
   }
 
@@ -89,9 +106,9 @@ export class ModelReplicator {
 
   /** @returns milliseconds until the next round */
   async #round(signal: AbortSignal): Promise<number> {
-    const { tombstones, room: diskSpace, offers, settings, blocksDirectory, localBackends, fleet } = this.#options;
-    // Without the tombstones, a deleted model could return.
-    await Promise.all([tombstones.ready, diskSpace.ready]);
+    const { records, room: diskSpace, offers, settings, blocksDirectory, localBackends, fleet } = this.#options;
+    // Without the records, a deleted or replaced build could return.
+    await Promise.all([records.ready, diskSpace.ready]);
     const isStopped = (): boolean => signal.aborted;
     if (isStopped()) return Infinity;
     await diskSpace.announce().catch((error: unknown) => {
@@ -109,71 +126,111 @@ export class ModelReplicator {
     const allHealthy = localBackends().every(({ id }) => fleet.find(id)?.healthy === true);
     await cleanUpTransfers(blocksDirectory, (digest) => !allHealthy || needed.has(digest));
     await offers.prune();
-    await tombstones.prune().catch((error: unknown) => {
-      this.#log.debug({ reason: (error as Error).message }, "cannot remove old tombstones");
-    });
-    this.#logStuck(after);
+    await records
+      .prune((model) => fleet.holders(model).length > 0 || fleet.list().some(({ healthy }) => !healthy))
+      .catch((error: unknown) => {
+        this.#log.debug({ reason: (error as Error).message }, "cannot remove the records of old model changes");
+      });
     this.#retries.retain(after.needs.map(retryKey));
     const { updateInterval } = settings().redundancy;
     return Math.min(updateInterval, this.#retries.nextIn(), this.#graceEndsIn());
   }
 
   #plan(): CopyPlan {
-    const { settings, localBackends, fleet, room: diskSpace, tombstones, p2pEnabled } = this.#options;
-    const byBlocks = p2pEnabled();
+    const { settings, localBackends, fleet, room: diskSpace, records, locks, p2pEnabled } = this.#options;
     const { redundancy, pulls } = settings();
     const backends = fleet.list();
     this.#trackUnhealthy(backends);
     const plan = planCopies({
       backends,
-      // Without a join token, this node cannot request blocks from other nodes.
-      own: byBlocks ? localBackends() : localBackends().map((backend) => ({ ...backend, modelsDirectory: null })),
+      own: localBackends(),
+      p2pEnabled: p2pEnabled(),
       factor: redundancy.factor,
       fits: ({ id }, bytes) => diskSpace.fits(id, bytes),
-      isDeleted: (copy) => tombstones.covers(copy),
+      isSuperseded: (backend, copy) => {
+        const record = records.find(copy.name);
+        return (
+          copy.change === undefined && record !== undefined && classifyCopy(record, backend, copy) === "superseded"
+        );
+      },
+      isLocked: (model) => locks.isLocked(model),
       inGracePeriod: ({ id }) => this.#inGracePeriod(id),
       pulls,
     });
+    for (const [model, reason] of plan.stuck) {
+      if (this.#stuck.get(model) !== reason)
+        this.#log.info({ model, reason }, "cannot create a desired copy of a model");
+    }
     this.#wanted = plan.wanted;
+    this.#stuck = plan.stuck;
     return plan;
   }
 
-  async #copy(need: PlannedCopy, signal: AbortSignal): Promise<void> {
-    const { fleet, metrics } = this.#options;
+  #isPlanned(need: PlannedCopy): boolean {
+    return this.#plan().needs.some((other) => retryKey(other) === retryKey(need) && other.way.kind === need.way.kind);
+  }
+
+  /**
+   * Checks with the store that no client has changed a model, because this node's view may lag.
+   * @param revision of the model's record when the work was planned @throws ModelChangedError, or store errors
+   */
+  async #requireUnchanged(model: string, revision: number | undefined): Promise<void> {
+    const { records, locks } = this.#options;
+    // In this order, a change that ends between the two reads is seen too.
+    if ((await locks.readLocked(model)) || (await records.read(model))?.revision !== revision)
+      throw new ModelChangedError();
+  }
+
+  async #copy(need: PlannedCopy, stop: AbortSignal): Promise<void> {
+    const { fleet, metrics, records } = this.#options;
     const { backend, model, digest, way: method } = need;
     const key = retryKey(need);
-    if (!this.#retries.isDue(key)) return;
+    // The transfers before this one may have taken hours.
+    if (!this.#retries.isDue(key) || !this.#isPlanned(need)) return;
     const logFields = { model, backend: backend.id, digest, way: method.kind };
     const begin = performance.now();
-    this.#log.info(logFields, "fetching a copy of a model");
+    const revision = records.find(model)?.revision;
+    const requireUnchanged = (): Promise<void> => this.#requireUnchanged(model, revision);
+    this.#transfer = { model, revision, controller: new AbortController() };
+    const signal = AbortSignal.any([stop, this.#transfer.controller.signal]);
     try {
-      await (method.kind === "blocks" ? this.#fetch(need, method, signal) : this.#pull(need, signal));
+      await requireUnchanged();
+      this.#log.info(logFields, "fetching a copy of a model");
+      if (method.kind === "blocks") await this.#fetch(need, method, requireUnchanged, signal);
+      else await this.#pull(need, requireUnchanged, signal);
       this.#retries.succeeded(key);
       metrics.transferred(method.kind, "done");
       this.#log.info({ ...logFields, ms: Math.round(performance.now() - begin) }, "fetched a copy of a model");
     } catch (error) {
-      if (signal.aborted) return;
+      if (signal.aborted || error instanceof ModelChangedError) return;
       metrics.transferred(method.kind, "failed");
       const wait = this.#retries.failed(key, this.#backoffFor(error));
       const reason = (error as Error).message;
       this.#log.warn({ ...logFields, reason, retry_in_ms: wait }, `a copy of ${model} could not be fetched: ${reason}`);
+    } finally {
+      this.#transfer = undefined;
     }
     await fleet.refresh(backend.name).catch(() => undefined);
   }
 
   async #fetch(
-    { model, digest }: PlannedCopy,
+    need: PlannedCopy,
     { sources, modelsDirectory }: PlannedCopy["way"] & { kind: "blocks" },
+    requireUnchanged: () => Promise<void>,
     signal: AbortSignal,
   ): Promise<void> {
-    const { client, p2p, blocksDirectory, metrics } = this.#options;
+    const { client, p2p, blocksDirectory, metrics, fleet } = this.#options;
     await copyByBlocks(
-      { model, digest, sources, modelsDirectory },
+      { model: need.model, digest: need.digest, sources, modelsDirectory },
       {
         client,
         p2p,
         blocksDirectory,
-        isWanted: () => this.#plan().needs.some((other) => other.model === model && other.digest === digest),
+        requireWanted: async () => {
+          await fleet.refresh(need.backend.name);
+          await requireUnchanged();
+          if (!this.#isPlanned(need)) throw new ModelChangedError();
+        },
         onBytes: (bytes) => {
           metrics.received(bytes);
         },
@@ -183,41 +240,49 @@ export class ModelReplicator {
   }
 
   /** Pulls a copy. If the registry now has a different version, the new copy is deleted and the others are kept. */
-  async #pull({ backend, model, digest }: PlannedCopy, signal: AbortSignal): Promise<void> {
-    const { fleet, tombstones, now } = this.#options;
-    const begin = now();
+  async #pull(need: PlannedCopy, requireUnchanged: () => Promise<void>, signal: AbortSignal): Promise<void> {
+    const { backend, model, digest } = need;
+    const { fleet } = this.#options;
+    // The pull would overwrite a model that was added directly since the last health check.
+    await fleet.refresh(backend.name);
+    if (!this.#isPlanned(need)) throw new ModelChangedError();
     await this.#operations.pull(backend.url, model, signal);
     await fleet.refresh(backend.name);
     const pulled = fleet.find(backend.id)?.models.find(({ name }) => name === model);
-    const deleted = tombstones.deletedSince(model, begin);
-    if (!deleted && (pulled === undefined || pulled.digest === digest)) return;
-    await this.#operations.delete(
-      backend.url,
-      model,
-      AbortSignal.any([signal, AbortSignal.timeout(deleteTimeoutMilliseconds)]),
-    );
-    if (deleted) throw new Error("it was deleted during the copy");
+    if (pulled === undefined || pulled.digest === digest) return;
+    // Otherwise the different version could be a client's.
+    await requireUnchanged();
+    await this.#remove(backend, model, signal);
     throw new VersionMismatchError(
-      `its registry has a different version (${pulled?.digest ?? "none"}) than the cluster (${digest}); pull it through the gateway to update all copies`,
+      `its registry has a different version (${pulled.digest}) than the cluster (${digest}); pull it through the gateway to update all copies`,
     );
   }
 
   async #delete({ backend, model }: CopyPlan["deletions"][number], signal: AbortSignal): Promise<void> {
-    const { fleet } = this.#options;
+    const { fleet, records } = this.#options;
     try {
-      await this.#operations.delete(
-        backend.url,
-        model,
-        AbortSignal.any([signal, AbortSignal.timeout(deleteTimeoutMilliseconds)]),
-      );
+      // The model may have been added again since the last health check.
+      await fleet.refresh(backend.name);
+      if (!this.#plan().deletions.some((other) => other.backend.id === backend.id && other.model === model)) return;
+      await this.#requireUnchanged(model, records.find(model)?.revision);
+      await this.#remove(backend, model, signal);
       this.#log.info({ model, backend: backend.id }, "removed a copy of a deleted model");
     } catch (error) {
+      if (error instanceof ModelChangedError) return;
       this.#log.warn(
         { model, backend: backend.id, reason: (error as Error).message },
         "cannot remove a copy of a deleted model; retrying",
       );
     }
     await fleet.refresh(backend.name).catch(() => undefined);
+  }
+
+  #remove({ url }: LocalBackend, model: string, signal: AbortSignal): Promise<void> {
+    return this.#operations.delete(
+      url,
+      model,
+      AbortSignal.any([signal, AbortSignal.timeout(deleteTimeoutMilliseconds)]),
+    );
   }
 
   #backoffFor(error: unknown): { first: number; most: number } {
@@ -248,18 +313,6 @@ export class ModelReplicator {
 
   get #graceMilliseconds(): number {
     return this.#options.awaitMilliseconds ?? defaultGraceMilliseconds;
-  }
-
-  /** Logs once why each stuck copy cannot be created. */
-  #logStuck({ stuck }: CopyPlan): void {
-    const now = new Set(stuck.map(({ backend, model, reason }) => `${backend.id}\0${model}\0${reason}`));
-    for (const text of this.#logged) if (!now.has(text)) this.#logged.delete(text);
-    for (const { backend, model, reason } of stuck) {
-      const text = `${backend.id}\0${model}\0${reason}`;
-      if (this.#logged.has(text)) continue;
-      this.#logged.add(text);
-      this.#log.info({ model, backend: backend.id, reason }, "cannot create a desired copy of a model");
-    }
   }
 }
 

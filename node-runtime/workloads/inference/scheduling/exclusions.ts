@@ -1,11 +1,12 @@
 /** Reasons why a backend does not get a request. The strings appear in `explain`. */
+import { getBuild } from "../fleet/catalog.ts";
 import type { LiveBackend } from "../fleet/live-backend.ts";
 import type { InferenceSettings } from "../settings.ts";
 import type { Runner, SchedulingQuery } from "../types.ts";
 
 export type Exclusion = ReturnType<typeof rejectionReason | typeof waitReason | typeof lastResortReason> | "lower tier";
 
-/** Returns why the backend is ruled out, or null. @param build digest of the served build; undefined for any */
+/** Returns why the backend is ruled out, or null. @param build the served build; undefined for any */
 export function rejectionReason(backend: LiveBackend, query: SchedulingQuery, build: string | undefined, now: number) {
   if (query.ollamaOnly && backend.api !== "ollama") return "lacks the route";
   if (query.exclude.size > 0 && query.exclude.has(backend.id)) return "failed already";
@@ -14,7 +15,8 @@ export function rejectionReason(backend: LiveBackend, query: SchedulingQuery, bu
   if (!backend.admits(now) && !backend.awaitsProbe(now)) return "breaker open";
   // The build on an OpenAI-compatible backend is unknown, so it is never outdated, and never equal to an Ollama's.
   const comparesBuild = build !== undefined && (backend.api === "ollama" || query.oneBuild);
-  if (comparesBuild && backend.findCopy(query.model)?.digest !== build) return "another build";
+  const copy = comparesBuild ? backend.findCopy(query.model) : undefined;
+  if (comparesBuild && (copy === undefined || getBuild(copy) !== build)) return "another build";
   return backend.blockedUntil(query) > now ? "model fails there" : null;
 }
 

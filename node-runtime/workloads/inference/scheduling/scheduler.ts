@@ -6,6 +6,7 @@ import { inferenceMetrics } from "@quorumkit/schema";
 import { RetryBudget, windowSeconds } from "../../../common/retrier.ts";
 import { SlidingWindowCounter } from "../../../common/sliding-count.ts";
 import type { TypedCounter, HistogramSeries, Metrics } from "../../../metrics/metrics.ts";
+import { getBuild } from "../fleet/catalog.ts";
 import type { LiveFleet } from "../fleet/fleet.ts";
 import type { LiveBackend } from "../fleet/live-backend.ts";
 import type { InferenceSettings } from "../settings.ts";
@@ -170,7 +171,8 @@ export class RequestScheduler implements StoppableScheduler {
   #evaluate(query: SchedulingQuery): readonly LiveBackend[] {
     const { fleet, settings, now } = this.#options;
     const holders = fleet.holders(query.model);
-    const build = fleet.served(query.model)?.digest;
+    const served = fleet.served(query.model);
+    const build = served === undefined ? undefined : getBuild(served);
     const context = { settings: settings(), memory: this.#affinityCache, build, now: now(), turn: this.#turn };
     evaluate(this.#evaluation, holders, query, context);
     const noCandidate = this.#evaluation.chosen === -1 && !this.#evaluation.worthWaiting;

@@ -89,6 +89,14 @@ export function json(value: unknown, status = 200): StubHandler {
   };
 }
 
+/** Lists these models in `/api/tags`, and passes all other requests to the handler. */
+export function listing(names: readonly string[], handler: StubHandler): StubHandler {
+  const tags = json({ models: names.map((name) => ({ name, digest: "a".repeat(64) })) });
+  return (request, response) => {
+    (request.url === "/api/tags" ? tags : handler)(request, response);
+  };
+}
+
 /** Responds with JSON lines, each in its own write. */
 export function lines(...values: unknown[]): StubHandler {
   return (_request, response) => {
@@ -231,8 +239,6 @@ export interface Gateway {
   loads: [string, number][];
   /** Outcomes of requests that other nodes forwarded. */
   left: Outcome[];
-  /** Calls to mark a model deleted or to clear its tombstone, in order. */
-  kept: string[];
   serving: { now: boolean };
 }
 
@@ -282,7 +288,6 @@ export async function startGateway(test: Pick<TestContext, "after">, options: Ga
   const scheduler = testScheduler(fleet);
   const loads: Gateway["loads"] = [];
   const left: Outcome[] = [];
-  const kept: string[] = [];
   let entered = 0;
   const client = new BackendClient(signer === undefined ? undefined : peerTransport(signer));
   registerInferenceApi(app, {
@@ -302,14 +307,15 @@ export async function startGateway(test: Pick<TestContext, "after">, options: Ga
       return { load: entered, recordChunk: noop, release: leave };
     },
     onLoad: (id, load) => loads.push([id, load]),
-    markDeleted: (model) => {
-      kept.push(`forget ${model}`);
-      return Promise.resolve();
+    // Tests of records and locks use a full node.
+    records: {
+      find: () => undefined,
+      read: () => Promise.resolve(undefined),
+      commit: () => Promise.resolve(0),
+      onChange: () => noop,
     },
-    clearTombstone: (model) => {
-      kept.push(`remember ${model}`);
-      return Promise.resolve();
-    },
+    locks: { acquire: () => Promise.resolve({ key: "", release: () => Promise.resolve() }) },
+    announce: () => Promise.resolve(),
   });
   const url = await app.listen({ port: 0, host: "127.0.0.1" });
   test.after(async () => {
@@ -317,7 +323,7 @@ export async function startGateway(test: Pick<TestContext, "after">, options: Ga
     app.server.closeAllConnections();
     await app.close();
   });
-  return { url, app, fleet, scheduler, metrics, requests, quotas, records, loads, left, kept, serving };
+  return { url, app, fleet, scheduler, metrics, requests, quotas, records, loads, left, serving };
 }
 
 function readConfig(wire: Record<string, unknown>): NodeConfig {
