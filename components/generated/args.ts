@@ -1215,6 +1215,8 @@ export interface InferencePullsArgs {
   registries?: Input<Input<string>[]>;
   /** Allows clients to send `insecure`, with which Ollama uses plain HTTP to reach the registry. Default: false. Apply mode: hot. Since 0.1.0. */
   insecure?: Input<boolean>;
+  /** Models that nodes may pull to create missing copies, with `*` as a wildcard. A pull sends the model's name to its registry, so by default nodes pull only models that a client has pulled through the gateway. Apply mode: hot. Since 0.1.0. */
+  automatic?: Input<Input<string>[]>;
 }
 
 /** The workload of system grape: collections, documents and search. */

@@ -26,12 +26,14 @@ async function startOllama(t: TestContext, initial: Readonly<Record<string, stri
       });
     }
     if (url === "/v1/models") return json({ data: [...models.keys()].map((id) => ({ id })) });
+    if (url.startsWith("/v1/")) return json({}, 400);
     if (method === "HEAD") return json({}, blobs.has(url) ? 200 : 404);
     if (url.startsWith("/api/blobs/")) return json(blobs.add(url).size, 201);
     const body = JSON.parse(text) as Partial<Record<"model" | "source" | "destination" | "system", string>>;
     const { model = "", source = "", destination = "", system = "" } = body;
     if (url === "/api/generate")
       return json({ response: models.get(model)?.content, done: true }, models.has(model) ? 200 : 404);
+    if (url === "/api/show") return json({ model });
     if (url === "/api/delete") return json({}, models.delete(model) ? 200 : 404);
     if (url === "/api/copy") put(destination, models.get(source)?.content ?? "");
     else put(model, url === "/api/pull" ? "pulled" : `${system} in ${stub.url}`);
@@ -45,10 +47,10 @@ async function startOllama(t: TestContext, initial: Readonly<Record<string, stri
   return { url: stub.url, blobs, faults, put, count, content };
 }
 
-async function prepare(t: TestContext, initial: readonly Record<string, string>[], options: object[] = [], pulls = {}) {
+async function prepare(t: TestContext, initial: readonly Record<string, string>[], options: object[] = [], extra = {}) {
   const servers = await Promise.all(initial.map((models) => startOllama(t, models)));
   const backends = servers.map(({ url }, index) => ({ name: "abcd"[index], url, ...options[index] }));
-  const inference = { backends, pulls, scheduling: "round_robin", breaker: { slow_start: "0s" } };
+  const inference = { backends, scheduling: "round_robin", breaker: { slow_start: "0s" }, ...extra };
   const node = await startTestNode(t, { system: "ollamamax", node: { id: "n" }, inference });
   const get = async (path: string): Promise<string> => (await fetch(`${node.url}/api/v1/inference/${path}`)).text();
   while ((await get("backends")).includes('"healthy":false')) await delay(5);
@@ -193,13 +195,29 @@ test("create sends no private name to a registry or to the cloud", async (t) => 
 test("create from a local model needs no registry, and changes respect backend kinds and filters", async (t) => {
   const options = [{ exclude_models: ["big:*"] }, { include_models: ["other"] }, { api: "openai" }];
   const initial = [old, old, { ...old, "vllm:1": "x" }];
-  const { node, contents, remove } = await prepare(t, initial, options, { registries: ["registry.example"] });
+  const { node, contents, remove } = await prepare(t, initial, options, {
+    pulls: { registries: ["registry.example"] },
+  });
   assert.equal((await post(node, "/api/create", update)).status, 200);
   assert.deepEqual(contents("bot:1"), ["new", "old", "old"]);
   assert.equal((await post(node, "/api/create", { ...update, from: "llama:1" })).status, 403);
   assert.match(getErrorMessage(await post(node, "/api/create", { ...update, model: "big:1" })), /exclude_models/);
   assert.deepEqual([(await remove("bot:1")).status, (await remove("vllm:1")).status], [200, 400]);
   assert.deepEqual(contents("bot:1"), [undefined, "old", "old"]);
+});
+
+test("an alias can be shown, but not changed or used as a source", async (t) => {
+  const { node, at, remove } = await prepare(t, [old], [], { aliases: [{ name: "best", models: ["bot:1"] }] });
+  assert.equal((await post(node, "/api/show", { name: "best" })).text, '{"model":"bot:1"}');
+  for (const [path, body] of [
+    ["/api/pull", { model: "best" }],
+    ["/api/create", { model: "new:1", from: "best" }],
+    ["/api/copy", { source: "bot:1", destination: "best" }],
+  ] as const) {
+    assert.match(getErrorMessage(await post(node, path, body)), /'best' is an alias/);
+    assert.equal(at(0).count(path), 0);
+  }
+  assert.equal((await remove("best")).status, 400);
 });
 
 test("concurrent changes of a model leave one build", async (t) => {

@@ -2,8 +2,9 @@
 import type { FastifyReply, FastifyRequest } from "fastify";
 import { ApiProblem } from "../../../http/problem.ts";
 import { getModelFilter, requireAllowed } from "../access.ts";
+import { rejectAlias, resolveAlias } from "../aliases.ts";
 import { mayHold } from "../model-filter.ts";
-import { withoutLocalSuffix, withTag } from "../model-name.ts";
+import { modelKey, withoutLocalSuffix, withTag } from "../model-name.ts";
 import { inferenceProblem } from "../problems.ts";
 import type { BufferedResponse } from "../proxy/attempt.ts";
 import type { BackendRequest } from "../proxy/backend-client.ts";
@@ -23,6 +24,7 @@ import {
 import { ChangeResponse } from "./change-response.ts";
 import { checkFields, fieldTables, type FieldTable, invalidField } from "./fields.ts";
 import type { InferenceApiDeps } from "./index.ts";
+import { setMembers } from "./json-edit.ts";
 import { requireModel } from "./model-requests.ts";
 import { findCopies, type Inventory } from "./model-survey.ts";
 import { unknownModel } from "./route-options.ts";
@@ -86,6 +88,7 @@ export class ModelChanges {
     const { fields, name, model, outgoing } = this.#parse(request, "/api/create", fieldTables.create);
     requireLocalName("model", name);
     const from = withoutLocalSuffix((fields["from"] ?? "") as string, fleet);
+    if (from !== "") rejectAlias(settings().aliases, "from", from);
     const listed = (fields["list"] ?? []) as readonly string[];
     for (const source of from === "" ? listed : [from, ...listed])
       requireAllowed(withTag(source), getModelFilter(request.holderLimits));
@@ -105,14 +108,23 @@ export class ModelChanges {
   async show(request: FastifyRequest): Promise<{ backend: Backend; answer: BufferedResponse }> {
     const { received, fields } = parseBody(request.body);
     checkFields(fields, fieldTables.show);
-    const model = withoutLocalSuffix(getModelName(fields), this.#deps.fleet);
-    requireAllowed(withTag(model), getModelFilter(request.holderLimits));
-    const holders = this.#requireHolders(model, request);
-    const outgoing = toBackendRequest(request, "POST", "/api/show", received.bytes, withTag(model));
-    for (const backend of holders) {
+    const { fleet, settings } = this.#deps;
+    const name = withoutLocalSuffix(getModelName(fields), fleet);
+    const mayUse = getModelFilter(request.holderLimits);
+    const alias = settings().aliases.get(modelKey(name));
+    const [model] =
+      alias === undefined ? [name] : resolveAlias(alias, { mayUse, oneBuild: false, ollamaOnly: true }, fleet);
+    requireAllowed(withTag(model), mayUse);
+    const body = alias === undefined ? received.bytes : setMembers(received.bytes, { model });
+    const outgoing = toBackendRequest(request, "POST", "/api/show", body, withTag(model));
+    let notFound: { backend: Backend; answer: BufferedResponse } | undefined;
+    for (const backend of this.#requireHolders(model, request)) {
       const response = await tryCallBackend(this.#deps, backend, outgoing);
-      if (response !== undefined) return { backend, answer: response };
+      // A change may just have removed the backend's copy.
+      if (response?.status === 404) notFound = { backend, answer: response };
+      else if (response !== undefined) return { backend, answer: response };
     }
+    if (notFound !== undefined) return notFound;
     const detail = `none of the model servers that have '${model}' responds; try again`;
     throw inferenceProblem("no-backend", detail, { headers: { "retry-after": "5" } });
   }
@@ -125,6 +137,8 @@ export class ModelChanges {
     const source = requireModel(fields, "source");
     const destination = requireModel(fields, "destination");
     requireName("source", source);
+    rejectAlias(this.#deps.settings().aliases, "source", source);
+    rejectAlias(this.#deps.settings().aliases, "destination", destination);
     // A cloud model may keep a cloud name.
     (isCloudName(source) ? requireName : requireLocalName)("destination", destination);
     const mayUse = getModelFilter(request.holderLimits);
@@ -152,7 +166,10 @@ export class ModelChanges {
     const { name, model, outgoing } = this.#parse(request, "/api/delete", fieldTables.delete, "DELETE");
     requireName("model", name);
     respond(request, reply, undefined, (response) =>
-      deleteModel(this.#deps, { model, outgoing, response }, () => this.#unknown(model, request)),
+      deleteModel(this.#deps, { model, outgoing, response }, () => {
+        rejectAlias(this.#deps.settings().aliases, "model", name);
+        return this.#unknown(model, request);
+      }),
     );
   }
 
@@ -227,6 +244,8 @@ export class ModelChanges {
     requireSafeOptions(fields, pulls);
     checkFields(fields, table);
     const name = getModelName(fields);
+    // An alias can hide a model of the same name, which must remain deletable.
+    if (method !== "DELETE") rejectAlias(this.#deps.settings().aliases, "model", name);
     const model = withTag(name);
     requireAllowed(model, getModelFilter(request.holderLimits));
     return { fields, name, model, outgoing: toBackendRequest(request, method, path, received.bytes, model) };
@@ -275,7 +294,7 @@ function toBackendRequest(
   request: FastifyRequest,
   method: BackendRequest["method"],
   path: string,
-  body: Buffer,
+  body: BackendRequest["body"],
   model: string,
 ): BackendRequest {
   const { accept } = request.headers;
