@@ -19,19 +19,33 @@ const memory = {
     "--no-short-builtin-calls",
   ),
   environment: { MALLOC_ARENA_MAX: "1", MALLOC_MMAP_THRESHOLD_: "131072" },
+  ballastBytes: 0,
 };
 const gateway = {
+  flags: flags(
+    "--heap-growing-percent=30",
+    "--no-maglev",
+    "--no-wasm-tier-up",
+    "--no-wasm-dynamic-tiering",
+    "--external-memory-accounted-in-global-limit",
+  ),
+  environment: { MALLOC_ARENA_MAX: "2" },
+  ballastBytes: 96 * 1024 * 1024,
+};
+const blobs = {
   flags: flags("--heap-growing-percent=100", "--external-memory-accounted-in-global-limit"),
   environment: { MALLOC_ARENA_MAX: "2" },
+  ballastBytes: 0,
 };
 
-test("allows more heap growth for a gateway, in any config format", () => {
+test("selects the profile of the system, in any config format", () => {
   assert.deepEqual(getProcessSettings([]), memory);
   assert.deepEqual(getProcessSettings(["system: coordinator\n", "node: { id: ollamamax }\n"]), memory);
   assert.deepEqual(getProcessSettings(["# system: ollamamax\nsystem: grape\n"]), memory);
   for (const text of ["node: { id: a }\nsystem: ollamamax\n", "system: 'ollamamax'", '{\n  "system": "ollamamax" }'])
     assert.deepEqual(getProcessSettings([text]), gateway, text);
   assert.deepEqual(getProcessSettings(["node: { id: a }\n", '{"system":"ollamamax"}']), gateway);
+  assert.deepEqual(getProcessSettings(["system: ollamamax\n", "system: maif\n"]), blobs);
 });
 
 test("responses keep fast properties regardless of when the first full GCs run", () => {

@@ -9,6 +9,7 @@ import { enableCompileCache } from "node:module";
 import { homedir } from "node:os";
 import { join } from "node:path";
 import { workloadModules } from "../node/workloads.ts";
+import type { MemoryProfile } from "../workloads/module.ts";
 
 /**
  * Returns the compile cache directory. The cache halves the startup time and avoids loading the TypeScript compiler. Returns
@@ -55,10 +56,16 @@ const lowMemoryFlags = versionSpecific("--incremental-marking-hard-trigger=33", 
 const guardFlags = ["--expose-gc"];
 
 /**
- * Images in requests count as heap growth, and a full GC blocks all other requests, so a gateway gets more headroom
- * (measured at 20 MB/s for 20 s: 1 GC instead of 21, for 17 MB more).
+ * Maglev's working memory would add 15 to 30 MB. A proxy keeps Sparkplug and short builtin calls (measured without them: 6%
+ * more CPU time).
  */
-const gatewayFlags = ["--heap-growing-percent=100"];
+const proxyCompilerFlags = ["--no-maglev"];
+
+/** Optimizing undici's HTTP parser, which is WebAssembly, leaves 8 MB in malloc and saves no measurable CPU time. */
+const wasmFlags = versionSpecific("--no-wasm-tier-up", "--no-wasm-dynamic-tiering");
+
+/** Large bodies count as heap growth, and a full GC blocks all other requests, so a blob store gets more headroom. */
+const blobGrowthFlags = ["--heap-growing-percent=100"];
 
 /** Otherwise V8 runs a full GC after each large image (measured at 20 MB/s: 5 GCs instead of 23). */
 const externalMemoryFlags = versionSpecific("--external-memory-accounted-in-global-limit");
@@ -79,7 +86,7 @@ const pretenuringFlags = ["--no-allocation-site-pretenuring"];
 const shapeFlags = versionSpecific("--fast-properties-soft-limit=64");
 
 /** Otherwise glibc allocates an arena per thread and rarely releases it. */
-const gatewayMalloc = { MALLOC_ARENA_MAX: "2" };
+const largeBodyMalloc = { MALLOC_ARENA_MAX: "2" };
 
 /**
  * An explicit threshold stays fixed. Otherwise glibc raises it after the first large block and retains all later ones when
@@ -87,33 +94,58 @@ const gatewayMalloc = { MALLOC_ARENA_MAX: "2" };
  */
 const lowMemoryMalloc = { MALLOC_ARENA_MAX: "1", MALLOC_MMAP_THRESHOLD_: String(128 * 1024) };
 
+/**
+ * V8 lets the heap and the buffers grow by the same percentage, so a small heap would need a full GC for each image in a
+ * request. A ballast raises only the limit for buffers. It is never written, so it is not resident (measured at 20 MB/s for
+ * 12 s: 1 GC instead of 12).
+ */
+const proxyBallastBytes = 96 * 1024 * 1024;
+
+interface ProcessSettings {
+  flags: string[];
+  environment: Record<string, string>;
+  ballastBytes: number;
+}
+
+const profiles: Readonly<Record<MemoryProfile, ProcessSettings>> = {
+  default: {
+    flags: [...growthFlags, ...compilerFlags, ...lowMemoryFlags],
+    environment: lowMemoryMalloc,
+    ballastBytes: 0,
+  },
+  proxy: {
+    flags: [...growthFlags, ...proxyCompilerFlags, ...wasmFlags, ...externalMemoryFlags],
+    environment: largeBodyMalloc,
+    ballastBytes: proxyBallastBytes,
+  },
+  blobs: { flags: [...blobGrowthFlags, ...externalMemoryFlags], environment: largeBodyMalloc, ballastBytes: 0 },
+};
+
 /** Finds the system in YAML or JSON. A parser would slow down every start, because the process is replaced afterwards. */
 const systemLine = /^[\s{]*["']?system["']?\s*:\s*["']?([\w-]+)/gm;
 
 /** @param configs the contents of the node's config files */
-export function getProcessSettings(configs: readonly string[]): {
-  flags: string[];
-  environment: Record<string, string>;
-} {
+export function getProcessSettings(configs: readonly string[]): ProcessSettings {
   const systems = configs.flatMap((text) => [...text.matchAll(systemLine)].map(([, system]) => system));
-  const isGateway = workloadModules.some(({ system, largeBodies }) => largeBodies === true && systems.includes(system));
-  const own = isGateway
-    ? [...gatewayFlags, ...externalMemoryFlags]
-    : [...growthFlags, ...compilerFlags, ...lowMemoryFlags];
-  return {
-    flags: [...youngFlags, ...own, ...guardFlags, ...pretenuringFlags, ...shapeFlags],
-    environment: isGateway ? gatewayMalloc : lowMemoryMalloc,
-  };
+  // Later files override earlier ones.
+  const workload = systems.flatMap((name) => workloadModules.filter(({ system }) => system === name)).at(-1);
+  const profile = profiles[workload?.memoryProfile ?? "default"];
+  return { ...profile, flags: [...youngFlags, ...profile.flags, ...guardFlags, ...pretenuringFlags, ...shapeFlags] };
 }
 
-const keptTicks: object[] = [];
+const retained: object[] = [];
+
+/** Allocates the ballast of the node's profile, for the lifetime of the process. */
+export function allocateBallast(args: readonly string[]): void {
+  retained.push(Buffer.allocUnsafeSlow(getProcessSettings(readConfigFiles(args)).ballastBytes));
+}
 
 /**
  * A full GC while no tick is pending discards the hidden class of `process.nextTick` objects, and V8 then creates them on a
  * slow path (measured: 5% of the main thread under read load). Retaining one object prevents this.
  */
 export function keepTicksFast(): void {
-  process.nextTick(() => keptTicks.push(executionAsyncResource()));
+  process.nextTick(() => retained.push(executionAsyncResource()));
 }
 
 /** Ignores read errors, which the config loader reports later. */

@@ -26,6 +26,9 @@ export interface RestoredData {
 /** Verifies the bulk data that the restored keys refer to. @returns a summary @throws Error that describes the damage */
 export type RestoreVerifier = (restored: RestoredData) => Promise<string>;
 
+/** `proxy` relays many small bodies and occasional large ones. `blobs` streams and caches large ones. */
+export type MemoryProfile = "default" | "proxy" | "blobs";
+
 export interface WorkloadModule {
   system: SystemName;
   /** Only nodes of this system call it. The other workloads would cost them memory and a tenth of their start time. */
@@ -34,6 +37,6 @@ export interface WorkloadModule {
   apiTags?: readonly { name: string; description: string }[];
   commands?: readonly WorkloadCommand[];
   verifyRestore?: RestoreVerifier;
-  /** Whether large request bodies pass through the node. V8 then gets more heap, and collects garbage less often. */
-  largeBodies?: boolean;
+  /** Selects the V8 and malloc settings in cli/tuned-process.ts. */
+  memoryProfile?: MemoryProfile;
 }

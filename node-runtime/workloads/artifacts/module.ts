@@ -10,5 +10,5 @@ export const artifactsModule: WorkloadModule = {
   },
   apiTags: [{ name: "artifacts", description: "Files, versions and tags. The OCI distribution API is under /v2/" }],
   verifyRestore: async (restored) => (await import("./maintenance/backup.ts")).verifyRestore(restored),
-  largeBodies: true,
+  memoryProfile: "blobs",
 };

@@ -17,7 +17,7 @@ function defineDrainCommand(name: "drain" | "undrain", description: string): Wor
 export const inferenceModule: WorkloadModule = {
   system: "ollamamax",
   load: async () => (await import("./index.ts")).createInferenceWorkload,
-  largeBodies: true,
+  memoryProfile: "proxy",
   apiTags: [
     { name: "ollama", description: "Ollama's API, served by all model servers of the cluster" },
     { name: "openai", description: "OpenAI's API, served by all model servers of the cluster" },

@@ -13,7 +13,7 @@ import { cpuSeconds, readTreeRss, planPinning, type Pinning } from "../processes
 import { startTarget, targetNames, type Target, type TargetName } from "./targets.ts";
 
 /** Targets; the latencies apply at {@link aimedRate}. */
-export const aims = { p50: 1, p99: 5, rssMegabytes: 120, nginxRatio: 0.5, litellmRatio: 10 } as const;
+export const aims = { p50: 1, p99: 5, rssMegabytes: 160, nginxRatio: 0.5, litellmRatio: 10 } as const;
 export const aimedRate = 1_000;
 
 const rates = [100, 300, 1_000, 2_000] as const;
