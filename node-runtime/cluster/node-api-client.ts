@@ -2,7 +2,7 @@
 import { readFile } from "node:fs/promises";
 import { connect } from "node:net";
 import { tlsPortOf, type NodeConfig } from "@quorumkit/schema";
-import { Agent, request } from "undici";
+import { Agent, request } from "../common/undici.ts";
 import { parseJson } from "@quorumkit/schema/internal/kit/json.ts";
 import { sharedLookup } from "../common/shared-lookup.ts";
 import { readCredentials, readJoinToken } from "../config/credentials.ts";

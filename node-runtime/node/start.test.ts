@@ -4,7 +4,7 @@ import { readFile, writeFile } from "node:fs/promises";
 import { type IncomingMessage, request } from "node:http";
 import { join } from "node:path";
 import { json } from "node:stream/consumers";
-import { test } from "node:test";
+import { test, type TestContext } from "node:test";
 import { freePorts } from "../../test/support/ports.ts";
 import { StartError } from "../common/phases.ts";
 import { startNode } from "./start.ts";
@@ -147,24 +147,44 @@ test("a request that outlasts drain_timeout gets a 503", async (t) => {
   assert.ok(node.records.some(({ msg }) => String(msg).includes("aborted because drain_timeout expired")));
 });
 
-test("a single node does not load the modules for clusters, backups or peers", async (t) => {
+/** Starts and stops a single node. Returns the URLs of the modules that its main thread loaded. */
+async function listLoadedModules(t: TestContext, overrides: object): Promise<string[]> {
   const directory = await temporaryDirectory(t);
   const [config, loaded] = [join(directory, "node.yaml"), join(directory, "loaded")];
   const [port] = await freePorts(1);
   const storage = { data_dir: join(directory, "data") };
   const settings = { system: "coordinator", node: { id: "node-1" }, storage, monitoring: { enabled: false } };
-  await writeFile(config, JSON.stringify({ ...settings, api: { port } }));
+  await writeFile(config, JSON.stringify({ ...settings, api: { port }, ...overrides }));
   const hook = `import { registerHooks } from "node:module"; import { appendFileSync } from "node:fs";
     registerHooks({ load(url, context, next) { appendFileSync(${JSON.stringify(loaded)}, url + "\\n"); return next(url, context); } });`;
   const node = await startNodeProcess(t, config, {
     NODE_OPTIONS: `--import=data:text/javascript,${encodeURIComponent(hook)}`,
   });
   assert.equal(await node.stop(), 0);
-  const packages = /node_modules\/(@grpc|@aws-sdk|age-encryption|libp2p)\//;
   const modules = (await readFile(loaded, "utf8")).split("\n");
   assert.ok(modules.some((url) => url.includes("/node_modules/fastify/")));
+  return modules;
+}
+
+const heavyModules =
+  /node_modules\/(@grpc|@aws-sdk|age-encryption|@?libp2p|ajv|fast-json-stringify\/index|jose|usearch|undici\/(index\.js|lib\/web))\b/;
+
+test("a single node does not load the modules for clusters, backups or peers", async (t) => {
+  const modules = await listLoadedModules(t, {});
   assert.deepEqual(
-    modules.filter((url) => packages.test(url)),
+    modules.filter((url) => heavyModules.test(url)),
+    [],
+  );
+});
+
+test("a gateway loads neither those modules nor other workloads", async (t) => {
+  const [backendPort] = await freePorts(1);
+  const inference = { backends: [{ name: "local", url: `http://127.0.0.1:${backendPort}` }] };
+  const modules = await listLoadedModules(t, { system: "ollamamax", p2p: { enabled: false }, inference });
+  assert.ok(modules.some((url) => url.endsWith("/workloads/inference/index.ts")));
+  const otherWorkloads = /node-runtime\/workloads\/(tasks|vectors|artifacts)\/(?!module\.ts)/;
+  assert.deepEqual(
+    modules.filter((url) => heavyModules.test(url) || otherWorkloads.test(url)),
     [],
   );
 });

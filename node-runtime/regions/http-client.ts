@@ -1,6 +1,6 @@
 /** HTTP client for witnesses and other regions. Responses are JSON or newline-delimited JSON. */
 import { rootCertificates } from "node:tls";
-import { Agent, request } from "undici";
+import { Agent, request } from "../common/undici.ts";
 import type { z } from "zod";
 import { parseJson } from "@quorumkit/schema/internal/kit/json.ts";
 import { appendPath, describeConnectionError } from "../common/http-client-helpers.ts";

@@ -1,4 +1,4 @@
-/** Rewrites four kinds of imports that would load code into memory that a node never uses. */
+/** Rewrites the imports that would load code into memory that a node never uses. */
 import { readFileSync } from "node:fs";
 import { isBuiltin } from "node:module";
 import { join } from "node:path";
@@ -46,6 +46,8 @@ export function readWithLeanImports(path: string): string {
 export const leanImports: Plugin = {
   name: "lean-imports",
   setup(builder) {
+    // undici's switch for leaving out its second, experimental HTTP parser.
+    builder.initialOptions.define = { ...builder.initialOptions.define, esbuildDetection: '"bundled"' };
     builder.onLoad({ filter: /\.ts$/ }, ({ path }) => ({ contents: readWithLeanImports(path), loader: "ts" }));
     // Fastify loads its default schema compilers only if it is given none. They are a fifth of the bundle's size.
     builder.onResolve({ filter: /^@fastify\/(ajv|fast-json-stringify)-compiler$/ }, ({ path }) => ({

@@ -1,5 +1,5 @@
 /** The client of the OpenAI-compatible embedding endpoint. */
-import { Agent, request } from "undici";
+import { Agent, request } from "../../common/undici.ts";
 import { z } from "zod";
 import { parseJson } from "@quorumkit/schema/internal/kit/json.ts";
 import { ApiProblem } from "../../http/problem.ts";

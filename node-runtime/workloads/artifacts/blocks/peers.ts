@@ -2,7 +2,8 @@
 import { rm } from "node:fs/promises";
 import { join } from "node:path";
 import { isDeepStrictEqual } from "node:util";
-import { Agent, type Dispatcher, request } from "undici";
+import type { Dispatcher } from "undici";
+import { Agent, request } from "../../../common/undici.ts";
 import { sharedLookup } from "../../../common/shared-lookup.ts";
 import type { PeerTls } from "../../../cluster/peer-auth/peer-tls.ts";
 import { computeDigest } from "../../../cluster/peer-auth/signer.ts";

@@ -4,7 +4,8 @@
  */
 import type { IncomingHttpHeaders } from "node:http";
 import { Readable } from "node:stream";
-import { type Dispatcher, Pool } from "undici";
+import type { Dispatcher } from "undici";
+import { Pool } from "../../../common/undici.ts";
 import type { PeerTls } from "../../../cluster/peer-auth/peer-tls.ts";
 import { computeDigestInChunks, computeDigest } from "../../../cluster/peer-auth/signer.ts";
 import type { PeerTransport } from "../../workload.ts";

@@ -1,6 +1,8 @@
 /** Schemas and helpers that the request parsers share. */
 import { isUtf8 } from "node:buffer";
 import { z } from "zod";
+// Using `z.core` as a value would add all of zod, with every locale, to the bundle.
+import { toDotPath } from "zod/v4/core";
 import { invalidFields } from "../../../http/error-handlers.ts";
 import { decodeJsonText } from "../../../http/json-body.ts";
 import { consistencyLevels } from "../read-barrier.ts";
@@ -59,9 +61,7 @@ export function parseJsonBody(body: Buffer): unknown {
 }
 
 export function toFaults({ issues }: z.ZodError): FieldFault[] {
-  return issues
-    .slice(0, 10)
-    .map(({ path, message }) => ({ field: z.core.toDotPath(path), message: message.slice(0, 300) }));
+  return issues.slice(0, 10).map(({ path, message }) => ({ field: toDotPath(path), message: message.slice(0, 300) }));
 }
 
 /** @throws ApiProblem */
