@@ -1,7 +1,12 @@
 /** Tests that a backend's key stays secret on every target, and that backends without one stay readable. */
 import assert from "node:assert/strict";
 import { test } from "node:test";
+import * as pulumi from "@pulumi/pulumi";
 import { layer, listChanges, nodeConfigSchema, readNodeConfig } from "@quorumkit/schema";
+import { recordResources } from "../../../test/engine/mocks.ts";
+import { ComposeCluster } from "../../targets/compose/compose-cluster.ts";
+import { KubernetesCluster } from "../../targets/kubernetes/kubernetes-cluster.ts";
+import { SingleNode } from "../../targets/single-node/single-node.ts";
 import { planCompose } from "../../targets/compose/spec.ts";
 import { planKubernetes } from "../../targets/kubernetes/plan.ts";
 import { configArguments } from "../../targets/kubernetes/nodes/container.ts";
@@ -53,4 +58,28 @@ test("a list of changes shows the backends unless one has a key", () => {
   const describe = (after: object) => listChanges(nodeConfigSchema, read(hosted), read(after))[0]?.after;
   assert.match(describe({ ...hosted, tier: 2 }) ?? "", /"tier":2/);
   assert.equal(describe({ ...hosted, api_key: "hidden-key" }), "(hidden)");
+});
+
+test("in a preview, no resource has the key as a plain input", async (t) => {
+  t.after(() => pulumi.runtime.disconnect());
+  const resources = await recordResources(true);
+  const args = { system: "ollamamax" as const, inference: { backends: [{ ...hosted, apiKey: "hidden-key" }] } };
+  const plain = (inputs: object) =>
+    JSON.stringify(inputs, (_name, value: unknown) =>
+      value !== null && pulumi.runtime.isRpcSecret(value) ? "" : value,
+    );
+  new SingleNode("single", { ...args, name: "single" });
+  new ComposeCluster("compose", { ...args, name: "compose", members: 3 });
+  new KubernetesCluster("kubernetes", { ...args, name: "kubernetes", members: 3, gateways: 1 });
+  await pulumi.runtime.disconnect();
+  const holders = resources.filter(has("hidden-key"));
+  for (const name of ["single-", "compose-", "kubernetes-"])
+    assert.ok(
+      holders.some((each) => each.name.startsWith(name)),
+      name,
+    );
+  assert.deepEqual(
+    holders.filter(({ inputs }) => plain(inputs).includes("hidden-key")).map(({ name }) => name),
+    [],
+  );
 });
