@@ -42,11 +42,14 @@ export function blobRoutes(app: FastifyInstance, deps: InferenceApiDeps): void {
 
 async function handleHead(deps: InferenceApiDeps, request: FastifyRequest, reply: FastifyReply): Promise<FastifyReply> {
   requirePullsEnabled(deps.settings().pulls);
-  return reply.code((await findMissing(deps, request)).length === 0 ? 200 : 404).send();
+  return reply.code((await locateBlob(deps, request)).missing.length === 0 ? 200 : 404).send();
 }
 
-/** Returns the upload backends that lack the blob. @throws ApiProblem if none of them responds */
-async function findMissing(deps: InferenceApiDeps, request: FastifyRequest): Promise<Backend[]> {
+/** Returns the upload backends that lack the blob, and whether any has it. @throws ApiProblem if none of them responds */
+async function locateBlob(
+  deps: InferenceApiDeps,
+  request: FastifyRequest,
+): Promise<{ missing: Backend[]; exists: boolean }> {
   const digest = parseDigest(request);
   const backends = backendsForUpload(deps.fleet, deps.settings().redundancy.factor);
   const found = await Promise.all(backends.map((backend) => hasBlob(deps, backend, digest, request.id)));
@@ -54,7 +57,7 @@ async function findMissing(deps: InferenceApiDeps, request: FastifyRequest): Pro
     backends.filter((_backend, index) => found[index] !== undefined),
     "the model server does not respond; try again",
   );
-  return backends.filter((_backend, index) => found[index] === false);
+  return { missing: backends.filter((_backend, index) => found[index] === false), exists: found.includes(true) };
 }
 
 async function handleUpload(deps: InferenceApiDeps, request: FastifyRequest, response: ChangeResponse): Promise<void> {
@@ -70,7 +73,7 @@ async function handleUpload(deps: InferenceApiDeps, request: FastifyRequest, res
   if (Number(request.headers["content-length"] ?? 0) > maxBytes) throw tooLarge;
   allowSlowBody(request.raw);
   // For an existing blob, Ollama responds without reading the body and closes the connection, which looks like a failure.
-  const backends = await findMissing(deps, request);
+  const { missing: backends, exists } = await locateBlob(deps, request);
   if (backends.length === 0 || response.signal.aborted) {
     response.succeedEmpty();
     return;
@@ -101,7 +104,8 @@ async function handleUpload(deps: InferenceApiDeps, request: FastifyRequest, res
   );
   // The model is created on the backends that have its blobs, so one is enough.
   const [first] = results;
-  if (first?.status === "rejected" && results.every(({ status }) => status === "rejected")) throw first.reason;
+  if (!exists && first?.status === "rejected" && results.every(({ status }) => status === "rejected"))
+    throw first.reason;
   response.succeedEmpty(201);
 }
 

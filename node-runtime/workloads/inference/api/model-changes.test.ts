@@ -159,6 +159,7 @@ test("an upload gives a new model its desired number of copies, even if a backen
   first.faults[path] = (request, response) =>
     request.method === "HEAD" ? response.writeHead(404).end() : response.destroy();
   assert.equal((await post(node, path, "x".repeat(500_000))).status, 201);
+  assert.equal((await post(node, path, "x")).status, 201, "another backend has it");
   assert.deepEqual([second.blobs.size, (await fetch(node.url + path, { method: "HEAD" })).status], [1, 404]);
 });
 
