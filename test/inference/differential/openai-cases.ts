@@ -30,6 +30,7 @@ function chat(
 
 function complete(name: string, request: Partial<OpenAI.CompletionCreateParams>, shows: RegExp): Case[] {
   return bothModes({ name: `completions: ${name}`, shows }, ({ openai }, stream) =>
+    // oxlint-disable-next-line typescript/no-deprecated -- Ollama still serves the legacy API.
     openai.completions.create({ ...sampling, prompt, ...request, stream }),
   );
 }
