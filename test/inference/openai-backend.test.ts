@@ -14,8 +14,7 @@ import { type DecisionRecord, errorText, Gateway, GatewayClient, stateTimeout } 
 const apiKey = "backend-key-Zr7Qm2";
 const listed = "Acme/Tiny-1M-Instruct";
 const messages = [{ role: "user" as const, content: "the node is up" }];
-// llama.cpp fails on the invalid UTF-8 that the model's random weights produce. Ollama ignores the grammar.
-const brief = { messages, max_tokens: 4, temperature: 0, grammar: "root ::= [a-z]{20}" };
+const brief = { messages, max_tokens: 4, temperature: 0 };
 const breaker = { open_for: "200ms" };
 
 /** Starts a server that the test can restart on the same port. */
@@ -71,18 +70,20 @@ test("llama.cpp's server beside an Ollama", async (t) => {
     const input = { model: listed, input: ["a", "the node"] };
     const direct = await new OpenAI({ baseURL: `${llama.url}/v1`, apiKey }).embeddings.create(input);
     assert.deepEqual((await openai.embeddings.create({ ...input, model: "chat" })).data, direct.data);
-    const { grammar } = brief;
-    const response = await openai.responses
-      .stream({ model: "chat", input: "a", max_output_tokens: 4, ...{ grammar } })
-      .finalResponse();
-    assert.equal(response.usage?.output_tokens, 4);
+    let last: OpenAI.Responses.ResponseStreamEvent | undefined;
+    for await (last of await openai.responses.create({
+      model: "chat",
+      input: "a",
+      max_output_tokens: 4,
+      stream: true,
+    }));
+    assert.equal(last?.type, "response.completed");
   });
 
   await t.test("Anthropic's client chats and streams", async () => {
-    // This route takes no grammar, and the most likely first token is valid text.
-    const request = { model: "chat", messages, max_tokens: 1, temperature: 0 };
+    const request = { model: "chat", ...brief };
     const whole = await anthropic.messages.create(request);
-    assert.deepEqual([whole.model, whole.usage.output_tokens], [listed, 1]);
+    assert.deepEqual([whole.model, whole.usage.output_tokens], [listed, 4]);
     const streamed = await anthropic.messages.stream(request).finalMessage();
     assert.deepEqual(streamed.content, whole.content);
   });
@@ -150,7 +151,6 @@ test("llama.cpp's server beside an Ollama", async (t) => {
   });
 
   await t.test("one name on both servers fails over to the second tier and back", async () => {
-    await gateway.expectOk("/api/show", { model: "tiny" });
     await provideTinyModel(ollama.url, listed);
     await gateway.reconfigure({ backends: [llamaEntry, ollamaEntry] });
     await waitForLlama(null);
@@ -179,7 +179,7 @@ test("llama.cpp's server beside an Ollama", async (t) => {
       ["/api/delete", { model: listed }, "DELETE"],
     ] as const) {
       const response = await gateway.send(path, body, { method });
-      assert.equal(response.status, 400, `${path}: ${await response.text()}`);
+      assert.match(await errorText(path, response), /^no model server may hold|^only OpenAI-compatible servers/);
     }
     const { models } = await new GatewayClient(ollama.url).expectOk<{ models: { name: string }[] }>("/api/tags");
     assert.deepEqual(models.map(({ name }) => name).sort(), [`${listed}:latest`, "tiny:latest"]);

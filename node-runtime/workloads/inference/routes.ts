@@ -376,7 +376,8 @@ function modelBody(
       digest: copy.digest,
       build: copy.change?.build,
     })),
-    wanted_copies: wantedCopies,
+    // The models of OpenAI-compatible servers are not replicated.
+    wanted_copies: digest === "" ? 1 : wantedCopies,
   };
 }
 

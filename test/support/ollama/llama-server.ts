@@ -34,6 +34,8 @@ export async function startLlamaServer({ model, apiKey, port = 0 }: LlamaServerO
   const args = [
     ...["--model", file, "--alias", model, "--api-key", apiKey, "--host", "127.0.0.1", "--port", String(port)],
     ...["--threads", "1", "--embeddings", "--pooling", "mean"],
+    // The server fails on the invalid UTF-8 that the model's random weights would produce.
+    ...["--grammar", "root ::= [a-z]{20}"],
   ];
   const env = { PATH: process.env["PATH"] ?? "", HOME: directory };
   const child = spawn(program, args, { stdio: ["ignore", "ignore", "pipe"], env });

@@ -8,6 +8,7 @@ import { modelKey, withoutLocalSuffix, withTag } from "../model-name.ts";
 import { inferenceProblem } from "../problems.ts";
 import type { BufferedResponse } from "../proxy/attempt.ts";
 import type { BackendRequest } from "../proxy/backend-client.ts";
+import { OllamaRouteError } from "../scheduling/errors.ts";
 import type { Backend } from "../types.ts";
 import { deleteModel, replaceModel } from "./apply-change.ts";
 import { hasBlob, tryCallBackend } from "./backend-calls.ts";
@@ -264,10 +265,7 @@ export class ModelChanges {
     if (holders.length === 0 || holders.some(({ api }) => api === "ollama")) {
       return unknownModel({ model, mayUse: getModelFilter(request.holderLimits) }, fleet);
     }
-    return new ApiProblem(
-      "invalid-request",
-      `only OpenAI-compatible servers have '${name}', and they support only inference`,
-    );
+    return inferenceProblem("route-not-supported", new OllamaRouteError(name).message);
   }
 }
 

@@ -1,5 +1,6 @@
 /** Chooses the backends for model changes and model queries. */
 import { chooseServedCopy, getBuild } from "../fleet/catalog.ts";
+import { hasSharedUrl } from "../fleet/server-identity.ts";
 import { mayHold } from "../model-filter.ts";
 import { modelKey } from "../model-name.ts";
 import { applyRecords, type ChangeRecord } from "../models/change-record.ts";
@@ -102,7 +103,7 @@ function spread(backends: readonly Backend[], holders: readonly Backend[], model
   const candidates = backends.filter(isUsable).map((backend) => {
     // Each node has its own ID for a server that several nodes list.
     const id = String(serverHash(backend));
-    const nodeId = backend.via === "direct" && !backend.offersBlocks ? id : backend.nodeId;
+    const nodeId = hasSharedUrl(backend) && !backend.offersBlocks ? id : backend.nodeId;
     return { backend, id, nodeId, holds: holders.includes(backend), eligible: true, loadedBytes: 0 };
   });
   const chosen = desiredCopies(model, copies, candidates);

@@ -28,7 +28,8 @@ export class ModelDiscovery {
     this.#options = options;
     this.refresh = throttle(() => this.#refreshCluster(), intervalMilliseconds);
     this.#pollLocal = throttle(() => {
-      const polled = fleet.list().filter(({ local, healthy }) => local && healthy);
+      // Mistyped names must not use up the rate limit of a hosted API.
+      const polled = fleet.list().filter(({ local, healthy, api }) => local && healthy && api === "ollama");
       return Promise.allSettled(polled.map(({ name }) => fleet.refresh(name)));
     }, intervalMilliseconds);
   }

@@ -1,5 +1,6 @@
 /** The record of a model's last change through the gateway, and what it means for each copy of the model. Pure. */
 import { z } from "zod";
+import { hasSharedUrl } from "../fleet/server-identity.ts";
 import type { AnnouncedBackend, ModelCopy } from "../types.ts";
 
 /** All fields but `at` have a default, so the tombstone of an earlier release is a valid record. */
@@ -26,8 +27,8 @@ type CopyIdentity = Pick<ModelCopy, "digest" | "modifiedAt">;
 const maxSuperseded = 256;
 
 /** Several nodes can announce one server, each under its own ID. */
-function getServerName({ id, via, url }: Server): string {
-  return via === "direct" ? url.replace(/\/+$/, "") : id;
+function getServerName(server: Server): string {
+  return hasSharedUrl(server) ? server.url.replace(/\/+$/, "") : server.id;
 }
 
 export interface ChangeResult {

@@ -3,6 +3,7 @@ import { createInterface } from "node:readline";
 import type { Dispatcher } from "undici";
 import { parseJson } from "@quorumkit/schema/internal/kit/json.ts";
 import type { BackendClient, ControlRequest } from "../proxy/backend-client.ts";
+import { isDenied } from "../proxy/failure.ts";
 
 /** An operation failed. The message is Ollama's own. */
 class OllamaError extends Error {
@@ -70,7 +71,9 @@ export class ModelOperations {
   async #send(url: string, request: ControlRequest): Promise<Dispatcher.ResponseData["body"]> {
     const { statusCode, body } = await this.#client.request(url, request);
     if (statusCode < 300) return body;
-    throw new OllamaError(statusCode, parseRecord(await body.text()).error ?? `it responded with ${statusCode}`);
+    const { error } = parseRecord(await body.text());
+    // The body of a denial may quote the key.
+    throw new OllamaError(statusCode, (isDenied(statusCode) ? undefined : error) ?? `it responded with ${statusCode}`);
   }
 }
 

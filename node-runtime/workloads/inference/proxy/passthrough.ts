@@ -6,7 +6,7 @@ import type { Backend, Outcome } from "../types.ts";
 import { beginResponse, writeChunk } from "./response.ts";
 import { type ResponseListener, PlainAttempt } from "./attempt.ts";
 import type { BackendClient, BackendRequest } from "./backend-client.ts";
-import { connectionFailure, type Failure } from "./failure.ts";
+import { connectionFailure, type Failure, isDenied } from "./failure.ts";
 
 interface PassthroughOptions {
   client: BackendClient;
@@ -73,8 +73,9 @@ export class Passthrough implements ResponseListener<PlainAttempt> {
     const raw = this.#begin();
     const firstTokenMilliseconds = this.#firstByteAt === undefined ? null : this.#firstByteAt - this.#sentAt;
     const status = this.#status;
-    // The node that reads an error decides what it means for the backend.
-    this.#finish(status === 200 ? { kind: "answered", firstTokenMilliseconds } : { kind: "neutral" });
+    // The node that reads an error decides what it means for the backend, but only this node can check the key.
+    const failed: Outcome = isDenied(status) ? { kind: "denied", status } : { kind: "neutral" };
+    this.#finish(status === 200 ? { kind: "answered", firstTokenMilliseconds } : failed);
     const { beforeEnd } = this.#options;
     if (beforeEnd === undefined) {
       raw.end();
