@@ -112,6 +112,8 @@ class BackendPoller {
         reason: describeFailure(error, timeout.aborted, apiKey !== undefined),
         models: known,
       });
+      // The breaker stays closed for a rejected key, so only the polls, at their shorter interval, notice the recovery.
+      if (checksKey && before.healthy) this.wake();
       return false;
     }
   }
