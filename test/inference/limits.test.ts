@@ -1,7 +1,8 @@
-/** Tests metering and the output limit against a real Ollama, through the bundled node. */
+/** Tests metering and the output limit against a real Ollama and llama.cpp, through the bundled node. */
 import assert from "node:assert/strict";
 import { test } from "node:test";
 import { setTimeout as delay } from "node:timers/promises";
+import { startLlamaServer } from "../support/ollama/llama-server.ts";
 import { startOllama } from "../support/ollama/ollama.ts";
 import { provideTinyModel } from "../support/ollama/tiny-model.ts";
 import { until } from "../support/until.ts";
@@ -99,6 +100,46 @@ test("Ollama", async (t) => {
     }
     const path = "/v1/chat/completions";
     assert.equal((await meter(gateway, path, { ...requests[path], max_completion_tokens: 3 })).output, 3);
+  });
+});
+
+test("llama.cpp's server", async (t) => {
+  const llama = await startLlamaServer({ model: "tiny", apiKey: "backend-key" });
+  t.after(() => llama.kill());
+  const backends = [{ name: "a", url: llama.url, api: "openai", api_key: "backend-key" }];
+  const gateway = await Gateway.start(t, {
+    ...{ mocks: {}, servers: { a: llama.url }, key: adminToken, more: { security } },
+    inference: { backends, limits: { max_output_tokens: limit } },
+  });
+  const requests = {
+    "/v1/chat/completions": { messages },
+    "/v1/responses": { input: messages },
+    "/v1/messages": { messages },
+  };
+
+  await t.test("charges the same on every route, including cached input, and limits the output", async () => {
+    const charges = [];
+    for (const [path, body] of Object.entries(requests)) {
+      for (const stream of [false, true]) charges.push(await meter(gateway, path, { ...body, stream }));
+    }
+    const expected = [reported(charges[0]?.text ?? "", "prompt_tokens"), limit];
+    for (const { text, input, output } of charges) assert.deepEqual([input, output], expected, text);
+  });
+
+  await t.test("its own parameters do not evade the limit", async () => {
+    for (const [path, body] of Object.entries(requests)) {
+      assert.equal((await gateway.send(path, { model: "tiny", ...body, n_predict: -1 })).status, 400, path);
+      assert.equal((await meter(gateway, path, { ...body, max_tokens: 3, n_predict: limit })).output, 3, path);
+    }
+
+    const { text } = await meter(gateway, "/v1/completions", { prompt: "a", n: 2 });
+    assert.equal(text.match(/"finish_reason":"length"/g)?.length, 2, text);
+    assert.equal(reported(text, "completion_tokens"), limit / 2);
+  });
+
+  await t.test("charges for all prompts of a request, although the server counts only the first", async () => {
+    const { text, input } = await meter(gateway, "/v1/completions", { prompt: ["a", "b".repeat(199)] });
+    assert.deepEqual([reported(text, "prompt_tokens"), input], [2, 50]);
   });
 });
 

@@ -21,7 +21,7 @@ import { type ParsedForm, parseForm } from "./form.ts";
 import type { InferenceApiDeps } from "./index.ts";
 import { setMembers } from "./json-edit.ts";
 import type { ModelRoute } from "./model-routes.ts";
-import { getOutputLimit, limitOutput } from "./output-limit.ts";
+import { countChoices, getOutputLimit, limitOutput } from "./output-limit.ts";
 import { isUnloadRequest, findLoadedBackends, unload } from "./unload.ts";
 
 const operationsWithForms: ReadonlySet<Operation> = new Set(["transcribe", "image"]);
@@ -144,6 +144,7 @@ function parseRequest(
       if (limitField !== undefined) return getOutputLimit({ ...fields, ...limited }, limitField);
       return operationsWithoutOutput.has(operation) ? 0 : Infinity;
     },
+    choices: limitField === undefined || style === ollamaStyle ? 1 : countChoices(fields),
     receivedAt,
     quota: holderLimits?.tokens,
     mayUse,

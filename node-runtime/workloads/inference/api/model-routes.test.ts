@@ -1,4 +1,5 @@
 import assert from "node:assert/strict";
+import { Readable } from "node:stream";
 import { test, type TestContext } from "node:test";
 import { zstdCompressSync } from "node:zlib";
 import Anthropic from "@anthropic-ai/sdk";
@@ -50,14 +51,14 @@ test("the clients throw if a stream of events is cut short or fails, and never s
   for (const ending of [[], [failure]]) {
     server.handler = events({ type: "response.output_text.delta", delta: "a" }, ...ending);
     const response = await openai.responses.create({ model: "tiny", input: "hi", stream: true });
-    await assert.rejects(Array.fromAsync(response), isInterruption);
+    await assert.rejects(Readable.from(response).toArray(), isInterruption);
     server.handler = events({ type: "message_start", message: { content: [] } }, ...ending);
     const message = await anthropic.messages.create({ model: "tiny", max_tokens: 1, messages, stream: true });
-    await assert.rejects(Array.fromAsync(message), isInterruption);
+    await assert.rejects(Readable.from(message).toArray(), isInterruption);
   }
   server.handler = events({ type: "response.created" }, { type: "response.incomplete" });
   const limited = await openai.responses.create({ model: "tiny", input: "hi", stream: true });
-  assert.equal((await Array.fromAsync(limited)).length, 2);
+  assert.equal((await Readable.from(limited).toArray()).length, 2);
 });
 
 test("rejections on the Messages API have Anthropic's format", async (t) => {

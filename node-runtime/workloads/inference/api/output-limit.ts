@@ -8,18 +8,16 @@ export type LimitField = "num_predict" | "max_tokens" | "max_output_tokens";
 
 /** Servers differ in which of these they read, and in which takes precedence. `n_predict` is llama.cpp's. */
 const limitFields = ["max_tokens", "max_completion_tokens", "max_output_tokens", "n_predict"] as const;
-const choiceFields = ["n", "n_cmpl", "best_of"] as const;
 
 function getOptions({ options }: Fields): Fields {
   return isMap(options) ? options : {};
 }
 
 /** Returns the number of completions that a request asks for. Each has its own output limit. */
-function countChoices(fields: Fields): number {
-  const { prompt } = fields;
+export function countChoices({ prompt, n, n_cmpl: completions, best_of: candidates }: Fields): number {
   // An array of only numbers is one prompt of tokens.
   const prompts = Array.isArray(prompt) && prompt.some((part) => typeof part !== "number") ? prompt.length : 1;
-  return prompts * Math.ceil(Math.max(1, ...choiceFields.map((name) => Number(fields[name]) || 1)));
+  return prompts * Math.ceil(Math.max(1, Number(n) || 1, Number(completions) || 1, Number(candidates) || 1));
 }
 
 /** Returns the most tokens that a backend will generate for a validated request; Infinity if that is unknown. */

@@ -5,10 +5,10 @@
 import type { IncomingHttpHeaders, ServerResponse } from "node:http";
 import type { FastifyReply, FastifyRequest } from "fastify";
 import { onTerminate } from "../../../http/access/open-requests.ts";
+import { quotaExceeded } from "../../../http/access/quotas.ts";
 import { ApiProblem } from "../../../http/problem.ts";
 import { toProblem } from "../../../http/error-handlers.ts";
 import type { InFlightEntry } from "../../../common/in-flight.ts";
-import { checkTokenQuota } from "../access.ts";
 import { placementProblem } from "../api/route-options.ts";
 import type { RetryReason } from "../metrics.ts";
 import { type AliasModel, chooseAliasModel, toAliasModel } from "../scheduling/alias-choice.ts";
@@ -192,10 +192,16 @@ export class Relay implements PlacementRequest, ResponseListener<PlacedAttempt>,
       placement.release(neutral);
       return;
     }
-    const rejection = placement.queueMilliseconds > 0 && this.#running.length === 0 ? this.#checkQuota() : undefined;
-    if (rejection !== undefined) {
+    // Otherwise a client could queue many requests while its last tokens remain.
+    const { quota } = this.#request;
+    if (
+      quota !== undefined &&
+      placement.queueMilliseconds > 0 &&
+      this.#running.length === 0 &&
+      !this.#meter.hasLeft()
+    ) {
       placement.release(neutral);
-      this.#reject(rejection);
+      this.#reject(quotaExceeded(quota, this.#deps.quotas.resetsAt(), this.#deps.now()));
       return;
     }
     const attempt = new PlacedAttempt(this, placement);
@@ -207,17 +213,6 @@ export class Relay implements PlacementRequest, ResponseListener<PlacedAttempt>,
     else void this.#resend(attempt);
     if (this.#attempts === 1 && this.#request.operation === "embed") this.#scheduleHedge(attempt);
   };
-
-  /** Otherwise a client could queue many requests while its last tokens remain. */
-  #checkQuota(): ApiProblem | undefined {
-    const { quota } = this.#request;
-    const { quotas, now } = this.#deps;
-    const rejection = quota === undefined ? undefined : checkTokenQuota(quotas, quota, now);
-    if (!(rejection instanceof Promise)) return rejection;
-    // A store lookup is in progress. The next request has its result.
-    rejection.catch(() => undefined);
-    return undefined;
-  }
 
   #send(attempt: PlacedAttempt): void {
     const { backend } = attempt.placement;

@@ -48,6 +48,8 @@ export interface ModelRequest extends Runner {
   promptBytes: () => number;
   /** The most tokens that it can generate: 0 for embeddings, Infinity without a limit. */
   outputLimit: () => number;
+  /** The number of completions that it asks for. */
+  choices: number;
   /** When the request was fully received, from `performance.now()`. */
   receivedAt: number;
   /** The quota that its tokens are charged to. */

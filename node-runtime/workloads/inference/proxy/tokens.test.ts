@@ -2,8 +2,11 @@ import assert from "node:assert/strict";
 import { test } from "node:test";
 import { TokenMeter } from "./tokens.ts";
 
-function count(response: string, { complete = true, silence = 0, limit = Infinity, promptBytes = 40 } = {}) {
-  const request = { quota: undefined, promptBytes: () => promptBytes, outputLimit: () => limit };
+function count(
+  response: string,
+  { complete = true, silence = 0, limit = Infinity, promptBytes = 40, choices = 1 } = {},
+) {
+  const request = { quota: undefined, promptBytes: () => promptBytes, outputLimit: () => limit, choices };
   const meter = new TokenMeter(request, { spend: () => undefined, hasLeft: () => true });
   meter.push(Buffer.from(response));
   return meter.close(complete, silence);
@@ -32,6 +35,14 @@ test("charges the time for which a backend worked unseen, up to the request's ou
   assert.deepEqual(count('{"data":[{"b64_json":"AAAA"}]}', { silence: 30_000 }), { input: 10, output: 600 });
 });
 
+test("takes the counts of several completions as a lower bound", () => {
+  const choices = [{ text: "a" }, { text: "b".repeat(399) }];
+  const response = (tokens: number) =>
+    JSON.stringify({ choices, usage: { prompt_tokens: tokens, completion_tokens: tokens } });
+  assert.deepEqual(count(response(1), { choices: 2, silence: 9_000 }), { input: 10, output: 100 });
+  assert.deepEqual(count(response(120), { choices: 2, silence: 9_000 }), { input: 120, output: 120 });
+});
+
 test("does not trust the preliminary counts of an interrupted stream", () => {
   const start = 'data: {"message":{"usage":{"input_tokens":1,"output_tokens":1}}}\n\n';
   const delta = 'data: {"delta":{"text":"a"}}\n\n';
@@ -42,7 +53,7 @@ test("charges a stream incrementally, and only the remainder at its end", () => 
   const spent: number[] = [];
   const quota = { key: "a", kind: "tokens", limit: 3 } as const;
   const meter = new TokenMeter(
-    { quota, promptBytes: () => 40, outputLimit: () => Infinity },
+    { quota, promptBytes: () => 40, outputLimit: () => Infinity, choices: 1 },
     { spend: (_quota, amount) => spent.push(amount), hasLeft: () => spent.length < 2 },
   );
   const piece = '{"done":false}\n';

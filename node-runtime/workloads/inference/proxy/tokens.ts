@@ -13,7 +13,7 @@ const bytesPerToken = 4;
 /** The assumed speed of a model whose output the gateway does not see. */
 const tokensPerSecond = 20;
 
-type MeteredRequest = Pick<ModelRequest, "quota" | "promptBytes" | "outputLimit">;
+type MeteredRequest = Pick<ModelRequest, "quota" | "promptBytes" | "outputLimit" | "choices">;
 
 export class TokenMeter {
   readonly #request: MeteredRequest;
@@ -33,8 +33,13 @@ export class TokenMeter {
   /** Charges a token for each record that a stream has sent so far. @returns whether the stream may continue */
   charge(): boolean {
     const { quota, outputLimit } = this.#request;
-    if (quota === undefined || !this.#spendUpTo(Math.min(this.#scanner.records, outputLimit()))) return true;
-    const left = this.#quotas.hasLeft(quota);
+    return quota === undefined || !this.#spendUpTo(Math.min(this.#scanner.records, outputLimit())) || this.hasLeft();
+  }
+
+  /** Returns false only if this node knows that the quota is exhausted. */
+  hasLeft(): boolean {
+    const { quota } = this.#request;
+    const left = quota === undefined || this.#quotas.hasLeft(quota);
     if (typeof left === "boolean") return left;
     // A store lookup is in progress. The next check has its result.
     left.catch(() => undefined);
@@ -50,11 +55,14 @@ export class TokenMeter {
     const { input, output, textBytes } = this.#scanner;
     // Ollama reports zeros, or nothing, if it ends a response at its repeat limit.
     const isReported = complete && (output > 0 || (input > 0 && textBytes === 0));
-    const tokens = isReported ? { input, output } : this.#estimate(complete, silentMilliseconds);
+    // llama.cpp counts only the first of several completions.
+    const isExact = isReported && this.#request.choices === 1;
+    const tokens = isExact ? { input, output } : this.#estimate(complete, isReported ? 0 : silentMilliseconds);
     this.#spendUpTo(tokens.input + tokens.output);
     return tokens;
   }
 
+  /** Never returns less than the reported counts. */
   #estimate(complete: boolean, silentMilliseconds: number): TokenCount {
     const { input, output, records, textBytes } = this.#scanner;
     const { promptBytes, outputLimit } = this.#request;
