@@ -88,6 +88,7 @@ test("the official openai client works unchanged", async (t) => {
   }
   assert.equal(said, "Hello");
   assert.match(await gateway.metrics.text(), /inference_output_tokens_total{model="tiny:latest"} 2/);
+  // oxlint-disable-next-line typescript/no-deprecated -- Existing programs still call it.
   const completion = await client.completions.create({ model: "tiny", prompt: "hi" });
   assert.equal(completion.choices[0]?.text, "Hello");
   const embedding = await client.embeddings.create({ model: "tiny", input: "hi", encoding_format: "float" });

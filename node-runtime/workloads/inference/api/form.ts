@@ -16,6 +16,7 @@ export interface ParsedForm {
  * checked. @throws ApiProblem if the form is invalid
  */
 export async function parseForm(bytes: Buffer, givenType: string): Promise<ParsedForm> {
+  // oxlint-disable-next-line typescript/no-deprecated -- It cannot stream, but the body is buffered anyway for retries.
   const form = await new Response(bytes, { headers: { "content-type": givenType } }).formData().catch(() => {
     throw new ApiProblem("invalid-request", "the body is not a valid multipart form");
   });
