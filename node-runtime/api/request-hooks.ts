@@ -107,7 +107,7 @@ export function registerRequestHooks(app: FastifyInstance, deps: AppDeps): void 
     if (!stream) meter.recordStart();
     const deadline = stream || untimed ? undefined : deadlines.begin(reply);
     const entry = active.add(reply);
-    reply.raw.once("close", () => {
+    reply.raw.on("close", () => {
       active.remove(entry);
       if (!stream) meter.recordEnd();
       if (deadline !== undefined) deadlines.end(deadline);

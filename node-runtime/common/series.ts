@@ -76,6 +76,12 @@ export class LatencyHistogram {
     return minMilliseconds * 2 ** ((bin + 0.5) / binsPerOctave);
   }
 
+  /** Adds the durations of another histogram. */
+  merge(other: LatencyHistogram): void {
+    for (const [index, count] of other.#bins.entries()) this.#bins[index] = (this.#bins[index] ?? 0) + count;
+    this.#count += other.#count;
+  }
+
   clear(): void {
     this.#bins.fill(0);
     this.#count = 0;

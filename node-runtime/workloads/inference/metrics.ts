@@ -144,6 +144,8 @@ export interface FinishedRequest {
 }
 
 interface ModelSeries {
+  operation: Operation;
+  requests: { code: number; node: string; count: CounterSeries }[];
   seconds: HistogramSeries;
   firstToken: HistogramSeries;
   token: HistogramSeries;
@@ -179,8 +181,8 @@ export class InferenceMetrics {
   readonly #retries: TypedCounter<"reason">;
   readonly #hedges: TypedCounter<"won">;
   readonly #interrupted: TypedCounter<"node">;
-  readonly #counts = new Map<string, CounterSeries>();
-  readonly #series = new Map<string, ModelSeries>();
+  /** By model. Searching a short list costs less than building a key for each request. */
+  readonly #series = new Map<string, ModelSeries[]>();
   readonly #genAi = new Map<string, GenAiSeries>();
   readonly #listeners = new Set<(request: FinishedRequest) => void>();
   readonly #interruptionListeners = new Set<() => void>();
@@ -241,8 +243,8 @@ export class InferenceMetrics {
 
   finished(request: FinishedRequest): void {
     const { operation, model, milliseconds, firstTokenMilliseconds, inputTokens, outputTokens } = request;
-    this.#getCounter(request).inc();
     const series = this.#getSeries(operation, model);
+    this.#getCounter(series, request).inc();
     series.seconds.observe(milliseconds / 1000);
     if (request.overheadMilliseconds !== null) this.#overhead.observe(request.overheadMilliseconds / 1000);
     if (firstTokenMilliseconds !== null) series.firstToken.observe(firstTokenMilliseconds / 1000);
@@ -254,28 +256,29 @@ export class InferenceMetrics {
     for (const listener of this.#listeners) listener(request);
   }
 
-  #getCounter({ operation, model, code, node }: FinishedRequest): CounterSeries {
-    const key = `${operation} ${code} ${node} ${model}`;
-    let series = this.#counts.get(key);
-    if (series === undefined) {
-      series = this.#requests.labels({ operation, model, code: String(code), node });
-      this.#counts.set(key, series);
+  #getCounter({ requests }: ModelSeries, { operation, model, code, node }: FinishedRequest): CounterSeries {
+    let entry = requests.find((candidate) => candidate.code === code && candidate.node === node);
+    if (entry === undefined) {
+      entry = { code, node, count: this.#requests.labels({ operation, model, code: String(code), node }) };
+      requests.push(entry);
     }
-    return series;
+    return entry.count;
   }
 
   #getSeries(operation: Operation, model: string): ModelSeries {
-    const key = `${operation} ${model}`;
-    let series = this.#series.get(key);
+    const known = this.#series.get(model) ?? [];
+    let series = known.find((candidate) => candidate.operation === operation);
     if (series === undefined) {
       series = {
+        operation,
+        requests: [],
         seconds: this.#seconds.labels({ operation, model }),
         firstToken: this.#firstToken.labels({ model }),
         token: this.#token.labels({ model }),
         input: this.#input.labels({ model }),
         output: this.#output.labels({ model }),
       };
-      this.#series.set(key, series);
+      this.#series.set(model, [...known, series]);
     }
     return series;
   }

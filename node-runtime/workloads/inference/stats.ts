@@ -7,20 +7,21 @@ const windowSeconds = 60;
 const histograms = 6;
 const stepMilliseconds = (windowSeconds * 1_000) / histograms;
 
-/** Percentiles over the last 50 to 60 seconds. Each value is recorded in several staggered histograms. */
+/** Percentiles over the last 50 to 60 seconds. Each histogram covers one step. */
 class RollingLatency {
   readonly #histograms = Array.from({ length: histograms }, () => new LatencyHistogram());
   #step = 0;
 
   record(milliseconds: number, now: number): void {
     this.#advance(now);
-    for (const histogram of this.#histograms) histogram.record(milliseconds);
+    this.#histograms[this.#step % histograms]?.record(milliseconds);
   }
 
   percentile(quantile: number, now: number): number | null {
     this.#advance(now);
-    // The histogram that is cleared next covers the longest period.
-    return this.#histograms[(this.#step + 1) % histograms]?.percentile(quantile) ?? null;
+    const merged = new LatencyHistogram();
+    for (const histogram of this.#histograms) merged.merge(histogram);
+    return merged.percentile(quantile);
   }
 
   #advance(now: number): void {

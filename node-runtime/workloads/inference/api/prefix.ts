@@ -51,5 +51,6 @@ function digest(text: string): string {
     low = Math.imul(low ^ unit, 0x01000193);
     high = Math.imul(high ^ (unit + index), 0x85ebca6b);
   }
-  return (low >>> 0).toString(36) + (high >>> 0).toString(36);
+  // Signed, because V8 formats larger numbers as doubles, which is several times slower.
+  return low.toString(36) + high.toString(36);
 }
