@@ -67,7 +67,8 @@ export const defaultBehaviour: MockBehaviour = {
 };
 
 /** The mock's default error message, which lets tests detect leaks. */
-export const secretMessage = "llama runner at /root/.ollama/models has failed";
+export const secretMessage =
+  "an error was encountered while running the model: llama runner at /root/.ollama/models has failed";
 
 /** Chooses the fault of each request. */
 export class FaultChooser {
