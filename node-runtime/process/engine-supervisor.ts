@@ -1,6 +1,7 @@
 /** Runs a workload's declared engine as a child process that serves HTTP on a port. */
 import { randomUUID } from "node:crypto";
 import { mkdir, realpath, rm } from "node:fs/promises";
+import { get } from "node:http";
 import { join } from "node:path";
 import { setTimeout as delay } from "node:timers/promises";
 import { type NodeConfig, parseDuration } from "@quorumkit/schema";
@@ -198,12 +199,15 @@ export function logEngineLine(engine: EngineProgram, line: string, log: Logger):
   return record?.level === "debug" ? undefined : text;
 }
 
-async function responds(url: string, signal: AbortSignal): Promise<boolean> {
-  try {
-    const response = await fetch(url, { signal: AbortSignal.any([signal, AbortSignal.timeout(2_000)]) });
-    await response.body?.cancel();
-    return response.ok;
-  } catch {
-    return false;
-  }
+/** Avoids `fetch`, whose code would stay in memory. */
+function responds(url: string, signal: AbortSignal): Promise<boolean> {
+  return new Promise((resolve) => {
+    get(url, { agent: false, signal: AbortSignal.any([signal, AbortSignal.timeout(2_000)]) }, (response) => {
+      const { statusCode = 0 } = response;
+      response.destroy();
+      resolve(statusCode >= 200 && statusCode < 300);
+    }).on("error", () => {
+      resolve(false);
+    });
+  });
 }
