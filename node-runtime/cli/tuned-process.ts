@@ -61,8 +61,15 @@ const guardFlags = ["--expose-gc"];
  */
 const proxyCompilerFlags = ["--no-maglev"];
 
-/** Optimizing undici's HTTP parser, which is WebAssembly, leaves 8 MB in malloc and saves no measurable CPU time. */
+/** Optimizing undici's HTTP parser, which is WebAssembly, would leave 8 MB in malloc to save 3% of the CPU time. */
 const wasmFlags = versionSpecific("--no-wasm-tier-up", "--no-wasm-dynamic-tiering");
+
+/** A request passes through many small functions of Node.js, Fastify and undici (measured: 9% less CPU time, for 3 MB). */
+const inliningFlags = versionSpecific(
+  "--max-inlined-bytecode-size=920",
+  "--max-inlined-bytecode-size-cumulative=4000",
+  "--max-inlined-bytecode-size-absolute=9200",
+);
 
 /** Large bodies count as heap growth, and a full GC blocks all other requests, so a blob store gets more headroom. */
 const blobGrowthFlags = ["--heap-growing-percent=100"];
@@ -114,7 +121,7 @@ const profiles: Readonly<Record<MemoryProfile, ProcessSettings>> = {
     ballastBytes: 0,
   },
   proxy: {
-    flags: [...growthFlags, ...proxyCompilerFlags, ...wasmFlags, ...externalMemoryFlags],
+    flags: [...growthFlags, ...proxyCompilerFlags, ...wasmFlags, ...inliningFlags, ...externalMemoryFlags],
     environment: largeBodyMalloc,
     ballastBytes: proxyBallastBytes,
   },
