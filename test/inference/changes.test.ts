@@ -49,7 +49,9 @@ async function start(t: TestContext, withDirectories: boolean) {
   const launchOllama = (id: string, port = 0) =>
     startOllama({ port, modelsDirectory: directory(id), environment: { HTTPS_PROXY: `http://${registry.host}` } });
   const ollamas = new Map(await Promise.all(ids.map(async (id) => [id, await launchOllama(id)] as const)));
-  nodes.atEnd(async () => void (await Promise.all([...ollamas.values()].map(({ stop }) => stop()))));
+  nodes.atEnd(async () => {
+    await Promise.all([...ollamas.values()].map(({ stop }) => stop()));
+  });
   const ollama = (id: string) => ollamas.get(id) ?? assert.fail(id);
   for (const id of ids) {
     await provideTinyModel(ollama(id).url, "bot");
