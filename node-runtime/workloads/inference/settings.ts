@@ -111,7 +111,9 @@ export function inferenceSettings({
   return {
     backends,
     backendKeys: new Map(backends.flatMap(({ url, apiKey }) => (apiKey === undefined ? [] : [[url, apiKey]]))),
-    aliases: new Map(inference.aliases?.map((alias) => [modelKey(alias.name), alias])),
+    aliases: new Map(
+      inference.aliases?.map((alias) => [modelKey(alias.name), { name: alias.name, models: alias.models }]),
+    ),
     scheduling: inference.scheduling,
     affinity: {
       prefix: affinity.prefix,
