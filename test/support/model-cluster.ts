@@ -29,9 +29,21 @@ export async function chat(address: string, model: string): Promise<ChatResponse
   return { content: message.content, backend: response.headers.get("x-quorumkit-backend") ?? "" };
 }
 
-/** Uploads the tiny model to one model server through the client address, and sends it a chat. */
+/**
+ * Uploads the tiny model through the client address, and sends it a chat. All model servers but one are drained meanwhile, so
+ * that further copies must come from replication.
+ */
 export async function provideModel(t: TestContext, address: string, model: string): Promise<void> {
+  const others = (await waitForHealthyBackends(address, 3)).slice(1);
+  const setAll = async (action: "drain" | "undrain"): Promise<void> => {
+    for (const id of others) {
+      const response = await fetch(`${address}/api/v1/inference/backends/${id}/${action}`, { method: "POST" });
+      assert.equal(response.status, 200, await response.text());
+    }
+  };
+  await setAll("drain");
   await provideTinyModel(address, model);
+  await setAll("undrain");
   const { backend } = await until(`${model} answers`, 60_000, () => chat(address, model));
   assert.match(backend, /^[a-z0-9-]+-\d+\/local$/);
   t.diagnostic(`${model} was answered by ${backend}`);
