@@ -1,4 +1,4 @@
-/** Options and error handling shared by the routes of both APIs. */
+/** Options and error handling shared by the routes of all APIs. */
 import type { FastifyInstance, FastifyReply, FastifyRequest, HTTPMethods } from "fastify";
 import { toProblem } from "../../../http/error-handlers.ts";
 import { ApiProblem } from "../../../http/problem.ts";
