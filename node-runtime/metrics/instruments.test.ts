@@ -1,5 +1,6 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
+// eslint-disable-next-line no-restricted-imports -- the reference for the expected output
 import * as prom from "prom-client";
 import { Counter, Histogram } from "./instruments.ts";
 
