@@ -85,7 +85,7 @@ test("nodes and their model servers are healthy without any privileges", async (
 });
 
 test("a model is uploaded through the load balancer, responds there, and is replicated", async (t) => {
-  await provideModel(t, compose.balancer, "tiny");
+  await provideModel(t, compose.stack, compose.balancer, "tiny");
   assert.deepEqual(await timed(t, "three copies", () => waitForCopies(compose.balancer, "tiny", 3)), ids);
 });
 

@@ -97,7 +97,7 @@ test("a second up changes nothing", async () => {
 });
 
 test("a model on one Ollama is served by every node and replicated", async (t) => {
-  await provideModel(t, address(), "tiny");
+  await provideModel(t, stack, address(), "tiny");
   for (const position of [0, 1, 2]) {
     await until(`node ${position + 1} answers`, 30_000, () => chat(address(position), "tiny"));
   }

@@ -79,7 +79,7 @@ test("a second update changes nothing", async () => {
 });
 
 test("a model is uploaded through the Service, responds there, and is replicated", async (t) => {
-  await provideModel(t, address, "tiny");
+  await provideModel(t, stack.stack, address, "tiny");
   const nodes = await timed(t, "two copies", () => waitForCopies(address, "tiny", 2));
   t.diagnostic(`copies on ${nodes.join(", ")}`);
 });

@@ -1,6 +1,7 @@
 /** Client helpers for testing an ollamamax cluster on any target. */
 import assert from "node:assert/strict";
 import type { TestContext } from "node:test";
+import type { Stack } from "@pulumi/pulumi/automation/index.js";
 import { provideTinyModel } from "./ollama/tiny-model.ts";
 import { until } from "./until.ts";
 
@@ -33,11 +34,13 @@ export async function chat(address: string, model: string): Promise<ChatResponse
  * Uploads the tiny model through the client address, and sends it a chat. All model servers but one are drained meanwhile, so
  * that further copies must come from replication.
  */
-export async function provideModel(t: TestContext, address: string, model: string): Promise<void> {
+export async function provideModel(t: TestContext, stack: Stack, address: string, model: string): Promise<void> {
+  const { adminToken } = await stack.outputs();
+  const headers = { authorization: `Bearer ${String(adminToken?.value)}` };
   const others = (await waitForHealthyBackends(address, 3)).slice(1);
   const setAll = async (action: "drain" | "undrain"): Promise<void> => {
     for (const id of others) {
-      const response = await fetch(`${address}/api/v1/inference/backends/${id}/${action}`, { method: "POST" });
+      const response = await fetch(`${address}/api/v1/inference/backends/${id}/${action}`, { method: "POST", headers });
       assert.equal(response.status, 200, await response.text());
     }
   };
