@@ -11,7 +11,8 @@ import {
   processMetrics,
   type workloadMetrics,
 } from "@quorumkit/schema";
-import { collectDefaultMetrics, Counter, Gauge, Histogram, Registry } from "prom-client";
+import { collectDefaultMetrics, Gauge, type Metric, Registry } from "prom-client";
+import { Counter, Histogram } from "./instruments.ts";
 
 export interface MetricFamily {
   name: string;
@@ -124,11 +125,9 @@ export class Metrics {
     definition: Definition,
     collect?: Collect<TypedCounter<LabelOf<Definition>>>,
   ): TypedCounter<LabelOf<Definition>> {
-    const counter = new Counter({
-      ...this.#options(definition),
-      ...(collect === undefined ? {} : { collect: () => collect(instrument) }),
-    });
+    const counter = this.#register(new Counter(this.#describe(definition)));
     const instrument = counter as TypedCounter<string> as TypedCounter<LabelOf<Definition>>;
+    if (collect !== undefined) counter.collect = () => collect(instrument);
     return instrument;
   }
 
@@ -138,7 +137,8 @@ export class Metrics {
     collect?: Collect<TypedGauge<LabelOf<Definition>>>,
   ): TypedGauge<LabelOf<Definition>> {
     const gauge = new Gauge({
-      ...this.#options(definition),
+      ...this.#describe(definition),
+      registers: [this.#registry],
       ...(collect === undefined ? {} : { collect: () => collect(instrument) }),
     });
     const instrument = gauge as TypedGauge<string> as TypedGauge<LabelOf<Definition>>;
@@ -146,7 +146,7 @@ export class Metrics {
   }
 
   histogram<Definition extends DefinitionOf<"histogram">>(definition: Definition): TypedHistogram<LabelOf<Definition>> {
-    const histogram = new Histogram({ ...this.#options(definition), buckets: [...definition.buckets] });
+    const histogram = this.#register(new Histogram(this.#describe(definition), definition.buckets));
     return histogram as TypedHistogram<string> as TypedHistogram<LabelOf<Definition>>;
   }
 
@@ -176,13 +176,14 @@ export class Metrics {
     return unprefixedNames.has(name) ? name : `${this.#prefix}${name}`;
   }
 
-  #options({ name, help, labels }: RegisteredDefinition) {
-    return {
-      name: this.#getFullName(name),
-      help,
-      labelNames: [...labels],
-      registers: [this.#registry],
-    };
+  #describe({ name, help, labels }: RegisteredDefinition) {
+    return { name: this.#getFullName(name), help, labelNames: [...labels] };
+  }
+
+  #register<Instrument extends Counter | Histogram>(instrument: Instrument): Instrument {
+    // The registry needs only `name` and `get`, but its types accept only its own classes.
+    this.#registry.registerMetric(instrument as object as Metric);
+    return instrument;
   }
 }
 

@@ -1,28 +1,23 @@
 /** Counts and times requests by route pattern. */
 import { nodeMetrics } from "@quorumkit/schema";
-import type { TypedHistogram, HistogramSeries, LabelOf, Metrics } from "./metrics.ts";
+import type { CounterSeries, TypedCounter, TypedHistogram, HistogramSeries, LabelOf, Metrics } from "./metrics.ts";
 
 interface Series {
-  readonly labels: Readonly<Record<"method" | "route" | "status", string>>;
+  readonly method: string;
   readonly status: number;
   readonly duration: HistogramSeries;
-  /** Requests since the last scrape. Counted here because prom-client rebuilds the series name on every increment. */
-  requests: number;
+  readonly requests: CounterSeries;
 }
 
 export class RequestMeter {
+  readonly #requests: TypedCounter<LabelOf<typeof nodeMetrics.requests>>;
   readonly #duration: TypedHistogram<LabelOf<typeof nodeMetrics.requestDuration>>;
   /** By route. */
   readonly #series = new Map<string, Series[]>();
   #inFlight = 0;
 
   constructor(metrics: Metrics) {
-    metrics.counter(nodeMetrics.requests, (counter) => {
-      for (const series of [...this.#series.values()].flat()) {
-        counter.inc(series.labels, series.requests);
-        series.requests = 0;
-      }
-    });
+    this.#requests = metrics.counter(nodeMetrics.requests);
     this.#duration = metrics.histogram(nodeMetrics.requestDuration);
     metrics.gauge(nodeMetrics.requestsInFlight, (gauge) => {
       gauge.set(this.#inFlight);
@@ -48,13 +43,13 @@ export class RequestMeter {
    */
   recordResponse(method: string, route: string, status: number, milliseconds: number | undefined): void {
     const known = this.#series.get(route) ?? [];
-    let series = known.find((candidate) => candidate.status === status && candidate.labels.method === method);
+    let series = known.find((candidate) => candidate.status === status && candidate.method === method);
     if (series === undefined) {
       const labels = { method, route, status: String(status) };
-      series = { labels, status, duration: this.#duration.labels(labels), requests: 0 };
+      series = { method, status, duration: this.#duration.labels(labels), requests: this.#requests.labels(labels) };
       this.#series.set(route, [...known, series]);
     }
-    series.requests += 1;
+    series.requests.inc();
     if (milliseconds !== undefined) series.duration.observe(milliseconds / 1000);
   }
 }
