@@ -42,13 +42,17 @@ export function acceptRawBodies(app: FastifyInstance, limit: () => number, sweep
         if (now - begin > bodyTimeoutMilliseconds) settle(tooSlow);
       },
     };
+    // A flag costs less than removing the listeners.
+    let settled = false;
     const settle = (error: Error | null): void => {
+      if (settled) return;
+      settled = true;
       sweeper.remove(entry);
       // Otherwise a large body stays reachable for longer, which causes more and longer garbage collections.
-      payload.removeAllListeners("data");
-      payload.removeListener("end", end);
-      payload.removeListener("error", settle);
+      if (bytes > smallBytes)
+        payload.removeAllListeners("data").removeListener("end", end).removeListener("error", settle);
       const received = buffer.length === bytes ? buffer : buffer.subarray(0, bytes);
+      buffer = noBytes;
       const body =
         error ?? (request.headers["content-encoding"] === "zstd" ? decompress(received, maxBytes) : received);
       if (body instanceof Error) done(body);
@@ -63,6 +67,7 @@ export function acceptRawBodies(app: FastifyInstance, limit: () => number, sweep
     }
     const entry = sweeper.add(timed);
     payload.on("data", (chunk: Buffer) => {
+      if (settled) return;
       if (bytes + chunk.length > maxBytes) {
         settle(tooLarge(maxBytes));
         return;
