@@ -1,10 +1,11 @@
-/** Options for the load balancer and for balancing between regions. */
+/** Options for the load balancer. */
 import { z } from "zod";
 import { host, imageName } from "../kit/address.ts";
 import { duration } from "../kit/duration.ts";
 import { option, section, serviceTargets } from "../kit/option.ts";
 import { size } from "../kit/size.ts";
 import { absolutePath, cidr, port } from "../kit/string-formats.ts";
+import { geographic } from "./geographic.ts";
 import { tls } from "./tls.ts";
 import { defaultImages } from "./default-images.ts";
 
@@ -205,40 +206,6 @@ const access = section(
       description: "Networks that may read /metrics. If empty, the load balancer does not serve /metrics.",
       apply: "hot",
       example: ["172.20.0.0/16"],
-    }),
-  },
-);
-
-const geographic = section(
-  {
-    title: "Geographic balancing",
-    description: "Routes each client to a region, using DNS in front of the regions' load balancers.",
-    planned: true,
-  },
-  {
-    enabled: option(z.boolean().default(false), {
-      description: "Enables geographic balancing. Each region must have a location.",
-      apply: "hot",
-    }),
-    latencyOptimization: option(z.boolean().default(true), {
-      description: "Considers measured latency in addition to distance.",
-      apply: "hot",
-    }),
-    primary: option(z.enum(["closest_region", "least_loaded_region"]).default("closest_region"), {
-      description: "Strategy for choosing a client's region.",
-      apply: "hot",
-    }),
-    fallback: option(z.enum(["closest_region", "least_loaded_region"]).default("least_loaded_region"), {
-      description: "Strategy for choosing a region while the first choice is down or at capacity.",
-      apply: "hot",
-    }),
-    dataLocality: option(z.boolean().default(true), {
-      description: "Prefers a region that stores the requested data.",
-      apply: "hot",
-    }),
-    complianceAware: option(z.boolean().default(true), {
-      description: "Never routes a client to a region outside its jurisdictions (regions.list[].jurisdictions).",
-      apply: "hot",
     }),
   },
 );

@@ -1,30 +1,11 @@
 /** Options for a node's metrics, logs and traces, and for their collection. */
 import { z } from "zod";
-import { host, httpUrl } from "../kit/address.ts";
+import { host } from "../kit/address.ts";
 import { duration } from "../kit/duration.ts";
 import { option, section, serviceTargets } from "../kit/option.ts";
 import { size } from "../kit/size.ts";
 import { absolutePath, port } from "../kit/string-formats.ts";
-
-const tracing = section(
-  { title: "Tracing", description: "Request tracing with OpenTelemetry (OTLP).", planned: true },
-  {
-    // Off by default, because every export fails without a collector at the endpoint.
-    enabled: option(z.boolean().default(false), {
-      description: "Exports traces.",
-      apply: "rolling",
-    }),
-    sampleRate: option(z.number().min(0).max(1).default(0.1), {
-      description: "Fraction of requests that are traced.",
-      apply: "hot",
-    }),
-    endpoint: option(httpUrl().default("http://127.0.0.1:4318"), {
-      description: "URL of the OTLP/HTTP collector.",
-      apply: "rolling",
-      env: ["OTEL_EXPORTER_OTLP_ENDPOINT"],
-    }),
-  },
-);
+import { tracing } from "./tracing.ts";
 
 export const monitoring = section(
   { title: "Monitoring", description: "Metrics, logs, traces and alerts." },
