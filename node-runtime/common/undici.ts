@@ -4,6 +4,7 @@
  */
 import type * as undici from "undici";
 import api from "undici/lib/api/index.js";
+import connector from "undici/lib/core/connect.js";
 import AgentClass from "undici/lib/dispatcher/agent.js";
 import Dispatcher from "undici/lib/dispatcher/dispatcher.js";
 import PoolClass from "undici/lib/dispatcher/pool.js";
@@ -16,6 +17,7 @@ export const Agent = AgentClass as typeof undici.Agent;
 export type Agent = undici.Agent;
 export const Pool = PoolClass as typeof undici.Pool;
 export type Pool = undici.Pool;
+export const buildConnector = connector as typeof undici.buildConnector;
 
 type RequestOptions = Omit<undici.Dispatcher.RequestOptions, "origin" | "path"> & { dispatcher: undici.Dispatcher };
 

@@ -1,6 +1,7 @@
 /** HTTP client for witnesses and other regions. Responses are JSON or newline-delimited JSON. */
 import { rootCertificates } from "node:tls";
-import { Agent, request } from "../common/undici.ts";
+import { createAgent, getDefaultNetwork, type NetworkSettings } from "../common/connections.ts";
+import { type Agent, request } from "../common/undici.ts";
 import type { z } from "zod";
 import { parseJson } from "@quorumkit/schema/internal/kit/json.ts";
 import { appendPath, describeConnectionError } from "../common/http-client-helpers.ts";
@@ -36,8 +37,10 @@ export class RegionHttpClient {
   readonly #agent: Agent;
 
   /** @param ca a CA certificate in PEM, trusted in addition to the default CAs */
-  constructor(ca: string | undefined) {
-    this.#agent = new Agent(ca === undefined ? {} : { connect: { ca: [...rootCertificates, ca] } });
+  constructor(ca: string | undefined, network: NetworkSettings = getDefaultNetwork()) {
+    const tls = ca === undefined ? {} : { ca: [...rootCertificates, ca] };
+    // Probes and lease renewals must not wait behind a replication stream, and their callers retry.
+    this.#agent = createAgent(network, { tls, connections: null, failoverMilliseconds: 10_000 });
   }
 
   /** @throws CallError */
@@ -94,7 +97,7 @@ export class RegionHttpClient {
       },
       body: call.body === undefined ? null : JSON.stringify(call.body),
     });
-    // undici checks the signal only once it is connected, and connecting to a partitioned region hangs for 10 s.
+    // undici checks the signal only once it is connected, and connecting to a partitioned region hangs for seconds.
     const { statusCode: status, body } = await raceAbort(sent, signal);
     if (status === 200) return body;
     const { code, detail } = (parseJson(await body.text()) ?? {}) as Record<string, unknown>;

@@ -51,6 +51,7 @@ export async function createRegions(deps: RegionsDeps): Promise<Regions> {
   const { caFile } = settings();
   const calls = new RegionHttpClient(
     caFile === undefined ? undefined : String(await readPem("multi_region.ca_file", caFile)),
+    config.current.network,
   );
   const region = new Region({
     ...{ store, settings, isLeader, log, beforeReplication },

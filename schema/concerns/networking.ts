@@ -7,21 +7,24 @@ import { size } from "../kit/size.ts";
 const connectionPool = section(
   {
     title: "Connection pool",
-    description: "Pool of open connections to each node and backend.",
-    planned: true,
+    description:
+      "Reuse of the HTTP connections that carry data: to model backends, embedding endpoints, other nodes (forwarded inference requests and artifact blocks) and other regions. Connections to etcd, Weaviate and S3, libp2p and membership requests are not affected.",
   },
   {
     maxConnections: option(z.int().min(1).max(100_000).default(1_000), {
-      description: "Maximum number of open connections to one node or backend.",
+      description:
+        "Maximum number of connections to one backend or node. Further requests wait for a free connection. Health checks and requests to other regions are not limited.",
       unit: "connections",
       apply: "rolling",
     }),
     idleTimeout: option(duration({ min: "1s", max: "24h" }).default("5m"), {
-      description: "How long an idle connection stays in the pool.",
+      description:
+        "Maximum time that an idle connection stays open. It closes earlier if the server announces a shorter keep-alive timeout. If the server announces none, the limit is 30s for model backends and 4s otherwise.",
       apply: "rolling",
     }),
     maxLifetime: option(duration({ min: "1s", max: "7d" }).default("1h"), {
-      description: "Age at which a connection is replaced, so that address changes are picked up.",
+      description:
+        "Age after which a connection gets no new requests, so that DNS changes are picked up. A request in flight is not interrupted.",
       apply: "rolling",
     }),
   },
@@ -53,15 +56,15 @@ export const network = section(
     }),
     connectionPool: connectionPool.prefault({}),
     connectionTimeout: option(duration({ min: "100ms", max: "5m" }).default("5s"), {
-      description: "Timeout for opening a connection.",
+      description:
+        "Timeout for opening a connection of connection_pool, including the TLS handshake, accurate to a second. To keep failover fast, it is at most 2s for inference requests, 3s for artifact blocks and 10s for other regions.",
       apply: "rolling",
-      planned: true,
     }),
     connectionRetryLimit: option(z.int().min(0).max(20).default(3), {
-      description: "Number of retries after a connection attempt fails.",
+      description:
+        "Number of retries, with backoff and within connection_timeout, if an embedding endpoint refuses a connection or is unreachable. A request that was sent is never repeated. Requests to backends, nodes and regions fail over instead.",
       unit: "attempts",
       apply: "rolling",
-      planned: true,
     }),
     // Covers the default limits of watches and waiting claims, plus a thousand.
     maxConcurrentConnections: option(z.int().min(10).max(1_000_000).default(4_000), {

@@ -26,7 +26,7 @@ export function createInferenceWorkload(context: WorkloadContext): Workload {
   const { nodeId, config, store, metrics, log, peers, quotas, now, p2p, engine: modelServer } = context;
   const dataDirectory = config().storage.dataDir;
   const settings = liveSettings(config, inferenceSettings);
-  const client = new BackendClient(peers, (url) => settings().backendKeys.get(url));
+  const client = new BackendClient(peers, (url) => settings().backendKeys.get(url), config().network);
   const gpuHistory = new GpuHistory(dataDirectory, log);
   const records = new ModelRecords({ store, log, now });
   const fleet = new ClusterFleet({

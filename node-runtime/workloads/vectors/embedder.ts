@@ -1,5 +1,6 @@
 /** The client of the OpenAI-compatible embedding endpoint. */
-import { Agent, request } from "../../common/undici.ts";
+import { createAgent, type NetworkSettings } from "../../common/connections.ts";
+import { type Agent, request } from "../../common/undici.ts";
 import { z } from "zod";
 import { parseJson } from "@quorumkit/schema/internal/kit/json.ts";
 import { ApiProblem } from "../../http/problem.ts";
@@ -19,11 +20,13 @@ export class Embedder {
   lastFailure: string | null = null;
   readonly #settings: () => VectorSettings;
   readonly #metrics: VectorMetrics;
+  readonly #network: NetworkSettings;
   #connection: { ca: string | undefined; agent: Agent } | undefined;
 
-  constructor(settings: () => VectorSettings, metrics: VectorMetrics) {
+  constructor(settings: () => VectorSettings, metrics: VectorMetrics, network: NetworkSettings) {
     this.#settings = settings;
     this.#metrics = metrics;
+    this.#network = network;
   }
 
   async probeDimension(): Promise<number | undefined> {
@@ -86,7 +89,7 @@ export class Embedder {
     if (this.#connection === undefined || this.#connection.ca !== ca) {
       this.#connection?.agent.close().catch(() => undefined);
       const limits = { maxResponseSize, headersTimeout: 0, bodyTimeout: 0 };
-      this.#connection = { ca, agent: new Agent({ ...limits, connect: ca === undefined ? {} : { ca } }) };
+      this.#connection = { ca, agent: createAgent(this.#network, { ...limits, tls: ca === undefined ? {} : { ca } }) };
     }
     const { statusCode, body } = await request(url, {
       ...{ method: "POST", signal, dispatcher: this.#connection.agent, body: JSON.stringify({ model, input }) },

@@ -35,7 +35,7 @@ export function createVectorsWorkload(context: WorkloadContext): Workload {
     : new IndexFollower({ store: localStore, log, settings, onDropped });
   const barrier = new ReadBarrier(localStore, engine, settings);
   const capacity = new Capacity(engine, settings, metrics);
-  const embedder = new Embedder(settings, metrics);
+  const embedder = new Embedder(settings, metrics, context.config().network);
   const shared = { store, settings, metrics, engine, barrier, capacity, embedder, quotas, now };
   const collections = new Collections(shared);
   const writer = new Writer({ ...shared, collections, revisionShift: localStore.revisionShift });

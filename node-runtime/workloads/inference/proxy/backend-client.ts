@@ -5,7 +5,8 @@
 import type { IncomingHttpHeaders } from "node:http";
 import { Readable } from "node:stream";
 import type { Dispatcher } from "undici";
-import { Pool } from "../../../common/undici.ts";
+import { createPool, getDefaultNetwork, type NetworkSettings } from "../../../common/connections.ts";
+import type { Pool } from "../../../common/undici.ts";
 import type { PeerTls } from "../../../cluster/peer-auth/peer-tls.ts";
 import { computeDigestInChunks, computeDigest } from "../../../cluster/peer-auth/signer.ts";
 import type { PeerTransport } from "../../workload.ts";
@@ -37,17 +38,19 @@ class Pools {
   readonly #plain = new Map<string, Destination>();
   readonly #secure = new Map<string, SecureDestination>();
   readonly #tls: (() => Promise<PeerTls>) | undefined;
+  readonly #network: NetworkSettings;
 
   /** @param tls TLS settings for connections to other nodes; undefined if the node has no peers */
-  constructor(tls: (() => Promise<PeerTls>) | undefined) {
+  constructor(tls: (() => Promise<PeerTls>) | undefined, network: NetworkSettings) {
     this.#tls = tls;
+    this.#network = network;
   }
 
   /** Returns the pools for a model server. */
   direct(url: string): Destination {
     const known = this.#plain.get(url);
     if (known !== undefined) return known;
-    const created = createDestination(url);
+    const created = createDestination(url, this.#network);
     this.#plain.set(url, created);
     return created;
   }
@@ -91,25 +94,31 @@ class Pools {
       return known;
     }
     if (known !== undefined) closeLater(known);
-    const created = { ...createDestination(url, tls), tls, checkedAt: performance.now() };
+    const created = { ...createDestination(url, this.#network, tls), tls, checkedAt: performance.now() };
     this.#secure.set(url, created);
     return created;
   }
 }
 
-function createDestination(url: string, tls?: PeerTls): Destination {
+function createDestination(url: string, network: NetworkSettings, tls?: PeerTls): Destination {
   const { origin, pathname } = new URL(url);
   const { ca, ...rest } = tls ?? {};
-  const shared = { allowH2: false, connect: { ...rest, ...(ca === undefined ? {} : { ca: [...ca] }) } };
-  const pool = new Pool(origin, {
+  const shared = { allowH2: false, tls: { ...rest, ...(ca === undefined ? {} : { ca: [...ca] }) } };
+  const pool = createPool(origin, network, {
     ...shared,
     // One periodic sweep over all requests is cheaper than a timer for each (see timeout-sweeper.ts).
     headersTimeout: 0,
     bodyTimeout: 0,
-    keepAliveTimeout: idleMilliseconds,
-    connectTimeout: connectMilliseconds,
+    assumedKeepAliveMilliseconds: idleMilliseconds,
+    failoverMilliseconds: connectMilliseconds,
   });
-  const control = new Pool(origin, { ...shared, pipelining: 0 });
+  // A health check must neither wait behind a model pull nor hide a refused connection.
+  const control = createPool(origin, network, {
+    ...shared,
+    pipelining: 0,
+    connections: null,
+    failoverMilliseconds: Infinity,
+  });
   return { pool, control, basePath: pathname.replace(/\/+$/, "") };
 }
 
@@ -180,9 +189,13 @@ export class BackendClient {
    * @param peers undefined for a node without a join token
    * @param getApiKey returns the key of the backend in this node's config that has this URL
    */
-  constructor(peers: PeerTransport | undefined, getApiKey: (url: string) => string | undefined = () => undefined) {
+  constructor(
+    peers: PeerTransport | undefined,
+    getApiKey: (url: string) => string | undefined = () => undefined,
+    network: NetworkSettings = getDefaultNetwork(),
+  ) {
     this.#getApiKey = getApiKey;
-    this.#pools = new Pools(peers?.tls);
+    this.#pools = new Pools(peers?.tls, network);
     this.#peers = peers;
   }
 
