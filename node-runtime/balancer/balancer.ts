@@ -1,5 +1,6 @@
 /** The balancer checks the health of the nodes and configures nginx's upstreams. */
 import { readFile } from "node:fs/promises";
+import { isDeepStrictEqual } from "node:util";
 import { nodeConfigSchema, parseDuration } from "@quorumkit/schema";
 import { getRouteClasses } from "@quorumkit/schema/internal/workloads.ts";
 import type { Logger } from "pino";
@@ -12,12 +13,13 @@ import { Metrics } from "../metrics/metrics.ts";
 import { startMetricsServer } from "../metrics/server.ts";
 import { createLogger } from "../node/logger.ts";
 import { CertificateFiles } from "../tls/certificates.ts";
+import { LatencyTracker } from "./adaptive.ts";
 import { type BalancerMeter, listenForRequests, createBalancerMeter } from "./requests.ts";
 import { readBalancerConfig, type BalancerConfig } from "./config.ts";
 import { addIpv6Listeners, Nginx, NginxRefusedError, type NginxFiles } from "./nginx.ts";
 import type { NodeTls } from "./node-check.ts";
 import { NodeMonitor } from "./node-monitor.ts";
-import { renderUpstreams } from "./upstreams.ts";
+import { planReads, type ReadPlan, renderUpstreams } from "./upstreams.ts";
 
 const maxNginxConfigBytes = 1024 * 1024;
 
@@ -39,6 +41,8 @@ export class Balancer {
   #monitor: NodeMonitor;
   #certificates: CertificateFiles | undefined;
   #applyLoop: Loop | undefined;
+  #latencies = new LatencyTracker();
+  #adaptTimer: NodeJS.Timeout | undefined;
   /** Set if nginx must reload even though its config is unchanged. */
   #forceReload = false;
   readonly #reloadMutex = new Mutex();
@@ -75,6 +79,7 @@ export class Balancer {
     this.#meter = createBalancerMeter(this.#metrics, {
       nodes: () => this.#settings.config.nodes.map(({ id }) => id),
       routing: () => this.#monitor.routing,
+      reads: () => this.#planReads(),
       certificateExpiry: () => this.#certificates?.notAfter,
       withCertificate: config.certificate !== undefined,
     });
@@ -111,6 +116,7 @@ export class Balancer {
   /** Finishes in-flight requests and stops. */
   async stop(): Promise<void> {
     this.#log.info("stopping");
+    clearInterval(this.#adaptTimer);
     await this.#nginx.stop(parseDuration(this.#settings.config.nginx.stopTimeout));
     await this.#close();
     this.#log.info("stopped");
@@ -123,6 +129,7 @@ export class Balancer {
     this.#cleanups.push(
       await listenForRequests(config.requestsPort, getRouteClasses(config.system), (request) => {
         this.#meter.recordRequest(request);
+        for (const attempt of request.attempts) this.#latencies.record(attempt);
         // A node failed a request, so check now instead of at the next interval.
         if (request.furtherNodes > 0) this.#monitor.wake();
       }),
@@ -145,7 +152,29 @@ export class Balancer {
         );
       },
     });
+    this.#startAdapting();
     this.#log.info({ nodes: config.nodes.length, ready: this.#monitor.routing.ready.length }, "ready");
+  }
+
+  /** Starts without measurements, because they are relative to the settings. */
+  #startAdapting(): void {
+    clearInterval(this.#adaptTimer);
+    this.#latencies = new LatencyTracker();
+    const { adaptive } = this.#settings.config.upstreams;
+    if (adaptive === undefined) return;
+    this.#adaptTimer = setInterval(() => {
+      const before = this.#planReads();
+      this.#latencies.evaluate(adaptive);
+      const after = this.#planReads();
+      if (isDeepStrictEqual(before, after)) return;
+      const weights = Object.fromEntries(after.nodes.map(({ id, weight }) => [id, weight]));
+      this.#log.info({ strategy: after.strategy, weights }, "latency changed; rebalancing reads");
+      this.#applyLoop?.wake();
+    }, parseDuration(adaptive.interval)).unref();
+  }
+
+  #planReads(): ReadPlan {
+    return planReads(this.#monitor.routing, this.#settings.config, this.#latencies.levels);
   }
 
   #createMonitor({ config, tls }: Settings, after?: NodeMonitor): NodeMonitor {
@@ -164,7 +193,7 @@ export class Balancer {
   }
 
   #files({ main, config }: Settings = this.#settings, monitor = this.#monitor): NginxFiles {
-    return { main, upstreams: renderUpstreams(monitor.routing, config) };
+    return { main, upstreams: renderUpstreams(monitor.routing, config, this.#latencies.levels) };
   }
 
   /** Reloads nginx if anything has changed since its last reload. */
@@ -190,11 +219,13 @@ export class Balancer {
       monitor = next;
       await next.start();
       const old = this.#monitor;
+      const { adaptive } = this.#settings.config.upstreams;
       await this.#writeMutex.runExclusive(async () => {
         await this.#nginx.reload(this.#files(settings, next));
         this.#monitor = next;
         this.#settings = settings;
       });
+      if (!isDeepStrictEqual(adaptive, settings.config.upstreams.adaptive)) this.#startAdapting();
       await old.close();
       // In a container, overwritten files raise no change events.
       await this.#certificates?.check();

@@ -19,6 +19,13 @@ const node = z.strictObject({
   weight: z.int().min(1).max(100),
 });
 
+const adaptive = z.strictObject({
+  primary: z.enum(["latency_aware", "least_connections", "round_robin"]),
+  fallback: z.enum(["least_connections", "round_robin"]),
+  switchThreshold: duration,
+  interval: duration,
+});
+
 const balancerSchema = z.strictObject({
   system: z.enum(systemNames),
   cluster: z.string().min(1),
@@ -35,6 +42,8 @@ const balancerSchema = z.strictObject({
   }),
   upstreams: z.strictObject({
     strategy: z.enum(["least_connections", "round_robin", "ip_hash", "consistent_hash", "adaptive"]),
+    /** Present only if the strategy is `adaptive`. */
+    adaptive: adaptive.optional(),
     keepAlive: z.int().min(0),
     keepAliveTimeout: duration,
     connectionsPerNode: z.int().min(0),
@@ -56,6 +65,8 @@ const balancerSchema = z.strictObject({
 export type BalancerConfig = z.output<typeof balancerSchema>;
 
 export type BalancedNode = BalancerConfig["nodes"][number];
+
+export type AdaptiveConfig = z.output<typeof adaptive>;
 
 const model: Model<BalancerConfig> = {
   schema: balancerSchema,

@@ -13,6 +13,7 @@ test("parses a request record", () => {
     seconds: 0.008,
     furtherNodes: 0,
     limited: false,
+    attempts: [],
   });
   assert.equal(read(line("write write 200 1.5 , 502, 504, 200"))?.furtherNodes, 2);
   assert.equal(read(line("write once 200 1.5 PASSED,PASSED 502 : 200"))?.furtherNodes, 1);
@@ -24,6 +25,23 @@ test("parses a request record", () => {
     const { kind, seconds } = read(line(`inference ${route} 200 12.5 , 200`)) ?? {};
     assert.deepEqual([kind, seconds], ["inference", undefined]);
   }
+});
+
+test("reports the attempts of reads and searches, with the time to the response header", () => {
+  const attempts = (words: string) => read(line(words))?.attempts;
+  assert.deepEqual(attempts("read read 200 9.0 , 502, 200|10.0.0.1:80, [fd00::2]:80|-, 0.020|0.001, 8.9"), [
+    { address: "10.0.0.1:80", seconds: 0.001, failed: true },
+    { address: "[fd00::2]:80", seconds: 0.02, failed: false },
+  ]);
+  assert.deepEqual(attempts("search search 499 5.0 , -|10.0.0.1:80|-|5.000"), [
+    { address: "10.0.0.1:80", seconds: 5, failed: false },
+  ]);
+  assert.equal(read(line("read read 200 0.1 , 200|10.0.0.1:80|0.1|0.1"))?.furtherNodes, 0);
+  for (const route of ["read stream", "write write", "inference inference", "admin admin", "health read"]) {
+    assert.deepEqual(attempts(`${route} 200 9.0 , 200|10.0.0.1:80|9.0|9.0`), [], route);
+  }
+  assert.deepEqual(attempts("read read 401 0.0 , 401|10.0.0.1:80|0.0|0.0"), []);
+  assert.deepEqual(attempts("read read 429 0.0 REJECTED, -|-|-|-"), []);
 });
 
 test("ignores other lines", () => {

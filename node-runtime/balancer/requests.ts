@@ -5,6 +5,16 @@ import { loadBalancerMetrics as registry } from "@quorumkit/schema";
 import type { RouteClass } from "@quorumkit/schema/internal/workloads.ts";
 import type { Metrics } from "../metrics/metrics.ts";
 import type { Routing, CheckResult } from "./routing.ts";
+import type { ReadPlan } from "./upstreams.ts";
+
+/** One try of a request on one node. */
+export interface Attempt {
+  /** The node's IP address and port. */
+  address: string;
+  /** Until the response header arrived, or until nginx or the client gave up. */
+  seconds: number;
+  failed: boolean;
+}
 
 /** A record in the `requests` log format of components/services/load-balancer/nginx-config.ts. */
 interface CompletedRequest {
@@ -16,6 +26,8 @@ interface CompletedRequest {
   furtherNodes: number;
   /** Whether a rate or connection limit rejected the request. */
   limited: boolean;
+  /** The attempts that show how fast a node is. nginx reports them only for the `adaptive` strategy. */
+  attempts: readonly Attempt[];
 }
 
 /** The built-in values of the `kind` label. The workloads' route classes add more. */
@@ -33,7 +45,10 @@ export function parseRequestLine(line: string, classes: ReadonlyMap<string, Rout
   if (start === -1) return undefined;
   const match = /^(\S*) (\S*) (\d{3}) (\d+(?:\.\d+)?) (\S*) ?(.*)$/s.exec(line.slice(start + tag.length).trimEnd());
   if (match === null) return undefined;
-  const [, kind = "", route = "", status = "", seconds = "", limits = "", nodes = ""] = match;
+  const [, kind = "", route = "", status = "", seconds = "", limits = "", upstream = ""] = match;
+  const [nodes = "", ...timings] = upstream.split("|");
+  // Other kinds take as long as the client, a model or a long poll decides, or can only go to the leader.
+  const timed = timings.length > 0 && (kind === "read" || kind === "search") && !streams.has(route);
   const routeClass = classes.get(route);
   return {
     kind: kinds.has(kind) || kind === routeClass?.kind ? kind : "other",
@@ -42,12 +57,28 @@ export function parseRequestLine(line: string, classes: ReadonlyMap<string, Rout
     // nginx writes `502, 200` within an upstream group and `502 : 200` across groups.
     furtherNodes: (nodes.match(/[,:]/g) ?? []).length,
     limited: limits.split(",").includes("REJECTED"),
+    attempts: timed ? parseAttempts([nodes, ...timings]) : [],
   };
+}
+
+/** @param fields nginx's lists of statuses, addresses, header times and response times, with one entry per attempt */
+function parseAttempts(fields: readonly string[]): Attempt[] {
+  const [statuses = [], addresses = [], headerTimes = [], responseTimes = []] = fields.map((field) =>
+    field.split(/, | : /),
+  );
+  return addresses.flatMap((address, index) => {
+    const status = Number(statuses[index]);
+    // A rejected request says nothing about the node, but "not found" is the result of a full read.
+    if ((status >= 400 && status < 500 && status !== 404) || status === 501) return [];
+    const seconds = Number.parseFloat((headerTimes[index] === "-" ? responseTimes : headerTimes)[index] ?? "");
+    return Number.isNaN(seconds) ? [] : [{ address, seconds, failed: status >= 500 }];
+  });
 }
 
 interface MeterSources {
   nodes: () => readonly string[];
   routing: () => Routing;
+  reads: () => ReadPlan;
   /** Whether there is a client-facing certificate, and when it expires. */
   withCertificate: boolean;
   certificateExpiry: () => Date | undefined;
@@ -68,6 +99,15 @@ export function createBalancerMeter(metrics: Metrics, sources: MeterSources): Ba
   metrics.gauge(registry.backendLeads, (gauge) => {
     gauge.reset();
     for (const node of sources.nodes()) gauge.set({ node_id: node }, sources.routing().leader === node ? 1 : 0);
+  });
+  metrics.gauge(registry.backendWeight, (gauge) => {
+    gauge.reset();
+    const { nodes } = sources.reads();
+    for (const node of sources.nodes()) gauge.set({ node_id: node }, nodes.find(({ id }) => id === node)?.weight ?? 0);
+  });
+  metrics.gauge(registry.strategy, (gauge) => {
+    gauge.reset();
+    gauge.set({ strategy: sources.reads().strategy }, 1);
   });
   if (sources.withCertificate) {
     metrics.gauge(registry.certificateExpiry, (gauge) => {

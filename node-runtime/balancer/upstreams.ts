@@ -1,16 +1,15 @@
 /** Renders nginx's upstream groups. Pure and deterministic. */
 import { parseDuration } from "@quorumkit/schema";
+import { adapt, type LatencyLevels } from "./adaptive.ts";
 import type { BalancerConfig } from "./config.ts";
 import type { Routing, ReadyNode } from "./routing.ts";
 
 type Settings = Pick<BalancerConfig, "upstreams" | "healthCheck">;
-type Strategy = BalancerConfig["upstreams"]["strategy"];
+type Strategy = Exclude<BalancerConfig["upstreams"]["strategy"], "adaptive">;
 
 /** The load-balancing directive for each strategy. Round robin is nginx's default. */
 const methods: Readonly<Record<Strategy, string | undefined>> = {
   least_connections: "least_conn;",
-  // The gateways do the adaptive routing; nginx balances across them by connections.
-  adaptive: "least_conn;",
   round_robin: undefined,
   ip_hash: "ip_hash;",
   consistent_hash: "hash $balance_key consistent;",
@@ -21,14 +20,37 @@ const maxTries = 3;
 /** nginx does not allow backup servers with these strategies. */
 const hashStrategies: ReadonlySet<Strategy> = new Set(["ip_hash", "consistent_hash"]);
 
-export function renderUpstreams({ ready, leader }: Routing, settings: Settings): string {
+/** How reads are spread across the nodes. */
+export interface ReadPlan {
+  /** The active strategy. For `adaptive`, it is the primary or the fallback. */
+  strategy: Strategy | "latency_aware";
+  method: Strategy;
+  /** The nodes that serve reads. A reduced weight may be a fraction. */
+  nodes: readonly ReadyNode[];
+}
+
+export function planReads({ ready }: Routing, { upstreams }: Settings, levels: LatencyLevels): ReadPlan {
+  const { strategy, adaptive } = upstreams;
+  if (strategy !== "adaptive") return { strategy, method: strategy, nodes: ready };
+  const gateways = ready.filter(({ role }) => role === "gateway");
+  const nodes = gateways.length > 0 ? gateways : ready;
+  // Earlier versions generate config files without these settings.
+  if (adaptive === undefined) return { strategy: "least_connections", method: "least_connections", nodes };
+  const { factors, ...choice } = adapt(
+    nodes.map((node) => levels.get(formatAddress(node))),
+    adaptive,
+  );
+  return { ...choice, nodes: nodes.map((node, index) => ({ ...node, weight: node.weight * (factors[index] ?? 1) })) };
+}
+
+export function renderUpstreams(routing: Routing, settings: Settings, levels: LatencyLevels = new Map()): string {
+  const { ready, leader } = routing;
   const leaders = ready.filter(({ id }) => id === leader);
   const followers = ready.filter(({ id }) => id !== leader);
   const { strategy } = settings.upstreams;
-  const gateways = ready.filter(({ role }) => role === "gateway");
-  const readers = strategy === "adaptive" && gateways.length > 0 ? gateways : ready;
+  const reads = planReads(routing, settings, levels);
   // Any ready node can forward a write to the leader, so hashing would have no benefit.
-  const forwarding = hashStrategies.has(strategy) ? "least_connections" : strategy;
+  const forwarding = strategy === "round_robin" ? strategy : "least_connections";
   return [
     "# Written by the balancer.",
     `map "" $ready_nodes {`,
@@ -36,7 +58,7 @@ export function renderUpstreams({ ready, leader }: Routing, settings: Settings):
     "}",
     // At most one try per node. Otherwise nginx would return 502 instead of the last node's response.
     `proxy_next_upstream_tries ${Math.min(maxTries, Math.max(1, ready.length))};`,
-    ...upstreamBlock("readers", strategy, readers, ready, settings),
+    ...upstreamBlock("readers", reads.method, withIntegerWeights(reads.nodes), ready, settings),
     ...upstreamBlock(
       "leader",
       forwarding,
@@ -81,6 +103,12 @@ function upstreamBlock(
       : []),
   ];
   return [`upstream ${name} {`, ...lines.map((line) => `    ${line}`), "}"];
+}
+
+/** nginx accepts only integer weights. Weights are reduced by powers of two, so doubling them ends. */
+function withIntegerWeights(nodes: readonly ReadyNode[]): readonly ReadyNode[] {
+  if (nodes.every(({ weight }) => Number.isInteger(weight))) return nodes;
+  return withIntegerWeights(nodes.map((node) => ({ ...node, weight: node.weight * 2 })));
 }
 
 function formatAddress({ address, port }: ReadyNode): string {

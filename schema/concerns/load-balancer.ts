@@ -70,20 +70,26 @@ const healthCheck = section(
 const adaptive = section(
   {
     title: "Adaptive strategy",
-    description: "Settings of the `adaptive` strategy, which switches to a fallback strategy while latency is high.",
-    planned: true,
+    description: "Settings of the `adaptive` strategy, which measures the latency of reads and searches on each node.",
   },
   {
     primary: option(z.enum(["latency_aware", "least_connections", "round_robin"]).default("latency_aware"), {
-      description: "Balancing strategy while the latency is normal.",
+      description:
+        "Strategy for reads unless all nodes are slow. `latency_aware` is `least_connections` with a lower weight for slower and failing nodes.",
       apply: "hot",
     }),
     fallback: option(z.enum(["least_connections", "round_robin"]).default("least_connections"), {
-      description: "Balancing strategy while the latency is above switch_threshold.",
+      description: "Strategy for reads while all nodes that serve them are slow. It uses the configured weights.",
       apply: "hot",
     }),
     switchThreshold: option(duration({ min: "1ms", max: "1m" }).default("100ms"), {
-      description: "A node's p95 latency at which the fallback strategy is used.",
+      description:
+        "The p95 latency above which a node is slow. Latency differences below half of it do not change weights.",
+      apply: "hot",
+    }),
+    interval: option(duration({ min: "1s", max: "1h" }).default("1m"), {
+      description:
+        "How often the latency is evaluated. It is the minimum time between two nginx reloads for new weights.",
       apply: "hot",
     }),
   },
@@ -234,7 +240,7 @@ export const loadBalancer = section(
         .default("least_connections"),
       {
         description:
-          "Load balancing strategy. `adaptive` is `least_connections`, except that reads go to the gateways if there are any.",
+          "Load balancing strategy. `adaptive` spreads reads by measured latency, and sends them to the gateways if there are any.",
         apply: "hot",
       },
     ),

@@ -9,6 +9,16 @@ export const loadBalancerMetrics = {
   backendLeads: gauge("load_balancer_backend_leads", "1 if the node is the leader and receives writes, otherwise 0.", [
     "node_id",
   ]),
+  backendWeight: gauge(
+    "load_balancer_backend_weight",
+    "The node's weight for reads: its configured weight, reduced by the adaptive strategy. 0 if it receives no reads.",
+    ["node_id"],
+  ),
+  strategy: gauge(
+    "load_balancer_strategy",
+    "1 for the strategy that currently spreads reads. For the adaptive strategy, it is the primary or the fallback.",
+    ["strategy"],
+  ),
   checks: counter("load_balancer_checks_total", "Health checks of nodes, by outcome (ready, not-ready, failed).", [
     "node_id",
     "outcome",

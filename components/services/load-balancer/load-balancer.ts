@@ -36,7 +36,8 @@ export function balancerConfig(
   nginxFile = `${resolveLayout(overrides).nginxDirectory}/nginx.conf`,
 ): string {
   const layout = resolveLayout(overrides);
-  const { healthCheck, strategy, connections, tls } = spec.loadBalancer;
+  const { healthCheck, strategy, adaptive, connections, tls } = spec.loadBalancer;
+  const { primary, fallback, switchThreshold, interval } = adaptive;
   return writeYaml({
     system: spec.system,
     cluster: spec.name,
@@ -52,6 +53,9 @@ export function balancerConfig(
     },
     upstreams: {
       strategy,
+      ...(strategy === "adaptive"
+        ? { adaptive: { primary, fallback, switch_threshold: switchThreshold, interval } }
+        : {}),
       keep_alive: connections.keepAlive,
       // Shorter than the node's keep_alive_timeout, so that no request is sent on a connection that the node is closing.
       keep_alive_timeout: `${Math.round(Math.min(60_000, parseDuration(spec.api.keepAliveTimeout) * 0.8))}ms`,

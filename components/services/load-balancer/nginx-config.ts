@@ -38,6 +38,9 @@ const accessLogFields: Readonly<Record<string, string>> = {
 /** The space-separated record for the balancer: kind, route, status, seconds, limits, and each node's status. */
 const requestsFormat = "$request_kind $request_route $status $request_time $limit_req_status,$limit_conn_status";
 
+/** Appended for the `adaptive` strategy: the address and the latency of each node that was tried. */
+const attemptsFormat = "|$upstream_addr|$upstream_header_time|$upstream_response_time";
+
 const requestsTag = "quorumkit_request";
 
 /** Returns the directives of the access log and of the log for the balancer's metrics. Neither contains credentials. */
@@ -46,7 +49,7 @@ function logLines({ loadBalancer }: Pick<ClusterSpec, "loadBalancer">, layout: B
   return [
     // Query strings may contain sensitive data, so no log includes them.
     `log_format access escape=json '{${line.join(",")}}';`,
-    `log_format requests '${requestsFormat} $upstream_status';`,
+    `log_format requests '${requestsFormat} $upstream_status${loadBalancer.strategy === "adaptive" ? attemptsFormat : ""}';`,
     ...block("map $request_kind $logged", [
       `health ${loadBalancer.healthCheck.logRequests ? "1" : "0"};`,
       "default 1;",
