@@ -15,7 +15,7 @@ test("no shipped stack, and no node config planned from it, sets an option that 
     const { plan, problems } = await readStack(openStack(stack, { directory }));
     assert.ok(plan, stack);
     const ofNodes = plan.nodes.flatMap(({ config }) => readNodeConfig(toWire(nodeConfigSchema, config)).warnings);
-    const idle = [...problems, ...ofNodes].filter(({ rule }) => rule === "planned" || rule === "other-target");
+    const idle = [...problems, ...ofNodes].filter(({ rule }) => rule === "retired" || rule === "other-target");
     assert.deepEqual(idle, [], stack);
   }
 });

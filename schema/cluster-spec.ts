@@ -119,7 +119,7 @@ export function readClusterArgs(args: unknown, componentKind?: TargetKind): Vali
     given,
     secure ? [] : secureDefaultPaths,
   );
-  return withInactiveWarnings(clusterSpecSchema, validation, componentKind ?? validation.value?.target.kind);
+  return withInactiveWarnings(clusterSpecSchema, validation, given, componentKind ?? validation.value?.target.kind);
 }
 
 /** The secure defaults depend on the target, so it must be the one that is deployed. Invalid values are left for validation. */

@@ -41,7 +41,11 @@ export { decodeText, dialectOf, type Location, type SyntaxProblem } from "./kit/
 export { valueAt } from "./kit/problems.ts";
 export { documentText, writeYaml } from "./kit/write-yaml.ts";
 export { fromPulumiTime } from "./kit/yaml-scalars.ts";
-export { withoutPlannedDefaults } from "./kit/inactive-options.ts";
+export {
+  withoutRetiredDefaults,
+  /** @deprecated Use `withoutRetiredDefaults`. */
+  withoutRetiredDefaults as withoutPlannedDefaults,
+} from "./kit/inactive-options.ts";
 export { isMap, layer, mapAt, without } from "./kit/maps.ts";
 export { camelCase, fromWire, snakeCase, toWire, wirePath } from "./kit/naming.ts";
 export { defaultTlsPort, tlsPortOf } from "./concerns/api.ts";

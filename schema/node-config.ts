@@ -54,7 +54,11 @@ export function readNodeConfig(input: unknown): Validation<NodeConfig> {
     const presets = fromArgs(nodeConfigSchema, preset) as Record<string, unknown>;
     const parsed = parsePartially(nodeConfigModel, isMap(config) ? layer(presets, config) : config);
     const derived = parsed === undefined ? {} : { resources: capRequestsToLimits(parsed.value.resources) };
-    return withInactiveWarnings(nodeConfigSchema, validateOver(nodeConfigModel, layer(presets, derived), config));
+    return withInactiveWarnings(
+      nodeConfigSchema,
+      validateOver(nodeConfigModel, layer(presets, derived), config),
+      config,
+    );
   });
 }
 

@@ -26,16 +26,17 @@ function isFixed({ schema }: Option): boolean {
   return inner instanceof z.ZodLiteral && inner.values.size === 1;
 }
 
-test("every option that is not planned is read somewhere", () => {
+test("every option that is not retired is read somewhere", () => {
   const implemented = options.filter(
-    ({ details }) => details.planned === undefined && details.onlyChecked === undefined,
+    ({ details }) =>
+      details.planned === undefined && details.retired === undefined && details.onlyChecked === undefined,
   );
   assert.deepEqual(describeOptions(implemented.filter((option) => option.files.length === 0 && !isFixed(option))), []);
 });
 
-test("no planned option is read", () => {
+test("no retired option is read", () => {
   // Readers of a shared group, such as TLS, cannot be attributed to one of its uses.
-  const implemented = new Set(options.flatMap(({ details, declaration }) => (details.planned ? [] : [declaration])));
+  const implemented = new Set(options.flatMap(({ details, declaration }) => (details.retired ? [] : [declaration])));
   assert.deepEqual(
     describeOptions(options.filter(({ declaration, files }) => !implemented.has(declaration) && files.length > 0)),
     [],

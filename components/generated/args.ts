@@ -22,6 +22,7 @@ export interface ClusterArgs {
   consensus?: Input<ConsensusArgs>;
   faultTolerance?: Input<FaultToleranceArgs>;
   storage?: Input<StorageArgs>;
+  /** @deprecated Retired, and has no effect: a quorum of the members stores every write, and only one region accepts writes. Replacement: members, and regions.mode between regions. */
   replication?: Input<ReplicationArgs>;
   security?: Input<SecurityArgs>;
   network?: Input<NetworkArgs>;
@@ -30,6 +31,7 @@ export interface ClusterArgs {
   restore?: Input<RestoreArgs>;
   recovery?: Input<RecoveryArgs>;
   resources?: Input<ResourcesArgs>;
+  /** @deprecated Retired, and has no effect: these tune Go's garbage collector, but the node runs on Node.js. Replacement: resources.limits.memory. */
   gc?: Input<GcArgs>;
   tasks?: Input<TasksArgs>;
   inference?: Input<InferenceArgs>;
@@ -437,9 +439,9 @@ export interface ConsensusTlsArgs {
   keyFile?: Input<string>;
   /** Path of the CA bundle that verifies the peer's certificate. Defaults to the system's CAs. Apply mode: rolling. Since 0.1.0. */
   caFile?: Input<string>;
-  /** Planned, no effect yet: Rejects peers that do not present a certificate signed by a CA in ca_file (mTLS). Currently, the certificate is always verified. Default: true. Apply mode: hot. Since 0.1.0. */
+  /** Rejects peers that do not present a certificate signed by a CA in ca_file (mTLS). Default: true. Apply mode: hot. Since 0.1.0. */
   verifyPeer?: Input<boolean>;
-  /** Planned, no effect yet: Minimum TLS protocol version. Currently, the minimum is always TLSv1.2. Default: "TLSv1.2". Apply mode: hot. Since 0.1.0. */
+  /** Minimum TLS protocol version. Default: "TLSv1.2". Apply mode: hot. Since 0.1.0. */
   minVersion?: Input<"TLSv1.2" | "TLSv1.3">;
 }
 
@@ -556,51 +558,51 @@ export interface StorageArgs {
   dataDir?: Input<string>;
   /** Directory for etcd's write-ahead log (WAL), to put it on a dedicated disk. By default, the WAL is in the data directory. Apply mode: migrate. Since 0.1.0. */
   walDir?: Input<string>;
-  /** Planned, no effect yet: Directory for temporary files. Each node clears its own subdirectory when it starts. Default: "/tmp/quorumkit". Apply mode: hot. Since 0.1.0. */
+  /** Directory for temporary files. Each node clears its own subdirectory when it starts. Default: "/tmp/quorumkit". Apply mode: hot. Since 0.1.0. */
   tempDir?: Input<string>;
   /** Maximum size of a node's database, excluding its write-ahead log. At the limit, the node first compacts history and then rejects writes that add data. On etcd, the smaller of this value and consensus.quota applies, and a change takes effect when a member next starts. It also limits the size of an uploaded model blob. Default: "50GB". Range: 100MB to 1000TB. Apply mode: hot. Since 0.1.0. */
   maxSize?: Input<string>;
-  /** Planned, no effect yet: How often data older than retention_period is deleted. Default: "1h". Range: 1m to 7d. Apply mode: hot. Since 0.1.0. */
+  /** How often data older than retention_period is deleted. Default: "1h". Range: 1m to 7d. Apply mode: hot. Since 0.1.0. */
   cleanupInterval?: Input<string>;
-  /** Planned, no effect yet: How long old revisions and temporary files are kept. For finished tasks, see tasks.retention. Live data never expires. Default: "7d". Range: 1h to 3650d. Apply mode: hot. Since 0.1.0. */
+  /** How long old revisions and temporary files are kept. For finished tasks, see tasks.retention. Live data never expires. Default: "7d". Range: 1h to 3650d. Apply mode: hot. Since 0.1.0. */
   retentionPeriod?: Input<string>;
   database?: Input<StorageDatabaseArgs>;
 }
 
 /** The SQLite database of the embedded engine. */
 export interface StorageDatabaseArgs {
-  /** Planned, no effect yet: Path of the database file. Defaults to `<system>.db` in the data directory. Currently, the database is store.sqlite in storage.data_dir. Apply mode: hot. Since 0.1.0. */
+  /** Path of the database file. Defaults to `<system>.db` in the data directory. Apply mode: hot. Since 0.1.0. */
   path?: Input<string>;
-  /** Planned, no effect yet: Memory limit of the SQLite database. Default: "512MB". Range: 16MB to 64GB. Apply mode: hot. Since 0.1.0. */
+  /** Memory limit of the SQLite database. Default: "512MB". Range: 16MB to 64GB. Apply mode: hot. Since 0.1.0. */
   memoryLimit?: Input<string>;
-  /** Planned, no effect yet: Size of SQLite's page cache, in pages of 4 KiB. Default: 10000. Range: 100 to 10000000. Unit: pages. Apply mode: hot. Since 0.1.0. */
+  /** Size of SQLite's page cache, in pages of 4 KiB. Default: 10000. Range: 100 to 10000000. Unit: pages. Apply mode: hot. Since 0.1.0. */
   cacheSize?: Input<number>;
   /** SQLite journal mode. Group commit requires the write-ahead log (WAL). Default: "WAL". Apply mode: restart. Since 0.1.0. */
   journalMode?: Input<"WAL">;
-  /** Planned, no effect yet: SQLite's `synchronous` setting, which controls when it calls fsync. NORMAL is rejected because it can lose acknowledged writes. Currently, FULL is always used. Default: "FULL". Apply mode: hot. Since 0.1.0. */
+  /** SQLite's `synchronous` setting, which controls when it calls fsync. NORMAL is rejected because it can lose acknowledged writes. Default: "FULL". Apply mode: hot. Since 0.1.0. */
   synchronous?: Input<"FULL" | "EXTRA" | "NORMAL">;
 }
 
-/** No effect: Replication of workload data. It is superseded by the members' quorum within a region, and regions.mode between regions. */
+/** Retired, and has no effect: a quorum of the members stores every write, and only one region accepts writes. Replacement: members, and regions.mode between regions. */
 export interface ReplicationArgs {
-  /** No effect: Whether a write waits for min_replicas replicas before it is acknowledged (`sync`) or not (`async`). It is superseded by the members' quorum within a region, and regions.mode between regions. Default: "sync". Apply mode: hot. Since 0.1.0. */
+  /** @deprecated Retired, and has no effect: a quorum of the members stores every write, and only one region accepts writes. Replacement: members, and regions.mode between regions. */
   mode?: Input<"sync" | "async">;
-  /** No effect: Number of replicas that a write waits for in sync mode. Defaults to 2, or to 1 in a single-member cluster. It is superseded by the members' quorum within a region, and regions.mode between regions. Range: 1 to 7. Unit: copies. Apply mode: hot. Since 0.1.0. */
+  /** @deprecated Retired, and has no effect: a quorum of the members stores every write, and only one region accepts writes. Replacement: members, and regions.mode between regions. */
   minReplicas?: Input<number>;
-  /** No effect: How long a write waits for its replicas before it fails. It is superseded by the members' quorum within a region, and regions.mode between regions. Default: "30s". Range: 100ms to 10m. Apply mode: hot. Since 0.1.0. */
+  /** @deprecated Retired, and has no effect: a quorum of the members stores every write, and only one region accepts writes. Replacement: members, and regions.mode between regions. */
   timeout?: Input<string>;
-  /** No effect: How conflicting writes from different regions are resolved: `last_write_wins` keeps the newer write, and `reject` keeps the older one. It is superseded by the members' quorum within a region, and regions.mode between regions. Default: "last_write_wins". Apply mode: hot. Since 0.1.0. */
+  /** @deprecated Retired, and has no effect: a quorum of the members stores every write, and only one region accepts writes. Replacement: members, and regions.mode between regions. */
   conflictResolution?: Input<"last_write_wins" | "reject">;
   crossRegion?: Input<ReplicationCrossRegionArgs>;
 }
 
 /** Replication of workload data to other regions. */
 export interface ReplicationCrossRegionArgs {
-  /** No effect: Replicates data to the other regions. It is superseded by the members' quorum within a region, and regions.mode between regions. Default: false. Apply mode: hot. Since 0.1.0. */
+  /** @deprecated Retired, and has no effect: a quorum of the members stores every write, and only one region accepts writes. Replacement: members, and regions.mode between regions. */
   enabled?: Input<boolean>;
-  /** No effect: Regions that store replicas. It is superseded by the members' quorum within a region, and regions.mode between regions. Default: []. Apply mode: hot. Since 0.1.0. */
+  /** @deprecated Retired, and has no effect: a quorum of the members stores every write, and only one region accepts writes. Replacement: members, and regions.mode between regions. */
   regions?: Input<Input<string>[]>;
-  /** No effect: How often changes are sent to other regions. The loss of a region can lose the writes of one interval. It is superseded by the members' quorum within a region, and regions.mode between regions. Default: "30s". Range: 1s to 24h. Apply mode: hot. Since 0.1.0. */
+  /** @deprecated Retired, and has no effect: a quorum of the members stores every write, and only one region accepts writes. Replacement: members, and regions.mode between regions. */
   syncInterval?: Input<string>;
 }
 
@@ -751,30 +753,30 @@ export interface SecurityTlsArgs {
 
 /** Buffers, sockets and connection limits. */
 export interface NetworkArgs {
-  /** Planned, no effect yet: Size of a connection's send buffer. Backpressure applies when it is full. Default: "1MB". Range: 4KB to 64MB. Apply mode: hot. Since 0.1.0. */
+  /** Size of a connection's send buffer. Backpressure applies when it is full. Default: "1MB". Range: 4KB to 64MB. Apply mode: hot. Since 0.1.0. */
   sendBufferSize?: Input<string>;
-  /** Planned, no effect yet: Size of a connection's receive buffer. Backpressure applies when it is full. Default: "1MB". Range: 4KB to 64MB. Apply mode: hot. Since 0.1.0. */
+  /** Size of a connection's receive buffer. Backpressure applies when it is full. Default: "1MB". Range: 4KB to 64MB. Apply mode: hot. Since 0.1.0. */
   recvBufferSize?: Input<string>;
   /** Sends small packets without delay (TCP_NODELAY). Default: true. Apply mode: rolling. Since 0.1.0. */
   tcpNodelay?: Input<boolean>;
   /** Sends TCP keepalive probes on idle connections to detect dead peers. Default: true. Apply mode: rolling. Since 0.1.0. */
   tcpKeepalive?: Input<boolean>;
   connectionPool?: Input<NetworkConnectionPoolArgs>;
-  /** Planned, no effect yet: Timeout for opening a connection. Default: "5s". Range: 100ms to 5m. Apply mode: hot. Since 0.1.0. */
+  /** Timeout for opening a connection. Default: "5s". Range: 100ms to 5m. Apply mode: hot. Since 0.1.0. */
   connectionTimeout?: Input<string>;
-  /** Planned, no effect yet: Number of retries after a connection attempt fails. Default: 3. Range: 0 to 20. Unit: attempts. Apply mode: hot. Since 0.1.0. */
+  /** Number of retries after a connection attempt fails. Default: 3. Range: 0 to 20. Unit: attempts. Apply mode: hot. Since 0.1.0. */
   connectionRetryLimit?: Input<number>;
   /** Maximum number of concurrent API connections. Waiting task claims may use half of them. Above the limit, probes and admin routes are still served, and other requests get status 503. Default: 4000. Range: 10 to 1000000. Unit: connections. Apply mode: rolling. Since 0.1.0. */
   maxConcurrentConnections?: Input<number>;
 }
 
-/** Planned, no effect yet: Pool of open connections to each node and backend. */
+/** Pool of open connections to each node and backend. */
 export interface NetworkConnectionPoolArgs {
-  /** Planned, no effect yet: Maximum number of open connections to one node or backend. Default: 1000. Range: 1 to 100000. Unit: connections. Apply mode: hot. Since 0.1.0. */
+  /** Maximum number of open connections to one node or backend. Default: 1000. Range: 1 to 100000. Unit: connections. Apply mode: hot. Since 0.1.0. */
   maxConnections?: Input<number>;
-  /** Planned, no effect yet: How long an idle connection stays in the pool. Default: "5m". Range: 1s to 24h. Apply mode: hot. Since 0.1.0. */
+  /** How long an idle connection stays in the pool. Default: "5m". Range: 1s to 24h. Apply mode: hot. Since 0.1.0. */
   idleTimeout?: Input<string>;
-  /** Planned, no effect yet: Age at which a connection is replaced, so that address changes are picked up. Default: "1h". Range: 1s to 7d. Apply mode: hot. Since 0.1.0. */
+  /** Age at which a connection is replaced, so that address changes are picked up. Default: "1h". Range: 1s to 7d. Apply mode: hot. Since 0.1.0. */
   maxLifetime?: Input<string>;
 }
 
@@ -796,7 +798,7 @@ export interface MonitoringArgs {
   logMaxSize?: Input<string>;
   /** Number of rotated log files to keep. Default: 10. Range: 0 to 1000. Unit: files. Apply mode: rolling. Since 0.1.0. */
   logBackupCount?: Input<number>;
-  /** Planned, no effect yet: Logs elections, leader changes and membership changes in detail. Default: false. Apply mode: hot. Since 0.1.0. */
+  /** Logs elections, leader changes and membership changes in detail. Default: false. Apply mode: hot. Since 0.1.0. */
   logRaftEvents?: Input<boolean>;
   /** Latency at which a request is recorded in the node's slow request list, /admin/slow-queries. Default: "500ms". Range: 1ms to 1h. Apply mode: hot. Since 0.1.0. */
   slowRequestTime?: Input<string>;
@@ -809,13 +811,13 @@ export interface MonitoringArgs {
   alertingEnabled?: Input<boolean>;
 }
 
-/** Planned, no effect yet: Request tracing with OpenTelemetry (OTLP). */
+/** Request tracing with OpenTelemetry (OTLP). */
 export interface MonitoringTracingArgs {
-  /** Planned, no effect yet: Exports traces. Default: false. Apply mode: hot. Since 0.1.0. */
+  /** Exports traces. Default: false. Apply mode: hot. Since 0.1.0. */
   enabled?: Input<boolean>;
-  /** Planned, no effect yet: Fraction of requests that are traced. Default: 0.1. Range: 0.0 to 1.0. Apply mode: hot. Since 0.1.0. */
+  /** Fraction of requests that are traced. Default: 0.1. Range: 0.0 to 1.0. Apply mode: hot. Since 0.1.0. */
   sampleRate?: Input<number>;
-  /** Planned, no effect yet: URL of the OTLP/HTTP collector. Default: "http://127.0.0.1:4318". Apply mode: hot. Since 0.1.0. */
+  /** URL of the OTLP/HTTP collector. Default: "http://127.0.0.1:4318". Apply mode: hot. Since 0.1.0. */
   endpoint?: Input<string>;
 }
 
@@ -941,8 +943,11 @@ export interface RecoveryArgs {
 export interface ResourcesArgs {
   requests?: Input<ResourcesRequestsArgs>;
   limits?: Input<ResourcesLimitsArgs>;
+  /** @deprecated Retired, and has no effect: the host or the kubelet assigns CPU cores. Replacement: resources.requests.cpu and resources.limits.cpu, and the kubelet's static CPU Manager policy for pinning. */
   cpu?: Input<ResourcesCpuArgs>;
+  /** @deprecated Retired, and has no effect: Node.js and etcd use no explicit huge pages, and the host sets the NUMA policy. Replacement: the kubelet's Topology Manager, or numactl. */
   memory?: Input<ResourcesMemoryArgs>;
+  /** @deprecated Retired, and has no effect: the engines use the page cache, and read-ahead is a setting of the block device. Replacement: target.kubernetes.storage_class, or blockdev --setra on the host. */
   storage?: Input<ResourcesStorageArgs>;
 }
 
@@ -964,39 +969,39 @@ export interface ResourcesLimitsArgs {
   memory?: Input<string>;
 }
 
-/** Planned, no effect yet: CPU reservation and affinity. */
+/** Retired, and has no effect: the host or the kubelet assigns CPU cores. Replacement: resources.requests.cpu and resources.limits.cpu, and the kubelet's static CPU Manager policy for pinning. */
 export interface ResourcesCpuArgs {
-  /** Planned, no effect yet: Number of the host's CPU cores to reserve for other processes. Default: 0. Range: 0 to 256. Unit: cores. Apply mode: hot. Since 0.1.0. */
+  /** @deprecated Retired, and has no effect: the host or the kubelet assigns CPU cores. Replacement: resources.requests.cpu and resources.limits.cpu, and the kubelet's static CPU Manager policy for pinning. */
   reserved?: Input<number>;
-  /** Planned, no effect yet: NUMA node or CPU cores to pin the node to. Defaults to all cores. Apply mode: hot. Since 0.1.0. */
+  /** @deprecated Retired, and has no effect: the host or the kubelet assigns CPU cores. Replacement: resources.requests.cpu and resources.limits.cpu, and the kubelet's static CPU Manager policy for pinning. */
   affinity?: Input<string>;
 }
 
-/** Planned, no effect yet: Memory allocation settings. */
+/** Retired, and has no effect: Node.js and etcd use no explicit huge pages, and the host sets the NUMA policy. Replacement: the kubelet's Topology Manager, or numactl. */
 export interface ResourcesMemoryArgs {
-  /** Planned, no effect yet: Page size for memory allocation. Huge pages must be reserved on the host first. Default: "default". Apply mode: hot. Since 0.1.0. */
+  /** @deprecated Retired, and has no effect: Node.js and etcd use no explicit huge pages, and the host sets the NUMA policy. Replacement: the kubelet's Topology Manager, or numactl. */
   allocation?: Input<"default" | "hugepages">;
-  /** Planned, no effect yet: NUMA policy for memory allocation. Default: "default". Apply mode: hot. Since 0.1.0. */
+  /** @deprecated Retired, and has no effect: Node.js and etcd use no explicit huge pages, and the host sets the NUMA policy. Replacement: the kubelet's Topology Manager, or numactl. */
   numaPolicy?: Input<"default" | "preferred" | "bind" | "interleave">;
 }
 
-/** Planned, no effect yet: Disk I/O settings. */
+/** Retired, and has no effect: the engines use the page cache, and read-ahead is a setting of the block device. Replacement: target.kubernetes.storage_class, or blockdev --setra on the host. */
 export interface ResourcesStorageArgs {
-  /** Planned, no effect yet: Type of the disk that holds the data directory. It determines how much is written at a time. Default: "ssd". Apply mode: hot. Since 0.1.0. */
+  /** @deprecated Retired, and has no effect: the engines use the page cache, and read-ahead is a setting of the block device. Replacement: target.kubernetes.storage_class, or blockdev --setra on the host. */
   type?: Input<"nvme" | "ssd" | "hdd">;
-  /** Planned, no effect yet: Bypasses the page cache for bulk data (models and artifacts). Default: false. Apply mode: hot. Since 0.1.0. */
+  /** @deprecated Retired, and has no effect: the engines use the page cache, and read-ahead is a setting of the block device. Replacement: target.kubernetes.storage_class, or blockdev --setra on the host. */
   directIo?: Input<boolean>;
-  /** Planned, no effect yet: Read-ahead size for bulk data. Defaults to the operating system's setting. Range: 4KB to 64MB. Apply mode: hot. Since 0.1.0. */
+  /** @deprecated Retired, and has no effect: the engines use the page cache, and read-ahead is a setting of the block device. Replacement: target.kubernetes.storage_class, or blockdev --setra on the host. */
   readAhead?: Input<string>;
 }
 
-/** Planned, no effect yet: Memory management of the node and its engines. */
+/** Retired, and has no effect: these tune Go's garbage collector, but the node runs on Node.js. Replacement: resources.limits.memory. */
 export interface GcArgs {
-  /** Planned, no effect yet: Heap growth that triggers garbage collection in the Go processes: etcd, Weaviate and Ollama (GOGC). Default: 75. Range: 10 to 1000. Unit: percent. Apply mode: hot. Since 0.1.0. */
+  /** @deprecated Retired, and has no effect: these tune Go's garbage collector, but the node runs on Node.js. Replacement: resources.limits.memory. */
   targetPercentage?: Input<number>;
-  /** Planned, no effect yet: Garbage collection pauses longer than this are logged and counted. Default: "10ms". Range: 1ms to 10s. Apply mode: hot. Since 0.1.0. */
+  /** @deprecated Retired, and has no effect: these tune Go's garbage collector, but the node runs on Node.js. Replacement: resources.limits.memory. */
   maxPause?: Input<string>;
-  /** Planned, no effect yet: Number of threads for the node's concurrent garbage collection. Default: 4. Range: 1 to 256. Unit: threads. Apply mode: hot. Since 0.1.0. */
+  /** @deprecated Retired, and has no effect: these tune Go's garbage collector, but the node runs on Node.js. Replacement: resources.limits.memory. */
   concurrentWorkers?: Input<number>;
 }
 
@@ -1248,7 +1253,7 @@ export interface VectorsArgs {
 export interface VectorsCacheArgs {
   /** Upper limit for all caches together. It reserves no memory. Default: "2048Mi". Range: 1Mi to 1Ti. Apply mode: hot. Since 0.1.0. */
   size?: Input<string>;
-  /** Planned, no effect yet: Memory for cached vectors. Currently, the HNSW graph keeps all of its vectors in memory. Range: 1Mi to 1Ti. Apply mode: hot. Since 0.1.0. */
+  /** @deprecated Retired, and has no effect: the HNSW graph keeps all of its vectors in memory. Replacement: vectors.index.quantization: binary, or vectors.index.type: flat. */
   vectors?: Input<string>;
   /** Memory for cached documents, metadata and keyword postings. The default is 32Mi, or a quarter of `size` if that is less. Range: 1Mi to 1Ti. Apply mode: hot. Since 0.1.0. */
   metadata?: Input<string>;
@@ -1278,9 +1283,9 @@ export interface VectorsWritesArgs {
 export interface VectorsShardsArgs {
   /** Shards of a new collection. Existing collections keep theirs. Every search queries all shards, so raise it only if a collection may outgrow one member and there will be more members than replicas. Default: 1. Range: 1 to 1024. Unit: shards. Apply mode: hot. Since 0.1.0. */
   count?: Input<number>;
-  /** Planned, no effect yet: Size at which a shard counts as full. Currently, shards are never split; the memory and disk limits apply instead. Default: "1024Mi". Range: 16Mi to 1Ti. Apply mode: hot. Since 0.1.0. */
+  /** @deprecated Retired, and has no effect: shards are never split, and only the memory and disk limits apply. Replacement: vectors.shards.count. */
   sizeLimit?: Input<string>;
-  /** Planned, no effect yet: Compresses a shard's files when they are moved to another node or backed up. Currently, Weaviate moves the files uncompressed, and backups are always compressed. Default: true. Apply mode: hot. Since 0.1.0. */
+  /** @deprecated Retired, and has no effect: Weaviate moves shards uncompressed, and backups are always compressed. */
   compression?: Input<boolean>;
 }
 
@@ -1290,11 +1295,11 @@ export interface VectorsIndexArgs {
   type?: Input<"hnsw" | "flat">;
   /** Shrinks the vectors in memory. `binary` keeps one bit per dimension and rescores the results with the full vectors; it suits 1,000 dimensions or more. `product` acts like `none`. Default: "none". Apply mode: hot. Since 0.1.0. */
   quantization?: Input<"none" | "binary" | "product">;
-  /** Planned, no effect yet: Segments per vector for product quantization. The number must divide the dimension. Currently, usearch has no product quantization, and Weaviate blocks writes while it trains one. Default: 8. Range: 1 to 4096. Unit: segments. Apply mode: hot. Since 0.1.0. */
+  /** @deprecated Retired, and has no effect: usearch has no product quantization, and Weaviate blocks writes while it trains one. Replacement: vectors.index.quantization: binary. */
   pqSegments?: Input<number>;
   /** Deleted and replaced vectors after which a collection's graph is rebuilt in the background. Weaviate cleans up continuously instead. Default: 100000. Range: 1000 to 1000000000. Unit: vectors. Apply mode: hot. Since 0.1.0. */
   rebuildThreshold?: Input<number>;
-  /** Planned, no effect yet: Threads that build the index. Currently, parallel inserts in usearch can leave vectors unreachable, and Weaviate uses all cores. Range: 1 to 256. Unit: threads. Apply mode: hot. Since 0.1.0. */
+  /** @deprecated Retired, and has no effect: parallel inserts in usearch can leave vectors unreachable, and Weaviate uses all cores. */
   constructionThreads?: Input<number>;
   hnsw?: Input<VectorsIndexHnswArgs>;
 }
@@ -1519,7 +1524,7 @@ export interface AutoscalingArgs {
   targetMemoryUtilization?: Input<number>;
   scaleUp?: Input<AutoscalingScaleUpArgs>;
   scaleDown?: Input<AutoscalingScaleDownArgs>;
-  /** Planned, no effect yet: Threshold-based scaling steps in addition to the utilization targets. A Kubernetes HPA uses only the utilization targets, scale_up and scale_down. Default: []. Apply mode: hot. Since 0.1.0. */
+  /** Threshold-based scaling steps in addition to the utilization targets. A Kubernetes HPA uses only the utilization targets, scale_up and scale_down. Only on target kubernetes. Default: []. Apply mode: hot. Since 0.1.0. */
   policies?: Input<Input<AutoscalingPoliciesItemArgs>[]>;
   vertical?: Input<AutoscalingVerticalArgs>;
 }
@@ -1546,17 +1551,17 @@ export interface AutoscalingScaleDownArgs {
 
 /** A scaling step that is triggered when a metric crosses a threshold. */
 export interface AutoscalingPoliciesItemArgs {
-  /** Planned, no effect yet: Name of the scaling policy. Apply mode: hot. Since 0.1.0. */
+  /** Name of the scaling policy. Only on target kubernetes. Apply mode: hot. Since 0.1.0. */
   name: Input<string>;
-  /** Planned, no effect yet: Metric that triggers the policy, averaged over all gateways. Apply mode: hot. Since 0.1.0. */
+  /** Metric that triggers the policy, averaged over all gateways. Only on target kubernetes. Apply mode: hot. Since 0.1.0. */
   metric: Input<"cpu_utilization" | "memory_utilization">;
-  /** Planned, no effect yet: Metric value above which a scale_up policy triggers, or below which a scale_down policy triggers. Range: 1 to 100. Unit: percent. Apply mode: hot. Since 0.1.0. */
+  /** Metric value above which a scale_up policy triggers, or below which a scale_down policy triggers. Only on target kubernetes. Range: 1 to 100. Unit: percent. Apply mode: hot. Since 0.1.0. */
   threshold: Input<number>;
-  /** Planned, no effect yet: Whether the policy adds or removes gateways. Apply mode: hot. Since 0.1.0. */
+  /** Whether the policy adds or removes gateways. Only on target kubernetes. Apply mode: hot. Since 0.1.0. */
   action: Input<"scale_up" | "scale_down">;
-  /** Planned, no effect yet: Number of gateways that the policy adds or removes. Default: 1. Range: 1 to 50. Unit: nodes. Apply mode: hot. Since 0.1.0. */
+  /** Number of gateways that the policy adds or removes. Only on target kubernetes. Default: 1. Range: 1 to 50. Unit: nodes. Apply mode: hot. Since 0.1.0. */
   adjustment?: Input<number>;
-  /** Planned, no effect yet: How long the metric must stay beyond the threshold before the policy triggers. Default: "0s". Range: 0s to 24h. Apply mode: hot. Since 0.1.0. */
+  /** How long the metric must stay beyond the threshold before the policy triggers. Only on target kubernetes. Default: "0s". Range: 0s to 24h. Apply mode: hot. Since 0.1.0. */
   duration?: Input<string>;
 }
 
@@ -1564,9 +1569,9 @@ export interface AutoscalingPoliciesItemArgs {
 export interface AutoscalingVerticalArgs {
   /** Mode of vertical autoscaling: `recommend` only publishes recommendations, and `auto` applies them to one node at a time, the leader last. Only on target kubernetes. Default: "off". Apply mode: hot. Since 0.1.0. */
   mode?: Input<"off" | "recommend" | "auto">;
-  /** Planned, no effect yet: Time between two resource adjustments. Default: "5m". Range: 1m to 24h. Apply mode: hot. Since 0.1.0. */
+  /** Time between two resource adjustments. Only on target kubernetes. Default: "5m". Range: 1m to 24h. Apply mode: hot. Since 0.1.0. */
   interval?: Input<string>;
-  /** Planned, no effect yet: Fraction that is added to a node's observed usage as headroom. Default: 0.2. Range: 0.0 to 1.0. Apply mode: hot. Since 0.1.0. */
+  /** Fraction that is added to a node's observed usage as headroom. Only on target kubernetes. Default: 0.2. Range: 0.0 to 1.0. Apply mode: hot. Since 0.1.0. */
   safetyMargin?: Input<number>;
   cpu?: Input<AutoscalingVerticalCpuArgs>;
   memory?: Input<AutoscalingVerticalMemoryArgs>;
@@ -1579,9 +1584,9 @@ export interface AutoscalingVerticalCpuArgs {
   min?: Input<string | number>;
   /** Maximum that the vertical autoscaler may request for a node. Only on target kubernetes. Default: "16". Unit: cores. Apply mode: hot. Since 0.1.0. */
   max?: Input<string | number>;
-  /** Planned, no effect yet: Utilization of the resource request that the vertical autoscaler aims for. Default: 70. Range: 1 to 100. Unit: percent. Apply mode: hot. Since 0.1.0. */
+  /** Utilization of the resource request that the vertical autoscaler aims for. Only on target kubernetes. Default: 70. Range: 1 to 100. Unit: percent. Apply mode: hot. Since 0.1.0. */
   targetUtilization?: Input<number>;
-  /** Planned, no effect yet: Factor by which one scale-up step increases the resource. Default: 1.5. Range: 1.01 to 10.0. Apply mode: hot. Since 0.1.0. */
+  /** Factor by which one scale-up step increases the resource. Only on target kubernetes. Default: 1.5. Range: 1.01 to 10.0. Apply mode: hot. Since 0.1.0. */
   scalingFactor?: Input<number>;
 }
 
@@ -1591,21 +1596,21 @@ export interface AutoscalingVerticalMemoryArgs {
   min?: Input<string>;
   /** Maximum that the vertical autoscaler may request for a node. Only on target kubernetes. Default: "64Gi". Range: 64Mi to 16Ti. Apply mode: hot. Since 0.1.0. */
   max?: Input<string>;
-  /** Planned, no effect yet: Utilization of the resource request that the vertical autoscaler aims for. Default: 80. Range: 1 to 100. Unit: percent. Apply mode: hot. Since 0.1.0. */
+  /** Utilization of the resource request that the vertical autoscaler aims for. Only on target kubernetes. Default: 80. Range: 1 to 100. Unit: percent. Apply mode: hot. Since 0.1.0. */
   targetUtilization?: Input<number>;
-  /** Planned, no effect yet: Factor by which one scale-up step increases the resource. Default: 1.3. Range: 1.01 to 10.0. Apply mode: hot. Since 0.1.0. */
+  /** Factor by which one scale-up step increases the resource. Only on target kubernetes. Default: 1.3. Range: 1.01 to 10.0. Apply mode: hot. Since 0.1.0. */
   scalingFactor?: Input<number>;
 }
 
-/** Planned, no effect yet: Bounds for the size of a node's volume. Volumes can grow but never shrink. */
+/** Bounds for the size of a node's volume. Volumes can grow but never shrink. */
 export interface AutoscalingVerticalStorageArgs {
-  /** Planned, no effect yet: Minimum that the vertical autoscaler may request for a node. Default: "100Gi". Range: 1Gi to 1024Ti. Apply mode: hot. Since 0.1.0. */
+  /** Minimum that the vertical autoscaler may request for a node. Only on target kubernetes. Default: "100Gi". Range: 1Gi to 1024Ti. Apply mode: hot. Since 0.1.0. */
   min?: Input<string>;
-  /** Planned, no effect yet: Maximum that the vertical autoscaler may request for a node. Default: "10Ti". Range: 1Gi to 1024Ti. Apply mode: hot. Since 0.1.0. */
+  /** Maximum that the vertical autoscaler may request for a node. Only on target kubernetes. Default: "10Ti". Range: 1Gi to 1024Ti. Apply mode: hot. Since 0.1.0. */
   max?: Input<string>;
-  /** Planned, no effect yet: Disk usage at which the volume is expanded. Default: 85. Range: 1 to 100. Unit: percent. Apply mode: hot. Since 0.1.0. */
+  /** Disk usage at which the volume is expanded. Only on target kubernetes. Default: 85. Range: 1 to 100. Unit: percent. Apply mode: hot. Since 0.1.0. */
   growthThreshold?: Input<number>;
-  /** Planned, no effect yet: Factor by which one scale-up step increases the resource. Default: 2. Range: 1.01 to 10.0. Apply mode: hot. Since 0.1.0. */
+  /** Factor by which one scale-up step increases the resource. Only on target kubernetes. Default: 2. Range: 1.01 to 10.0. Apply mode: hot. Since 0.1.0. */
   scalingFactor?: Input<number>;
 }
 
@@ -1667,23 +1672,23 @@ export interface RegionsListBackupsItemArgs {
   copyTo?: Input<string>;
 }
 
-/** Planned, no effect yet: Coordinates of the region, for geographic balancing. */
+/** Coordinates of the region, for geographic balancing. */
 export interface RegionsListLocationItemArgs {
-  /** Planned, no effect yet: Latitude of the region. Positive values are north. Range: -90.0 to 90.0. Unit: degrees. Apply mode: hot. Since 0.1.0. */
+  /** Latitude of the region. Positive values are north. Range: -90.0 to 90.0. Unit: degrees. Apply mode: hot. Since 0.1.0. */
   latitude: Input<number>;
-  /** Planned, no effect yet: Longitude of the region. Positive values are east. Range: -180.0 to 180.0. Unit: degrees. Apply mode: hot. Since 0.1.0. */
+  /** Longitude of the region. Positive values are east. Range: -180.0 to 180.0. Unit: degrees. Apply mode: hot. Since 0.1.0. */
   longitude: Input<number>;
 }
 
-/** Planned, no effect yet: Capacity of the region, for load balancing and placement. */
+/** Capacity of the region, for load balancing and placement. */
 export interface RegionsListCapacityItemArgs {
-  /** Planned, no effect yet: Maximum request rate to send to the region. Range: 1 to . Unit: requests per second. Apply mode: hot. Since 0.1.0. */
+  /** Maximum request rate to send to the region. Range: 1 to . Unit: requests per second. Apply mode: hot. Since 0.1.0. */
   requests?: Input<number>;
-  /** Planned, no effect yet: Total CPU cores of the region's hosts. Range: 1 to . Unit: cores. Apply mode: hot. Since 0.1.0. */
+  /** Total CPU cores of the region's hosts. Range: 1 to . Unit: cores. Apply mode: hot. Since 0.1.0. */
   cpu?: Input<number>;
-  /** Planned, no effect yet: Total memory of the region's hosts. Range: 1Gi to . Apply mode: hot. Since 0.1.0. */
+  /** Total memory of the region's hosts. Range: 1Gi to . Apply mode: hot. Since 0.1.0. */
   memory?: Input<string>;
-  /** Planned, no effect yet: Total storage of the region's hosts. Range: 1Gi to . Apply mode: hot. Since 0.1.0. */
+  /** Total storage of the region's hosts. Range: 1Gi to . Apply mode: hot. Since 0.1.0. */
   storage?: Input<string>;
 }
 
@@ -1691,11 +1696,11 @@ export interface RegionsListCapacityItemArgs {
 export interface RegionsListMachinesItemArgs {
   /** The cloud provider's name for the region. Defaults to the region's name in this spec. Apply mode: migrate. Since 0.1.0. */
   region?: Input<string>;
-  /** Planned, no effect yet: Instance type of the hosts (instance_type, machine_type or vm_size, depending on the provider). Apply mode: hot. Since 0.1.0. */
+  /** Instance type of the hosts (instance_type, machine_type or vm_size, depending on the provider). Apply mode: hot. Since 0.1.0. */
   machineType?: Input<string>;
-  /** Planned, no effect yet: Volume type of the hosts. Apply mode: hot. Since 0.1.0. */
+  /** Volume type of the hosts. Apply mode: hot. Since 0.1.0. */
   storageType?: Input<string>;
-  /** Planned, no effect yet: Existing network (VPC or VNet) for the hosts. Apply mode: hot. Since 0.1.0. */
+  /** Existing network (VPC or VNet) for the hosts. Apply mode: hot. Since 0.1.0. */
   network?: Input<string>;
 }
 
@@ -1727,15 +1732,15 @@ export interface RegionsDisasterRecoveryArgs {
   drillSchedule?: Input<string>;
   /** Compares the data of both regions during a switchover, while neither accepts writes. Default: true. Apply mode: hot. Since 0.1.0. */
   validateData?: Input<boolean>;
-  /** Planned, no effect yet: Saves the writes that were not replicated before a failover, so that you can resubmit them. Currently, unreplicated writes are always saved. Default: true. Apply mode: hot. Since 0.1.0. */
+  /** @deprecated Retired, and has no effect: unreplicated writes are always saved. Replacement: quorumkit regions fail-back, which undoes a failover. */
   rollback?: Input<boolean>;
 }
 
-/** Planned, no effect yet: Connections between regions. They always use TLS with AES-256 or stronger. */
+/** Connections between regions. They always use TLS with AES-256 or stronger. */
 export interface RegionsConnectivityArgs {
-  /** Planned, no effect yet: Requires mutual TLS (mTLS) between regions. Default: true. Apply mode: hot. Since 0.1.0. */
+  /** Requires mutual TLS (mTLS) between regions. Default: true. Apply mode: hot. Since 0.1.0. */
   mutualTls?: Input<boolean>;
-  /** Planned, no effect yet: Declares that existing VPN tunnels connect the regions, which are reached at private addresses. Default: false. Apply mode: hot. Since 0.1.0. */
+  /** Declares that existing VPN tunnels connect the regions, which are reached at private addresses. Default: false. Apply mode: hot. Since 0.1.0. */
   vpnTunnels?: Input<boolean>;
 }
 
@@ -1820,13 +1825,13 @@ export interface LoadBalancerHealthCheckArgs {
   logRequests?: Input<boolean>;
 }
 
-/** Planned, no effect yet: Settings of the `adaptive` strategy, which switches to a fallback strategy while latency is high. */
+/** Settings of the `adaptive` strategy, which switches to a fallback strategy while latency is high. */
 export interface LoadBalancerAdaptiveArgs {
-  /** Planned, no effect yet: Balancing strategy while the latency is normal. Default: "latency_aware". Apply mode: hot. Since 0.1.0. */
+  /** Balancing strategy while the latency is normal. Only on target compose or kubernetes. Default: "latency_aware". Apply mode: hot. Since 0.1.0. */
   primary?: Input<"latency_aware" | "least_connections" | "round_robin">;
-  /** Planned, no effect yet: Balancing strategy while the latency is above switch_threshold. Default: "least_connections". Apply mode: hot. Since 0.1.0. */
+  /** Balancing strategy while the latency is above switch_threshold. Only on target compose or kubernetes. Default: "least_connections". Apply mode: hot. Since 0.1.0. */
   fallback?: Input<"least_connections" | "round_robin">;
-  /** Planned, no effect yet: A node's p95 latency at which the fallback strategy is used. Default: "100ms". Range: 1ms to 1m. Apply mode: hot. Since 0.1.0. */
+  /** A node's p95 latency at which the fallback strategy is used. Only on target compose or kubernetes. Default: "100ms". Range: 1ms to 1m. Apply mode: hot. Since 0.1.0. */
   switchThreshold?: Input<string>;
 }
 
@@ -1933,19 +1938,19 @@ export interface LoadBalancerAccessArgs {
   metricsNetworks?: Input<Input<string>[]>;
 }
 
-/** Planned, no effect yet: Routes each client to a region, using DNS in front of the regions' load balancers. */
+/** Routes each client to a region, using DNS in front of the regions' load balancers. */
 export interface LoadBalancerGeographicArgs {
-  /** Planned, no effect yet: Enables geographic balancing. Each region must have a location. Default: false. Apply mode: hot. Since 0.1.0. */
+  /** Enables geographic balancing. Each region must have a location. Only on target compose or kubernetes. Default: false. Apply mode: hot. Since 0.1.0. */
   enabled?: Input<boolean>;
-  /** Planned, no effect yet: Considers measured latency in addition to distance. Default: true. Apply mode: hot. Since 0.1.0. */
+  /** Considers measured latency in addition to distance. Only on target compose or kubernetes. Default: true. Apply mode: hot. Since 0.1.0. */
   latencyOptimization?: Input<boolean>;
-  /** Planned, no effect yet: Strategy for choosing a client's region. Default: "closest_region". Apply mode: hot. Since 0.1.0. */
+  /** Strategy for choosing a client's region. Only on target compose or kubernetes. Default: "closest_region". Apply mode: hot. Since 0.1.0. */
   primary?: Input<"closest_region" | "least_loaded_region">;
-  /** Planned, no effect yet: Strategy for choosing a region while the first choice is down or at capacity. Default: "least_loaded_region". Apply mode: hot. Since 0.1.0. */
+  /** Strategy for choosing a region while the first choice is down or at capacity. Only on target compose or kubernetes. Default: "least_loaded_region". Apply mode: hot. Since 0.1.0. */
   fallback?: Input<"closest_region" | "least_loaded_region">;
-  /** Planned, no effect yet: Prefers a region that stores the requested data. Default: true. Apply mode: hot. Since 0.1.0. */
+  /** Prefers a region that stores the requested data. Only on target compose or kubernetes. Default: true. Apply mode: hot. Since 0.1.0. */
   dataLocality?: Input<boolean>;
-  /** Planned, no effect yet: Never routes a client to a region outside its jurisdictions (regions.list[].jurisdictions). Default: true. Apply mode: hot. Since 0.1.0. */
+  /** Never routes a client to a region outside its jurisdictions (regions.list[].jurisdictions). Only on target compose or kubernetes. Default: true. Apply mode: hot. Since 0.1.0. */
   complianceAware?: Input<boolean>;
 }
 

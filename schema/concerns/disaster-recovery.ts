@@ -47,7 +47,10 @@ export const disasterRecovery = section(
     rollback: option(z.boolean().default(true), {
       description: "Saves the writes that were not replicated before a failover, so that you can resubmit them.",
       apply: "hot",
-      planned: "unreplicated writes are always saved",
+      retired: {
+        reason: "unreplicated writes are always saved",
+        replacement: "quorumkit regions fail-back, which undoes a failover",
+      },
     }),
   },
 );

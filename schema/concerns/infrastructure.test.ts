@@ -10,7 +10,6 @@ import { consensus, engineOf } from "./consensus.ts";
 import { monitoring } from "./monitoring.ts";
 import { network } from "./networking.ts";
 import { listenPort, p2p } from "./p2p.ts";
-import { getMinReplicas } from "../rules/storage.ts";
 import { replication } from "./replication.ts";
 import { gc, resources } from "./resources.ts";
 import { storage } from "./storage.ts";
@@ -173,13 +172,6 @@ describe("derived values", () => {
     assert.equal(tlsPortOf(api.parse({})), undefined);
     assert.equal(tlsPortOf(api.parse({ tls: { enabled: true } })), defaultTlsPort);
     assert.equal(tlsPortOf(api.parse({ tls: { enabled: true }, tlsPort: 9443 })), 9443);
-  });
-  test("the number of replicas that a write waits for", () => {
-    assert.deepEqual(
-      [1, 3, 5].map((members) => getMinReplicas(replication.parse({}), members)),
-      [1, 2, 2],
-    );
-    assert.equal(getMinReplicas(replication.parse({ minReplicas: 3 }), 5), 3);
   });
   test("the port of a listen address", () => {
     assert.equal(listenPort("/ip6/::/tcp/4001"), 4001);

@@ -1,7 +1,4 @@
-/**
- * Options for replicating workload data (models, vectors, artifacts). The engine always replicates the cluster's state
- * synchronously.
- */
+/** Retired options for replicating workload data. The engine always replicates synchronously. */
 import { z } from "zod";
 import { duration } from "../kit/duration.ts";
 import { option, section } from "../kit/option.ts";
@@ -31,7 +28,10 @@ export const replication = section(
   {
     title: "Replication",
     description: "Replication of workload data.",
-    planned: { supersededBy: "the members' quorum within a region, and regions.mode between regions" },
+    retired: {
+      reason: "a quorum of the members stores every write, and only one region accepts writes",
+      replacement: "members, and regions.mode between regions",
+    },
   },
   {
     mode: option(z.enum(["sync", "async"]).default("sync"), {

@@ -44,7 +44,15 @@ const limits = section(
 );
 
 const cpu = section(
-  { title: "CPU", description: "CPU reservation and affinity.", planned: true },
+  {
+    title: "CPU",
+    description: "CPU reservation and affinity.",
+    retired: {
+      reason: "the host or the kubelet assigns CPU cores",
+      replacement:
+        "resources.requests.cpu and resources.limits.cpu, and the kubelet's static CPU Manager policy for pinning",
+    },
+  },
   {
     // A default of 1 would take half of a two-core host.
     reserved: option(z.int().min(0).max(256).default(0), {
@@ -70,7 +78,14 @@ const cpu = section(
 );
 
 const memory = section(
-  { title: "Memory", description: "Memory allocation settings.", planned: true },
+  {
+    title: "Memory",
+    description: "Memory allocation settings.",
+    retired: {
+      reason: "Node.js and etcd use no explicit huge pages, and the host sets the NUMA policy",
+      replacement: "the kubelet's Topology Manager, or numactl",
+    },
+  },
   {
     // `hugepages` and `preferred` fail on hosts that are not configured for them.
     allocation: option(z.enum(["default", "hugepages"]).default("default"), {
@@ -85,7 +100,14 @@ const memory = section(
 );
 
 const disk = section(
-  { title: "Disk", description: "Disk I/O settings.", planned: true },
+  {
+    title: "Disk",
+    description: "Disk I/O settings.",
+    retired: {
+      reason: "the engines use the page cache, and read-ahead is a setting of the block device",
+      replacement: "target.kubernetes.storage_class, or blockdev --setra on the host",
+    },
+  },
   {
     type: option(z.enum(["nvme", "ssd", "hdd"]).default("ssd"), {
       description: "Type of the disk that holds the data directory. It determines how much is written at a time.",
@@ -118,7 +140,10 @@ export const gc = section(
   {
     title: "Garbage collection",
     description: "Memory management of the node and its engines.",
-    planned: true,
+    retired: {
+      reason: "these tune Go's garbage collector, but the node runs on Node.js",
+      replacement: "resources.limits.memory",
+    },
   },
   {
     targetPercentage: option(z.int().min(10).max(1_000).default(75), {

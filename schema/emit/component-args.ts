@@ -14,6 +14,7 @@ import {
   isOptional,
   findDetails,
   getShape,
+  sectionDetails,
 } from "../kit/walk.ts";
 import { firstRelease } from "./json-schema.ts";
 
@@ -91,6 +92,9 @@ function parenthesized(type: string): string {
 
 function documentation(field: z.core.$ZodType): string {
   const details = findDetails(field);
+  const section = sectionDetails.get(unwrap(field));
+  const described = details ?? section;
+  if (described?.retired !== undefined) return `  /** @deprecated ${describeOption(described)} */\n`;
   if (details === undefined) return "";
   const range = rangeOf(field);
   const value = defaultOf(field);

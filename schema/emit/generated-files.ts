@@ -10,7 +10,15 @@ import { clusterRules, nodeRules } from "../rules/all.ts";
 import { workloads } from "../workloads/index.ts";
 import { componentArgs } from "./component-args.ts";
 import { toJsonSchema, stackFileSchema } from "./json-schema.ts";
-import { environmentPage, indexPage, presetsPage, rulesPage, sectionPage, sectionPageName } from "./reference.ts";
+import {
+  environmentPage,
+  indexPage,
+  listEffectiveOptions,
+  presetsPage,
+  rulesPage,
+  sectionPage,
+  sectionPageName,
+} from "./reference.ts";
 import { z } from "zod";
 
 /** Paths and texts; `npm run generate` writes them, a test compares them with what is checked in. */
@@ -45,7 +53,9 @@ function environmentMap(): Record<string, string> {
 function referencePages(): [string, string][] {
   const shape: z.core.$ZodShape = { ...nodeConfigSchema.def.shape, ...clusterSpecSchema.def.shape };
   const leaves = new Set(Object.keys(shape).filter((name) => titleOf(shape[name]) === undefined));
-  const sections = Object.entries(shape).filter(([name]) => !leaves.has(name));
+  const sections = Object.entries(shape).filter(
+    ([name, schema]) => !leaves.has(name) && listEffectiveOptions(schema).length > 0,
+  );
   const pages = sections.map(([name, schema]): [string, string, string] => [
     sectionPageName(name),
     titleOf(schema) ?? name,
@@ -67,7 +77,7 @@ function referencePages(): [string, string][] {
         { title: "Sizes", presets: Object.entries(sizePresets) },
       ]),
     ],
-    ["environment.md", "Environment variables", environmentPage(listOptions(nodeConfigSchema))],
+    ["environment.md", "Environment variables", environmentPage(listEffectiveOptions(nodeConfigSchema))],
   ];
   return [
     ...all.map(([file, , text]): [string, string] => [file, text]),

@@ -18,7 +18,6 @@ export const keywords = {
   apply: "x-apply",
   unit: "x-unit",
   secret: "x-secret",
-  planned: "x-planned",
   since: "x-since",
 } as const;
 
@@ -55,13 +54,15 @@ function annotations(schema: z.core.$ZodType): JsonSchema {
     result.description = describeOption(details);
     result[keywords.apply] = details.apply;
     result[keywords.since] = details.since ?? firstRelease;
-    if (details.planned !== undefined) result[keywords.planned] = true;
     if (details.unit !== undefined) result[keywords.unit] = details.unit;
     if (details.secret === true) {
       result[keywords.secret] = true;
       result.writeOnly = true;
     }
   }
+  // The last two are keywords of the YAML and JSON language servers, which then warn and do not offer the option.
+  if ((details ?? section)?.retired !== undefined)
+    Object.assign(result, { deprecated: true, deprecationMessage: result.description, doNotSuggest: true });
   return result;
 }
 

@@ -22,7 +22,12 @@ export function sectionPage(schema: z.core.$ZodType, path: readonly string[]): s
   const inner = unwrap(schema);
   const details = inner instanceof z.ZodObject ? sectionDetails.get(inner) : undefined;
   const heading = `# ${details?.title ?? snakeCase(path.at(-1) ?? "")}\n\n${details === undefined ? "" : describeOption(details, bold)}\n\n`;
-  return `${notice}${heading}${optionTable(listOptions(schema, path))}`;
+  return `${notice}${heading}${optionTable(listEffectiveOptions(schema, path))}`;
+}
+
+/** Lists the options that the reference shows. */
+export function listEffectiveOptions(schema: z.core.$ZodType, path: readonly string[] = []): OptionNode[] {
+  return listOptions(schema, path).filter(({ details }) => details.retired === undefined);
 }
 
 export function sectionPageName(section: string): string {
@@ -75,7 +80,7 @@ function rangeText(option: OptionNode): string {
 
 export function rulesPage(rules: readonly Pick<Rule<never>, "id" | "severity" | "description">[]): string {
   const rows = rules.map((rule) => [`\`${rule.id}\``, rule.severity, rule.description].map(escapeCell));
-  return `${notice}# Rules\n\nThese validation rules check combinations of options. An error rejects the spec. A warning is printed, and the deployment continues. A rule about a planned option reports an error only if that option is set, and never reports a warning.\n\n${table(["Rule", "Severity", "Description"], rows)}`;
+  return `${notice}# Rules\n\nThese validation rules check combinations of options. An error rejects the spec. A warning is printed, and the deployment continues.\n\n${table(["Rule", "Severity", "Description"], rows)}`;
 }
 
 /** Returns the page of environment variables that override a node's config file. */
@@ -105,7 +110,7 @@ export function presetsPage(
 
 export function indexPage(pages: readonly (readonly [file: string, title: string])[]): string {
   const list = pages.map(([file, title]) => `- [${title}](${file})`).join("\n");
-  return `${notice}# Option reference\n\nThese pages list every option of the cluster spec and the node config. Stack files use the snake_case names shown here, and TypeScript uses camelCase.\n\nThe apply mode shows how a change reaches a running cluster:\n\n- **hot**: The nodes reload the option without a restart.\n- **rolling**: The nodes restart one at a time, the leader last.\n- **restart**: The nodes restart one at a time, but they must all have the same value, so requests can fail until the last one has restarted.\n- **migrate**: The change requires a data migration. \`pulumi up\` rejects it and names the procedure.\n\nAn option marked **Planned** is validated but has no effect yet. If you change it from its default, previews, \`quorumkit validate\` and the nodes print a warning. Previews also warn about options that apply only to a different target.\n\n${list}\n`;
+  return `${notice}# Option reference\n\nThese pages list every option of the cluster spec and the node config. Stack files use the snake_case names shown here, and TypeScript uses camelCase.\n\nThe apply mode shows how a change reaches a running cluster:\n\n- **hot**: The nodes reload the option without a restart.\n- **rolling**: The nodes restart one at a time, the leader last.\n- **restart**: The nodes restart one at a time, but they must all have the same value, so requests can fail until the last one has restarted.\n- **migrate**: The change requires a data migration. \`pulumi up\` rejects it and names the procedure.\n\nPreviews warn if you set an option that applies only to a different target. [Retired options](../../migration.md#retired-options) are still accepted, but are not listed here.\n\n${list}\n`;
 }
 
 export function table(head: readonly string[], rows: readonly (readonly string[])[]): string {

@@ -10,35 +10,38 @@ import { describeProblem } from "./problems.ts";
 const spec = (overrides: object) => readClusterSpec({ name: "orders", system: "grape", ...overrides });
 const node = (overrides: object) => readNodeConfig({ system: "grape", node: { id: "node-1" }, ...overrides });
 
-test("a planned option that is set gets one warning, in a spec and in a node config", () => {
+test("a retired option that is set gets one warning with the reason and the replacement, even at its default", () => {
   for (const read of [spec, node]) {
-    const { errors, warnings } = read({ storage: { database: { path: "/srv/a.db" } }, replication: { mode: "async" } });
+    const { errors, warnings } = read({ vectors: { shards: { compression: false } }, replication: { mode: "sync" } });
     assert.deepEqual(errors, []);
-    assert.deepEqual(warnings.map(describeProblem), [
-      "storage.database.path is planned, and has no effect yet: the database is store.sqlite in storage.data_dir; want it removed",
-      "replication.mode has no effect, and is superseded by the members' quorum within a region, and regions.mode between regions; want it removed",
+    assert.deepEqual(warnings.map(describeProblem).sort(), [
+      "replication.mode is retired, and has no effect: a quorum of the members stores every write, and only one region accepts writes; want it removed (replacement: members, and regions.mode between regions)",
+      "vectors.shards.compression is retired, and has no effect: Weaviate moves shards uncompressed, and backups are always compressed; want it removed",
     ]);
   }
 });
 
-test("a planned section gets one warning for all its options, including list items, without values", () => {
+test("a retired option gets one warning for all list items, without values", () => {
   const list = ["east", "west"].map((name) => ({
     name,
     role: name === "east" ? "primary" : "secondary",
     capacity: { cpu: 8 },
   }));
-  const { warnings } = spec({ regions: { list } });
-  assert.deepEqual(
-    warnings.map(({ path, message, got }) => [path, message, got]),
-    [["regions.list[0].capacity.cpu", "regions.list[1].capacity.cpu"]].map((paths) => [
-      paths[0],
-      `${paths.join(", ")} are planned, and have no effect yet`,
-      undefined,
-    ]),
-  );
+  const [warning, ...others] = spec({ regions: { list } }).warnings;
+  assert.match(warning?.message ?? "", /^regions.list\[0].capacity.cpu, regions.list\[1].capacity.cpu are retired/);
+  assert.deepEqual([warning?.path, warning?.got, others], ["regions.list[0].capacity.cpu", undefined, []]);
 });
 
-test("does not warn about explicit defaults", () => {
+test("no rule rejects a valid value of a retired option", () => {
+  const { errors } = spec({
+    replication: { min_replicas: 7, cross_region: { enabled: true, regions: ["nowhere"] } },
+    vectors: { cache: { vectors: "1Ti" }, index: { quantization: "product", pq_segments: 7 } },
+    regions: { list: [{ name: "east", role: "primary" }] },
+  });
+  assert.deepEqual(errors, []);
+});
+
+test("does not warn about the defaults in a parsed spec or a generated node config", () => {
   assert.deepEqual(readClusterSpec(toWire(clusterSpecSchema, spec({ preset: "production" }).value)).warnings, []);
   assert.deepEqual(readNodeConfig(toWire(nodeConfigSchema, node({}).value)).warnings, []);
 });
@@ -74,22 +77,26 @@ test("the default of an inactive option causes no error or warning", () => {
   assert.deepEqual([...errors, ...warnings], []);
 });
 
-test("changing a planned option needs no restart or migration", () => {
+test("changing a retired option needs no restart or migration", () => {
   const before = node({}).value;
-  const after = node({ vectors: { dimension: 768 }, storage: { temp_dir: "/var/tmp/a" } }).value;
+  const after = node({ vectors: { index: { pq_segments: 16 } }, gc: { target_percentage: 50 } }).value;
   assert.ok(before && after);
   assert.deepEqual(
     listChanges(nodeConfigSchema, before, after).map(({ path, apply }) => `${path} ${apply}`),
-    ["storage.temp_dir hot", "vectors.dimension hot"],
+    ["gc.target_percentage hot", "vectors.index.pq_segments hot"],
   );
   assert.equal(restartChecksum(after), restartChecksum(before));
 });
 
-test("the reference, the args and the JSON Schema mark the options of a planned section", () => {
+test("retired options leave the reference and the editor's completion, and are deprecated in the args", () => {
   const files = generatedFiles();
-  const text = "Fraction of requests that are traced.";
-  assert.ok(files.get("docs/reference/options/monitoring.md")?.includes(`**Planned, no effect yet:** ${text}`));
-  for (const file of ["components/generated/args.ts", "schema/generated/stack.schema.json"]) {
-    assert.ok(files.get(file)?.includes(`Planned, no effect yet: ${text}`), file);
+  assert.equal(files.has("docs/reference/options/gc.md"), false);
+  assert.doesNotMatch(files.get("docs/reference/options/vectors.md") ?? "pq_segments", /pq_segments/);
+  assert.match(files.get("components/generated/args.ts") ?? "", /@deprecated Retired, .*\n {2}gc\?:/);
+  const { properties } = JSON.parse(files.get("schema/generated/cluster-spec.schema.json") ?? "");
+  for (const field of [properties.gc, properties.vectors.properties.index.properties.pq_segments]) {
+    assert.equal(field.doNotSuggest, true);
+    assert.match(field.deprecationMessage, /^Retired, and has no effect: .*\. Replacement: /);
   }
+  assert.equal(properties.vectors.doNotSuggest, undefined);
 });

@@ -1,19 +1,17 @@
-/**
- * Handles inactive options, which are planned or unused on the current target. They get a doc note and a warning, and have
- * no other effect.
- */
+/** Handles inactive options, which are retired or unused on the current target. They get a doc note and a warning. */
 import { z } from "zod";
 import type { Rule } from "../rules/rule.ts";
 import { canonicalJson } from "./canonical.ts";
 import { isMap } from "./maps.ts";
 import { wirePath } from "./naming.ts";
-import type { Restrictions, OptionDetails, TargetKind } from "./option.ts";
+import type { Restrictions, Retirement, OptionDetails, TargetKind } from "./option.ts";
 import { type Problem, valueAt } from "./problems.ts";
 import type { Validation } from "./validate.ts";
 import {
   defaultOf,
   findDetails,
   listOptions,
+  listSections,
   schemaAt,
   sectionDetails,
   type Setting,
@@ -25,39 +23,64 @@ type Described = Restrictions & Pick<OptionDetails, "description" | "onlyChecked
 
 /** Returns the description of an option or section with its status note, which `emphasize` may format. */
 export function describeOption(
-  { description, planned, onlyOn, onlyChecked }: Described,
+  { description, retired, onlyOn, onlyChecked }: Described,
   emphasize = (mark: string) => mark,
 ): string {
-  if (typeof planned === "object") {
-    return `${emphasize("No effect:")} ${description} It is superseded by ${planned.supersededBy}.`;
-  }
-  if (planned !== undefined) {
-    return `${emphasize("Planned, no effect yet:")} ${description}${planned === true ? "" : ` Currently, ${planned}.`}`;
-  }
+  if (retired !== undefined) return describeRetirement(retired);
   if (onlyOn !== undefined)
     return `${description} ${emphasize(`Only on target ${toTargetList(onlyOn).join(" or ")}.`)}`;
   return onlyChecked === undefined ? description : `${description} ${emphasize("Used only for validation.")}`;
 }
 
+function describeRetirement({ reason, replacement }: Retirement): string {
+  return `Retired, and has no effect: ${reason}.${replacement === undefined ? "" : ` Replacement: ${replacement}.`}`;
+}
+
+/** Lists the outermost retired sections and options under `schema`. */
+export function listRetired(
+  schema: z.core.$ZodType,
+): { path: readonly string[]; isSection: boolean; retired: Retirement }[] {
+  const sections = listSections(schema).map((section) => ({ ...section, isSection: true }));
+  const all = [...sections, ...listOptions(schema).map((option) => ({ ...option, isSection: false }))].flatMap(
+    ({ path, isSection, details: { retired } }) => (retired === undefined ? [] : [{ path, isSection, retired }]),
+  );
+  const contains = (outer: readonly string[], inner: readonly string[]) =>
+    outer.length < inner.length && outer.every((key, index) => key === inner[index]);
+  return all.filter(({ path }) => !all.some((other) => contains(other.path, path)));
+}
+
 /**
- * Adds a warning for each inactive option or section that is set. "Set" means different from the default, because planned
- * node configs list every option.
+ * Adds a warning for each inactive option or section that differs from its default, and for each retired one that `given`
+ * (the input, in camelCase) sets at all.
  */
 export function withInactiveWarnings<Value>(
   schema: z.ZodType<Value>,
   validation: Validation<Value>,
+  given: unknown,
   target?: TargetKind,
 ): Validation<Value> {
-  // Grouped by declaration, so that all items of a list share one warning.
-  const inactive = new Map<z.core.$ZodType, string[]>();
+  const inactive: Setting[] = [];
   const visit = (setting: Setting): void => {
-    const field = setting.schema;
-    if (isInactive(getRestrictions(field), target))
-      inactive.set(field, [...(inactive.get(field) ?? []), ...nonDefaultPaths(setting)]);
+    if (isInactive(getRestrictions(setting.schema), target)) inactive.push(setting);
     else listSettings(setting).forEach(visit);
   };
   visit({ path: [], schema, value: validation.value });
-  const warnings = [...inactive].flatMap(([field, paths]) => createWarning(getRestrictions(field), paths, target));
+
+  const isRetired = (setting: Setting) => getRestrictions(setting.schema).retired !== undefined;
+  const isGiven = ({ path }: Setting) => valueAt(given, path) !== undefined;
+  // A generated node config and a parsed spec list every option, but the user did not set them.
+  const isExpanded = inactive.filter(isRetired).flatMap(listLeaves).every(isGiven);
+  // Grouped by declaration, so that all items of a list share one warning.
+  const warnings = [...Map.groupBy(inactive, (setting) => setting.schema)].flatMap(([field, settings]) => {
+    const set = settings
+      .flatMap(listLeaves)
+      .filter((leaf) => !isDefault(leaf) || (!isExpanded && isRetired(leaf) && isGiven(leaf)));
+    return createWarning(
+      getRestrictions(field),
+      set.map(({ path }) => wirePath(path)),
+      target,
+    );
+  });
   return { ...validation, warnings: [...validation.warnings, ...warnings] };
 }
 
@@ -85,7 +108,7 @@ export function skipInactiveOptions<Value>(schema: z.ZodType<Value>, rules: read
         ({ planned, onlyOn }) => planned || (valueAt(value, ["target", "kind"]) ?? onlyOn) !== onlyOn,
       );
       const set = inactive.some(
-        ({ path, field }) => nonDefaultPaths({ path, schema: field, value: valueAt(value, path) }).length > 0,
+        ({ path, field }) => !listLeaves({ path, schema: field, value: valueAt(value, path) }).every(isDefault),
       );
       return inactive.length === 0 || set ? rule.check(value) : [];
     };
@@ -93,19 +116,21 @@ export function skipInactiveOptions<Value>(schema: z.ZodType<Value>, rules: read
   });
 }
 
-/** Returns a copy without the planned options and sections that are at their defaults. Parsing restores them. */
-export function withoutPlannedDefaults(schema: z.core.$ZodType, value: unknown): unknown {
+/** Returns a copy without the retired options and sections that are at their defaults. Parsing restores them. */
+export function withoutRetiredDefaults(schema: z.core.$ZodType, value: unknown): unknown {
   if (!isMap(value) || !(unwrap(schema) instanceof z.ZodObject)) return value;
   return Object.fromEntries(
     listSettings({ path: [], schema, value })
-      .filter((setting) => getRestrictions(setting.schema).planned === undefined || nonDefaultPaths(setting).length > 0)
-      .map((setting) => [String(setting.path[0]), withoutPlannedDefaults(setting.schema, setting.value)]),
+      .filter(
+        (setting) => getRestrictions(setting.schema).retired === undefined || !listLeaves(setting).every(isDefault),
+      )
+      .map((setting) => [String(setting.path[0]), withoutRetiredDefaults(setting.schema, setting.value)]),
   );
 }
 
-function isInactive({ planned, onlyOn }: Restrictions, target: TargetKind | undefined): boolean {
+function isInactive({ retired, onlyOn }: Restrictions, target: TargetKind | undefined): boolean {
   return (
-    planned !== undefined || (onlyOn !== undefined && target !== undefined && !toTargetList(onlyOn).includes(target))
+    retired !== undefined || (onlyOn !== undefined && target !== undefined && !toTargetList(onlyOn).includes(target))
   );
 }
 
@@ -117,17 +142,19 @@ function getRestrictions(schema: z.core.$ZodType): Restrictions {
   return findDetails(schema) ?? sectionDetails.get(unwrap(schema)) ?? {};
 }
 
-/** Returns the snake_case paths of the options that differ from their defaults. */
-function nonDefaultPaths(setting: Setting): string[] {
-  const { path, schema, value } = setting;
-  if (value === undefined) return [];
-  if (unwrap(schema) instanceof z.ZodObject) return listSettings(setting).flatMap(nonDefaultPaths);
+/** Returns the options in a section that have a value, or the option itself. */
+function listLeaves(setting: Setting): Setting[] {
+  if (setting.value === undefined) return [];
+  return unwrap(setting.schema) instanceof z.ZodObject ? listSettings(setting).flatMap(listLeaves) : [setting];
+}
+
+function isDefault({ schema, value }: Setting): boolean {
   const defaultValue = defaultOf(schema);
-  return defaultValue !== undefined && canonicalJson(defaultValue) === canonicalJson(value) ? [] : [wirePath(path)];
+  return defaultValue !== undefined && canonicalJson(defaultValue) === canonicalJson(value);
 }
 
 function createWarning(
-  { planned, onlyOn }: Restrictions,
+  { retired, onlyOn }: Restrictions,
   paths: readonly string[],
   target: TargetKind | undefined,
 ): Problem[] {
@@ -135,13 +162,12 @@ function createWarning(
   if (path === undefined) return [];
   const [are, have, them] = others.length === 0 ? ["is", "has", "it"] : ["are", "have", "them"];
   const [rule, predicate] =
-    planned === undefined
+    retired === undefined
       ? [
           "other-target",
           `${have} no effect on target ${String(target)}: only ${toTargetList(onlyOn).join(" or ")} uses ${them}`,
         ]
-      : typeof planned === "object"
-        ? ["planned", `${have} no effect, and ${are} superseded by ${planned.supersededBy}`]
-        : ["planned", `${are} planned, and ${have} no effect yet${planned === true ? "" : `: ${planned}`}`];
-  return [{ severity: "warning", path, message: `${paths.join(", ")} ${predicate}`, want: `${them} removed`, rule }];
+      : ["retired", `${are} retired, and ${have} no effect: ${retired.reason}`];
+  const want = `${them} removed${retired?.replacement === undefined ? "" : ` (replacement: ${retired.replacement})`}`;
+  return [{ severity: "warning", path, message: `${paths.join(", ")} ${predicate}`, want, rule }];
 }

@@ -33,13 +33,17 @@ interface Details extends Restrictions {
   decides?: readonly (TargetKind | "global")[];
 }
 
+/** Why an option has no effect. Both strings are clauses without a full stop. */
+export interface Retirement {
+  reason: string;
+  replacement?: string;
+}
+
 /** Restricts where an option has an effect. A section's restrictions apply to all its options. */
 export interface Restrictions {
-  /**
-   * Not implemented yet; a string describes the current behavior. The option is validated, marked and warned about, and
-   * changing it disrupts no node, regardless of `apply`. With `supersededBy`, it is treated the same way but will never be
-   * implemented.
-   */
+  /** The option is accepted so that existing specs load, but it has no effect, and setting it gives a warning. */
+  retired?: Retirement;
+  /** @deprecated Never set, because no option is planned. See `retired`. */
   planned?: true | string | { supersededBy: string };
   /** The single target that uses the option, or the targets that create services. */
   onlyOn?: TargetKind | typeof serviceTargets;
@@ -97,13 +101,15 @@ export function section<Shape extends z.core.$ZodLooseShape>(details: SectionDet
   return schema;
 }
 
-function propagateRestrictions(schema: z.ZodType, { planned, onlyOn }: Restrictions): void {
-  if (planned === undefined && onlyOn === undefined) return;
+function propagateRestrictions(schema: z.ZodType, { retired, planned, onlyOn }: Restrictions): void {
+  if (retired === undefined && planned === undefined && onlyOn === undefined) return;
   for (const { schema: field, details } of listOptions(schema)) {
     optionDetails.add(field, {
       ...details,
       ...(onlyOn === undefined ? {} : { onlyOn }),
       ...(planned === undefined ? {} : { planned: details.planned ?? planned, apply: "hot" }),
+      // Changing a retired option must not restart a node.
+      ...(retired === undefined ? {} : { retired: details.retired ?? retired, apply: "hot" }),
     });
   }
 }

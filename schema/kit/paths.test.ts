@@ -16,9 +16,10 @@ test("finds read files in lists, but not in disabled sections", () => {
   ]);
 });
 
-test("ignores the written paths of planned options", () => {
+test("lists the written paths", () => {
   const config = { storage: { walDir: "/wal", database: { path: "/a.db" } } };
   assert.deepEqual(listPaths(nodeConfigSchema, config, "writes"), [
     { option: "storage.wal_dir", path: "/wal", kind: "directory" },
+    { option: "storage.database.path", path: "/a.db", kind: "file" },
   ]);
 });

@@ -12,13 +12,12 @@ export interface NamedPath {
   kind: NonNullable<OptionDetails["reads" | "writes"]>;
 }
 
-/** Returns the paths that a config reads or writes. Skips planned options, and reads in disabled sections. */
+/** Returns the paths that a config reads or writes. Skips reads in disabled sections. */
 export function listPaths(schema: z.core.$ZodType, value: unknown, use: "reads" | "writes"): NamedPath[] {
   const collect = (parent: Setting): NamedPath[] =>
     listSettings(parent).flatMap((setting) => {
       if (typeof setting.value !== "string") return collect(setting);
-      const details = findDetails(setting.schema);
-      const kind = details?.planned === undefined ? details?.[use] : undefined;
+      const kind = findDetails(setting.schema)?.[use];
       const disabled = use === "reads" && isMap(parent.value) && parent.value["enabled"] === false;
       return kind === undefined || disabled ? [] : [{ option: wirePath(setting.path), path: setting.value, kind }];
     });

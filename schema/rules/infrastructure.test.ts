@@ -180,14 +180,6 @@ describe("rule messages", () => {
     ["a directory that only begins like temp_dir", { storage: { data_dir: "/tmp/quorumkit-data" } }, []],
     ["WAL directory of etcd", { members: 3, storage: { wal_dir: "/wal" } }, []],
     [
-      "min_replicas on one member",
-      { replication: { min_replicas: 2 } },
-      [
-        "error replication.min_replicas: a write that waits for 2 replicas can never be acknowledged with members: 1; want at most 1, or more members",
-      ],
-    ],
-    ["min_replicas on three members", { members: 3, replication: { min_replicas: 2 } }, []],
-    [
       "memory request beyond its limit",
       { resources: { requests: { memory: "16Gi" } } },
       [

@@ -6,10 +6,7 @@ import { workloads } from "../workloads/index.ts";
 import { type Rule, violationIf } from "./rule.ts";
 
 /** Paths of the options that hold lists of region names. */
-const regionOptions = [
-  "replication.crossRegion.regions",
-  ...workloads.flatMap((workload) => workload.regionOptions ?? []),
-];
+const regionOptions = workloads.flatMap((workload) => workload.regionOptions ?? []);
 
 export const regionsRules: readonly Rule<ClusterSpec>[] = [
   {
@@ -45,8 +42,7 @@ export const regionsRules: readonly Rule<ClusterSpec>[] = [
   {
     id: "named-regions-exist",
     severity: "error",
-    description:
-      "If regions.list is set, it must include every region that replication and placement options refer to.",
+    description: "If regions.list is set, it must include every region that placement options refer to.",
     reads: ["regions.list", ...regionOptions],
     check: (spec) => {
       const known = spec.regions.list.map(({ name }) => name);
@@ -64,7 +60,7 @@ export const regionsRules: readonly Rule<ClusterSpec>[] = [
     },
     counterexample: {
       regions: { list: [{ name: "us-east-1", role: "primary" }] },
-      replication: { cross_region: { regions: ["eu-west-1"] } },
+      artifacts: { placement: { specific_regions: ["eu-west-1"] } },
     },
   },
   {
@@ -127,23 +123,5 @@ export const regionsRules: readonly Rule<ClusterSpec>[] = [
         want: `at most ${disasterRecovery.rpoTarget} (regions.disaster_recovery.rpo_target)`,
       }),
     counterexample: { regions: { disaster_recovery: { replication_lag_threshold: "10m" } } },
-  },
-  {
-    id: "region-sync-within-rpo",
-    severity: "warning",
-    description: "The cross-region sync_interval should not exceed rpo_target.",
-    reads: ["regions.disasterRecovery.rpoTarget", "replication.crossRegion"],
-    check: ({ regions: { disasterRecovery }, replication: { crossRegion } }) =>
-      violationIf(
-        crossRegion.enabled && parseDuration(crossRegion.syncInterval) > parseDuration(disasterRecovery.rpoTarget),
-        {
-          path: "replication.crossRegion.syncInterval",
-          message: "changes are sent to other regions less often than rpo_target allows",
-          want: `at most ${disasterRecovery.rpoTarget} (regions.disaster_recovery.rpo_target)`,
-        },
-      ),
-    counterexample: {
-      replication: { cross_region: { enabled: true, regions: ["us-west-2", "us-east-1"], sync_interval: "10m" } },
-    },
   },
 ];

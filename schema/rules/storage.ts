@@ -1,14 +1,9 @@
-/** Validation rules for storage, replication and resources. */
+/** Validation rules for storage and resources. */
 import { engineOf } from "../concerns/consensus.ts";
 import { parseSize } from "../kit/size.ts";
 import { capRequestsToLimits } from "../resource-requests.ts";
 import type { SharedScope } from "./consensus.ts";
 import { type Rule, type Violation, violationIf } from "./rule.ts";
-
-/** Returns the number of replicas that a synchronous write waits for. */
-export function getMinReplicas({ minReplicas }: SharedScope["replication"], members: number): number {
-  return minReplicas ?? Math.min(2, members);
-}
 
 function isInside(path: string, directory: string): boolean {
   const withSlash = (text: string) => `${text.replace(/\/+$/, "")}/`;
@@ -76,66 +71,6 @@ export const storageRules: readonly Rule<SharedScope>[] = [
         want: `at most ${requests.storage}, or a larger volume`,
       }),
     counterexample: { resources: { requests: { storage: "20Gi" } } },
-  },
-  {
-    id: "min-replicas-at-most-members",
-    severity: "error",
-    description: "replication.min_replicas must not exceed the number of members.",
-    reads: ["replication.mode", "replication.minReplicas", "members"],
-    check: ({ replication, members }) =>
-      replication.mode === "async" || members === undefined || getMinReplicas(replication, members) <= members
-        ? []
-        : [
-            {
-              path: "replication.minReplicas",
-              message: `a write that waits for ${getMinReplicas(replication, members)} replicas can never be acknowledged with members: ${members}`,
-              want: `at most ${members}, or more members`,
-            },
-          ],
-    counterexample: { replication: { min_replicas: 2 } },
-  },
-  {
-    id: "min-replicas-at-most-replication-factor",
-    severity: "error",
-    description: "replication.min_replicas must not exceed fault_tolerance.replication_factor.",
-    reads: ["replication.mode", "replication.minReplicas", "faultTolerance.replicationFactor"],
-    check: ({ replication: { mode, minReplicas }, faultTolerance: { replicationFactor } }) =>
-      mode === "async" || minReplicas === undefined || minReplicas <= replicationFactor
-        ? []
-        : [
-            {
-              path: "replication.minReplicas",
-              message: `min_replicas ${minReplicas} exceeds fault_tolerance.replication_factor ${replicationFactor}`,
-              want: `at most ${replicationFactor}, or a higher replication_factor`,
-            },
-          ],
-    counterexample: { members: 3, replication: { min_replicas: 3 } },
-  },
-  {
-    id: "asynchronous-replication-can-lose-writes",
-    severity: "warning",
-    description: "With async replication, a node failure loses the acknowledged writes that were not replicated yet.",
-    reads: ["replication.mode"],
-    check: ({ replication: { mode } }) =>
-      violationIf(mode === "async", {
-        path: "replication.mode",
-        message: "in async mode, a node failure loses the acknowledged writes that were not replicated yet",
-        want: "sync, unless the data can be recreated",
-      }),
-    counterexample: { replication: { mode: "async" } },
-  },
-  {
-    id: "cross-region-needs-two-regions",
-    severity: "error",
-    description: "Cross-region replication requires at least two different regions.",
-    reads: ["replication.crossRegion"],
-    check: ({ replication: { crossRegion } }) =>
-      violationIf(crossRegion.enabled && new Set(crossRegion.regions).size < 2, {
-        path: "replication.crossRegion.regions",
-        message: "cross-region replication requires at least two different regions",
-        want: "two or more regions, or cross_region.enabled: false",
-      }),
-    counterexample: { replication: { cross_region: { enabled: true, regions: ["us-west-2"] } } },
   },
   {
     id: "requests-within-limits",

@@ -134,9 +134,9 @@ describe("problem messages", () => {
     },
     {
       name: "large caches in a small cache",
-      spec: { vectors: { cache: { size: "2048Mi", vectors: "2048Mi", metadata: "1024Mi", queries: "1024Mi" } } },
+      spec: { vectors: { cache: { metadata: "2048Mi", queries: "1024Mi" } } },
       lines: [
-        "error vectors.cache.size: the vector, metadata and query caches together exceed the total cache size; got 2048Mi; want at least the sum of vectors, metadata and queries",
+        "error vectors.cache.size: the metadata and query caches together exceed the total cache size; got 2048Mi; want at least the sum of metadata and queries",
       ],
     },
     {

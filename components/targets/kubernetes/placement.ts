@@ -8,7 +8,7 @@ import {
   nodeConfigSchema,
   toWire,
   withoutHotOptions,
-  withoutPlannedDefaults,
+  withoutRetiredDefaults,
 } from "@quorumkit/schema";
 import { adminToken } from "../../plan/credentials.ts";
 import { fileNames, isClustered, issuesNodeCertificates } from "../../plan/clustered.ts";
@@ -133,7 +133,7 @@ export function splitConfigs(nodes: readonly PlannedNode[]): ConfigFiles {
 
 function splitConfig({ id, config }: PlannedNode): Omit<ConfigFiles, "hot"> & { hot: WireMap } {
   // The hot-reloadable options of all nodes share one ConfigMap, whose size is limited.
-  const content = splitSecrets(toWire(nodeConfigSchema, withoutPlannedDefaults(nodeConfigSchema, config)) as WireMap);
+  const content = splitSecrets(toWire(nodeConfigSchema, withoutRetiredDefaults(nodeConfigSchema, config)) as WireMap);
   const restarting = splitSecrets(toWire(nodeConfigSchema, withoutHotOptions(nodeConfigSchema, config)) as WireMap);
   const cold = structuredClone(restarting.config);
   const own: WireMap = {};

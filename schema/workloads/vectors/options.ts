@@ -19,7 +19,10 @@ const cache = section(
       description: "Memory for cached vectors.",
       apply: "hot",
       example: "2048Mi",
-      planned: "the HNSW graph keeps all of its vectors in memory",
+      retired: {
+        reason: "the HNSW graph keeps all of its vectors in memory",
+        replacement: "vectors.index.quantization: binary, or vectors.index.type: flat",
+      },
     }),
     metadata: option(cacheSize().optional(), {
       description:
@@ -91,12 +94,15 @@ const shards = section(
     sizeLimit: option(size({ min: "16Mi", max: "1Ti" }).default("1024Mi"), {
       description: "Size at which a shard counts as full.",
       apply: "hot",
-      planned: "shards are never split; the memory and disk limits apply instead",
+      retired: {
+        reason: "shards are never split, and only the memory and disk limits apply",
+        replacement: "vectors.shards.count",
+      },
     }),
     compression: option(z.boolean().default(true), {
       description: "Compresses a shard's files when they are moved to another node or backed up.",
       apply: "hot",
-      planned: "Weaviate moves the files uncompressed, and backups are always compressed",
+      retired: { reason: "Weaviate moves shards uncompressed, and backups are always compressed" },
     }),
   },
 );
@@ -150,7 +156,7 @@ const index = section(
       description: "Segments per vector for product quantization. The number must divide the dimension.",
       unit: "segments",
       apply: "migrate",
-      planned: noProductQuantization,
+      retired: { reason: noProductQuantization, replacement: "vectors.index.quantization: binary" },
     }),
     rebuildThreshold: option(z.int().min(1_000).max(1_000_000_000).default(100_000), {
       description:
@@ -163,7 +169,7 @@ const index = section(
       unit: "threads",
       apply: "rolling",
       example: 8,
-      planned: "parallel inserts in usearch can leave vectors unreachable, and Weaviate uses all cores",
+      retired: { reason: "parallel inserts in usearch can leave vectors unreachable, and Weaviate uses all cores" },
     }),
     hnsw: hnsw.prefault({}),
   },

@@ -10,32 +10,17 @@ export const rules: readonly Rule<SharedConfig>[] = [
   {
     id: "vector-caches-fit",
     severity: "error",
-    description: "The vector, metadata and query caches together must not exceed vectors.cache.size.",
+    description: "The metadata and query caches together must not exceed vectors.cache.size.",
     reads: ["vectors.cache"],
     check: ({ vectors: { cache } }) => {
-      const parts = [cache.vectors, cache.metadata, cache.queries].map((part) =>
-        part === undefined ? 0 : parseSize(part),
-      );
+      const parts = [cache.metadata, cache.queries].map((part) => (part === undefined ? 0 : parseSize(part)));
       return violationIf(parts.reduce((sum, part) => sum + part, 0) > parseSize(cache.size), {
         path: "vectors.cache.size",
-        message: "the vector, metadata and query caches together exceed the total cache size",
-        want: "at least the sum of vectors, metadata and queries",
+        message: "the metadata and query caches together exceed the total cache size",
+        want: "at least the sum of metadata and queries",
       });
     },
-    counterexample: { vectors: { cache: { vectors: "2048Mi", metadata: "1024Mi", queries: "1024Mi" } } },
-  },
-  {
-    id: "pq-segments-divide-dimension",
-    severity: "error",
-    description: "With product quantization, pq_segments must divide the vector dimension.",
-    reads: ["vectors.dimension", "vectors.index"],
-    check: ({ vectors: { dimension, index } }) =>
-      violationIf(index.quantization === "product" && dimension % index.pqSegments !== 0, {
-        path: "vectors.index.pqSegments",
-        message: "pq_segments must divide the dimension of the vectors",
-        want: `a divisor of ${dimension}`,
-      }),
-    counterexample: { vectors: { index: { quantization: "product", pq_segments: 7 } } },
+    counterexample: { vectors: { cache: { metadata: "2048Mi", queries: "1024Mi" } } },
   },
   {
     id: "binary-quantization-needs-dimensions",
@@ -70,9 +55,8 @@ export const rules: readonly Rule<SharedConfig>[] = [
     severity: "warning",
     description: "Product quantization has no effect.",
     reads: ["vectors.index.quantization"],
-    // If the segments do not divide the dimension, the spec has an error instead.
-    check: ({ vectors: { dimension, index } }) =>
-      violationIf(index.quantization === "product" && dimension % index.pqSegments === 0, {
+    check: ({ vectors: { index } }) =>
+      violationIf(index.quantization === "product", {
         path: "vectors.index.quantization",
         message: `product quantization has no effect, so the full vectors stay in memory: ${noProductQuantization}`,
         want: "none or binary",

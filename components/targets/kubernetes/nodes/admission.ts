@@ -28,14 +28,14 @@ interface OptionCheck {
 }
 
 /**
- * Lists the checks, in schema order, for all implemented, non-secret, hot-reloadable scalar options with a range or fixed
+ * Lists the checks, in schema order, for all effective, non-secret, hot-reloadable scalar options with a range or fixed
  * values.
  */
 export function listChecks(): OptionCheck[] {
   return (
     listOptions(nodeConfigSchema)
       .filter(({ path, details }) => details.apply === "hot" && details.secret !== true && isSimplePath(path))
-      .filter(({ details }) => details.planned === undefined)
+      .filter(({ details }) => details.retired === undefined)
       // Most clusters have no regions, and each check counts against the policy's cost budget.
       .filter(({ path }) => path[0] !== "multiRegion")
       .flatMap((option): OptionCheck[] => {

@@ -41,10 +41,13 @@ function listProperties(type: ts.Type, checker: ts.TypeChecker): string[][] {
 }
 
 function describeSpec(): string {
-  const rows = Object.entries(clusterSpecSchema.def.shape).map(([name, schema]) => {
+  const rows = Object.entries(clusterSpecSchema.def.shape).flatMap(([name, schema]) => {
     const section = sectionDetails.get(unwrap(schema));
+    if (section?.retired !== undefined) return [];
     const description = section?.description ?? listOptions(schema, [name])[0]?.details.description ?? "";
-    return [`[${code(name)}](options/${section === undefined ? "top-level.md" : sectionPageName(name)})`, description];
+    return [
+      [`[${code(name)}](options/${section === undefined ? "top-level.md" : sectionPageName(name)})`, description],
+    ];
   });
   return formatTable(["Argument", "Description"], rows);
 }
