@@ -9,7 +9,11 @@ type Regions = z.output<typeof regions>;
 export type Region = Regions["list"][number];
 
 /** Unauthenticated paths for DNS health checks. They return 200 or 503. */
-export const regionChecks = { primary: "/api/v1/regions/primary", readable: "/api/v1/regions/readable" } as const;
+export const regionChecks = {
+  primary: "/api/v1/regions/primary",
+  readable: "/api/v1/regions/readable",
+  fresh: "/api/v1/regions/fresh",
+} as const;
 
 /** Returns the regions that hold data, in list order. */
 export function regionsWithData({ list }: Pick<Regions, "list">): Region[] {

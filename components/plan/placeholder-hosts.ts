@@ -15,8 +15,12 @@ export function findPlaceholderHosts({
     { name: endpointHost(region), option: `regions.list[${index}].endpoint` },
     { name: region.domain, option: `regions.list[${index}].domain` },
   ]);
+  const shared = [
+    { name: regions.dns?.host, option: "regions.dns.host" },
+    { name: regions.dns?.readHost, option: "regions.dns.read_host" },
+  ];
   return [
-    ...(regions.mode === undefined ? [] : [{ name: regions.dns?.host, option: "regions.dns.host" }, ...regional]),
+    ...(regions.mode === undefined ? [] : [...shared, ...regional]),
     ...(ingress.kind === "none" ? [] : [{ name: ingress.host, option: "target.kubernetes.ingress.host" }]),
   ].flatMap(({ name, option }) => (name !== undefined && reserved.test(name) ? { name, option } : []));
 }

@@ -87,6 +87,11 @@ function dnsCheckRoutes(parent: FastifyInstance, deps: AppDeps): void {
       "Check whether this region has a complete copy of the data",
       () => !standing || Boolean(standing.state?.position),
     ],
+    [
+      regionChecks.fresh,
+      "Check whether this region has a complete copy of the data that lags by at most replication_lag_threshold",
+      () => !standing || standing.isFresh,
+    ],
   ] as const;
   for (const [path, summary, passes] of checks) {
     parent.get(

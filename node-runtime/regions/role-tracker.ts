@@ -163,6 +163,17 @@ export class RoleTracker implements Fence {
     return this.record === null ? !this.primaryAlive : this.#lease.unchangedFor >= this.record.lease_ms;
   }
 
+  /**
+   * Whether the region should receive stale reads. Without a primary, every standby lags, and if all failed their health
+   * checks, DNS would route clients to the lost region too. So lag is ignored if the witnesses confirm that there is none.
+   */
+  get isFresh(): boolean {
+    const position = this.state?.position;
+    if (!position) return false;
+    if (this.primaryRevision() !== undefined || (this.failure === undefined && this.primarySilent)) return true;
+    return this.#deps.clock().wall - position.beat <= this.#deps.settings().lagThreshold;
+  }
+
   primaryRevision(): number | undefined {
     const { state, record } = this;
     if (state?.role !== "primary" || (record !== null && !isOwnRecord(state, record))) return undefined;

@@ -21,7 +21,8 @@ export const disasterRecovery = section(
       apply: "hot",
     }),
     replicationLagThreshold: option(duration({ min: "100ms", max: "24h" }).default("30s"), {
-      description: "Replication lag of a standby region above which an alert fires.",
+      description:
+        "Replication lag of a standby region above which an alert fires, and regions.dns.read_host stops resolving to it.",
       apply: "hot",
     }),
     automatedFailover: option(z.boolean().default(true), {

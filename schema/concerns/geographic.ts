@@ -1,37 +1,55 @@
-/** Options for balancing between regions. */
+/** Options for routing reads to the closest region. The global stack creates the records. */
 import { z } from "zod";
 import { option, section } from "../kit/option.ts";
 
+const strategy = () => z.enum(["closest_region", "least_loaded_region"]);
+
+const retiredStrategy = {
+  reason: "DNS cannot see the load of a region, so it always selects the closest healthy one",
+  replacement: "regions.list[].capacity.requests",
+};
+
 export const geographic = section(
   {
-    title: "Geographic balancing",
-    description: "Routes each client to a region, using DNS in front of the regions' load balancers.",
-    planned: true,
+    title: "Geographic routing",
+    description: "How Route 53 selects a region for regions.dns.read_host. The global stack applies these options.",
   },
   {
     enabled: option(z.boolean().default(false), {
-      description: "Enables geographic balancing. Each region must have a location.",
+      description:
+        "Routes regions.dns.read_host by each region's location and capacity (geoproximity records) instead of by latency. Each region that stores data must have a location.",
       apply: "hot",
     }),
     latencyOptimization: option(z.boolean().default(true), {
       description: "Considers measured latency in addition to distance.",
       apply: "hot",
+      retired: {
+        reason: "a DNS name is routed either by latency or by distance",
+        replacement: "regions.dns.read_host, which is routed by latency unless load_balancer.geographic.enabled is set",
+      },
     }),
-    primary: option(z.enum(["closest_region", "least_loaded_region"]).default("closest_region"), {
+    primary: option(strategy().default("closest_region"), {
       description: "Strategy for choosing a client's region.",
       apply: "hot",
+      retired: retiredStrategy,
     }),
-    fallback: option(z.enum(["closest_region", "least_loaded_region"]).default("least_loaded_region"), {
+    fallback: option(strategy().default("least_loaded_region"), {
       description: "Strategy for choosing a region while the first choice is down or at capacity.",
       apply: "hot",
+      retired: retiredStrategy,
     }),
     dataLocality: option(z.boolean().default(true), {
-      description: "Prefers a region that stores the requested data.",
+      description:
+        "Creates geoproximity records only for the regions in which artifacts.placement allows every repository. The other regions reject reads of some repositories with 403.",
       apply: "hot",
     }),
     complianceAware: option(z.boolean().default(true), {
       description: "Never routes a client to a region outside its jurisdictions (regions.list[].jurisdictions).",
       apply: "hot",
+      retired: {
+        reason: "DNS cannot determine a client's jurisdiction, and the data residency checks cannot be disabled",
+        replacement: "regions.jurisdiction",
+      },
     }),
   },
 );

@@ -16,14 +16,21 @@ const domainName = () =>
 export const regionsDns = section(
   {
     title: "Global DNS name",
-    description: "Route 53 latency records with a health check for each region. The global stack creates them.",
+    description: "Route 53 records with a health check for each region. The global stack creates them.",
     decides: ["global"],
   },
   {
     host: option(domainName(), {
-      description: "DNS name that clients use. It resolves to the endpoint of the nearest healthy region.",
+      description:
+        "DNS name that clients use. It resolves to the primary in standby mode, and to the nearest healthy region in stretched mode.",
       apply: "rolling",
       example: "orders.example.com",
+    }),
+    readHost: option(domainName().optional(), {
+      description:
+        "Second DNS name, for reads that may be stale. It resolves to the nearest region whose data is current, even if that is a standby. Regions add it to their certificates. See also load_balancer.geographic.",
+      apply: "rolling",
+      example: "read.orders.example.com",
     }),
     zone: option(domainName().optional(), {
       description:

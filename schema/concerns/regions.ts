@@ -22,16 +22,18 @@ const resourceName = () =>
 const jurisdiction = () => z.string().regex(/^[A-Z]{2}$/, "a code of two upper-case letters, for example EU or US");
 
 const location = section(
-  { title: "Location", description: "Coordinates of the region, for geographic balancing.", planned: true },
+  { title: "Location", description: "Coordinates of the region's geoproximity record (load_balancer.geographic)." },
   {
     latitude: option(z.number().min(-90).max(90), {
-      description: "Latitude of the region. Positive values are north.",
+      description:
+        "Latitude of the region's geoproximity record, rounded to two decimal places. Positive values are north.",
       unit: "degrees",
       apply: "hot",
       example: 39.0458,
     }),
     longitude: option(z.number().min(-180).max(180), {
-      description: "Longitude of the region. Positive values are east.",
+      description:
+        "Longitude of the region's geoproximity record, rounded to two decimal places. Positive values are east.",
       unit: "degrees",
       apply: "hot",
       example: -76.6413,
@@ -39,11 +41,17 @@ const location = section(
   },
 );
 
+const retiredHostCapacity = {
+  reason: "the Kubernetes scheduler knows the capacity of the hosts",
+  replacement: "resources to size the nodes, and regions.list[].capacity.requests to route reads",
+};
+
 const capacity = section(
-  { title: "Capacity", description: "Capacity of the region, for load balancing and placement.", planned: true },
+  { title: "Capacity", description: "Capacity of the region, for geographic routing (load_balancer.geographic)." },
   {
     requests: option(z.int().min(1).optional(), {
-      description: "Maximum request rate to send to the region.",
+      description:
+        "Request rate that the region can serve. Its ratio to the smallest capacity sets the bias of the region's geoproximity record, so a larger region attracts reads from farther away. It is not a rate limit. If unset, the region counts as the smallest.",
       unit: "requests per second",
       apply: "hot",
       example: 1_000,
@@ -53,16 +61,19 @@ const capacity = section(
       unit: "cores",
       apply: "hot",
       example: 96,
+      retired: retiredHostCapacity,
     }),
     memory: option(size({ min: "1Gi" }).optional(), {
       description: "Total memory of the region's hosts.",
       apply: "hot",
       example: "384GB",
+      retired: retiredHostCapacity,
     }),
     storage: option(size({ min: "1Gi" }).optional(), {
       description: "Total storage of the region's hosts.",
       apply: "hot",
       example: "10TB",
+      retired: retiredHostCapacity,
     }),
   },
 );
@@ -78,19 +89,28 @@ const machines = section(
     machineType: option(resourceName().optional(), {
       description: "Instance type of the hosts (instance_type, machine_type or vm_size, depending on the provider).",
       apply: "rolling",
-      planned: true,
+      retired: {
+        reason: "an existing cluster has its own hosts, and EKS Auto Mode selects instances that fit the pods",
+        replacement: "resources, or machineType of the EksCluster component",
+      },
       example: "c5.4xlarge",
     }),
     storageType: option(resourceName().optional(), {
       description: "Volume type of the hosts.",
       apply: "migrate",
-      planned: true,
+      retired: {
+        reason: "the storage class determines the volume type",
+        replacement: "target.kubernetes.storage_class",
+      },
       example: "gp3",
     }),
     network: option(resourceName().optional(), {
       description: "Existing network (VPC or VNet) for the hosts.",
       apply: "migrate",
-      planned: true,
+      retired: {
+        reason: "an existing cluster already has a network, and `platform: eks` creates its own VPC",
+        replacement: "regions.list[].networks, or an existing cluster in that network",
+      },
       example: "vpc-12345",
     }),
   },
@@ -195,7 +215,10 @@ const connectivity = section(
   {
     title: "Connections between regions",
     description: "Connections between regions. They always use TLS with AES-256 or stronger.",
-    planned: true,
+    retired: {
+      reason: "connections between regions are always encrypted and authenticated, over any network that you provide",
+      replacement: "regions.list[].exposure and regions.list[].networks",
+    },
   },
   {
     mutualTls: option(z.boolean().default(true), {

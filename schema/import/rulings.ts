@@ -8,6 +8,7 @@ export const rulingsByRule: Readonly<Record<string, string>> = {
   "jwt-secret-at-least-32-bytes": "import.published-secrets",
   "vector-copies-within-members": "import.members",
   "artifact-copies-within-members": "import.members",
+  "geographic-routing-needs-read-host": "import.read-host",
   "specific-regions-are-named": "import.specific-region",
   "max-size-fits-the-volume": "ollamamax.storage_limit_vs_pvc",
   "healing-at-least-three-monitoring-intervals": "ollamamax.defaults_break_own_rule",

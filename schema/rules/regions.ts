@@ -66,7 +66,7 @@ export const regionsRules: readonly Rule<ClusterSpec>[] = [
   {
     id: "geographic-balancing-needs-locations",
     severity: "error",
-    description: "Geographic balancing requires at least two regions, each with a location.",
+    description: "Geographic balancing requires at least two regions, and a location for each one that stores data.",
     reads: ["regions.list", "loadBalancer.geographic.enabled"],
     check: ({ regions: { list }, loadBalancer: { geographic } }) => {
       if (!geographic.enabled) return [];
@@ -80,7 +80,7 @@ export const regionsRules: readonly Rule<ClusterSpec>[] = [
         ];
       }
       return list.flatMap((region, index) =>
-        violationIf(region.location === undefined, {
+        violationIf(region.location === undefined && region.role !== "witness", {
           path: `regions.list.${index}.location`,
           message: "geographic balancing requires the location of each region",
           want: "latitude and longitude",
@@ -90,25 +90,27 @@ export const regionsRules: readonly Rule<ClusterSpec>[] = [
     counterexample: { load_balancer: { geographic: { enabled: true } } },
   },
   {
-    id: "public-regions-need-mutual-tls",
-    severity: "error",
-    description: "Regions that are reached over the internet require mutual TLS.",
-    reads: ["regions.list", "regions.connectivity"],
-    check: ({ regions: { list, connectivity } }) =>
-      violationIf(
-        !connectivity.mutualTls && !connectivity.vpnTunnels && list.some(({ exposure }) => exposure === "public"),
-        {
-          path: "regions.connectivity.mutualTls",
-          message: "without mutual TLS, any host on the internet can impersonate a region",
-          want: "true, or VPN tunnels, or private exposure of every region",
-        },
-      ),
-    counterexample: {
-      regions: {
-        list: [{ name: "us-east-1", role: "primary", exposure: "public" }],
-        connectivity: { mutual_tls: false },
-      },
+    id: "geographic-routing-needs-read-host",
+    severity: "warning",
+    description:
+      "Locations and capacities apply only with geographic routing, which applies only to regions.dns.read_host.",
+    reads: ["regions.list", "regions.dns", "loadBalancer.geographic.enabled"],
+    check: ({ regions: { list, dns }, loadBalancer: { geographic } }) => {
+      if (geographic.enabled) {
+        return violationIf(dns?.readHost === undefined, {
+          path: "loadBalancer.geographic.enabled",
+          message: "geographic routing has no effect without regions.dns.read_host",
+          want: "a DNS name for reads in regions.dns.read_host, or false",
+        });
+      }
+      const isSet = list.some(({ location, capacity }) => (location ?? capacity.requests) !== undefined);
+      return violationIf(isSet, {
+        path: "loadBalancer.geographic.enabled",
+        message: "location and capacity.requests in regions.list have no effect without geographic routing",
+        want: "true, or no location and capacity",
+      });
     },
+    counterexample: { regions: { list: [{ name: "us-east-1", role: "primary", capacity: { requests: 1_000 } }] } },
   },
   {
     id: "replication-lag-within-rpo",

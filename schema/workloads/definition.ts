@@ -72,6 +72,8 @@ export interface WorkloadDefinition extends WorkloadShape {
   clusterRules?: readonly Rule<ClusterSpec>[];
   /** Paths of the options that list regions, which must exist in `regions.list`. */
   regionOptions?: readonly string[];
+  /** Whether a region that stores data can serve all of it. Default: true. */
+  storesAllData?: (spec: ClusterSpec, region: string) => boolean;
   /** The value that a node uses if an option without a default is unset, by option path. Setting that value is not a change. */
   implicitValues?: Readonly<Record<string, (node: { members: number; dataDir: string }) => unknown>>;
   /** Defaults that depend on other options of the cluster spec. */

@@ -56,12 +56,14 @@ test("the provider rejects wrong values and a missing argument", async () => {
     plantFault("BucketObjectLockConfiguration", "GOVERNANCE", "GOVERNMENT"),
     plantFault("PodIdentityAssociation", '"roleArn":"arn:', '"roleArn":"'),
     plantFault("Record", '"type":"CNAME"', '"allowOverwrite":true'),
+    plantFault("Record", '"bias":23', '"bias":100'),
   ];
   assertProblems(await validateResources(schema, faults), [
     /aws_route53_health_check.*request_interval/,
     /aws_s3_bucket_object_lock_configuration.*GOVERNMENT/,
     /aws_eks_pod_identity_association.*ARN/,
     /aws_route53_record.*"type" is required/,
+    /aws_route53_record.*bias.*\(-99 - 99\)/,
   ]);
 });
 

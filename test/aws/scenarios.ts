@@ -34,8 +34,22 @@ function readExample(stack: string): StackArgs {
   return { ...args, regions: { ...regions, list } } as StackArgs;
 }
 
+/** The production stack with geoproximity records for reads. */
+function readGeographicStack(): StackArgs {
+  const args = readStack("stacks", "prod-global");
+  const regions = args.regions as { dns: object; list: object[] };
+  const list = regions.list.map((region, index) => ({
+    ...region,
+    location: { latitude: 45.8399 - index, longitude: -119.7006 + 55 * index },
+    capacity: { requests: 1_000 - 200 * index },
+  }));
+  const dns = { ...regions.dns, readHost: "read.coordinator.example.com" };
+  return { ...args, loadBalancer: { geographic: { enabled: true } }, regions: { ...regions, dns, list } } as StackArgs;
+}
+
 export const scenarios: Record<string, () => unknown> = {
   "prod-global": () => joinRegions("cluster", readStack("stacks", "prod-global"), context),
+  "geographic-global": () => joinRegions("cluster", readGeographicStack(), context),
   "bucket-with-kms": () =>
     new BackupBucket("orders", {
       bucket: "orders.backups",
@@ -50,6 +64,7 @@ export const scenarios: Record<string, () => unknown> = {
     new RegionRecords("orders", {
       host: "api.orders.example.com",
       zone: "orders.example.com",
+      readHost: "read.orders.example.com",
       createZone: true,
       mode: "stretched",
       checkInterval: "30s",

@@ -16,7 +16,9 @@ async function start(t: TestContext, handle: (response: ServerResponse) => void,
   const balanced = await startBalancer(t, {
     backends: nodes.map(({ backend }) => backend),
     loadBalancer: { tls: { enabled: false }, health_check: { interval: "2s", timeout: "2s" }, ...loadBalancer },
-    more: threeRegions("standby", [], { regions: { here: "west" } }),
+    more: threeRegions("standby", [], {
+      regions: { here: "west", dns: { host: "all.example.com", read_host: "read.example.com" } },
+    }),
   });
   for (const node of nodes) {
     const series = `load_balancer_backend_ready{node_id="${node.id}"}`;
@@ -78,7 +80,7 @@ test("a 421 reaches the client unchanged, and its connection closes within 30 s"
   assert.match(await readFile(join(directory, "nginx.conf"), "utf8"), /^ +keepalive_time 30s;$/m);
 });
 
-test("serves the region's endpoint name in addition to the server name, and no other name", async (t) => {
+test("serves the region's endpoint name and the read name in addition to the server name, and no other name", async (t) => {
   const { url } = await start(
     t,
     (response) => {
@@ -91,5 +93,6 @@ test("serves the region's endpoint name in addition to the server name, and no o
       9,
       12,
     );
-  assert.deepEqual([await statusFor("west.example.com"), await statusFor("east.example.com")], ["200", "421"]);
+  const hosts = ["west.example.com", "read.example.com", "east.example.com"];
+  assert.deepEqual(await Promise.all(hosts.map(statusFor)), ["200", "200", "421"]);
 });

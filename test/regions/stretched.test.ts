@@ -5,6 +5,7 @@ import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { test, type TestContext } from "node:test";
 import { setTimeout as delay } from "node:timers/promises";
+import { regionChecks } from "@quorumkit/schema";
 import { Cluster, type ClusterOptions } from "../faults/cluster.ts";
 import { credentials, type Member } from "../faults/configs.ts";
 import { requestJson } from "../support/json-request.ts";
@@ -124,6 +125,27 @@ for (const [voters, members] of Object.entries({ "1-1-1": 3, "2-2-1": 5, "3-2-2"
       }),
   );
 }
+
+test("every region passes the read check and serves linearizable reads, unless it is partitioned", { timeout }, (t) =>
+  runScenario(t, { members: 3 }, async ({ cluster, membersOf }) => {
+    const [west] = membersOf("west");
+    const untilStatuses = (check: number, read: number) =>
+      until(`west responds with ${check} and ${read}`, 60_000, async () => {
+        for (const [path, status] of [
+          [regionChecks.readable, check],
+          ["/api/v1/kv?limit=1", read],
+        ] as const) {
+          assert.equal((await requestJson(`${west?.url ?? ""}${path}`, { headers: credentials })).status, status, path);
+        }
+        return true;
+      });
+    await untilStatuses(200, 200);
+    await cluster.partition(membersOf("west"), [...membersOf("east"), ...membersOf("eu")]);
+    await untilStatuses(503, 503);
+    await cluster.healNetwork();
+    await untilStatuses(200, 200);
+  }),
+);
 
 test(
   "partial partition: a member that has lost only the leader accepts writes, and no election happens",

@@ -103,7 +103,7 @@ async function* examineNames(
   const balancer = address !== undefined && spec.target.kind === "kubernetes" ? getHost(address) : undefined;
   const behindProxy = spec.loadBalancer.trustedProxies.length > 0;
   for (const host of [...names, ...(ingressHost === undefined ? [] : [ingressHost])]) {
-    if (host === dns?.host || isIP(host) !== 0 || isClusterInternal(cluster, host)) continue;
+    if (host === dns?.host || host === dns?.readHost || isIP(host) !== 0 || isClusterInternal(cluster, host)) continue;
     const isIngress = host === ingressHost;
     const url = endpoint !== undefined && host === getHost(endpoint) ? endpoint : undefined;
     const record = await checkRecord(context.client, host, isIngress ? undefined : balancer, { behindProxy });

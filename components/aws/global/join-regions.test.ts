@@ -127,6 +127,64 @@ test("creates no record for a witness, and gives a non-AWS region the nearest re
   assert.deepEqual(elsewhere.getResource("g-eu-record").inputs["latencyRoutingPolicies"], [{ region: "eu-central-1" }]);
 });
 
+/** The regions of MAIF's GeographicLoadBalancer example. */
+const located = [
+  { location: { latitude: 39.0458, longitude: -76.6413 }, capacity: { requests: 1_000 } },
+  { location: { latitude: 53.4084, longitude: -2.9916 }, capacity: { requests: 800 } },
+  { location: { latitude: 1.3521, longitude: 103.8198 }, capacity: { requests: 600 } },
+];
+const readDns = { host: "orders.example.com", readHost: "read.orders.example.com", zoneId: "Z1" };
+
+function createGeographicArgs(changes: object[], geographic: object = {}, more: object = {}): StackArgs {
+  const regions = located.map((region, index) => ({ ...region, ...changes[index] }));
+  const loadBalancer = { geographic: { enabled: true, ...geographic } };
+  return { ...createArgs(regions, { dns: readDns }), loadBalancer, ...more };
+}
+
+test("geographic routing: locations and capacities become the geoproximity records of read_host only", async () => {
+  const { resources, result } = await deploy(createGeographicArgs([]));
+  const records = resources.filter(({ inputs }) => "setIdentifier" in inputs);
+  const describe = ({
+    inputs: { name, setIdentifier, geoproximityRoutingPolicy, healthCheckId },
+  }: (typeof records)[0]) =>
+    JSON.stringify([name, setIdentifier, healthCheckId, geoproximityRoutingPolicy]).replaceAll(/[^\w.:,-]/g, "");
+  assert.deepEqual(records.map(describe).sort(), [
+    "geoproximity.read.orders.example.com,east,g-east.read-check-id,bias:13,coordinates:latitude:53.41,longitude:-2.99",
+    "geoproximity.read.orders.example.com,eu,g-eu.read-check-id,bias:0,coordinates:latitude:1.35,longitude:103.82",
+    "geoproximity.read.orders.example.com,west,g-west.read-check-id,bias:23,coordinates:latitude:39.05,longitude:-76.64",
+    "orders.example.com,east,g-east-check-id,null",
+    "orders.example.com,eu,g-eu-check-id,null",
+    "orders.example.com,west,g-west-check-id,null",
+  ]);
+  assert.equal(await resolveOutput(pulumi.output(result.readAddress)), "https://read.orders.example.com");
+});
+
+test("geographic routing omits witnesses and, with data_locality, regions that may not store every repository", () => {
+  const listRouted = (args: StackArgs) =>
+    Object.keys(planGlobal(readClusterArgs(args).value ?? assert.fail()).value?.records?.geoproximity ?? {});
+  const witness = { role: "witness", backups: {}, location: undefined };
+  assert.deepEqual(listRouted(createGeographicArgs([{}, {}, witness])), ["west", "east"]);
+  const placement = { complianceData: "specific_region", specificRegions: ["west", "eu"] };
+  const maif = (more: object) => ({ system: "maif", artifacts: { placement: { ...placement, ...more } } });
+  const restricted = maif({ complianceRepositories: ["eu/*"] });
+  assert.deepEqual(listRouted(createGeographicArgs([], {}, restricted)), ["west", "eu"]);
+  assert.deepEqual(listRouted(createGeographicArgs([], { dataLocality: false }, restricted)), ["west", "east", "eu"]);
+  assert.deepEqual(listRouted(createGeographicArgs([], {}, maif({}))), ["west", "east", "eu"]);
+  assert.deepEqual(getProblems(createGeographicArgs([], {}, maif({ publicData: "on_premises" }))), [
+    "error load_balancer.geographic.data_locality",
+  ]);
+  assert.deepEqual(getProblems(createGeographicArgs([{}, { location: { latitude: 39.05, longitude: -76.64 } }])), [
+    "error regions.list[1].location",
+  ]);
+});
+
+test("geographic routing without read_host warns and changes no record", () => {
+  const enabled = readClusterArgs({ ...createArgs(located), loadBalancer: { geographic: { enabled: true } } });
+  assert.match(enabled.warnings.map(({ message }) => message).join(), /no effect without regions.dns.read_host/);
+  const [plan, plain] = [enabled, readClusterArgs(createArgs())].map(({ value }) => planGlobal(value ?? assert.fail()));
+  assert.deepEqual(plan, plain);
+});
+
 test("standby: lets each region write its own marker, and only list the other data regions' buckets", async () => {
   const getGrants = async (args: StackArgs, region: string) =>
     (await deploy(args))

@@ -21,6 +21,8 @@ import { type GlobalPlan, planGlobal } from "./plan.ts";
 export interface GlobalOutputs {
   /** The cluster's client address, if `regions.dns` is set. */
   address?: pulumi.Output<string>;
+  /** The address for reads that may be stale, if `regions.dns.read_host` is set. */
+  readAddress?: pulumi.Output<string>;
   /** The ID of the hosted zone, if `regions.dns` is set. */
   zoneId?: pulumi.Output<string>;
   /** The name servers to delegate the domain to, if this stack creates the zone. */
@@ -28,8 +30,8 @@ export interface GlobalOutputs {
   /** The `regions.secret` of the regions with `platform: eks`. Secret. Keep a copy: the backup password is derived from it. */
   regionsSecret?: pulumi.Output<string>;
   /**
-   * Keyed by region name. `podIdentity` is the command that gives the role to the region's pods. `alarmTopicArns` lists the SNS
-   * topics of the replication alarms, separated by a space.
+   * Keyed by region name. `podIdentity` is the command that gives the role to the region's pods, unless the region has
+   * `platform: eks`, whose stack does that. `alarmTopicArns` lists the SNS topics of the replication alarms, separated by a space.
    */
   backups: Record<string, Record<string, pulumi.Input<string>>>;
 }
@@ -74,17 +76,19 @@ export async function joinRegions(
     created.map(({ of, args: { region, writer, copy }, component: { bucket, roleArn, alarmTopicArns } }) => {
       const podIdentity = pulumi.interpolate`aws eks create-pod-identity-association --region ${region} --namespace ${writer.namespace} --service-account ${writer.serviceAccount} --role-arn ${roleArn} --cluster-name "$CLUSTER"`;
       const replica = copy && { copy: copy.bucket, alarmTopicArns: alarmTopicArns.apply((arns) => arns.join(" ")) };
-      return [of, { bucket, ...replica, roleArn, podIdentity }];
+      const isAssociated = spec.regions.list.some((one) => one.name === of && one.platform === "eks");
+      return [of, { bucket, ...replica, roleArn, ...(!isAssociated && { podIdentity }) }];
     }),
   );
   if (records === undefined) return { backups };
-  const { address, zoneId, nameServers } = new RegionRecords(
+  const { address, readAddress, zoneId, nameServers } = new RegionRecords(
     name,
     { ...records, overrides: pickOverrides(recordChildren) },
     options,
   );
   return {
     address,
+    ...(readAddress && { readAddress }),
     zoneId,
     nameServers,
     backups,

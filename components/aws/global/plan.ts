@@ -1,10 +1,11 @@
 /** Plans the global stack's AWS resources from the shared spec alone: no regional stack is read or required. Pure. */
 import { type ClusterSpec, type Problem, type Region, regionsWithData, type Validation } from "@quorumkit/schema";
+import { getWorkload } from "@quorumkit/schema/internal/workloads.ts";
 import { getNamespace } from "../../plan/kubernetes-names.ts";
 import { accountName } from "../../targets/kubernetes/nodes/objects.ts";
 import { awsRegion, createProblem } from "../args.ts";
 import { type BackupBucketArgs, prefixSchema, validateBucketName } from "../backups/spec.ts";
-import { validateRecords, type RegionRecordsArgs } from "../records/spec.ts";
+import { validateGeoproximity, validateRecords, type RegionRecordsArgs } from "../records/spec.ts";
 
 export interface GlobalPlan {
   /** `of` and `copyTo` are region names from the spec. */
@@ -186,5 +187,31 @@ function planRecords(context: PlanContext): RegionRecordsArgs | undefined {
   });
   const args = { ...options, mode, regions: recorded.map(({ value }) => value) };
   problems.push(...validateRecords(args, "regions.dns.", (index, key) => recorded[index]?.paths[key] ?? ""));
-  return args;
+  return { ...args, ...planGeoproximity(context, args) };
+}
+
+function planGeoproximity(context: PlanContext, args: RegionRecordsArgs): Pick<RegionRecordsArgs, "geoproximity"> {
+  const { spec, problems } = context;
+  const { enabled, dataLocality } = spec.loadBalancer.geographic;
+  if (!enabled || args.readHost === undefined) return {};
+  const { storesAllData } = getWorkload(spec.system);
+  const served = regionsWithData(spec.regions).filter(
+    ({ name }) => !dataLocality || (storesAllData?.(spec, name) ?? true),
+  );
+  if (served.length === 0) {
+    const message = "no region may store all of the data, so regions.dns.read_host would have no records";
+    problems.push(createProblem("load_balancer.geographic.data_locality", message, "false"));
+    return {};
+  }
+  // The rule geographic-balancing-needs-locations guarantees the locations.
+  const geoproximity = Object.fromEntries(
+    served.flatMap(({ name, location, capacity }) =>
+      location === undefined ? [] : [[name, { ...location, capacity: capacity.requests }] as const],
+    ),
+  );
+  const getPath = (name: string) => `regions.list[${spec.regions.list.findIndex((one) => one.name === name)}].location`;
+  // A region that is missing from the records has already been reported.
+  if (served.every(({ name }) => args.regions.some((region) => region.name === name)))
+    problems.push(...validateGeoproximity({ ...args, geoproximity }, "load_balancer.geographic.enabled", getPath));
+  return { geoproximity };
 }

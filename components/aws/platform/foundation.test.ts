@@ -25,6 +25,10 @@ test("creates a VPC for each region, but no NAT gateway or cluster", () => {
   assert.ok(ofType("RouteTable").every(({ inputs }) => !("routes" in inputs)));
 });
 
+test("outputs no podIdentity command, because the region's stack creates the association", () => {
+  assert.deepEqual(Object.keys(result.backups["west"] ?? {}), ["bucket", "roleArn"]);
+});
+
 test("peers each pair of regions once, with a route from every private subnet", () => {
   assert.deepEqual(
     ofType("VpcPeeringConnection")

@@ -78,6 +78,77 @@ test("stretched: checks whether a region can serve reads, at the configured endp
   assert.equal(await resolveOutput(result.address), "http://orders.example.com:8080");
 });
 
+const readHost = "read.orders.example.com";
+const geoproximity = { west: { latitude: 45.8399, longitude: -119.7006 }, east: { latitude: -0.001, longitude: -180 } };
+
+test("readHost: adds latency records with their own checks behind an alias, and leaves those of host unchanged", async () => {
+  const before = await deploy({ zoneId: "Z1" });
+  const { list, getResource, assertDependsOn, result } = await deploy({ zoneId: "Z1", readHost });
+  for (const { name, inputs } of before.resources.filter(({ name }) => name !== "r"))
+    assert.deepEqual(getResource(name).inputs, inputs);
+  assert.deepEqual(
+    list.filter((line) => !before.list.includes(line)),
+    [
+      "r-east.latency-record Record",
+      "r-east.read-check HealthCheck",
+      "r-read-alias Record",
+      "r-west.latency-record Record",
+      "r-west.read-check HealthCheck",
+    ],
+  );
+  assert.partialDeepStrictEqual(getResource("r-east.read-check").inputs, {
+    fqdn: "east.example.com",
+    resourcePath: "/api/v1/regions/fresh",
+  });
+  assert.deepEqual(getResource("r-east.latency-record").inputs, {
+    ...getResource("r-east-record").inputs,
+    name: `latency.${readHost}`,
+    healthCheckId: "r-east.read-check-id",
+  });
+  assert.deepEqual(getResource("r-read-alias").inputs, {
+    zoneId: "Z1",
+    name: readHost,
+    type: "CNAME",
+    aliases: [{ name: `latency.${readHost}`, zoneId: "Z1", evaluateTargetHealth: false }],
+  });
+  assertDependsOn("r-read-alias", ["r-east.latency-record", "r-west.latency-record"]);
+  assert.equal(await resolveOutput(pulumi.output(result.readAddress)), `https://${readHost}`);
+});
+
+test("geoproximity: rounds the coordinates, caps the bias, and reuses the checks of a stretched cluster", async () => {
+  const { list, getResource } = await deploy({
+    ...{ zoneId: "Z1", mode: "stretched", readHost },
+    geoproximity: { west: { ...geoproximity.west, capacity: 1e9 }, east: { ...geoproximity.east, capacity: 1 } },
+  });
+  assert.deepEqual(
+    ["west", "east"].map((name) => getResource(`r-${name}.geoproximity-record`).inputs["geoproximityRoutingPolicy"]),
+    [
+      { coordinates: [{ latitude: "45.84", longitude: "-119.70" }], bias: 99 },
+      { coordinates: [{ latitude: "0.00", longitude: "-180.00" }], bias: 0 },
+    ],
+  );
+  assert.equal(getResource("r-west.geoproximity-record").inputs["healthCheckId"], "r-west-check-id");
+  assert.equal(list.filter((line) => line.endsWith("HealthCheck")).length, 2);
+});
+
+test("rejects a read name or locations that Route 53 cannot route", async () => {
+  const many = Array.from({ length: 31 }, (_, latitude) => [`r${latitude}`, { latitude, longitude: 0 }] as const);
+  const cases: [changes: object, error: RegExp][] = [
+    [{ readHost: "orders.example.com" }, /^readHost: its records would conflict with those of orders.example.com/],
+    [{ readHost: "west.example.com" }, /^readHost: its records would conflict with those of west.example.com/],
+    [{ readHost, host: `latency.${readHost}`, zone: "example.com" }, /^readHost: its records would conflict/],
+    [{ readHost: "read.example.org" }, /^readHost: read.example.org is not below example.com/],
+    [{ readHost: `${"a.".repeat(115)}example.com` }, /^readHost: .* is longer than 253 characters/],
+    [{ geoproximity }, /^geoproximity: geoproximity routing applies only to readHost/],
+    [{ readHost, geoproximity: {} }, /would have 0 geoproximity records/],
+    [{ readHost, geoproximity: Object.fromEntries(many) }, /would have 31 geoproximity records; want between 1 and 30/],
+    [{ readHost, geoproximity: { mars: geoproximity.west } }, /^geoproximity.mars: no region is named mars/],
+    [{ readHost, geoproximity: { west: { latitude: 91, longitude: 0 } } }, /^geoproximity.west.latitude: /],
+  ];
+  for (const [changes, error] of cases)
+    assert.match((await getRejection(() => new RegionRecords("r", { ...args, ...changes }))).join(), error);
+});
+
 test("looks up a named zone and creates none", async () => {
   const { list, getResource, result } = await deploy({ zone: "example.com" }, withZones(companyZone));
   assert.ok(!list.includes("r-zone Zone"));

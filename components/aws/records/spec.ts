@@ -5,8 +5,9 @@ import { type ClusterSpec, clusterSpecSchema, type Problem } from "@quorumkit/sc
 import { z } from "zod";
 import type { Override } from "../../plan/args/overrides.ts";
 import { type ArgsModel, awsRegion, createProblem } from "../args.ts";
+import { formatCoordinates, type RegionLocation } from "./geoproximity.ts";
 
-export const childNames = ["zone", "check", "record"] as const;
+export const childNames = ["zone", "check", "record", "alias"] as const;
 
 export type ChildName = (typeof childNames)[number];
 
@@ -32,19 +33,23 @@ export interface ZoneOptions {
   zoneId?: pulumi.Input<string> | undefined;
 }
 
-/** A single DNS name for all regions. Except for `mode` and `regions`, these are the options of `regions.dns`. */
+/** The DNS names that all regions share. Except for `mode`, `regions` and `geoproximity`, these are the options of `regions.dns`. */
 export interface RegionRecordsArgs extends ZoneOptions {
   /** Selects what the health checks test: that a region is the primary (standby) or can serve reads (stretched). */
   mode: NonNullable<ClusterSpec["regions"]["mode"]>;
   /** The regions that clients can be routed to. */
   regions: RecordedRegion[];
+  /** A second host name, which resolves to the nearest region whose data is current, even if that is a standby. */
+  readHost?: string | undefined;
+  /** Routes `readHost` by location and capacity instead of by latency, and only to these regions. Keyed by region name. */
+  geoproximity?: Record<string, RegionLocation> | undefined;
   /** The TTL of the records, at most `60s`. Default: `30s`. */
   ttl?: string;
   /** The interval between health checks. Default: `10s`. */
   checkInterval?: "10s" | "30s";
   /** The number of consecutive health checks that must fail or pass to change a region's status. Default: 3. */
   failureThreshold?: number;
-  /** Overrides for the arguments of child resources. An override of `check` or `record` applies to every region. */
+  /** Overrides for the arguments of child resources. An override of `check` or `record` applies to every region and both names. */
   overrides?: Partial<Record<ChildName, Override>>;
 }
 
@@ -64,12 +69,18 @@ const schema = dns
     regions: z
       .array(z.strictObject({ name: listed.name, endpoint: listed.endpoint.unwrap(), region: awsRegion }))
       .min(1),
+    geoproximity: z
+      .record(listed.name, listed.location.unwrap().extend({ capacity: z.number().positive().optional() }))
+      .optional(),
   });
 
 export const model: ArgsModel<z.output<typeof schema>> = {
   schema,
   late: { zoneId: "Z0" },
-  crossValidate: (args) => validateRecords(args, "", (index, key) => `regions[${index}].${key}`),
+  crossValidate: (args) => [
+    ...validateRecords(args, "", (index, key) => `regions[${index}].${key}`),
+    ...validateGeoproximity(args, "geoproximity", (name) => `geoproximity.${name}`),
+  ],
 };
 
 export const getParentDomain = (host: string): string => host.slice(host.indexOf(".") + 1);
@@ -100,17 +111,71 @@ function validateZone({ host, zone, createZone, zoneId }: ZoneOptions, section: 
   return [];
 }
 
+type NameArgs = ZoneOptions & Pick<RegionRecordsArgs, "regions" | "readHost" | "geoproximity">;
+
+/** The routing policies of `readHost`. The records of each are named `<policy>.<readHost>`. */
+const readPolicies = ["latency", "geoproximity"] as const;
+const maxNameLength = 253;
+const maxGeoproximityRecords = 30;
+
+function validateReadHost({ host, readHost, zone, regions }: NameArgs, section: string): Problem[] {
+  if (readHost === undefined) return [];
+  const problem = (message: string, want: string) => [createProblem(`${section}read_host`, message, want)];
+  // The AWS provider would append the zone's name to a name outside the zone.
+  const parent = zone ?? getParentDomain(host);
+  if (!readHost.endsWith(`.${parent}`))
+    return problem(
+      `${readHost} is not below ${parent}`,
+      `a name such as read.${host}, or a zone that contains both names`,
+    );
+  const names = [readHost, ...readPolicies.map((policy) => `${policy}.${readHost}`)];
+  const taken = [host, ...regions.map(({ endpoint }) => new URL(endpoint).hostname)].find((name) =>
+    names.includes(name),
+  );
+  if (taken !== undefined)
+    return problem(`its records would conflict with those of ${taken}`, `an unused name such as read.${host}`);
+  if (names.some((name) => name.length > maxNameLength))
+    return problem(`geoproximity.${readHost} is longer than ${maxNameLength} characters`, "a shorter name");
+  return [];
+}
+
+/** `path` is the option that selects geoproximity routing, and `getPath` locates a region's coordinates. */
+export function validateGeoproximity(
+  { readHost, regions, geoproximity }: NameArgs,
+  path: string,
+  getPath: (name: string) => string,
+): Problem[] {
+  if (geoproximity === undefined) return [];
+  if (readHost === undefined)
+    return [createProblem(path, "geoproximity routing applies only to readHost", "a readHost")];
+  const points = Object.entries(geoproximity).map(([name, location]) => ({
+    name,
+    point: Object.values(formatCoordinates(location)).join(", "),
+  }));
+  if (points.length === 0 || points.length > maxGeoproximityRecords) {
+    const message = `${readHost} would have ${points.length} geoproximity records`;
+    return [createProblem(path, message, `between 1 and ${maxGeoproximityRecords} regions`)];
+  }
+  return points.flatMap(({ name, point }, index) => {
+    if (!regions.some((region) => region.name === name))
+      return createProblem(getPath(name), `no region is named ${name}`, "a name from regions");
+    const twin = points.slice(0, index).find((other) => other.point === point);
+    if (twin === undefined) return [];
+    return createProblem(getPath(name), `${twin.name} and ${name} are both at ${point}`, "different coordinates");
+  });
+}
+
 /**
  * Finds input that Route 53 would reject, or accept and route incorrectly. `section` is the prefix of the zone options' paths,
  * and `getPath` locates each region's values.
  */
 export function validateRecords(
-  args: ZoneOptions & Pick<RegionRecordsArgs, "regions">,
+  args: NameArgs,
   section: string,
   getPath: (index: number, key: keyof RecordedRegion) => string,
 ): Problem[] {
   const { host, regions } = args;
-  const problems = validateZone(args, section);
+  const problems = [...validateZone(args, section), ...validateReadHost(args, section)];
   const urls = regions.map(({ endpoint }) => new URL(endpoint));
   for (const [index, { name, endpoint, region }] of regions.entries()) {
     const report = (key: keyof RecordedRegion, message: string, want: string) =>

@@ -13,8 +13,9 @@ export function endpointHost({ endpoint }: Region): string | undefined {
   return endpoint === undefined ? undefined : new URL(endpoint).hostname.replace(/^\[|\]$/g, "");
 }
 
-/** Returns the current region's host name and the one that all regions share. */
+/** Returns the current region's host name and those that all regions share. */
 export function regionHosts(regions: Regions): string[] {
   const region = getCurrentRegion(regions);
-  return region === undefined ? [] : [endpointHost(region), regions.dns?.host].filter((host) => host !== undefined);
+  if (region === undefined) return [];
+  return [endpointHost(region), regions.dns?.host, regions.dns?.readHost].filter((host) => host !== undefined);
 }

@@ -52,12 +52,13 @@ describe("standby", () => {
   ];
 
   test("a region is an ordinary cluster with its own size, placement, bucket and names", () => {
-    const east = createPlan("standby", "east", items, { regions: { dns: { host: "orders.example.com" } } });
+    const dns = { host: "orders.example.com", readHost: "read.example.com" };
+    const east = createPlan("standby", "east", items, { regions: { dns } });
     const { node, cluster, backup, consensus, security } = firstConfig(east);
     assert.deepEqual(getNodeIds(east), ["orders-1"]);
     assert.deepEqual([cluster.name, node.region, node.zone, consensus.engine], ["orders", "east", "a", "etcd"]);
     assert.deepEqual([backup.storage.bucket, backup.storage.region], ["orders-east", "us-east-1"]);
-    assert.deepEqual(security.tls.names, ["east.example.com", "orders.example.com"]);
+    assert.deepEqual(security.tls.names, ["east.example.com", "orders.example.com", "read.example.com"]);
     assert.equal(getRemoteMembers(east), undefined);
   });
 

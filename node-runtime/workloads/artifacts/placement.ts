@@ -1,5 +1,6 @@
 /** Applies `artifacts.placement`: the class of a repository, and whether this region may store a class. */
 import type { NodeConfig } from "@quorumkit/schema";
+import { isAllowedIn } from "@quorumkit/schema/internal/workloads/artifacts/placement.ts";
 import type { ApiProblem } from "../../http/problem.ts";
 import type { WorkloadContext } from "../workload.ts";
 import { matchesAny } from "./input/names.ts";
@@ -7,14 +8,6 @@ import type { DataClass } from "./layout.ts";
 import { artifactProblem } from "./problems.ts";
 
 type Kind = DataClass | "cached";
-
-function isAllowedIn({ artifacts: { placement } }: NodeConfig, kind: Kind, region: string): boolean {
-  const rule = placement[`${kind}Data`];
-  if (rule === "anywhere" || rule === "nearest_cluster") return true;
-
-  if (rule === "specific_region") return placement.specificRegions.includes(region);
-  return (placement.onPremisesRegions?.includes(region) ?? false) === (rule === "on_premises");
-}
 
 /** Whether this node may store and serve content of this kind. */
 export function isAllowedHere(config: NodeConfig, kind: Kind): boolean {

@@ -2,6 +2,7 @@ import type { TypedWorkload } from "../definition.ts";
 import { data } from "./data.ts";
 import { artifactMetrics } from "./metrics.ts";
 import { artifacts } from "./options.ts";
+import { storesAllData } from "./placement.ts";
 import { routes } from "./routes.ts";
 import { clusterRules, rules } from "./rules.ts";
 import { system } from "./system.ts";
@@ -17,6 +18,7 @@ export const artifactsWorkload: TypedWorkload<typeof shape> = {
   rules,
   clusterRules,
   regionOptions: ["artifacts.placement.specificRegions", "artifacts.placement.onPremisesRegions"],
+  storesAllData,
   implicitValues: {
     "artifacts.replicationFactor": ({ members }) => Math.min(3, members),
     "artifacts.storage.directory": ({ dataDir }) => `${dataDir}/artifacts`,

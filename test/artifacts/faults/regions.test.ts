@@ -1,78 +1,12 @@
 /** A standby region: blobs arrive before their names, and only where the placement allows. */
 import assert from "node:assert/strict";
 import { randomBytes } from "node:crypto";
-import { once } from "node:events";
 import { readFile, writeFile } from "node:fs/promises";
-import { type AddressInfo, connect, createServer, type Socket } from "node:net";
 import { join } from "node:path";
-import { test, type TestContext } from "node:test";
+import { test } from "node:test";
+import { createRegions } from "../../regions/loopback-regions.ts";
 import { until } from "../../support/until.ts";
-import { Client, type Config, fastCollection, findBlock, listFiles, SingleNode, startBucket } from "../support.ts";
-
-const token = "the-admin-token-of-the-region-tests";
-
-/** The standby's link to the primary. It breaks when it has carried `budget` bytes. */
-async function startLink(t: TestContext, target: string): Promise<{ url: string; budget: number }> {
-  const sockets = new Set<Socket>();
-  const server = createServer((client) => {
-    const upstream = connect(Number(new URL(target).port), "127.0.0.1");
-    for (const socket of [client, upstream]) {
-      sockets.add(socket);
-      socket
-        .on("error", () => undefined)
-        .on("close", () => [client.destroy(), upstream.destroy(), sockets.delete(socket)]);
-    }
-    client.pipe(upstream);
-    upstream.on("data", (chunk: Buffer) => {
-      link.budget -= chunk.length;
-      if (link.budget > 0) client.write(chunk);
-      else upstream.destroy();
-    });
-  });
-  await once(server.listen(0, "127.0.0.1"), "listening");
-  t.after(() => {
-    server.close();
-    for (const socket of sockets) socket.destroy();
-  });
-  const link = { url: `http://127.0.0.1:${(server.address() as AddressInfo).port}`, budget: Infinity };
-  return link;
-}
-
-async function createRegions(t: TestContext, config: Config) {
-  const security = { admin_token: token };
-  const witness = await SingleNode.start(t, { security });
-  const [east, west] = [
-    await SingleNode.create(t, { security, ...config }),
-    await SingleNode.create(t, { security, ...config }),
-  ];
-  const link = await startLink(t, east.setup.url);
-  for (const [region, node] of Object.entries({ east, west })) {
-    const regions = [
-      { name: "east", url: link.url },
-      { name: "west", url: west.setup.url },
-    ];
-    const topology = {
-      mode: "standby",
-      region,
-      primary: "east",
-      regions,
-      witnesses: [witness.setup.url],
-      witness_token: token,
-    };
-    await node.setup.write({ multi_region: { ...topology, disaster_recovery: { lease: "10s" } } });
-  }
-  const untilWritable = ({ setup }: SingleNode): Promise<true> =>
-    until("the region is the primary", 60_000, async () => {
-      const { json } = await new Client(setup, { authorization: `Bearer ${token}` }).send(
-        "GET",
-        "/api/v1/regions/status",
-      );
-      return json["writable"] === true || undefined;
-    });
-  await east.start();
-  await untilWritable(east);
-  return { east, west, link, untilWritable };
-}
+import { type Client, fastCollection, findBlock, listFiles, startBucket } from "../support.ts";
 
 async function listTags(client: Client, name: string): Promise<string[]> {
   const reply = await client.send("GET", `/v2/${name}/tags/list`);
