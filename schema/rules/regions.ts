@@ -87,7 +87,10 @@ export const regionsRules: readonly Rule<ClusterSpec>[] = [
         }),
       );
     },
-    counterexample: { load_balancer: { geographic: { enabled: true } } },
+    counterexample: {
+      load_balancer: { geographic: { enabled: true } },
+      regions: { dns: { host: "orders.example.com", read_host: "read.orders.example.com" } },
+    },
   },
   {
     id: "geographic-routing-needs-read-host",

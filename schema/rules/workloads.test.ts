@@ -192,6 +192,7 @@ describe("problem messages", () => {
       lines: [
         "error regions.list: exactly one region must be the primary, not 2; got a list of 2; want one region with role: primary",
         "error regions.list[1].location: geographic balancing requires the location of each region; got nothing; want latitude and longitude",
+        "warning load_balancer.geographic.enabled: geographic routing has no effect without regions.dns.read_host; got true; want a DNS name for reads in regions.dns.read_host, or false",
       ],
     },
     {
