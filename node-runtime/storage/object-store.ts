@@ -26,6 +26,8 @@ export interface StoreOwner {
   readonly name: string;
   /** The path of the section that has the options `path`, `prefix`, `bucket`, `endpoint` and so on. */
   readonly options: string;
+  /** A clause that names the option from which `region` may be derived. */
+  readonly regionSource?: string;
   /** How the operator can make the feature store less. */
   readonly freeSpaceAdvice: string;
   createError(kind: FailureKind, message: string, options?: ErrorOptions): Error;

@@ -9,6 +9,7 @@ import type { ManagedFiles } from "../../workloads/workload.ts";
 export const backupStoreOwner: StoreOwner = {
   name: "backup",
   options: "backup.storage",
+  regionSource: "in a multi-region cluster, regions.list[].machines.region overrides backup.storage.region",
   freeSpaceAdvice: "shorten backup.retention",
   createError: (kind, message, options) => new BackupError(`backup-${kind}`, message, options),
   failureKind: (error) => (error instanceof BackupError ? error.code.replace(/^backup-/, "") : undefined),

@@ -39,7 +39,7 @@ test("a reader follows a region redirect once, and a writer does not follow it",
   assert.equal(redirects, 1);
   await assert.rejects(s3.repository({ region: "us-west-2" }), {
     code: "backup-config",
-    message: /a different region/,
+    message: /a different region: .* regions\.list\[\]\.machines\.region overrides/,
   });
 });
 

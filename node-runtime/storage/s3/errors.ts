@@ -106,11 +106,12 @@ export function bucketError(
   const deniesVersions = diagnosis === forbidden && /^(listing versions|reading a version)/.test(action);
   const [kind, template] = deniesVersions ? forbiddenVersions : diagnosis;
   const advice = template.replaceAll("{options}", owner.options).replace("{freeSpaceAdvice}", owner.freeSpaceAdvice);
+  const note = diagnosis === wrongRegion && owner.regionSource !== undefined ? `; ${owner.regionSource}` : "";
   const permission =
     diagnosis === forbidden && !deniesVersions ? permissions[action.split(" ", 1)[0] ?? ""] : undefined;
   const what = permission === undefined ? action : `${action} needs ${permission}`;
   const detail = [what, code === "" ? name : code].filter((part) => part !== "" && part !== "Error").join(": ");
-  return owner.createError(kind, `the bucket of ${description} ${advice} (${detail})`, { cause: error });
+  return owner.createError(kind, `the bucket of ${description} ${advice}${note} (${detail})`, { cause: error });
 }
 
 /** A missing bucket is a 404 too, but has its own error code. */
