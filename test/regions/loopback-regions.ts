@@ -35,7 +35,9 @@ async function startLink(t: TestContext, target: string): Promise<{ url: string;
 }
 
 /** Starts the primary, `east`. `west` is not started; `link` connects it to the primary, and `witnessLink` to the witness. */
-export async function createRegions(t: TestContext, config: Config, disasterRecovery: Config = { lease: "10s" }) {
+export async function createRegions(t: TestContext, sections: object, disasterRecovery: object = { lease: "10s" }) {
+  // `system` is not a section.
+  const config = sections as Config;
   const security = { admin_token: token };
   const witness = await SingleNode.start(t, { security });
   const [east, west] = [

@@ -2,7 +2,7 @@
 import assert from "node:assert/strict";
 import { test, type TestContext } from "node:test";
 import { regionChecks } from "@quorumkit/schema";
-import type { Config, SingleNode } from "../artifacts/support.ts";
+import type { SingleNode } from "../artifacts/support.ts";
 import { MockOllama } from "../support/mock-ollama/server.ts";
 import { until } from "../support/until.ts";
 import { createRegions } from "./loopback-regions.ts";
@@ -23,7 +23,7 @@ function untilServed({ client }: SingleNode, path: string, text: string): Promis
   });
 }
 
-async function startRegions(t: TestContext, config: Config) {
+async function startRegions(t: TestContext, config: object) {
   const regions = await createRegions(t, config, recovery);
   await regions.west.start();
   await untilCheck(regions.west, "fresh", 200);
