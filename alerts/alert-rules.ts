@@ -2,9 +2,18 @@
  * Assembles a cluster's rules. A new alert needs a definition in rules/ or workloads/, test cases with the same key, and a
  * runbook with the same name in docs/runbooks/. The compiler and `node --test alerts` report what is missing.
  */
+import type { Problem } from "@quorumkit/schema";
+import { convertCustomRule, customGroupName, validateCustomRule } from "./custom/custom-rules.ts";
 import { type AlertInput, createRuleContext } from "./input.ts";
 import { recordingRules as recordingGroups } from "./recordings.ts";
-import { type AlertDefinition, type AlertDefinitions, type RuleGroup, type Surroundings, writeAlerts } from "./rule.ts";
+import {
+  type AlertDefinition,
+  type AlertDefinitions,
+  parseAlertKey,
+  type RuleGroup,
+  type Surroundings,
+  writeAlerts,
+} from "./rule.ts";
 import { backupAlerts, drillAlerts } from "./rules/backups.ts";
 import { faultAlerts, faultToleranceAlerts } from "./rules/fault-tolerance.ts";
 import { loadBalancerAlerts } from "./rules/load-balancer.ts";
@@ -63,8 +72,9 @@ export function recordingRules(input: AlertInput): RuleGroup[] {
 
 /**
  * Returns a cluster's recording rules and the alerts that apply to it. Alert names are the same on every system; the
- * `system` label distinguishes them.
+ * `system` label distinguishes them. Custom rules are in a group of their own.
  *
+ * @throws RangeError if a custom rule is invalid
  * @example
  * import { readClusterSpec } from "@quorumkit/schema";
  * import { alertInputOf, alertRules, rulesYaml } from "@quorumkit/alerts";
@@ -76,7 +86,24 @@ export function alertRules(input: AlertInput): RuleGroup[] {
   const groups = Object.entries(getAlertDefinitions(input)).map(([group, definitions]): RuleGroup => {
     return { name: `quorumkit-alerts-${group}`, rules: writeAlerts(definitions, getAlertMetadata(input, group)) };
   });
-  return [...recordingRules(input), ...groups.filter(({ rules }) => rules.length > 0)];
+  return [...recordingRules(input), ...[...groups, customGroup(input)].filter(({ rules }) => rules.length > 0)];
+}
+
+function customGroup(input: AlertInput): RuleGroup {
+  const problems = customRuleProblems(input);
+  if (problems.length > 0) throw new RangeError(problems.map(({ message }) => message).join("\n"));
+  const { labels } = getAlertMetadata(input, customGroupName);
+  return { name: customGroupName, rules: (input.customRules ?? []).map((rule) => convertCustomRule(rule, labels)) };
+}
+
+/** The names of all built-in alerts are reserved, also of those that do not apply to the cluster. */
+export function customRuleProblems(input: AlertInput): Problem[] {
+  const { customRules = [] } = input;
+  if (customRules.length === 0) return [];
+  const context = createRuleContext(input);
+  const keys = Object.values(alertGroups).flatMap((define) => Object.keys(define(context)));
+  const builtInNames = new Set(keys.map((key) => parseAlertKey(key).name));
+  return customRules.flatMap((rule, index) => validateCustomRule(rule, index, builtInNames));
 }
 
 /** Returns the alerts that apply to a cluster, by group. */

@@ -30,6 +30,8 @@ export interface AlertInput {
   engine: "managed" | "external" | "embedded";
   thresholds: Alerts["thresholds"];
   objectives: Alerts["objectives"];
+  /** Custom alert rules, as in `observability.alerts.rules`. */
+  customRules?: Alerts["rules"];
   /** If omitted, there are no alerts for late incremental backups. */
   backups?: BackupPromises;
   /** If omitted, there are no alerts for fault tolerance features. */
@@ -109,6 +111,7 @@ export function alertInputOf(spec: AlertSpec): AlertInput {
     engine: engineOf(consensus, members, gateways) === "embedded" ? "embedded" : consensus.mode,
     thresholds: observability.alerts.thresholds,
     objectives: observability.alerts.objectives,
+    customRules: observability.alerts.rules,
     ...(spec.backup === undefined ? {} : { backups: getBackupTargets(spec.backup, observability.alerts.thresholds) }),
     ...(spec.faultTolerance === undefined ? {} : { faultTolerance: getFaultToleranceTargets(spec.faultTolerance) }),
     ...(regions?.mode === undefined ? {} : { regions: { mode: regions.mode, here: regions.here } }),

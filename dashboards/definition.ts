@@ -124,7 +124,7 @@ export interface DashboardDefinition {
 }
 
 /** `observability.alerts` of a spec. */
-export type AlertSettings = ClusterSpec["observability"]["alerts"];
+export type AlertSettings = Omit<ClusterSpec["observability"]["alerts"], "rules">;
 
 export interface DashboardContext {
   system: SystemName;

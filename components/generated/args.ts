@@ -762,21 +762,21 @@ export interface NetworkArgs {
   /** Sends TCP keepalive probes on idle connections to detect dead peers. Default: true. Apply mode: rolling. Since 0.1.0. */
   tcpKeepalive?: Input<boolean>;
   connectionPool?: Input<NetworkConnectionPoolArgs>;
-  /** Timeout for opening a connection. Default: "5s". Range: 100ms to 5m. Apply mode: hot. Since 0.1.0. */
+  /** Timeout for opening a connection of connection_pool, including the TLS handshake, accurate to a second. To keep failover fast, it is at most 2s for inference requests, 3s for artifact blocks and 10s for other regions. Default: "5s". Range: 100ms to 5m. Apply mode: rolling. Since 0.1.0. */
   connectionTimeout?: Input<string>;
-  /** Number of retries after a connection attempt fails. Default: 3. Range: 0 to 20. Unit: attempts. Apply mode: hot. Since 0.1.0. */
+  /** Number of retries, with backoff and within connection_timeout, if an embedding endpoint refuses a connection or is unreachable. A request that was sent is never repeated. Requests to backends, nodes and regions fail over instead. Default: 3. Range: 0 to 20. Unit: attempts. Apply mode: rolling. Since 0.1.0. */
   connectionRetryLimit?: Input<number>;
   /** Maximum number of concurrent API connections. Waiting task claims may use half of them. Above the limit, probes and admin routes are still served, and other requests get status 503. Default: 4000. Range: 10 to 1000000. Unit: connections. Apply mode: rolling. Since 0.1.0. */
   maxConcurrentConnections?: Input<number>;
 }
 
-/** Pool of open connections to each node and backend. */
+/** Reuse of the HTTP connections that carry data: to model backends, embedding endpoints, other nodes (forwarded inference requests and artifact blocks) and other regions. Connections to etcd, Weaviate and S3, libp2p and membership requests are not affected. */
 export interface NetworkConnectionPoolArgs {
-  /** Maximum number of open connections to one node or backend. Default: 1000. Range: 1 to 100000. Unit: connections. Apply mode: hot. Since 0.1.0. */
+  /** Maximum number of connections to one backend or node. Further requests wait for a free connection. Health checks and requests to other regions are not limited. Default: 1000. Range: 1 to 100000. Unit: connections. Apply mode: rolling. Since 0.1.0. */
   maxConnections?: Input<number>;
-  /** How long an idle connection stays in the pool. Default: "5m". Range: 1s to 24h. Apply mode: hot. Since 0.1.0. */
+  /** Maximum time that an idle connection stays open. It closes earlier if the server announces a shorter keep-alive timeout. If the server announces none, the limit is 30s for model backends and 4s otherwise. Default: "5m". Range: 1s to 24h. Apply mode: rolling. Since 0.1.0. */
   idleTimeout?: Input<string>;
-  /** Age at which a connection is replaced, so that address changes are picked up. Default: "1h". Range: 1s to 7d. Apply mode: hot. Since 0.1.0. */
+  /** Age after which a connection gets no new requests, so that DNS changes are picked up. A request in flight is not interrupted. Default: "1h". Range: 1s to 7d. Apply mode: rolling. Since 0.1.0. */
   maxLifetime?: Input<string>;
 }
 
@@ -1772,7 +1772,7 @@ export interface LoadBalancerArgs {
   serviceType?: Input<"ClusterIP" | "NodePort" | "LoadBalancer">;
   /** Container image of the load balancer. It must be on the host or in a registry that the host can reach. Only on target compose or kubernetes. Default: "quorumkit/load-balancer:0.1.0". Apply mode: rolling. Since 0.1.0. */
   image?: Input<string>;
-  /** Load balancing strategy. `adaptive` is `least_connections`, except that reads go to the gateways if there are any. Only on target compose or kubernetes. Default: "least_connections". Apply mode: hot. Since 0.1.0. */
+  /** Load balancing strategy. `adaptive` spreads reads by measured latency, and sends them to the gateways if there are any. Only on target compose or kubernetes. Default: "least_connections". Apply mode: hot. Since 0.1.0. */
   strategy?: Input<"least_connections" | "round_robin" | "ip_hash" | "consistent_hash" | "adaptive">;
   /** Value that the `consistent_hash` strategy hashes: the request path, the client address or the credential. Only on target compose or kubernetes. Default: "path". Apply mode: hot. Since 0.1.0. */
   hashKey?: Input<"path" | "client" | "credential">;
@@ -1825,14 +1825,16 @@ export interface LoadBalancerHealthCheckArgs {
   logRequests?: Input<boolean>;
 }
 
-/** Settings of the `adaptive` strategy, which switches to a fallback strategy while latency is high. */
+/** Settings of the `adaptive` strategy, which measures the latency of reads and searches on each node. */
 export interface LoadBalancerAdaptiveArgs {
-  /** Balancing strategy while the latency is normal. Only on target compose or kubernetes. Default: "latency_aware". Apply mode: hot. Since 0.1.0. */
+  /** Strategy for reads unless all nodes are slow. `latency_aware` is `least_connections` with a lower weight for slower and failing nodes. Only on target compose or kubernetes. Default: "latency_aware". Apply mode: hot. Since 0.1.0. */
   primary?: Input<"latency_aware" | "least_connections" | "round_robin">;
-  /** Balancing strategy while the latency is above switch_threshold. Only on target compose or kubernetes. Default: "least_connections". Apply mode: hot. Since 0.1.0. */
+  /** Strategy for reads while all nodes that serve them are slow. It uses the configured weights. Only on target compose or kubernetes. Default: "least_connections". Apply mode: hot. Since 0.1.0. */
   fallback?: Input<"least_connections" | "round_robin">;
-  /** A node's p95 latency at which the fallback strategy is used. Only on target compose or kubernetes. Default: "100ms". Range: 1ms to 1m. Apply mode: hot. Since 0.1.0. */
+  /** The p95 latency above which a node is slow. Latency differences below half of it do not change weights. Only on target compose or kubernetes. Default: "100ms". Range: 1ms to 1m. Apply mode: hot. Since 0.1.0. */
   switchThreshold?: Input<string>;
+  /** How often the latency is evaluated. It is the minimum time between two nginx reloads for new weights. Only on target compose or kubernetes. Default: "1m". Range: 1s to 1h. Apply mode: hot. Since 0.1.0. */
+  interval?: Input<string>;
 }
 
 /** Timeouts for requests from the load balancer to a node. */
@@ -1978,6 +1980,8 @@ export interface ObservabilityPrometheusArgs {
 export interface ObservabilityAlertsArgs {
   thresholds?: Input<ObservabilityAlertsThresholdsArgs>;
   objectives?: Input<ObservabilityAlertsObjectivesArgs>;
+  /** Custom alert rules. They are validated in the preview, and routed like the built-in alerts. Only on target compose or kubernetes. Default: []. Apply mode: hot. Must not be an Output on: kubernetes. Since 0.1.0. */
+  rules?: Input<Input<ObservabilityAlertsRulesItemArgs>[]>;
   /** URL of your copy of docs/runbooks, in a Git host or on the docs site. The runbook_url of each alert and the links in dashboards append the name of the alert and .md to it. Defaults to the runbooks in quorumkit's repository. Only on target compose or kubernetes. Apply mode: hot. Since 0.1.0. */
   runbookBaseUrl?: Input<string>;
 }
@@ -2024,6 +2028,26 @@ export interface ObservabilityAlertsObjectivesArgs {
   latency?: Input<string>;
   /** Latency SLO: the fraction of requests over 30 days that must complete within objectives.latency. Only on target compose or kubernetes. Default: 0.99. Range: 0.5 to 0.99999. Apply mode: hot. Since 0.1.0. */
   fast?: Input<number>;
+}
+
+/** A Prometheus alerting rule that is loaded with the built-in rules. */
+export interface ObservabilityAlertsRulesItemArgs {
+  /** Name of the alert. It must differ from the names of the built-in alerts. Only on target compose or kubernetes. Apply mode: hot. Since 0.1.0. */
+  alert: Input<string>;
+  /** PromQL expression. The alert is active for each series that it returns. Only on target compose or kubernetes. Apply mode: hot. Since 0.1.0. */
+  expr: Input<string>;
+  /** How long the alert must be active before it fires. If unset, it fires immediately. Only on target compose or kubernetes. Range: 0s to 365d. Apply mode: hot. Since 0.1.0. */
+  for?: Input<string>;
+  /** How long the alert keeps firing after the expression has stopped returning its series. Only on target compose or kubernetes. Range: 0s to 365d. Apply mode: hot. Since 0.1.0. */
+  keepFiringFor?: Input<string>;
+  /** The `severity` label, which selects the receivers. Only on target compose or kubernetes. Default: "warning". Apply mode: hot. Since 0.1.0. */
+  severity?: Input<"critical" | "warning" | "info">;
+  /** Labels in addition to `severity`, `system` and `cluster`. Values may contain Prometheus templates. Only on target compose or kubernetes. Default: {}. Apply mode: hot. Since 0.1.0. */
+  labels?: Input<Record<string, Input<string>>>;
+  /** Annotations of the alert. Slack and PagerDuty show `summary` and `description`. Values may contain Prometheus templates. Only on target compose or kubernetes. Default: {}. Apply mode: hot. Since 0.1.0. */
+  annotations?: Input<Record<string, Input<string>>>;
+  /** Sets the `runbook_url` annotation, to which notifications link. Only on target compose or kubernetes. Apply mode: hot. Since 0.1.0. */
+  runbookUrl?: Input<string>;
 }
 
 /** The bundled Alertmanager, which groups alerts and sends notifications. */

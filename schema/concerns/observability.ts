@@ -89,6 +89,58 @@ const objectives = section(
   },
 );
 
+const severity = () => z.enum(["critical", "warning", "info"]);
+const identifier = (what: string) =>
+  z.string().regex(/^[a-zA-Z_][a-zA-Z0-9_]*$/, `${what}: letters, digits and underscores, not starting with a digit`);
+const labelName = () => identifier("a Prometheus label name");
+const templates = () => z.record(labelName(), z.string().max(4_096)).default({});
+
+const customRule = section(
+  { title: "Custom rules", description: "A Prometheus alerting rule that is loaded with the built-in rules." },
+  {
+    alert: option(identifier("an alert name"), {
+      description: "Name of the alert. It must differ from the names of the built-in alerts.",
+      apply: "hot",
+      example: "TooFewWorkers",
+    }),
+    expr: option(z.string().min(1).max(4_096), {
+      description: "PromQL expression. The alert is active for each series that it returns.",
+      apply: "hot",
+      example: 'up{cluster="orders"} == 0',
+    }),
+    for: option(duration({ min: "0s", max: "365d" }).optional(), {
+      description: "How long the alert must be active before it fires. If unset, it fires immediately.",
+      apply: "hot",
+      example: "5m",
+    }),
+    keepFiringFor: option(duration({ min: "0s", max: "365d" }).optional(), {
+      description: "How long the alert keeps firing after the expression has stopped returning its series.",
+      apply: "hot",
+      example: "10m",
+    }),
+    severity: option(severity().default("warning"), {
+      description: "The `severity` label, which selects the receivers.",
+      apply: "hot",
+    }),
+    labels: option(templates(), {
+      description: "Labels in addition to `severity`, `system` and `cluster`. Values may contain Prometheus templates.",
+      apply: "hot",
+      example: { team: "orders" },
+    }),
+    annotations: option(templates(), {
+      description:
+        "Annotations of the alert. Slack and PagerDuty show `summary` and `description`. Values may contain Prometheus templates.",
+      apply: "hot",
+      example: { summary: "{{ $labels.instance }} is down" },
+    }),
+    runbookUrl: option(httpUrl({ query: true }).optional(), {
+      description: "Sets the `runbook_url` annotation, to which notifications link.",
+      apply: "hot",
+      example: "https://wiki.example.com/runbooks/workers",
+    }),
+  },
+);
+
 const alerts = section(
   {
     title: "Alerts",
@@ -97,6 +149,11 @@ const alerts = section(
   {
     thresholds: thresholds.prefault({}),
     objectives: objectives.prefault({}),
+    rules: option(z.array(customRule).max(256).default([]), {
+      description: "Custom alert rules. They are validated in the preview, and routed like the built-in alerts.",
+      apply: "hot",
+      decides: ["kubernetes"],
+    }),
     runbookBaseUrl: option(httpUrl().optional(), {
       description:
         "URL of your copy of docs/runbooks, in a Git host or on the docs site. The runbook_url of each alert and the links in " +
@@ -118,16 +175,10 @@ const receiver = section(
       apply: "hot",
       example: "on-call",
     }),
-    severities: option(
-      z
-        .array(z.enum(["critical", "warning", "info"]))
-        .min(1)
-        .default(["critical", "warning"]),
-      {
-        description: "Severities of the alerts that are sent to this receiver.",
-        apply: "hot",
-      },
-    ),
+    severities: option(z.array(severity()).min(1).default(["critical", "warning"]), {
+      description: "Severities of the alerts that are sent to this receiver.",
+      apply: "hot",
+    }),
     type: option(z.enum(["webhook", "slack", "pagerduty"]).default("webhook"), {
       description: "Type of the receiver. `webhook` and `slack` require url, and `pagerduty` requires key.",
       apply: "hot",
@@ -160,23 +211,10 @@ const alertmanager = section(
     enabled: enabled(true, "Deploys Alertmanager if Prometheus and alerting are enabled."),
     image: image("prom/alertmanager:v0.28.1", "Alertmanager"),
     port: uiPort(9093, "the web UI"),
-    groupBy: option(
-      z
-        .array(
-          z
-            .string()
-            .regex(
-              /^[a-zA-Z_][a-zA-Z0-9_]*$/,
-              "a Prometheus label name: letters, digits and underscores, not starting with a digit",
-            ),
-        )
-        .max(16)
-        .default(["cluster", "alertname"]),
-      {
-        description: "Labels by which alerts are grouped into one notification, in addition to their severity.",
-        apply: "hot",
-      },
-    ),
+    groupBy: option(z.array(labelName()).max(16).default(["cluster", "alertname"]), {
+      description: "Labels by which alerts are grouped into one notification, in addition to their severity.",
+      apply: "hot",
+    }),
     groupWait: option(duration({ min: "0s", max: "1h" }).default("30s"), {
       description:
         "How long to wait before the first notification for a new group, so that related alerts are sent together.",

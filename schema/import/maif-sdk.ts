@@ -196,7 +196,11 @@ const monitor: Entry[] = [
     dropped(`cluster_monitor.metrics.${name}`, "import.metric-lists", "nodes always export all metrics"),
   ),
   ...["name", "condition", "duration", "severity"].map((name) =>
-    dropped(`cluster_monitor.alert_rules[].${name}`, "import.alert-rules", "quorumkit provides its own alert rules"),
+    dropped(
+      `cluster_monitor.alert_rules[].${name}`,
+      "import.alert-rules",
+      "conditions are not PromQL; rewrite the rules that are not built in under observability.alerts.rules",
+    ),
   ),
 ];
 

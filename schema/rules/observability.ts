@@ -1,10 +1,35 @@
 /** Validation rules for the monitoring services. */
 import type { ClusterSpec } from "../cluster-spec.ts";
-import type { Rule } from "./rule.ts";
+import { type Rule, violationIf } from "./rule.ts";
 
 const receivers = "observability.alertmanager.receivers";
 
 export const observabilityRules: readonly Rule<ClusterSpec>[] = [
+  {
+    id: "custom-alerts-need-alerting",
+    severity: "warning",
+    description: "Custom alert rules are loaded only if monitoring, alerting and Prometheus are enabled.",
+    reads: [
+      "observability.alerts.rules",
+      "observability.prometheus.enabled",
+      "monitoring.enabled",
+      "monitoring.alertingEnabled",
+    ],
+    check: ({ monitoring, observability: { alerts, prometheus } }) =>
+      violationIf(
+        alerts.rules.length > 0 && !(monitoring.enabled && monitoring.alertingEnabled && prometheus.enabled),
+        {
+          path: "observability.alerts.rules",
+          message: "the custom alert rules have no effect, because monitoring, alerting or Prometheus is disabled",
+          want: "monitoring.enabled, monitoring.alerting_enabled and observability.prometheus.enabled set to true",
+        },
+      ),
+    counterexample: {
+      target: { kind: "compose" },
+      monitoring: { alerting_enabled: false },
+      observability: { alerts: { rules: [{ alert: "Down", expr: "up == 0" }] } },
+    },
+  },
   {
     id: "receiver-has-its-destination",
     severity: "error",

@@ -1,6 +1,12 @@
 import assert from "node:assert/strict";
 import { describe, test } from "node:test";
 import { inhibitions } from "@quorumkit/alerts";
+import {
+  invalidExpressions,
+  invalidTemplates,
+  validExpressions,
+  validTemplates,
+} from "@quorumkit/alerts/internal/custom/testing/samples.ts";
 import { parseDuration, readClusterSpec, type ClusterSpec } from "@quorumkit/schema";
 import { parse } from "yaml";
 import { planAlertRules } from "./service.ts";
@@ -33,6 +39,43 @@ describe("planAlertRules", () => {
     assert.equal(name, "rules/orders.yaml");
     assert.ok(rules.some(({ alert }) => alert === "QuorumLost"));
     assert.ok(rules.every(({ alert, expr }) => alert === "Watchdog" || expr.includes('cluster="orders"')));
+  });
+
+  test("adds custom rules with the cluster's labels", () => {
+    const rule = {
+      ...{ alert: "Backlog", expr: "up > 5", for: "1.5m", keep_firing_for: "10m", severity: "info" },
+      ...{
+        labels: { team_name: "on" },
+        annotations: { summary: "{{ $value }}" },
+        runbook_url: "https://example.com/a",
+      },
+    };
+    assert.deepEqual(planRules({ observability: { alerts: { rules: [rule] } } }).rules.at(-1), {
+      ...{ alert: "Backlog", expr: "up > 5", for: "1m30s", keep_firing_for: "10m" },
+      labels: { severity: "info", system: "coordinator", cluster: "orders", team_name: "on" },
+      annotations: { summary: "{{ $value }}", runbook_url: "https://example.com/a" },
+    });
+  });
+
+  test("rejects invalid custom rules, which would keep Prometheus from starting", () => {
+    const { observability, ...spec } = createSpec({
+      observability: { alerts: { rules: [{ alert: "A", expr: "up" }] } },
+    });
+    const plan = (change: object) => () => {
+      const rules = observability.alerts.rules.map((rule) => ({ ...rule, ...change }));
+      return planAlertRules({
+        ...spec,
+        observability: { ...observability, alerts: { ...observability.alerts, rules } },
+      });
+    };
+    for (const expr of validExpressions) assert.doesNotThrow(plan({ expr }));
+    for (const summary of validTemplates) assert.doesNotThrow(plan({ annotations: { summary } }));
+    for (const [expr, reason] of invalidExpressions) assert.throws(plan({ expr }), reason, expr);
+    for (const [team, reason] of invalidTemplates) assert.throws(plan({ labels: { team } }), reason, team);
+    assert.throws(plan({ annotations: { summary: "{{" } }), /rules\[0\]\.annotations\.summary of the alert A must be/);
+    for (const alert of ["Watchdog", "HighSearchLatency"])
+      assert.throws(plan({ alert }), /a built-in alert has this name/);
+    assert.throws(plan({ labels: { severity: "page" } }), /use the rule's severity field/);
   });
 
   test("keeps the recording rules if alerting is off", () => {

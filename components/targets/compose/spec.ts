@@ -1,4 +1,6 @@
 /** Validates and plans the args of a ComposeCluster. Reports all errors at once, and warnings separately. Pure. */
+import { alertInputOf } from "@quorumkit/alerts";
+import { customRuleProblems } from "@quorumkit/alerts/internal/alert-rules.ts";
 import {
   type ClusterSpec,
   clusterSpecSchema,
@@ -69,6 +71,7 @@ export function planCompose(args: Readonly<Record<string, unknown>>): Validation
     ...dockerHost,
     ...pathIssues.filter(({ severity }) => severity === "error"),
     ...pageProblems(spec),
+    ...customRuleProblems(alertInputOf(spec)),
   ];
   if (problems.length > 0) return { value: undefined, errors: problems, warnings };
   const planned = planServices(spec);

@@ -18,6 +18,7 @@ import { getCurrentRegion } from "../../plan/regions/hosts.ts";
 import { type RegionPart, getRegionParts } from "../../plan/regions/parts.ts";
 import { regionProblems } from "../../plan/regions/problems.ts";
 import { addonProblems, clientProblems, planAddons, policyProblems } from "./addons/index.ts";
+import { ignoredReceiverWarnings } from "./addons/operator.ts";
 import {
   deferred,
   type DeferredName,
@@ -79,7 +80,7 @@ export function planKubernetes(
     ]);
   }
   const { plan, problems: further } = overrideAll(planned, overrides);
-  const found = [...further, ...clientProblems(plan)];
+  const found = [...further, ...clientProblems(plan), ...ignoredReceiverWarnings(plan)];
   const fatal = found.filter(({ severity }) => severity === "error");
   if (fatal.length > 0) return reject(fatal);
   return { value: plan, errors: [], warnings: [...warnings, ...found] };

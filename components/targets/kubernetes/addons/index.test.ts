@@ -3,7 +3,8 @@ import { test } from "node:test";
 import { parse } from "yaml";
 import { deferred } from "../object.ts";
 import { planNodes } from "../nodes/index.ts";
-import { planAddons, planServices } from "./index.ts";
+import { addonProblems, planAddons, planServices } from "./index.ts";
+import { ignoredReceiverWarnings } from "./operator.ts";
 import { createLayout, getObjectFields, onKubernetes, getPodSpec } from "./testing/layouts.ts";
 
 const balancer = [
@@ -251,6 +252,24 @@ test("uses the same rules as other targets, without alerts for services that the
     "rules",
   );
   assert.deepEqual(getAlerts(silent.spec["groups"] as Parameters<typeof getAlerts>[0]), []);
+});
+
+test("custom rules get their own PrometheusRule, and an invalid one is a problem", () => {
+  const withRule = (expr: string) => ({ observability: { alerts: { rules: [{ alert: "Backlog", expr }] } } });
+  const operated = planServices(createLayout(withRule("up > 5"), "operator"));
+  assert.match(JSON.stringify(getObjectFields(operated, "custom-rules").spec), /"alert":"Backlog","expr":"up > 5"/);
+  assert.doesNotMatch(JSON.stringify(getObjectFields(operated, "rules").spec), /"Backlog"/);
+  const bundled = getObjectFields(planServices(createLayout(withRule("up > 5"))), "prometheus-config");
+  assert.match(bundled.data?.["rules.orders.yaml"] ?? "", /alert: "?Backlog/);
+  const paths = addonProblems(createLayout(withRule("rate(up)"))).map(({ path }) => path);
+  assert.deepEqual(paths, ["observability.alerts.rules[0].expr"]);
+});
+
+test("warns about receivers if the operator is used", () => {
+  const more = { observability: { alertmanager: { receivers: [{ name: "team", url: "https://example.com/hook" }] } } };
+  const paths = ignoredReceiverWarnings(createLayout(more, "operator")).map(({ path }) => path);
+  assert.deepEqual(paths, ["observability.alertmanager.receivers"]);
+  assert.deepEqual(ignoredReceiverWarnings(createLayout(more)), []);
 });
 
 test("each dashboard has a labelled ConfigMap that the bundled Grafana mounts", () => {

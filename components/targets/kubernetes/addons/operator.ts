@@ -1,6 +1,7 @@
 /** Monitors and rules for the Prometheus operator. Pure. */
 import { alertInputOf, alertRules, recordingRules, wireGroups } from "@quorumkit/alerts";
-import { jobs, nodeJobs } from "@quorumkit/schema";
+import { customGroupName } from "@quorumkit/alerts/internal/custom/custom-rules.ts";
+import { jobs, nodeJobs, type Problem } from "@quorumkit/schema";
 import { getEnabledServices } from "../../../services/monitoring.ts";
 import { prometheusDuration } from "../../../services/prometheus/config.ts";
 import type { Layout, PlannedObject } from "../object.ts";
@@ -20,6 +21,11 @@ export function planMonitors(layout: Layout): PlannedObject[] {
   const namespaceSelector = { matchNames: [getNamespace(spec)] };
   const input = alertInputOf(spec);
   const groups = spec.monitoring.alertingEnabled ? alertRules(input) : recordingRules(input);
+  const planRules = (key: string, own: typeof groups) =>
+    planObject(layout, { key, kind: "PrometheusRule", labels }, { spec: { groups: wireGroups(own) } });
+  // The operator skips an entire PrometheusRule if it rejects one rule in it.
+  const custom = groups.filter(({ name }) => name === customGroupName);
+  const builtIn = groups.filter(({ name }) => name !== customGroupName);
   const nodes = {
     namespaceSelector,
     selector: {
@@ -48,11 +54,28 @@ export function planMonitors(layout: Layout): PlannedObject[] {
   };
   return [
     planObject(layout, { key: "monitor-nodes", kind: "PodMonitor", labels }, { spec: nodes }),
-    planObject(layout, { key: "rules", kind: "PrometheusRule", labels }, { spec: { groups: wireGroups(groups) } }),
+    planRules("rules", builtIn),
+    ...(custom.length > 0 ? [planRules("custom-rules", custom)] : []),
     ...(spec.loadBalancer.enabled
       ? [planObject(layout, { key: "monitor-load-balancer", kind: "ServiceMonitor", labels }, { spec: balancers })]
       : []),
   ];
+}
+
+/** With the operator, quorumkit runs no Alertmanager, so these destinations would silently get nothing. */
+export function ignoredReceiverWarnings({ spec, monitoring }: Layout): Problem[] {
+  if (monitoring !== "operator") return [];
+  const { receivers, watchdogUrl } = spec.observability.alertmanager;
+  const ignored = [
+    ...(receivers.length > 0 ? ["receivers"] : []),
+    ...(watchdogUrl === undefined ? [] : ["watchdog_url"]),
+  ];
+  return ignored.map((option) => {
+    const path = `observability.alertmanager.${option}`;
+    const want = "the same setting in your own Alertmanager, or target.kubernetes.monitoring.by: bundled";
+    const message = `${path} has no effect, because quorumkit runs no Alertmanager with the Prometheus Operator. Fix: use ${want}`;
+    return { severity: "warning", path, message, want, rule: "receivers-need-the-bundled-alertmanager" };
+  });
 }
 
 /** Adds the labels that rules and dashboards rely on. */

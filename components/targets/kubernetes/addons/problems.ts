@@ -1,4 +1,6 @@
 /** Validates the add-on settings of a spec. Pure. */
+import { alertInputOf } from "@quorumkit/alerts";
+import { customRuleProblems } from "@quorumkit/alerts/internal/alert-rules.ts";
 import { clusterSpecSchema, listPaths, show, type ClusterSpec, type Problem } from "@quorumkit/schema";
 import { getEnabledServices } from "../../../services/monitoring.ts";
 import type { Layout } from "../object.ts";
@@ -20,6 +22,7 @@ export function addonProblems(layout: Layout): Problem[] {
     ...ingressProblems(spec),
     ...collectorProblems(layout),
     ...receiverUrlProblems(layout),
+    ...customRuleProblems(alertInputOf(spec)),
   ];
 }
 
