@@ -1,11 +1,13 @@
 import assert from "node:assert/strict";
 import { once } from "node:events";
 import { Agent, type IncomingMessage, request } from "node:http";
+import { type AddressInfo, connect } from "node:net";
 import { text } from "node:stream/consumers";
 import { test } from "node:test";
 import { setImmediate as nextTurn } from "node:timers/promises";
 import { startTestNode, testConfig } from "../node/testing/in-process-node.ts";
 import { taskSettings } from "../workloads/tasks/settings.ts";
+import { createServerFactory } from "./listeners.ts";
 
 /** Sends a request on its own keep-alive connection. */
 async function openRequest(url: string): Promise<IncomingMessage> {
@@ -43,4 +45,23 @@ test("by default, all watches and all waiting claims leave connections for other
   const config = testConfig("/data");
   const held = config.tasks.keyValue.maxWatchers + taskSettings(config).maxWaiting;
   assert.equal(config.network.maxConcurrentConnections - held, 1_000);
+});
+
+test("sets TCP_NODELAY and SO_KEEPALIVE on accepted connections unless they are disabled", async (t) => {
+  const listSocketOptions = async (network: object): Promise<string[]> => {
+    const server = createServerFactory(testConfig("/data", { network }), undefined)(() => undefined, {});
+    await once(server.listen(0, "127.0.0.1"), "listening");
+    // Node.js cannot read a socket option back, so the test observes the native calls that set them.
+    const native = Object.getPrototypeOf(Reflect.get(server, "_handle")) as Record<string, () => number>;
+    const spies = ["setNoDelay", "setKeepAlive"].map((name) => ({ name, spy: t.mock.method(native, name).mock }));
+    const client = connect((server.address() as AddressInfo).port, "127.0.0.1");
+    await once(server, "connection");
+    client.destroy();
+    server.close();
+    const called = spies.filter(({ spy }) => spy.callCount() > 0).map(({ name }) => name);
+    t.mock.reset();
+    return called;
+  };
+  assert.deepEqual(await listSocketOptions({ tcp_nodelay: false }), ["setKeepAlive"]);
+  assert.deepEqual(await listSocketOptions({ tcp_keepalive: false }), ["setNoDelay"]);
 });

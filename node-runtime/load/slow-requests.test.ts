@@ -3,6 +3,7 @@ import { writeFile } from "node:fs/promises";
 import { join } from "node:path";
 import { test } from "node:test";
 import fastify from "fastify";
+import { stringify } from "yaml";
 import { LiveConfig } from "../config/live-config.ts";
 import { loadConfig } from "../config/load.ts";
 import { recordingLog, temporaryDirectory } from "../node/testing/in-process-node.ts";
@@ -48,7 +49,7 @@ test("applies a reloaded monitoring.slow_request_time and keeps the existing ent
     slow.record({ at: new Date(), method: "GET", route: "/a", status: 200, milliseconds });
   };
   for (const milliseconds of [499, 500]) record(milliseconds);
-  await writeFile(file, `${base}monitoring: { slow_request_time: 2s }\n`);
+  await writeFile(file, base + stringify({ monitoring: { slow_request_time: "2s" } }));
   assert.equal((await live.reload()).outcome, "applied");
   for (const milliseconds of [1999, 2000]) record(milliseconds);
   assert.deepEqual(

@@ -3,19 +3,27 @@ import { openSync } from "node:fs";
 import { mkdir, open, readdir, readFile, writeFile } from "node:fs/promises";
 import { join } from "node:path";
 import { test } from "node:test";
-import { nonBlockingOutput, rotatingFile } from "./logger.ts";
-import { temporaryDirectory } from "./testing/in-process-node.ts";
+import { createLogger, nonBlockingOutput, rotatingFile } from "./logger.ts";
+import { temporaryDirectory, testConfig } from "./testing/in-process-node.ts";
 
 test("rotates a full file, keeps the configured number of backups, and never splits a line", async (t) => {
   const directory = await temporaryDirectory(t);
   const path = join(directory, "logs", "node.log");
-  const stream = rotatingFile(path, { maximumSize: "64Ki", backups: 2 });
-  const line = `${"x".repeat(20_000)}\n`;
-  for (let number = 0; number < 12; number += 1) stream.write(line);
-  assert.deepEqual((await readdir(join(directory, "logs"))).sort(), ["node.log", "node.log.1", "node.log.2"]);
-  for (const name of ["node.log", "node.log.1", "node.log.2"]) {
-    assert.equal(await readFile(join(directory, "logs", name), "utf8"), line.repeat(3));
-  }
+  const monitoring = { log_file: path, log_max_size: "1Mi", log_backup_count: 2 };
+  const log = createLogger(testConfig(directory, { monitoring }), { write: () => undefined });
+  for (let number = 0; number < 12; number += 1) log.info({ number }, "x".repeat(300_000));
+  const readNumbers = async (name: string) =>
+    (await readFile(join(directory, "logs", name), "utf8"))
+      .trimEnd()
+      .split("\n")
+      .map((line) => (JSON.parse(line) as { number: number }).number);
+  const names = (await readdir(join(directory, "logs"))).sort();
+  assert.deepEqual(names, ["node.log", "node.log.1", "node.log.2"]);
+  assert.deepEqual(await Promise.all(names.map(readNumbers)), [
+    [9, 10, 11],
+    [6, 7, 8],
+    [3, 4, 5],
+  ]);
 });
 
 test("appends to the file of an earlier run", async (t) => {

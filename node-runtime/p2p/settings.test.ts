@@ -44,3 +44,10 @@ test("addresses: a second port, node.address for a wildcard, and explicit announ
   assert.deepEqual(announced, ["/ip4/192.0.2.1/tcp/9"]);
   assert.equal(tcpMultiaddr("2001:db8::1", 1), "/ip6/2001:db8::1/tcp/1");
 });
+
+test("passes the allowed peers and the bootstrap peers to the worker", () => {
+  const id = "12D3KooWD3eckifWpRn9wQpMG9R9hX3sD158z7EqHWmweQAJU5SA";
+  const address = `/ip4/192.0.2.1/tcp/4001/p2p/${id}`;
+  const { allowedPeers, bootstrap } = createSettings({ p2p: { allowed_peers: [id], bootstrap_peers: [address] } });
+  assert.deepEqual([allowedPeers, bootstrap], [[id], [address]]);
+});

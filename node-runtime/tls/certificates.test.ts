@@ -51,6 +51,23 @@ test("API and metrics serve a renewed certificate without a restart, and ignore 
   for (const port of [node.tlsPort, node.metricsPort]) assert.equal((await getServerCertificate(port)).name, "second");
 });
 
+test("offers only the configured ciphers, and prefers their order unless prefer_server_ciphers is off", async (t) => {
+  const { certFile, keyFile } = await writeTestCertificate(await temporaryDirectory(t));
+  const api = { tls: { enabled: true, cert_file: certFile, key_file: keyFile, min_version: "TLSv1.2" } };
+  const ciphers = ["ECDHE-ECDSA-AES256-GCM-SHA384", "ECDHE-ECDSA-CHACHA20-POLY1305"];
+  const offered = ["ECDHE-ECDSA-AES128-GCM-SHA256", ...ciphers.toReversed()].join(":");
+  const negotiate = async (prefer: boolean) => {
+    const node = await startTestNode(t, { api, security: { tls: { ciphers, prefer_server_ciphers: prefer } } });
+    const client = { host: "127.0.0.1", port: node.tlsPort ?? 0, rejectUnauthorized: false };
+    const socket = connect({ ...client, maxVersion: "TLSv1.2", ciphers: offered });
+    await once(socket, "secureConnect");
+    const { name } = socket.getCipher();
+    socket.destroy();
+    return name;
+  };
+  assert.deepEqual([await negotiate(true), await negotiate(false)], ciphers);
+});
+
 test("a reload also rechecks the certificates", async (t) => {
   const directory = await temporaryDirectory(t);
   const paths = await writeTestCertificate(directory);

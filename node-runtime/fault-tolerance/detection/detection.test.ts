@@ -114,18 +114,31 @@ test("drops outcomes after the tracking window", async (t) => {
   assert.deepEqual([detection.view().confirmed, detection.view().accuracy], [0, null]);
 });
 
+function configure(options: object): DetectionSettings {
+  const predictive_detection = { prediction_interval: "10s", window_size: "1m", confidence_threshold: 0, ...options };
+  return detectionSettings(testConfig("/tmp/nowhere", { fault_tolerance: { predictive_detection } }));
+}
+
 test("each detector can be disabled, and parameter changes apply in the next round", async (t) => {
   const { detection, run } = fixture(t);
-  detection.update({ ...defaults, confidenceThreshold: 0 });
+  detection.update(configure({}));
   await run([...calm, ...ramp.slice(0, 45)]);
-  const detectors = (): string[] => [...new Set(detection.round()?.predictions.map(({ detector }) => detector))].sort();
-  assert.deepEqual(detectors(), ["statistical", "trend"]);
-  detection.update({ ...defaults, confidenceThreshold: 0, trend: false });
-  assert.deepEqual(detectors(), ["statistical"]);
-  detection.update({ ...defaults, confidenceThreshold: 0, statistical: false });
-  assert.deepEqual(detectors(), ["trend"]);
-  detection.update({ ...defaults, confidenceThreshold: 1 });
-  assert.deepEqual(detectors(), []);
+  const predict = (options: object) => {
+    detection.update(configure(options));
+    return detection.round()?.predictions ?? [];
+  };
+  const detectors = (options: object): string[] =>
+    [...new Set(predict(options).map(({ detector }) => detector))].sort();
+  assert.deepEqual(detectors({}), ["statistical", "trend"]);
+  assert.deepEqual(detectors({ enable_ml_detection: false }), ["statistical"]);
+  assert.deepEqual(detectors({ enable_statistical: false }), ["trend"]);
+  assert.deepEqual(detectors({ confidence_threshold: 1 }), []);
+  const confidenceAt = (threshold: number) => predict({ threshold, enable_ml_detection: false })[0]?.confidence ?? 0;
+  assert.ok(confidenceAt(0) > confidenceAt(1));
+
+  await run(Array.from({ length: 60 }, (_, second) => (second % 10 < 2 ? 0.045 : 0.0005)));
+  assert.ok(detectors({}).includes("pattern"));
+  assert.ok(!detectors({ enable_pattern_recognition: false }).includes("pattern"));
 });
 
 test("a clock jump causes no prediction", async (t) => {

@@ -6,7 +6,13 @@ import { isSupervised, type LocalNode, replaceLocalData, startLocal, stopLocal }
 import { nameFinding } from "./diagnosis/conditions.ts";
 import { diagnose, type Diagnosis, type Finding, type DiagnosisHistory, emptyHistory } from "./diagnosis/diagnosis.ts";
 import { createRecoveryEvent, journalPath, readJournal, type RecoveryEvent, writeJournal } from "./journal.ts";
-import { type RecoveryAttempt, planRecovery, type RecoveryAction, type RecoveryStep } from "./plan/recovery.ts";
+import {
+  getRecoveryLimits,
+  type RecoveryAttempt,
+  planRecovery,
+  type RecoveryAction,
+  type RecoveryStep,
+} from "./plan/recovery.ts";
 import { type ActionOutcome, type AdmittedAction, Reconciler } from "./reconciler.ts";
 import { respondingNodes, type ClusterFacts } from "./state/cluster-facts.ts";
 import { gatherCluster } from "./state/gather.ts";
@@ -65,11 +71,7 @@ export class RecoverySession extends Reconciler<ClusterState, ActionStep> {
     const attempts = (await readJournal(this.#journalPath)).attempts.filter(
       (attempt) => this.#isRecent(attempt) || (attempt.node === "*" ? findings.length > 0 : affected.has(attempt.node)),
     );
-    const limits = {
-      ...config.recovery,
-      restartCooldown: parseDuration(config.recovery.restartCooldown),
-      supervised: supervised ?? (await isSupervised()),
-    };
+    const limits = getRecoveryLimits(config, supervised ?? (await isSupervised()));
     // The diagnosis is still reported if the journal cannot be written.
     await this.#recordFindings(facts, findings).catch((error: unknown) => {
       report(`cannot write the recovery journal: ${(error as Error).message}`);

@@ -11,7 +11,6 @@ import { faultToleranceSettings } from "../settings.ts";
 import { SelfHealing } from "./self-healing.ts";
 import type { ActionName, HealingResult, HealthFacts } from "./types.ts";
 
-const { value: config } = readNodeConfig({ system: "coordinator", node: { id: "node-1" } });
 const etcdHangs: HealthFacts = {
   at: 0,
   storeProblem: null,
@@ -76,6 +75,8 @@ interface Options {
   run?: () => Promise<string>;
   store?: BudgetStore | null;
   recoveryTimeout?: number;
+  /** `fault_tolerance.self_healing`, as in a config file. */
+  selfHealing?: object;
 }
 
 function setUp({
@@ -83,6 +84,8 @@ function setUp({
   run = () => Promise.resolve("done"),
   ...options
 }: Options = {}) {
+  const fault_tolerance = { self_healing: options.selfHealing ?? {} };
+  const { value: config } = readNodeConfig({ system: "coordinator", node: { id: "node-1" }, fault_tolerance });
   assert.ok(config !== undefined);
   const settings = { ...faultToleranceSettings(config), recoveryTimeout: options.recoveryTimeout ?? 30_000 };
   const store = options.store === null ? undefined : (options.store ?? tinyStore());
@@ -224,6 +227,48 @@ test("attempts on one target are healing_interval apart, and their outcomes are 
   assert.deepEqual([healing.health?.score, healing.takeLowest()], [0, 0]);
   await healing.stop();
   assert.deepEqual([healing.health, healing.results, healing.takeLowest()], [null, [], null]);
+});
+
+test("each switch disables its own remedy and no other", async () => {
+  const slowCommits = {
+    signal: "commit_p99_ms",
+    detector: "trend",
+    confidence: 0.9,
+    at: 0,
+    expectedAt: 1,
+    reason: "",
+  } as const;
+  const leader = { ...healthy, leads: true };
+  const problems: [ActionName, Partial<HealthFacts>][] = [
+    ["restart-etcd", {}],
+    ["compact", needsCompaction],
+    ["move-leadership", { ...leader, loop: { meanMilliseconds: 10, maximumMilliseconds: 4_500 } }],
+    ["fail-over", { ...leader, predictions: [slowCommits] }],
+    ["defragment", { ...healthy, hollow: true, reclaimable: 0.5 }],
+  ];
+  const listSkipped = async (selfHealing: object): Promise<ActionName[]> => {
+    const skipped: ActionName[] = [];
+    for (const [action, facts] of problems) {
+      const { round, done } = setUp({ selfHealing });
+      await round(0, facts);
+      if (!done.includes(action)) skipped.push(action);
+    }
+    return skipped;
+  };
+  assert.deepEqual(await listSkipped({ service_restart: false }), ["restart-etcd"]);
+  assert.deepEqual(await listSkipped({ resource_reallocation: false }), ["compact", "defragment"]);
+  assert.deepEqual(await listSkipped({ load_redistribution: false }), ["move-leadership"]);
+  assert.deepEqual(await listSkipped({ enable_failover: false }), ["fail-over"]);
+  assert.deepEqual(await listSkipped({ enable_predictive: false }), ["fail-over"]);
+  assert.deepEqual(await listSkipped({ enable_proactive: false }), ["defragment"]);
+});
+
+test("without enable_learning, a failure does not lower an action's success rate", async () => {
+  const run = () => Promise.reject(new Error("no"));
+  const { healing, round, results } = setUp({ run, selfHealing: { enable_learning: false } });
+  await round();
+  healing.outcomes.learn();
+  assert.deepEqual([results[0]?.outcome, healing.outcomes.rate("restart-etcd")], ["failed", 0.5]);
 });
 
 test("a rejected action is retried in every round, but logged once until the component is healthy again", async () => {

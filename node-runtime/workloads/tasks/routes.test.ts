@@ -302,3 +302,10 @@ describe("the Idempotency-Key header", () => {
     }
   });
 });
+
+it("limits a claim to tasks.max_claim", async (test) => {
+  const { app } = await openApp(test, { max_claim: 2 });
+  const claim = (limit: number) => call(app, "POST", "/api/v1/tasks/claim", { worker_id: "w", limit });
+  assert.equal((await claim(2)).status, 200);
+  assert.equal((await claim(3)).body["detail"], "limit must be at most 2 (tasks.max_claim), got 3");
+});

@@ -53,6 +53,29 @@ describe("submitting", () => {
     );
     assert.equal((await tasks.ledgers.sum()).counts.pending, 0);
   });
+
+  it("applies the configured default and range of priorities", async (test) => {
+    const priorities = { lowest: -5, highest: 20, default: 12 };
+    const { service } = createNode(await openTestStore(test), { tasks: { priorities } }).tasks;
+    const submit = async (body: object) => (await service.submit({ type: "build", ...body }, "client")).located.task;
+    assert.equal((await submit({})).priority, 12);
+    for (const priority of [-5, 20]) assert.equal((await submit({ priority })).priority, priority);
+    for (const priority of [-6, 21]) await assert.rejects(submit({ priority }), /priority must be between -5 and 20/);
+  });
+});
+
+describe("completing", () => {
+  it("rejects a result above max_result_size, and the worker can send a smaller one", async (test) => {
+    const { tasks } = createNode(await openTestStore(test), { tasks: { max_result_size: "2Ki" } });
+    await tasks.service.submit({ type: "build" }, "client");
+    const [running] = await tasks.dispatcher.claim({ workerId: "w", types: [], limit: 1, wait: 0 });
+    assert.ok(running?.claim);
+    const { task, claim } = running;
+    const complete = async (bytes: number) =>
+      tasks.service.complete(task.id, claim.token, toJsonText("x".repeat(bytes - 2)));
+    await assert.rejects(complete(2_049), { code: "body-too-large", message: /result must have at most 2048 bytes/ });
+    assert.equal((await complete(2_048)).task.status, "completed");
+  });
 });
 
 describe("maintenance mode", () => {
@@ -67,8 +90,8 @@ describe("maintenance mode", () => {
     const enabled = await here.maintenance.enable("admin", "new disks");
     assert.deepEqual(await there.maintenance.enable("someone", "other"), enabled, "it stays as it was turned on");
 
-    const restarted = createNode(store, { nodeId: "node-2" }).tasks;
-    const maintenance = { code: "maintenance", message: /new disks/, headers: { "retry-after": "30" } };
+    const restarted = createNode(store, { nodeId: "node-2", tasks: { maintenance_retry_after: "2m" } }).tasks;
+    const maintenance = { code: "maintenance", message: /new disks/, headers: { "retry-after": "120" } };
     await assert.rejects(restarted.service.submit({ type: "build" }, "client"), maintenance);
     await assert.rejects(restarted.dispatcher.claim({ workerId: "w", types: [], limit: 1, wait: 1_000 }), maintenance);
     await restarted.service.heartbeat(running.task.id, running.claim.token);

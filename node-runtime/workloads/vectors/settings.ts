@@ -69,8 +69,12 @@ export function vectorSettings(config: NodeConfig): VectorSettings {
     totalmem(),
     process.constrainedMemory() || Infinity,
   );
-  const cacheBytes = (size: string | undefined): number =>
-    size === undefined ? Math.min(defaultCacheBytes, Math.floor(parseSize(cache.size) / 4)) : parseSize(size);
+  const cacheLimit = parseSize(cache.size);
+  const cacheBytes = (size: string | undefined, other = "0B"): number =>
+    size === undefined
+      ? Math.min(defaultCacheBytes, Math.floor(cacheLimit / 4), cacheLimit - parseSize(other))
+      : parseSize(size);
+  const resultCacheBytes = cache.queryResults && !usesWeaviate(config) ? cacheBytes(cache.queries, cache.metadata) : 0;
   const { m, efConstruction, efSearch } = index.hnsw;
   const memoryBudget = computeIndexBudget(memory);
   return {
@@ -93,17 +97,14 @@ export function vectorSettings(config: NodeConfig): VectorSettings {
       maxConcurrent: writes.maxConcurrent,
     },
     search: { ef: efSearch, timeout: parseDuration(search.timeout), maxResults: search.maxResults },
-    resultCache:
-      cache.queryResults && !usesWeaviate(config)
-        ? { bytes: cacheBytes(cache.queries), ttl: parseDuration(cache.queryTtl) }
-        : null,
+    resultCache: resultCacheBytes > 0 ? { bytes: resultCacheBytes, ttl: parseDuration(cache.queryTtl) } : null,
     index: {
       shape: index.type === "flat" ? null : { m, efConstruction, binary: index.quantization === "binary" },
       rebuildThreshold: index.rebuildThreshold,
       // One core is left for the thread that serves HTTP.
       searchThreads: search.threads ?? Math.max(1, Math.min(8, availableParallelism() - 1)),
       memoryBudget: usesWeaviate(config) ? weaviateGraphShare * memoryBudget : memoryBudget,
-      pageCacheBytes: cacheBytes(cache.metadata),
+      pageCacheBytes: cacheBytes(cache.metadata, cache.queries),
     },
     weaviate: {
       shards: vectors.shards.count,

@@ -26,12 +26,13 @@ const cache = section(
     }),
     metadata: option(cacheSize().optional(), {
       description:
-        "Memory for cached documents, metadata and keyword postings. The default is 32Mi, or a quarter of `size` if that is less.",
+        "Memory for cached documents, metadata and keyword postings. The default is 32Mi, but at most a quarter of `size` and what the other cache leaves of it.",
       apply: "hot",
       example: "1024Mi",
     }),
     queries: option(cacheSize().optional(), {
-      description: "Memory for cached search results. The default is 32Mi, or a quarter of `size` if that is less.",
+      description:
+        "Memory for cached search results. The default is 32Mi, but at most a quarter of `size` and what the other cache leaves of it.",
       apply: "hot",
       example: "1024Mi",
     }),

@@ -1,19 +1,19 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
+import { readNodeConfig } from "@quorumkit/schema";
 import fc from "fast-check";
 import { conditionNames, type ConditionName } from "../diagnosis/conditions.ts";
 import { type Finding } from "../diagnosis/diagnosis.ts";
 import { healthyVoters, type ClusterFacts } from "../state/cluster-facts.ts";
-import { planRecovery, type RecoveryAttempt, type RecoveryLimits } from "./recovery.ts";
+import { getRecoveryLimits, planRecovery, type RecoveryAttempt, type RecoveryLimits } from "./recovery.ts";
 import { clusterFacts, observedMember, silent } from "../testing/facts.ts";
 
-const limits: RecoveryLimits = {
-  autoRestart: true,
-  maxRestartAttempts: 3,
-  restartCooldown: 60_000,
-  backupBeforeRecovery: true,
-  supervised: false,
-};
+function configure(recovery: object = {}): RecoveryLimits {
+  const { value } = readNodeConfig({ system: "coordinator", node: { id: "node-1" }, recovery });
+  return getRecoveryLimits(value ?? assert.fail("the config is invalid"), false);
+}
+
+const limits = configure({ restart_cooldown: "1m", max_restart_attempts: 2 });
 
 function finding(condition: ConditionName, node: string | null): Finding {
   return { condition, node, confidence: 1, evidence: ["etcd raised the NOSPACE alarm"], since: 0 };
@@ -49,9 +49,12 @@ test("restarts a crashed local node within the attempt limit and cooldown, unles
   const tried = (ago: number): RecoveryAttempt => ({ node: "node-3", kind: "restart-node", at: crashed.at - ago });
   const cool = planOne("process-crash", "node-3", crashed, {}, [tried(10_000)]);
   assert.deepEqual([cool.action, cool.reason], [null, "the next attempt is in 50 s (recovery.restart_cooldown)"]);
-  const often = planOne("process-crash", "node-3", crashed, {}, [tried(900_000), tried(800_000), tried(700_000)]);
-  assert.match(often.reason, /3 attempts in a row \(recovery\.max_restart_attempts\)/);
-  assert.match(planOne("process-crash", "node-3", crashed, { autoRestart: false }).reason, /auto_restart is off/);
+  const often = planOne("process-crash", "node-3", crashed, {}, [tried(900_000), tried(800_000)]);
+  assert.match(often.reason, /2 attempts in a row \(recovery\.max_restart_attempts\)/);
+  assert.match(
+    planOne("process-crash", "node-3", crashed, configure({ auto_restart: false })).reason,
+    /auto_restart is off/,
+  );
   assert.equal(planOne("process-crash", "node-3", crashed, { supervised: true }).action, null);
   assert.match(planOne("process-crash", "node-2", crashed).reason, /on the host of node-2/);
 });
@@ -92,7 +95,7 @@ test("replaces corrupted data only if all other copies are healthy, and moves it
   const two = clusterFacts(3, { "node-2": silent("no-way"), "node-3": silent("nothing-listens") }, onHost("node-3"));
   assert.match(planOne("database-corruption", "node-3", two).reason, /node-2 must be healthy first/);
   assert.match(
-    planOne("database-corruption", "node-3", crashed, { backupBeforeRecovery: false }).reason,
+    planOne("database-corruption", "node-3", crashed, configure({ backup_before_recovery: false })).reason,
     /never discarded without a copy/,
   );
   const alone = clusterFacts(1, { "node-1": silent("nothing-listens") }, onHost("node-1"));

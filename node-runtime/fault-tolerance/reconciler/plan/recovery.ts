@@ -1,4 +1,5 @@
 /** Plans the recovery steps for the findings, within the configured limits. Pure. */
+import { type NodeConfig, parseDuration } from "@quorumkit/schema";
 import { computeQuorumShortfall } from "../../../cluster/membership/quorum.ts";
 import { nameFinding } from "../diagnosis/conditions.ts";
 import { severityRank, type Finding } from "../diagnosis/diagnosis.ts";
@@ -32,6 +33,10 @@ export interface RecoveryLimits {
   readonly backupBeforeRecovery: boolean;
   /** systemd, Docker or Kubernetes restarts the local node. */
   readonly supervised: boolean;
+}
+
+export function getRecoveryLimits({ recovery }: Pick<NodeConfig, "recovery">, supervised: boolean): RecoveryLimits {
+  return { ...recovery, restartCooldown: parseDuration(recovery.restartCooldown), supervised };
 }
 
 /** A past action on a node. Lists are ordered oldest first. */
