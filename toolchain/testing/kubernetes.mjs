@@ -20,6 +20,7 @@ import {
   kubeRouterTool,
   metricsServerTool,
   podTool,
+  prometheusAdapterTool,
 } from "./tools.mjs";
 
 /**
@@ -62,6 +63,11 @@ export async function ensureKubernetes() {
 /** @returns {Promise<string>} the controllers of cert-manager */
 export async function ensureCertManager() {
   return join(await ensureClusterTool(certManagerTool), "cert-manager");
+}
+
+/** @returns {Promise<string>} prometheus-adapter, which serves the external metrics API */
+export async function ensurePrometheusAdapter() {
+  return join(await ensureClusterTool(prometheusAdapterTool), "prometheus-adapter");
 }
 
 /** @returns {Promise<string>} kubeconform, which validates manifests without a cluster */

@@ -118,6 +118,20 @@ export const metricsServerTool = {
     "https://github.com/kubernetes-sigs/metrics-server/releases/tag/v0.7.2, and put its directory in QUORUMKIT_KUBERNETES",
 };
 
+/** Serves Prometheus series to the test cluster's HorizontalPodAutoscalers. It has no release binaries. @type {Tool} */
+export const prometheusAdapterTool = {
+  name: "prometheus-adapter",
+  version: "0.12.0",
+  builds: [
+    {
+      binary: "prometheus-adapter",
+      folder: goModule("prometheus-adapter"),
+      package: "sigs.k8s.io/prometheus-adapter/cmd/adapter",
+    },
+  ],
+  install: "go build in toolchain/testing/go/prometheus-adapter, and put its directory in QUORUMKIT_KUBERNETES",
+};
+
 /** The pod workload for tests of the cluster itself. Its source is in this repository, so it is always built. @type {Tool} */
 export const podTool = {
   name: "pod",
