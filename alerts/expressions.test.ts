@@ -4,12 +4,13 @@ import { systemNames } from "@quorumkit/schema";
 import { alertRules } from "./alert-rules.ts";
 import type { AlertInput } from "./input.ts";
 import { knownMetrics, resultLabels } from "./testing/expression.ts";
-import { regionInput, sampleInput } from "./testing/sample.ts";
+import { growingVolumesInput, regionInput, sampleInput } from "./testing/sample.ts";
 
 const inputs: Readonly<Record<string, AlertInput>> = {
   ...Object.fromEntries(systemNames.map((system) => [system, sampleInput(system)])),
   "a region with standbys": regionInput("standby"),
   "a region of a stretched cluster": regionInput("stretched"),
+  "growing volumes": growingVolumesInput(),
   "a lone node": sampleInput("coordinator", { members: 1 }),
   "an etcd run elsewhere": { ...sampleInput("grape"), engine: "external" },
 };

@@ -47,6 +47,8 @@ export interface AlertInput {
   parts: { loadBalancer: boolean; nginxExporter: boolean; nodeExporter: boolean; alertmanager: boolean };
   /** Whether the target deploys model servers with GPUs. */
   modelServerGpus?: boolean;
+  /** How the members' volumes should grow. If omitted, no alert advises an expansion. */
+  volumeGrowth?: ClusterSpec["autoscaling"]["vertical"]["storage"];
   /** Base URL of the runbooks; `<AlertName>.md` is appended. Defaults to the runbooks in this repository. */
   runbooks?: string;
   /** Dashboard URLs by alert group, used for the `dashboard_url` annotation. */
@@ -117,6 +119,7 @@ export function alertInputOf(spec: AlertSpec): AlertInput {
     ...(regions?.mode === undefined ? {} : { regions: { mode: regions.mode, here: regions.here } }),
     ...(runbookBaseUrl === undefined ? {} : { runbooks: runbookBaseUrl.replace(/\/*$/, "/") }),
     ...(deploysGpus(spec) ? { modelServerGpus: true } : {}),
+    ...(growsVolumes(spec) ? { volumeGrowth: spec.autoscaling.vertical.storage } : {}),
     scrapeInterval: monitoring.scrapeInterval,
     parts: {
       loadBalancer: loadBalancer.enabled,
@@ -125,6 +128,10 @@ export function alertInputOf(spec: AlertSpec): AlertInput {
       alertmanager: observability.alertmanager.enabled,
     },
   };
+}
+
+function growsVolumes({ autoscaling, target }: AlertSpec): boolean {
+  return autoscaling.vertical.mode !== "off" && target?.kind === "kubernetes";
 }
 
 function deploysGpus({ system, target, modelServers }: AlertSpec): boolean {

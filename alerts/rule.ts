@@ -14,6 +14,8 @@ export type Severity = (typeof severities)[number];
 export interface RecordingRule {
   record: string;
   expression: string;
+  /** Added to the recorded series. */
+  labels?: Readonly<Record<string, string>>;
 }
 
 /** An alerting rule. Durations use Prometheus syntax: `5m`, `1h30m`. */
@@ -140,7 +142,8 @@ export function rulesYaml(groups: readonly RuleGroup[]): string {
 }
 
 function toWireRule(rule: RecordingRule | AlertRule): Record<string, unknown> {
-  if ("record" in rule) return { record: rule.record, expr: rule.expression };
+  if ("record" in rule)
+    return { record: rule.record, expr: rule.expression, ...(rule.labels && { labels: rule.labels }) };
   return {
     alert: rule.alert,
     expr: rule.expression,

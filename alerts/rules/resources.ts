@@ -1,4 +1,5 @@
 /** Alerts for exhaustion of disk, memory, CPU, file descriptors and watches. */
+import { parseSize } from "@quorumkit/schema";
 import { decimal, percent } from "../promql.ts";
 import { records } from "../recordings.ts";
 import type { RuleContext } from "../input.ts";
@@ -19,7 +20,26 @@ const maxWatchesRatio = 0.8;
 /** Excludes in-memory and overlay file systems. */
 const realFilesystems = { fstype: { matchesNot: "tmpfs|ramfs|overlay|squashfs|nsfs|iso9660" } };
 
-export function resourceAlerts({ node, service, recorded, metrics, input, window }: RuleContext) {
+const gibibyte = 2 ** 30;
+
+/** A file system is slightly smaller than its volume, so one above this share of `max` cannot grow any more. */
+const maxSizeRatio = 0.95;
+
+/** Returns the size in Gi to which the volumes should grow, as `pulumi up` computes it (volume-growth.ts of the provider). */
+function advisedVolumeSize({ node, metrics, input }: RuleContext): string {
+  if (input.volumeGrowth === undefined) return "";
+  const { min, max, growthThreshold, scalingFactor } = input.volumeGrowth;
+  // Gateways have no volume, and report the disk of their Kubernetes node.
+  const members = { instance: { matchesNot: `${input.cluster ?? ".+"}-gateway-[0-9]+` } };
+  const total = node(metrics.node.diskTotal, members);
+  const isFull = `1 - ${node(metrics.node.diskFree, members)} / ${total} > ${decimal(growthThreshold / 100)}`;
+  const growable = `(${total} < ${decimal(parseSize(max) * maxSizeRatio)} and ${isFull})`;
+  const [least, most] = [min, max].map((size) => decimal(parseSize(size) / gibibyte));
+  return `max by (cluster) (clamp(ceil(${growable} * ${decimal(scalingFactor)} / ${gibibyte}), ${least}, ${most}))`;
+}
+
+export function resourceAlerts(context: RuleContext) {
+  const { node, service, recorded, metrics, input, window } = context;
   const { diskUsage, memoryUsage, cpuUsage } = input.thresholds;
   const { diskFree, memoryUsage: memory, memoryLimit, watches, watchLimit } = metrics.node;
   const { maximumFiles, openFiles } = metrics.process;
@@ -41,6 +61,14 @@ export function resourceAlerts({ node, service, recorded, metrics, input, window
       summary: "The data disk of {{ $labels.instance }} is predicted to fill up within a day",
       description:
         "The data disk of {{ $labels.instance }} is {{ $value | humanizePercentage }} full. At the current rate, it will run out of space within 24 hours.",
+    },
+    "VolumeExpansionAdvised/warning": {
+      expression: advisedVolumeSize(context),
+      for: "5m",
+      summary: "The data volumes of {{ $labels.cluster }} should be expanded",
+      description:
+        'The disk usage of a member exceeds autoscaling.vertical.storage.growth_threshold. Expand the volumes to about {{ $value | printf "%.0f" }}Gi.',
+      when: input.volumeGrowth !== undefined,
     },
     "MemoryUsage/warning": {
       expression: `${used} > ${decimal(memoryUsage)}`,

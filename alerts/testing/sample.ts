@@ -33,6 +33,12 @@ export function regionInput(mode: NonNullable<AlertInput["regions"]>["mode"]): A
   return { ...sampleInput("coordinator"), regions: { mode, here: "west" } };
 }
 
+export function growingVolumesInput(): AlertInput {
+  const storage = { growth_threshold: 70, scaling_factor: 1.5, min: "20Gi", max: "200Gi" };
+  const autoscaling = { vertical: { mode: "recommend", storage } };
+  return sampleInput("coordinator", { target: { kind: "kubernetes" }, autoscaling });
+}
+
 export function createSample(input: AlertInput): Sample {
   const context = createRuleContext(input);
   const job = nodeJobs[input.system];

@@ -162,6 +162,12 @@ function diskRow({ metrics: { node, process }, select: { chosen }, alerts }: Das
         ],
         alerts: ["DiskFillingUp"],
       }),
+      timeSeries("Disk size", {
+        description: "Size of the disk that contains the data directory. A step up is a volume expansion.",
+        unit: units.bytes,
+        queries: [{ expression: maximum(chosen(node.diskTotal), "instance"), legend: "{{instance}}" }],
+        alerts: ["VolumeExpansionAdvised"],
+      }),
       timeSeries("File descriptors", {
         description: "Open files and connections as a percentage of the process's limit.",
         unit: units.share,

@@ -27,6 +27,7 @@ const notFollowed: Readonly<Record<string, readonly string[]>> = {
     "LoadBalancerConnectionsDropped",
     "InferenceOverheadHigh",
   ],
+  "needs Kubernetes": ["VolumeExpansionAdvised"],
   "needs network faults": ["BreakerOpen", "LoadBalancerRetries", "MultipleLeaders", "NodeSuspected"],
   "needs several regions": [
     ...[

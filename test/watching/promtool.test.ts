@@ -6,7 +6,7 @@ import { before, describe, test } from "node:test";
 import { systemNames } from "@quorumkit/schema";
 import type { AlertInput } from "@quorumkit/alerts";
 import { allAlertKeys, promtoolFiles } from "../../alerts/testing/promtool.ts";
-import { regionInput, sampleInput, createSample } from "../../alerts/testing/sample.ts";
+import { growingVolumesInput, regionInput, sampleInput, createSample } from "../../alerts/testing/sample.ts";
 import { tryRun } from "../support/command.ts";
 import { temporaryFolder } from "../support/temporary.ts";
 import { ensureDebianPackages } from "../support/toolchain.ts";
@@ -22,6 +22,7 @@ const samples: Readonly<Record<string, AlertInput>> = {
     target: { kind: "compose" },
     model_servers: { gpus: { count: 1 } },
   }),
+  "growing volumes": growingVolumesInput(),
   "a lone node": sampleInput("coordinator", { members: 1 }),
 };
 

@@ -24,7 +24,24 @@ export const resourceCases: CasesOf<"resources"> = ({ node, service, metrics, jo
     [service("nodeExporter", machineDiskFree, labels)]: free,
     [service("nodeExporter", machineDisk, labels)]: "1000x20",
   });
+  /** A disk of this size in Gi. The cases assume the settings of `growingVolumesInput`. */
+  const volume = (size: number, usage: number, instance = "orders-1") => ({
+    [node(diskFree, { instance })]: `${Math.round(size * 2 ** 30 * (1 - usage))}x20`,
+    [node(diskTotal, { instance })]: `${size * 2 ** 30}x20`,
+  });
   return {
+    "VolumeExpansionAdvised/warning": {
+      fires: [
+        { about: "the size is scaled and rounded up", series: volume(33, 0.71), at: "10m", alerts: [{ value: "50" }] },
+        { about: "a small volume grows to min", series: volume(5, 0.71), at: "10m", alerts: [{ value: "20" }] },
+        { about: "a large volume grows to max", series: volume(150, 0.71), at: "10m", alerts: [{ value: "200" }] },
+      ],
+      silent: [
+        { about: "a volume below min is 69% full", series: volume(5, 0.69), at: "10m" },
+        { about: "the volume has reached max", series: volume(196, 0.9), at: "10m" },
+        { about: "the disk of a gateway is full", series: volume(33, 0.9, "orders-gateway-1"), at: "10m" },
+      ],
+    },
     "DiskSpace/warning": {
       fires: [
         { about: "81% are used", series: disk("190x20"), at: "10m", alerts: [{ labels: nodeLabels, value: "81%" }] },
