@@ -29,80 +29,95 @@ const direction = (title: string, values: { window: string; pods: number }) =>
   );
 
 const policy = section(
-  { title: "Scaling policy", description: "A scaling step that is triggered when a metric crosses a threshold." },
+  {
+    title: "Scaling policy",
+    description: "Adds a metric to the HorizontalPodAutoscaler (HPA), or tunes how it scales.",
+  },
   {
     name: option(
       z.string().regex(/^[a-z][a-z0-9_-]{0,62}$/, "a lower-case name: a letter, then up to 62 letters, digits and _ -"),
       {
-        description: "Name of the scaling policy.",
+        description: "Name of the policy in warnings.",
         apply: "hot",
+        onlyChecked: true,
         example: "cpu_scaling",
       },
     ),
-    metric: option(z.enum(["cpu_utilization", "memory_utilization"]), {
-      description: "Metric that triggers the policy, averaged over all gateways.",
+    metric: option(z.enum(["cpu_utilization", "memory_utilization", "requests_in_flight", "queue_depth"]), {
+      description:
+        "Metric of the policy, per gateway. `queue_depth` counts pending tasks (coordinator) or requests that wait for a model server (ollamamax). It and `requests_in_flight` need prometheus-adapter.",
       apply: "hot",
       example: "cpu_utilization",
     }),
-    threshold: option(percent(), {
-      description: "Metric value above which a scale_up policy triggers, or below which a scale_down policy triggers.",
-      unit: "percent",
+    threshold: option(z.int().min(1).max(1_000_000), {
+      description:
+        "Target that the HPA keeps the metric at or below: a percentage of the request for CPU and memory, and otherwise a count per gateway. The lowest target of a metric applies. An HPA has no scale_down threshold.",
       apply: "hot",
       example: 80,
     }),
     action: option(z.enum(["scale_up", "scale_down"]), {
-      description: "Whether the policy adds or removes gateways.",
+      description: "Direction that the policy's adjustment and duration apply to. Only scale_up sets a target.",
       apply: "hot",
       example: "scale_up",
     }),
     adjustment: option(z.int().min(1).max(50).default(1), {
-      description: "Number of gateways that the policy adds or removes.",
+      description: "Raises the maximum step of the direction (`pods`) to this number of gateways, for all metrics.",
       unit: "nodes",
       apply: "hot",
     }),
     duration: option(duration({ min: "0s", max: "24h" }).default("0s"), {
-      description: "How long the metric must stay beyond the threshold before the policy triggers.",
+      description: "Extends the stabilization window of the direction to this duration (at most 1h), for all metrics.",
       apply: "hot",
     }),
   },
 );
 
-const scalingFactor = (defaultValue: number) =>
-  option(z.number().min(1.01).max(10).default(defaultValue), {
+const factor = (defaultValue: number) => z.number().min(1.01).max(10).default(defaultValue);
+const scalingFactor = (defaultValue: number, replacement: string) =>
+  option(factor(defaultValue), {
     description: "Factor by which one scale-up step increases the resource.",
-    planned: true,
+    retired: { reason: "a VerticalPodAutoscaler derives requests from usage and does not scale in steps", replacement },
     apply: "hot",
   });
 const utilization = (defaultValue: number, description: string) =>
   option(percent().default(defaultValue), { description, unit: "percent", apply: "hot" });
-const targetUtilization = (defaultValue: number) =>
+const targetUtilization = (defaultValue: number, resource: string) =>
   option(percent().default(defaultValue), {
     description: "Utilization of the resource request that the vertical autoscaler aims for.",
     unit: "percent",
     apply: "hot",
-    planned: true,
+    retired: {
+      reason: "a VerticalPodAutoscaler has no utilization target",
+      replacement: `the VPA recommender's flags --target-${resource}-percentile and --recommendation-margin-fraction`,
+    },
   });
 
 const vertical = section(
   {
     title: "Vertical autoscaling",
-    description: "Adjusts the CPU, memory and storage of the nodes to their usage.",
+    description: "Adjusts the CPU and memory requests and the data volumes of the members to their usage.",
   },
   {
     mode: option(z.enum(["off", "recommend", "auto"]).default("off"), {
       description:
-        "Mode of vertical autoscaling: `recommend` only publishes recommendations, and `auto` applies them to one node at a time, the leader last.",
+        "Mode `recommend` creates a VerticalPodAutoscaler (VPA) that only publishes recommendations, and an alert for volumes that should grow. With `auto`, a member gets the recommended requests when its pod is recreated, and `pulumi up` expands the volumes.",
       apply: "hot",
     }),
     interval: option(duration({ min: "1m", max: "24h" }).default("5m"), {
       description: "Time between two resource adjustments.",
       apply: "hot",
-      planned: true,
+      retired: {
+        reason: "a VerticalPodAutoscaler has no interval of its own, and requests change only when a pod is recreated",
+        replacement: "the VPA recommender's flag --recommender-interval",
+      },
     }),
     safetyMargin: option(z.number().min(0).max(1).default(0.2), {
       description: "Fraction that is added to a node's observed usage as headroom.",
       apply: "hot",
-      planned: true,
+      retired: {
+        reason: "all VerticalPodAutoscalers of a recommender share one margin",
+        replacement: "the VPA recommender's flag --recommendation-margin-fraction",
+      },
     }),
     cpu: section(
       { title: "CPU autoscaling", description: "Bounds for a node's resource request." },
@@ -117,8 +132,8 @@ const vertical = section(
           unit: "cores",
           apply: "hot",
         }),
-        targetUtilization: targetUtilization(70),
-        scalingFactor: scalingFactor(1.5),
+        targetUtilization: targetUtilization(70, "cpu"),
+        scalingFactor: scalingFactor(1.5, "autoscaling.vertical.cpu.min and max"),
       },
     ).prefault({}),
     memory: section(
@@ -132,27 +147,29 @@ const vertical = section(
           description: "Maximum that the vertical autoscaler may request for a node.",
           apply: "hot",
         }),
-        targetUtilization: targetUtilization(80),
-        scalingFactor: scalingFactor(1.3),
+        targetUtilization: targetUtilization(80, "memory"),
+        scalingFactor: scalingFactor(1.3, "the VPA recommender's flag --oom-bump-up-ratio"),
       },
     ).prefault({}),
     storage: section(
       {
         title: "Storage autoscaling",
-        description: "Bounds for the size of a node's volume. Volumes can grow but never shrink.",
-        planned: true,
+        description: "Growth of the members' data volumes. Volumes never shrink.",
       },
       {
         min: option(size({ min: "1Gi", max: "1024Ti" }).default("100Gi"), {
-          description: "Minimum that the vertical autoscaler may request for a node.",
+          description: "Minimum size after an expansion. A smaller volume grows only if it exceeds growth_threshold.",
           apply: "hot",
         }),
         max: option(size({ min: "1Gi", max: "1024Ti" }).default("10Ti"), {
-          description: "Maximum that the vertical autoscaler may request for a node.",
+          description: "Maximum size after an expansion.",
           apply: "hot",
         }),
-        growthThreshold: utilization(85, "Disk usage at which the volume is expanded."),
-        scalingFactor: scalingFactor(2),
+        growthThreshold: utilization(85, "Disk usage of any member above which the volumes grow."),
+        scalingFactor: option(factor(2), {
+          description: "Factor by which one expansion multiplies the size. The result is rounded up to a whole Gi.",
+          apply: "hot",
+        }),
       },
     ).prefault({}),
   },
@@ -189,10 +206,8 @@ export const autoscaling = section(
     scaleUp: direction("Scale up", { window: "5m", pods: 2 }).prefault({}),
     scaleDown: direction("Scale down", { window: "5m", pods: 1 }).prefault({}),
     policies: option(z.array(policy).max(32).default([]), {
-      description:
-        "Threshold-based scaling steps in addition to the utilization targets. A Kubernetes HPA uses only the utilization targets, scale_up and scale_down.",
+      description: "Metrics and behavior of the HPA, in addition to the utilization targets, scale_up and scale_down.",
       apply: "hot",
-      planned: true,
     }),
     vertical: vertical.prefault({}),
   },

@@ -155,7 +155,7 @@ const networkPolicies = section(
       example: ["10.0.0.0/8"],
     }),
     monitoringNamespaces: option(z.array(dnsLabel()).max(16).default(["monitoring"]), {
-      description: "Namespaces whose pods may scrape metrics.",
+      description: "Namespaces whose pods may scrape metrics and query the bundled Prometheus.",
       apply: "hot",
     }),
     egressNetworks: option(z.array(cidr()).max(64).default([]), {

@@ -1,8 +1,11 @@
 /** Validation rules for autoscaling. */
 import type { ClusterSpec } from "../cluster-spec.ts";
+import { formatDuration, parseDuration } from "../kit/duration.ts";
 import { parseSize } from "../kit/size.ts";
 import { coresOf } from "../kit/string-formats.ts";
-import { type Rule, violationIf } from "./rule.ts";
+import { getScalingBehavior, getScalingTargets, isSignal, type ScalingPolicy } from "../scaling-policies.ts";
+import { getWorkload } from "../workloads/index.ts";
+import { type Rule, type Violation, violationIf } from "./rule.ts";
 
 const base = "autoscaling";
 
@@ -50,7 +53,10 @@ export const autoscalingRules: readonly Rule<ClusterSpec>[] = [
     id: "vertical-min-at-most-max",
     severity: "error",
     description: "In autoscaling.vertical, min must not exceed max for CPU, memory or storage.",
-    reads: [`${base}.vertical`],
+    reads: ["cpu", "memory", "storage"].flatMap((name) => [
+      `${base}.vertical.${name}.min`,
+      `${base}.vertical.${name}.max`,
+    ]),
     check: ({ autoscaling: { vertical } }) =>
       (["cpu", "memory", "storage"] as const).flatMap((name) => {
         const { min, max } = vertical[name];
@@ -64,17 +70,91 @@ export const autoscalingRules: readonly Rule<ClusterSpec>[] = [
     counterexample: { autoscaling: { vertical: { memory: { min: "128Gi" } } } },
   },
   {
-    id: "horizontal-and-vertical-fight",
+    id: "utilization-threshold-is-a-percentage",
+    severity: "error",
+    description: "The threshold of a scaling policy for CPU or memory must not exceed 100.",
+    reads: [`${base}.policies`],
+    check: ({ autoscaling: { policies } }) =>
+      policies.flatMap(({ metric, threshold }, index) =>
+        violationIf(!isSignal(metric) && threshold > 100, {
+          path: `${base}.policies.${index}.threshold`,
+          message: `the threshold of ${metric} is a percentage`,
+          want: "1 to 100",
+        }),
+      ),
+    counterexample: withPolicy({ metric: "cpu_utilization", threshold: 101 }),
+  },
+  {
+    id: "scaling-signal-exists",
+    severity: "error",
+    description:
+      "Scaling on requests_in_flight or queue_depth needs Prometheus, and queue_depth needs a system with a queue.",
+    reads: [`${base}.policies`, "system", "monitoring.enabled", "observability.prometheus.enabled"],
+    check: ({ autoscaling: { policies }, system, monitoring, observability }) =>
+      policies.flatMap(({ metric }, index) => {
+        const path = `${base}.policies.${index}.metric`;
+        return [
+          ...violationIf(metric === "queue_depth" && getWorkload(system).queue === undefined, {
+            path,
+            message: `system ${system} has no queue`,
+            want: "requests_in_flight, cpu_utilization or memory_utilization",
+          }),
+          ...violationIf(isSignal(metric) && !(monitoring.enabled && observability.prometheus.enabled), {
+            path,
+            message: `${metric} comes from Prometheus, which needs monitoring.enabled and observability.prometheus.enabled`,
+            want: "cpu_utilization or memory_utilization",
+          }),
+        ];
+      }),
+    counterexample: { system: "maif", ...withPolicy({ metric: "queue_depth" }) },
+  },
+  {
+    id: "scaling-policy-fits-the-hpa",
     severity: "warning",
     description:
-      "Horizontal and automatic vertical autoscaling should not be combined, because both react to CPU and memory usage.",
-    reads: [`${base}.enabled`, `${base}.vertical.mode`],
-    check: ({ autoscaling: { enabled, vertical } }) =>
-      violationIf(enabled && vertical.mode === "auto", {
-        path: `${base}.vertical.mode`,
-        message: "horizontal and vertical autoscaling both react to CPU and memory usage and counteract each other",
-        want: "recommend or off",
-      }),
-    counterexample: { autoscaling: { enabled: true, vertical: { mode: "auto" } } },
+      "A HorizontalPodAutoscaler has one target per metric, one step size and one window per direction, and no scale_down threshold.",
+    reads: ["enabled", "policies", "targetCpuUtilization", "targetMemoryUtilization", "scaleUp", "scaleDown"].map(
+      (name) => `${base}.${name}`,
+    ),
+    check: ({ autoscaling }) =>
+      autoscaling.enabled
+        ? autoscaling.policies.flatMap((each, index) => findUnusedValues(autoscaling, each, index))
+        : [],
+    counterexample: withPolicy({ metric: "cpu_utilization", action: "scale_down" }, { enabled: true }),
   },
 ];
+
+function withPolicy(policy: object, others: object = {}): Record<string, unknown> {
+  return { autoscaling: { ...others, policies: [{ name: "load", threshold: 30, action: "scale_up", ...policy }] } };
+}
+
+/** Finds the values of a policy that do not reach the HPA as they are. An adjustment of 1 and a duration of 0s are defaults. */
+function findUnusedValues(autoscaling: ClusterSpec["autoscaling"], policy: ScalingPolicy, index: number): Violation[] {
+  const { name, metric, threshold, action, adjustment } = policy;
+  const path = `${base}.policies.${index}`;
+  const target = getScalingTargets(autoscaling).get(metric) ?? threshold;
+  const { pods, windowMs } = getScalingBehavior(autoscaling, action);
+  const durationMs = parseDuration(policy.duration);
+  return [
+    ...violationIf(action === "scale_down", {
+      path: `${path}.threshold`,
+      message: `the threshold of policy ${name} has no effect: an HPA removes a gateway as soon as the others can keep every metric at its target`,
+      want: `${base}.scale_down instead of this policy`,
+    }),
+    ...violationIf(action === "scale_up" && threshold > target, {
+      path: `${path}.threshold`,
+      message: `the threshold of policy ${name} has no effect: an HPA has one target per metric, and ${metric} has the lower target ${target}`,
+      want: `at most ${target}`,
+    }),
+    ...violationIf(adjustment > 1 && adjustment < pods, {
+      path: `${path}.adjustment`,
+      message: `the adjustment of policy ${name} has no effect: an HPA has one step size per direction, and ${action} has the larger step ${pods}`,
+      want: `at least ${pods}`,
+    }),
+    ...violationIf(durationMs > 0 && durationMs !== windowMs, {
+      path: `${path}.duration`,
+      message: `policy ${name} waits for ${formatDuration(windowMs)}: an HPA has one stabilization window per direction, of at most 1h`,
+      want: formatDuration(windowMs),
+    }),
+  ];
+}

@@ -80,6 +80,8 @@ export interface WorkloadDefinition extends WorkloadShape {
   clusterDefaults?: (spec: ClusterSpec) => Record<string, unknown>;
   /** Metadata about its HTTP routes, for shared code. */
   routes?: WorkloadRoutes;
+  /** The gauge behind the autoscaling metric `queue_depth`, and whether each node reports its own queue or the cluster's. */
+  queue?: { metric: MetricDefinition; labels?: Readonly<Record<string, string>>; scope: "node" | "cluster" };
   /** Metrics whose names a standard defines, and which therefore get no prefix. */
   standardMetrics?: Readonly<Record<string, MetricDefinition>>;
 }

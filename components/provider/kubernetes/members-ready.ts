@@ -8,7 +8,7 @@ import { parseDuration } from "@quorumkit/schema";
 import { z } from "zod";
 import type { NodeApi } from "../cluster/node-api.ts";
 import type { Context, DiffResult, Handler, Properties } from "../core/handler.ts";
-import { checkInputs, durationInput, createHandlerBase } from "../core/inputs.ts";
+import { checkInputs, durationInput, createHandlerBase, pickPreviousInputs } from "../core/inputs.ts";
 import { remoteMembersInput } from "./cross-region.ts";
 import { connectionInput, type ConnectKubernetes, type KubernetesClient } from "./connection.ts";
 import { memberInput, type WithNodes } from "./members.ts";
@@ -16,6 +16,7 @@ import { corePath } from "./objects.ts";
 import { deleteOldFiles } from "./old-files.ts";
 import { describeRegion, readRegion, waitForRegion } from "./region-status.ts";
 import { KubernetesError } from "./requests.ts";
+import { growthInput, planGrowth, withGrownSize } from "./volume-growth.ts";
 import { describeVolumes, expandVolumes, volumeInput, checkVolumes } from "./volumes.ts";
 import { ForeignClusterError, MembersMonitor, type MembersReport, type MonitorTimings } from "./members-monitor.ts";
 
@@ -34,6 +35,9 @@ const inputSchema = z.object({
   /** The required value of the pods' `quorumkit.io/checksum` annotation. */
   rolls: z.string().optional(),
   volumes: z.array(volumeInput).default([]),
+  growth: growthInput.optional(),
+  /** The size to which `growth` has expanded the volume. Computed by the provider and recorded, so that new members get it too. */
+  grownSize: z.string().optional(),
   /** Signs requests to the nodes; it is never sent. */
   joinToken: z.string().min(1),
   /** Applies to each replaced member, and to the cluster as a whole. */
@@ -97,8 +101,9 @@ export function membersReady({ connect, withNodes, api, pace }: MembersReadyDeps
   const waitUntilReady = (inputs: Inputs, context: Context): Promise<Properties> =>
     withMonitor(inputs, async (monitor, kubernetes) => {
       const { log, signal } = context;
+      const volumes = withGrownSize(inputs);
       // A full disk may be the reason why a node is not ready.
-      await expandVolumes(kubernetes, inputs, signal);
+      await expandVolumes(kubernetes, volumes, signal);
       const timeoutMs = parseDuration(inputs.readyTimeout);
       let deadline = Date.now() + timeoutMs;
       let reported = Date.now();
@@ -107,7 +112,7 @@ export function membersReady({ connect, withNodes, api, pace }: MembersReadyDeps
       for (;;) {
         signal.throwIfAborted();
         const report = await monitor.poll(signal, { nudge: true });
-        const lines = report.clusterId === undefined ? report.lines : await expandVolumes(kubernetes, inputs, signal);
+        const lines = report.clusterId === undefined ? report.lines : await expandVolumes(kubernetes, volumes, signal);
         if (report.clusterId !== undefined && lines.length === 0) {
           await finish(kubernetes, inputs, report, context);
           await warnAboutRegion(inputs, context, 3 * pace.report);
@@ -140,7 +145,10 @@ export function membersReady({ connect, withNodes, api, pace }: MembersReadyDeps
 
   return {
     ...standard,
-    byState,
+    byState: {
+      ...byState,
+      completeInputs: (context, olds, news) => Promise.resolve(keepGrownSize(context, olds, news)),
+    },
     secrets: ["joinToken"],
     outputs: ["clusterId"],
 
@@ -156,12 +164,33 @@ export function membersReady({ connect, withNodes, api, pace }: MembersReadyDeps
         .catch(() => []);
     },
 
+    async completeInputs(context, olds, news) {
+      const kept = keepGrownSize(context, olds, news);
+      const parsed = inputSchema
+        .pick({ connection: true, namespace: true, nodes: true, volumes: true, growth: true, grownSize: true })
+        .safeParse({ ...news, ...kept });
+      if (olds === undefined || parsed.data?.growth === undefined) return kept;
+      const { log, signal } = context;
+      try {
+        const kubernetes = await connect(parsed.data.connection);
+        const grownSize = await planGrowth({ kubernetes, withNodes, log, signal }, parsed.data);
+        return grownSize === undefined ? kept : { grownSize };
+      } catch (error) {
+        signal.throwIfAborted();
+        await log("warning", `autoscaling.vertical.storage is not applied: ${(error as Error).message}`);
+        return kept;
+      }
+    },
+
     async diff(context, _id, old, news): Promise<DiffResult> {
       const { signal } = context;
       const inputs = parseInputs(news);
       const changes = diffInputs(old, inputs);
       if (changes.length > 0) {
-        return { changes, notes: await describeVolumes(await connect(inputs.connection), inputs, signal) };
+        return {
+          changes,
+          notes: await describeVolumes(await connect(inputs.connection), withGrownSize(inputs), signal),
+        };
       }
       const lines = await withMonitor(inputs, async (monitor) => {
         const { clusterId, lines } = await monitor.poll(signal, { nudge: false });
@@ -194,6 +223,10 @@ export function membersReady({ connect, withNodes, api, pace }: MembersReadyDeps
       return waitUntilReady(parseInputs(news), context);
     },
   };
+}
+
+function keepGrownSize({ unknowns }: Context, olds: Properties | undefined, news: Properties): Properties {
+  return news["growth"] !== undefined || unknowns?.has("growth") === true ? pickPreviousInputs(olds, "grownSize") : {};
 }
 
 /** Runs the final steps once the members are healthy. */

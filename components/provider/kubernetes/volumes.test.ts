@@ -1,6 +1,11 @@
 import assert from "node:assert/strict";
+import { once } from "node:events";
+import { createServer } from "node:http";
+import type { AddressInfo } from "node:net";
 import { beforeEach, describe, test } from "node:test";
-import { FakeKubernetes } from "./testing/fake-kubernetes.ts";
+import type { WithNodes } from "./members.ts";
+import { FakeKubernetes, testContext } from "./testing/fake-kubernetes.ts";
+import { planGrowth, withGrownSize } from "./volume-growth.ts";
 import { parseQuantity, describeVolumes, expandVolumes, checkVolumes } from "./volumes.ts";
 
 const { signal } = new AbortController();
@@ -61,6 +66,61 @@ describe("larger volumes", () => {
       /^resources\.requests\.storage: .* standard cannot be expanded from 10Gi to 20Gi .*Fix: set it back to 10Gi/,
     );
     assert.deepEqual(others, []);
+  });
+});
+
+describe("storage growth", () => {
+  const metrics = { port: 9090, secure: false, free: "disk_free", total: "disk_total" };
+  const growth = { volume: "data", threshold: 85, factor: 1.25, min: "1Gi", max: "1Ti", metrics };
+  const classPath = "/apis/storage.k8s.io/v1/storageclasses/standard";
+
+  /** orders-1 has 10Gi, orders-2 is being expanded, and both report this disk. Without a usage they respond with an error. */
+  async function plan(usage: number | undefined, changes: object = {}, gibibytes = 9.8) {
+    const total = gibibytes * 2 ** 30;
+    await using server = createServer((_request, response) => {
+      if (usage === undefined) response.writeHead(503).end();
+      else response.end(`# HELP disk_free\ndisk_free ${total * (1 - usage)}\ndisk_total ${total}\n`);
+    }).listen(0, "127.0.0.1");
+    await once(server, "listening");
+    const address = `http://127.0.0.1:${(server.address() as AddressInfo).port}`;
+    const withNodes: WithNodes = (_kubernetes, _namespace, members, work) =>
+      work(members.map((member) => ({ ...member, address })));
+    const { context, lines } = testContext();
+    const inputs = { ...withSize("10Gi"), growth: { ...growth, ...changes } };
+    return { size: await planGrowth({ ...context, kubernetes, withNodes }, inputs), log: lines.join("\n") };
+  }
+
+  beforeEach(() => {
+    kubernetes.objects.set(classPath, { allowVolumeExpansion: true });
+  });
+
+  test("multiplies the size above the threshold, within min and max", async () => {
+    assert.equal((await plan(0.86)).size, "13Gi");
+    assert.equal((await plan(0.86, { min: "100Gi" })).size, "100Gi");
+    assert.equal((await plan(0.86, { max: "12G" })).size, "12G");
+  });
+
+  test("does not apply min below the threshold", async () => {
+    assert.deepEqual(await plan(0.84, { min: "100Gi" }), { size: undefined, log: "" });
+  });
+
+  test("warns and changes nothing if growing is impossible or would not help", async () => {
+    const assertWarns = ({ size, log }: Awaited<ReturnType<typeof plan>>, reason: RegExp) => {
+      assert.equal(size, undefined);
+      assert.match(log, /^warning: [^\n]+$/);
+      assert.match(log, reason);
+    };
+    assertWarns(await plan(undefined), /usage of orders-1 cannot be read \(status 503\)/);
+    assertWarns(await plan(0.9, { metrics: undefined }), /monitoring\.enabled is false/);
+    assertWarns(await plan(0.9, { max: "10Gi" }), /reached the maximum of 10Gi/);
+    assertWarns(await plan(0.9, {}, 500), /has 500\.0Gi instead of 10Gi/);
+    kubernetes.objects.set(classPath, {});
+    assertWarns(await plan(0.9), /does not allow expansion/);
+  });
+
+  test("applies the grown size unless the spec has a larger one", () => {
+    const sizeWith = (size: string) => withGrownSize({ ...withSize(size), growth, grownSize: "13Gi" }).volumes[0]?.size;
+    assert.deepEqual(["10Gi", "20Gi"].map(sizeWith), ["13Gi", "20Gi"]);
   });
 });
 

@@ -33,8 +33,10 @@ const claimSchema = z.object({
 
 const storageClassSchema = z.object({ allowVolumeExpansion: z.boolean().default(false) });
 
-interface Claim {
+export interface Claim {
   name: string;
+  /** The ID of its member. */
+  member: string;
   path: string;
   wanted: Volume;
   /** The currently requested size. */
@@ -52,14 +54,16 @@ export interface MemberVolumes {
   volumes: readonly Volume[];
 }
 
-async function findClaims(
+export async function findClaims(
   { get }: KubernetesRequests,
   { namespace, nodes, volumes }: MemberVolumes,
   signal: AbortSignal,
 ) {
-  const names = volumes.flatMap((wanted) => nodes.map(({ id }) => ({ wanted, name: `${wanted.name}-${id}` })));
+  const names = volumes.flatMap((wanted) =>
+    nodes.map(({ id }) => ({ wanted, member: id, name: `${wanted.name}-${id}` })),
+  );
   const claims = await Promise.all(
-    names.map(async ({ name, wanted }): Promise<Claim[]> => {
+    names.map(async ({ name, member, wanted }): Promise<Claim[]> => {
       const path = corePath(namespace, "persistentvolumeclaims", name);
       const found = await get(path, signal);
       if (found === undefined) return [];
@@ -67,7 +71,7 @@ async function findClaims(
       const said = status.conditions.map(({ type, message }) => (message === "" ? type : message)).join("; ");
       const { storageClassName: storageClass, resources } = spec;
       const sizes = { size: resources.requests.storage, capacity: status.capacity.storage };
-      return [{ name, path, wanted, ...sizes, storageClass, said }];
+      return [{ name, member, path, wanted, ...sizes, storageClass, said }];
     }),
   );
   return claims.flat();

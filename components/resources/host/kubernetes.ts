@@ -221,6 +221,20 @@ interface KubernetesVolume {
   storageClass?: string;
 }
 
+/** When and how far a volume grows. */
+interface KubernetesVolumeGrowth {
+  /** The volume's name. */
+  volume: string;
+  /** The disk usage above which it grows, in percent. */
+  threshold: number;
+  factor: number;
+  /** Bounds for the new size, as Kubernetes quantities. */
+  min: string;
+  max: string;
+  /** The members' metrics endpoint and the names of its disk gauges. Without it, the volume does not grow. */
+  metrics?: { port: number; secure: boolean; free: string; total: string };
+}
+
 /** Arguments of {@link KubernetesMembersReady}. */
 interface KubernetesMembersReadyArgs {
   connection: pulumi.Input<KubernetesConnection>;
@@ -240,6 +254,8 @@ interface KubernetesMembersReadyArgs {
   rolls?: pulumi.Input<string>;
   /** The volumes of each member. Existing ones are expanded to the given size. Default: not checked. */
   volumes?: pulumi.Input<KubernetesVolume[]>;
+  /** Expands one of the volumes beyond its given size if a member's disk is too full. Default: none grows. */
+  growth?: pulumi.Input<KubernetesVolumeGrowth | undefined>;
   /** The shared join token. It signs requests to the nodes and is never sent. */
   joinToken: pulumi.Input<string>;
   /** Timeout for each replaced member, and for the cluster as a whole. Default: `5m`. */

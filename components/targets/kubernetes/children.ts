@@ -35,6 +35,7 @@ import {
   getMemberArgs,
   getPreflightInputs,
   getMemberVolumes,
+  getVolumeGrowth,
 } from "./preflight.ts";
 
 /** An object whose values may be Outputs. */
@@ -265,6 +266,7 @@ function createPart(
     rolls: rolloutChecksum,
     ...(part?.multiRegion?.mode === "standby" ? { standby: true } : {}),
     volumes: plan.apply(getMemberVolumes),
+    ...(getVolumeGrowth(shape) && { growth: plan.apply(getVolumeGrowth) }),
     statefulSetUid: (objects["nodes"] as kubernetes.apps.v1.StatefulSet).metadata.uid,
     readyTimeout: plan.apply((planned) => planned.spec.target.kubernetes.startTimeout),
   };

@@ -1,7 +1,7 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
 import { planKubernetes, type KubernetesPlan } from "./plan.ts";
-import { certificateSubjects, getPreflightInputs } from "./preflight.ts";
+import { certificateSubjects, getPreflightInputs, getVolumeGrowth } from "./preflight.ts";
 
 function createPlan(more: Record<string, unknown> = {}, kubernetes: Record<string, unknown> = {}): KubernetesPlan {
   const { value, errors } = planKubernetes({
@@ -84,6 +84,17 @@ test("requires the CRDs of the third-party objects that it creates", () => {
     "prometheusrules.monitoring.coreos.com",
     "servicemonitors.monitoring.coreos.com",
   ]);
+});
+
+test("volumes grow as the storage options say, and only in mode auto", () => {
+  const storage = { growthThreshold: 70, scalingFactor: 1.5, min: "20Gi", max: "2TB" };
+  const growth = (mode: string) => getVolumeGrowth(createPlan({ autoscaling: { vertical: { mode, storage } } }));
+  const gauges = { free: "coordinator_db_disk_free_bytes", total: "coordinator_db_disk_total_bytes" };
+  assert.deepEqual(growth("auto"), {
+    ...{ volume: "data", threshold: 70, factor: 1.5, min: "20Gi", max: "2T" },
+    metrics: { port: 9090, secure: false, ...gauges },
+  });
+  assert.equal(growth("recommend"), undefined);
 });
 
 test("checks for the metrics API, as a warning, if gateways are autoscaled", () => {

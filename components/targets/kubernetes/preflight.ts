@@ -1,6 +1,6 @@
 /** Derives the inputs of the kit's own resources from a plan. Pure, apart from the use of Outputs. */
 import type * as pulumi from "@pulumi/pulumi";
-import { type ClusterSpec, clientTlsOf, mapAt } from "@quorumkit/schema";
+import { type ClusterSpec, clientTlsOf, mapAt, metricsOf } from "@quorumkit/schema";
 import { defaultImages } from "@quorumkit/schema/internal/concerns/default-images.ts";
 import { issuesNodeCertificates } from "../../plan/clustered.ts";
 import {
@@ -21,10 +21,13 @@ import type {
   RequiredCrd,
   RequiredObject,
 } from "../../resources/host/kubernetes.ts";
+import { toQuantity } from "./common.ts";
 import { hostnameAnnotation } from "./nodes/index.ts";
+import { dataVolume } from "./nodes/volumes.ts";
 import { deferredName, type KubernetesObject } from "./object.ts";
 import { getNodeDnsNames, getVoterDnsNames } from "./placement.ts";
 import type { KubernetesPlan } from "./plan.ts";
+import { externalMetricName, listSignals } from "./signals.ts";
 
 /** The in-cluster host name of the clients' Service. */
 export function publicName(spec: ClusterSpec): string {
@@ -87,6 +90,22 @@ export function getMemberVolumes({ spec: cluster, objects }: KubernetesPlan) {
     option: sizeOptions.get(name) ?? "overrides.nodes",
     ...(spec.storageClassName === undefined ? {} : { storageClass: spec.storageClassName }),
   }));
+}
+
+/** Returns how the members' data volumes grow, or undefined if they keep their size. */
+export function getVolumeGrowth({ spec }: KubernetesPlan) {
+  const { mode, storage } = spec.autoscaling.vertical;
+  if (mode !== "auto") return undefined;
+  const { enabled, metricsPort, tls } = spec.monitoring;
+  const { diskFree, diskTotal } = metricsOf(spec.system).node;
+  return {
+    volume: dataVolume,
+    threshold: storage.growthThreshold,
+    factor: storage.scalingFactor,
+    min: toQuantity(storage.min),
+    max: toQuantity(storage.max),
+    ...(enabled ? { metrics: { port: metricsPort, secure: tls, free: diskFree, total: diskTotal } } : {}),
+  };
 }
 
 interface PreflightInputs {
@@ -250,14 +269,24 @@ function monitoringDefinition(plural: string) {
   };
 }
 
-function requiredCrds({ objects }: KubernetesPlan): RequiredCrd[] {
+function requiredCrds({ spec, objects }: KubernetesPlan): RequiredCrd[] {
   const wanted = new Map<string, RequiredCrd>();
   for (const { manifest } of objects) {
     const definition = crdsByKind[manifest.kind];
     const version = manifest.apiVersion.split("/")[1] ?? "";
     if (definition !== undefined) wanted.set(definition.name, { version, ...definition });
   }
-  return [...wanted.values()];
+  // The external metrics API lists each metric as a resource, so this also detects a missing adapter rule.
+  const signals = listSignals(spec).map((signal) => ({
+    name: `${externalMetricName(signal)}.external.metrics.k8s.io`,
+    version: "v1beta1",
+    option: "autoscaling.policies",
+    value: signal,
+    remedy:
+      "install prometheus-adapter with the rule in docs/autoscaling.md. If it has the rule, the metric appears a few minutes after the update that adds the policy",
+    loss: "the HPA ignores this metric and removes no gateways",
+  }));
+  return [...wanted.values(), ...signals];
 }
 
 /** Returns the pod that a workload will create. */

@@ -26,5 +26,6 @@ export const inferenceWorkload: TypedWorkload<typeof shape> = {
   rules,
   clusterRules,
   clusterDefaults: (spec) => ({ modelServers: capRequestsToLimits(spec.modelServers) }),
+  queue: { metric: inferenceMetrics.queued, scope: "node" },
   standardMetrics: genAiMetrics,
 };

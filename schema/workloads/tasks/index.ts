@@ -13,4 +13,5 @@ export const tasksWorkload: TypedWorkload<typeof shape> = {
   data,
   routes: { untimed: ["/api/(v1/)?tasks/claim"], openApiFile: "openapi.json" },
   rules,
+  queue: { metric: taskMetrics.tasks, labels: { status: "pending" }, scope: "cluster" },
 };

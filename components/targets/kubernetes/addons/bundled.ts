@@ -1,4 +1,5 @@
 /** The bundled Prometheus, Alertmanager and Grafana. Pure. */
+import { rulesYaml } from "@quorumkit/alerts";
 import { type ClusterSpec, jobs as jobNames, nodeJobs } from "@quorumkit/schema";
 import { objectName, serviceFqdn } from "../../../plan/kubernetes-names.ts";
 import type { PlannedService, ServiceFile } from "../../../plan/service.ts";
@@ -17,6 +18,7 @@ import {
 import { getEnabledServices } from "../../../services/monitoring.ts";
 import type { Layout, PlannedObject } from "../object.ts";
 import { planObject } from "../common.ts";
+import { planSignalRules } from "../signals.ts";
 import { planWorkload } from "./workload.ts";
 
 /**
@@ -112,7 +114,7 @@ function planBundledPrometheus(layout: Layout): PlannedService {
     scrapeInterval: monitoring.scrapeInterval,
     retention: monitoring.metricsRetention,
     jobs: scrapeJobs(layout, authority),
-    rules: monitoring.alertingEnabled ? planAlertRules(spec) : [],
+    rules: [...(monitoring.alertingEnabled ? planAlertRules(spec) : []), ...signalRuleFiles(layout)],
     alertmanagers:
       getEnabledServices(spec).alertmanager === true
         ? [`${objectName(spec, "alertmanager")}:${observability.alertmanager.port}`]
@@ -124,6 +126,13 @@ function planBundledPrometheus(layout: Layout): PlannedService {
     ...service,
     command: [...service.command, `--storage.tsdb.retention.size=${prometheusVolume.series}`],
   };
+}
+
+/** Cluster names contain no dot, so the file cannot collide with that of the alerts. */
+function signalRuleFiles(layout: Layout): ServiceFile[] {
+  const groups = planSignalRules(layout);
+  const name = `rules/${layout.spec.name}.autoscaling.yaml`;
+  return groups.length === 0 ? [] : [{ name, content: { text: rulesYaml(groups) } }];
 }
 
 /** Links in alerts point to the Service, so they work from within the cluster's network. */

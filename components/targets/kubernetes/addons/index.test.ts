@@ -315,3 +315,33 @@ test("alert receivers are in a Secret, whether or not they have a URL", () => {
     );
   }
 });
+
+test("both kinds of monitoring record the signals that gateways scale on, also without alerting", () => {
+  const policies = ["requests_in_flight", "queue_depth"].map((metric) => ({
+    name: metric,
+    metric,
+    threshold: 9,
+    action: "scale_up",
+  }));
+  const more = {
+    system: "ollamamax",
+    autoscaling: { enabled: true, policies },
+    monitoring: { alerting_enabled: false },
+  };
+  const { groups } = getObjectFields(planAddons(createLayout(more, "operator")), "rules").spec;
+  const nodes = 'cluster="orders",job="ollama-distributed",namespace="orders"';
+  const labels = { namespace: "orders", cluster: "orders" };
+  assert.deepEqual((groups as { rules: unknown }[]).at(-1)?.rules, [
+    {
+      record: "quorumkit:autoscaling:requests_in_flight",
+      expr: `avg_over_time(sum(ollama_requests_in_flight{${nodes},instance=~"orders-gateway-[0-9]+"})[1m:15s])`,
+      labels,
+    },
+    {
+      record: "quorumkit:autoscaling:queue_depth",
+      expr: `avg_over_time(sum(ollama_inference_queued{${nodes}})[1m:15s])`,
+      labels,
+    },
+  ]);
+  assert.match(JSON.stringify(planAddons(createLayout(more))), /record: quorumkit:autoscaling:queue_depth/);
+});

@@ -7,6 +7,7 @@ import { prometheusDuration } from "../../../services/prometheus/config.ts";
 import type { Layout, PlannedObject } from "../object.ts";
 import { getNamespace, selectorLabels } from "../../../plan/kubernetes-names.ts";
 import { nodeFqdn } from "../placement.ts";
+import { planSignalRules } from "../signals.ts";
 import { getMetricsCa } from "../../../services/prometheus/service.ts";
 import { planObject, nodeComponents } from "../common.ts";
 import { getMonitoredSpec } from "./bundled.ts";
@@ -54,7 +55,7 @@ export function planMonitors(layout: Layout): PlannedObject[] {
   };
   return [
     planObject(layout, { key: "monitor-nodes", kind: "PodMonitor", labels }, { spec: nodes }),
-    planRules("rules", builtIn),
+    planRules("rules", [...builtIn, ...planSignalRules(layout)]),
     ...(custom.length > 0 ? [planRules("custom-rules", custom)] : []),
     ...(spec.loadBalancer.enabled
       ? [planObject(layout, { key: "monitor-load-balancer", kind: "ServiceMonitor", labels }, { spec: balancers })]

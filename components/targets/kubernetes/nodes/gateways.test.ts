@@ -1,5 +1,6 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
+import { readClusterSpec } from "@quorumkit/schema";
 import { planNodes } from "./index.ts";
 import { toLayout, getObject, getObjectSpec, createSpec } from "./testing/layouts.ts";
 
@@ -7,6 +8,11 @@ const autoscaling = { enabled: true, min_gateways: 2, max_gateways: 4 };
 const selector = {
   matchLabels: { "app.kubernetes.io/instance": "orders", "app.kubernetes.io/component": "gateway" },
 };
+
+const resource = (name: string, averageUtilization: number) => ({
+  type: "Resource",
+  resource: { name, target: { type: "Utilization", averageUtilization } },
+});
 
 test("gateways have no persistent volume and are autoscaled", () => {
   const objects = planNodes(toLayout(createSpec({ autoscaling })));
@@ -35,10 +41,6 @@ test("gateways have no persistent volume and are autoscaled", () => {
 });
 
 test("gateways scale on CPU and memory", () => {
-  const resource = (name: string, averageUtilization: number) => ({
-    type: "Resource",
-    resource: { name, target: { type: "Utilization", averageUtilization } },
-  });
   assert.deepEqual(getObjectSpec(planNodes(toLayout(createSpec({ autoscaling }))), "gateways-scaling"), {
     scaleTargetRef: { apiVersion: "apps/v1", kind: "StatefulSet", name: "orders-gateway" },
     minReplicas: 2,
@@ -49,6 +51,46 @@ test("gateways scale on CPU and memory", () => {
       scaleDown: { stabilizationWindowSeconds: 300, policies: [{ type: "Pods", value: 1, periodSeconds: 60 }] },
     },
   });
+});
+
+test("policies set the targets, steps and windows of the HPA", () => {
+  const policies = [
+    { name: "cpu", metric: "cpu_utilization", threshold: 60, action: "scale_up", adjustment: 4 },
+    { name: "memory", metric: "memory_utilization", threshold: 85, action: "scale_up", duration: "7m" },
+    { name: "backlog", metric: "queue_depth", threshold: 2000, action: "scale_up" },
+    { name: "idle", metric: "cpu_utilization", threshold: 30, action: "scale_down", adjustment: 3, duration: "2h" },
+  ];
+  const objects = planNodes(toLayout(createSpec({ autoscaling: { ...autoscaling, policies } })));
+  const { metrics, behavior } = getObjectSpec(objects, "gateways-scaling");
+  const metric = { name: "quorumkit_queue_depth", selector: { matchLabels: { cluster: "orders" } } };
+  assert.deepEqual(metrics, [
+    resource("cpu", 60),
+    resource("memory", 80),
+    { type: "External", external: { metric, target: { type: "AverageValue", averageValue: "2k" } } },
+  ]);
+  assert.deepEqual(behavior, {
+    scaleUp: { stabilizationWindowSeconds: 420, policies: [{ type: "Pods", value: 4, periodSeconds: 60 }] },
+    scaleDown: { stabilizationWindowSeconds: 3600, policies: [{ type: "Pods", value: 3, periodSeconds: 60 }] },
+  });
+});
+
+test("warns about each value of a policy that the HPA cannot use, by the policy's name", () => {
+  const policies = [
+    { name: "fits", metric: "requests_in_flight", threshold: 500, action: "scale_up", adjustment: 5, duration: "10m" },
+    { name: "late", metric: "cpu_utilization", threshold: 80, action: "scale_up", adjustment: 3, duration: "1m" },
+    { name: "idle", metric: "cpu_utilization", threshold: 30, action: "scale_down" },
+  ];
+  const spec = { name: "orders", system: "coordinator", members: 3, target: { kind: "kubernetes" } };
+  const { warnings } = readClusterSpec({ ...spec, autoscaling: { ...autoscaling, policies } });
+  assert.deepEqual(
+    warnings.map(({ path, message }) => [path, /policy (\w+)/.exec(message)?.[1]]),
+    [
+      ["autoscaling.policies[1].threshold", "late"],
+      ["autoscaling.policies[1].adjustment", "late"],
+      ["autoscaling.policies[1].duration", "late"],
+      ["autoscaling.policies[2].threshold", "idle"],
+    ],
+  );
 });
 
 test("keeps a fixed number of gateways from the spec", () => {

@@ -1,8 +1,16 @@
 /** The gateways: stateless, non-voting nodes that can scale with load. Pure. */
 import type { types } from "@pulumi/kubernetes";
+import {
+  getScalingBehavior,
+  getScalingTargets,
+  isSignal,
+  type ScalingMetric,
+  type ScalingPolicy,
+} from "@quorumkit/schema/internal/scaling-policies.ts";
 import { headlessName, objectName, selectorLabels } from "../../../plan/kubernetes-names.ts";
-import { planObject, getNodesByRole, toQuantity, toSeconds } from "../common.ts";
+import { planObject, getNodesByRole, toQuantity } from "../common.ts";
 import type { Layout, PlannedObject } from "../object.ts";
+import { externalMetricName } from "../signals.ts";
 import { podDependencies, nodeSet } from "./members.ts";
 import { podTemplate } from "./pod.ts";
 import { dataVolume } from "./volumes.ts";
@@ -46,21 +54,42 @@ export function planGateways(layout: Layout): PlannedObject[] {
 
 /** Scales only gateways. The spec determines the members. */
 function scaling({ spec }: Layout, name: string) {
-  const { minGateways, maxGateways, targetCpuUtilization, targetMemoryUtilization, scaleUp, scaleDown } =
-    spec.autoscaling;
-  const target = (resource: string, averageUtilization: number) => ({
-    type: "Resource",
-    resource: { name: resource, target: { type: "Utilization", averageUtilization } },
-  });
-  const rules = ({ stabilization, pods, period }: typeof scaleUp) => ({
-    stabilizationWindowSeconds: toSeconds(stabilization),
-    policies: [{ type: "Pods", value: pods, periodSeconds: toSeconds(period) }],
-  });
+  const { autoscaling } = spec;
+  const toMetric = ([metric, target]: [ScalingMetric, number]) =>
+    isSignal(metric)
+      ? {
+          type: "External",
+          external: {
+            metric: { name: externalMetricName(metric), selector: { matchLabels: { cluster: spec.name } } },
+            target: { type: "AverageValue", averageValue: toCanonicalQuantity(target) },
+          },
+        }
+      : {
+          type: "Resource",
+          resource: {
+            name: metric === "cpu_utilization" ? "cpu" : "memory",
+            target: { type: "Utilization", averageUtilization: target },
+          },
+        };
+  const rules = (action: ScalingPolicy["action"]) => {
+    const { pods, periodMs, windowMs } = getScalingBehavior(autoscaling, action);
+    return {
+      stabilizationWindowSeconds: Math.ceil(windowMs / 1_000),
+      policies: [{ type: "Pods", value: pods, periodSeconds: Math.ceil(periodMs / 1_000) }],
+    };
+  };
   return {
     scaleTargetRef: { apiVersion: "apps/v1", kind: "StatefulSet", name },
-    minReplicas: minGateways,
-    maxReplicas: maxGateways,
-    metrics: [target("cpu", targetCpuUtilization), target("memory", targetMemoryUtilization)],
-    behavior: { scaleUp: rules(scaleUp), scaleDown: rules(scaleDown) },
+    minReplicas: autoscaling.minGateways,
+    maxReplicas: autoscaling.maxGateways,
+    metrics: [...getScalingTargets(autoscaling)].map(toMetric),
+    behavior: { scaleUp: rules("scale_up"), scaleDown: rules("scale_down") },
   } satisfies types.input.autoscaling.v2.HorizontalPodAutoscalerSpec;
+}
+
+/** The API server stores 1000 as `1k`, so any other spelling would differ from the live object. */
+function toCanonicalQuantity(count: number): string {
+  return String(count)
+    .replace(/000000$/, "M")
+    .replace(/000$/, "k");
 }
