@@ -79,9 +79,50 @@ function metricsObjects({ programs }: ClusterContext): object[] {
     { apiGroups: [""], resources: ["nodes/metrics"], verbs: ["get"] },
     { apiGroups: [""], resources: ["pods", "nodes"], verbs: ["get", "list", "watch"] },
   ];
-  const labels = { "k8s-app": name };
   return [
     ...account(name, rules),
+    ...aggregatedApi(name, "metrics.k8s.io"),
+    deployment(name, { "k8s-app": name }, 1, programs.metricsServer, {
+      args: [
+        "--cert-dir=/tmp",
+        "--secure-port=10250",
+        "--kubelet-preferred-address-types=InternalIP",
+        "--kubelet-certificate-authority=/var/run/secrets/kubernetes.io/serviceaccount/ca.crt",
+        "--metric-resolution=10s",
+        "--kubelet-request-timeout=5s",
+      ],
+      readinessProbe: { httpGet: { path: "/readyz", port: 10250, scheme: "HTTPS" }, periodSeconds: 2 },
+      mounts: { "/tmp": { emptyDir: {} } },
+    }),
+  ];
+}
+
+/** Returns the objects of prometheus-adapter as the server of the external metrics API. Only tests that need it apply them. */
+export function prometheusAdapterObjects(program: string, prometheusUrl: string, config: string): object[] {
+  const name = "prometheus-adapter";
+  const rules = [{ apiGroups: [""], resources: ["namespaces", "pods", "services"], verbs: ["get", "list", "watch"] }];
+  return [
+    ...account(name, rules),
+    ...aggregatedApi(name, "external.metrics.k8s.io"),
+    { apiVersion: "v1", kind: "ConfigMap", metadata: { name, namespace }, data: { "config.yaml": config } },
+    deployment(name, { "k8s-app": name }, 1, program, {
+      args: [
+        "--cert-dir=/tmp",
+        "--secure-port=10250",
+        "--config=/etc/adapter/config.yaml",
+        `--prometheus-url=${prometheusUrl}`,
+        "--metrics-relist-interval=10s",
+        "--metrics-max-age=1m",
+      ],
+      readinessProbe: { httpGet: { path: "/readyz", port: 10250, scheme: "HTTPS" }, periodSeconds: 2 },
+      mounts: { "/tmp": { emptyDir: {} }, "/etc/adapter": { configMap: { name } } },
+    }),
+  ];
+}
+
+/** Registers an add-on's pods as the server of an API group. */
+function aggregatedApi(name: string, group: string): object[] {
+  return [
     binding(`${name}:system:auth-delegator`, "system:auth-delegator", name),
     {
       apiVersion: "rbac.authorization.k8s.io/v1",
@@ -98,14 +139,14 @@ function metricsObjects({ programs }: ClusterContext): object[] {
       apiVersion: "v1",
       kind: "Service",
       metadata: { name, namespace },
-      spec: { selector: labels, ports: [{ name: "https", port: 443, targetPort: 10250 }] },
+      spec: { selector: { "k8s-app": name }, ports: [{ name: "https", port: 443, targetPort: 10250 }] },
     },
     {
       apiVersion: "apiregistration.k8s.io/v1",
       kind: "APIService",
-      metadata: { name: "v1beta1.metrics.k8s.io" },
+      metadata: { name: `v1beta1.${group}` },
       spec: {
-        group: "metrics.k8s.io",
+        group,
         version: "v1beta1",
         groupPriorityMinimum: 100,
         versionPriority: 100,
@@ -113,18 +154,6 @@ function metricsObjects({ programs }: ClusterContext): object[] {
         service: { name, namespace },
       },
     },
-    deployment(name, labels, 1, programs.metricsServer, {
-      args: [
-        "--cert-dir=/tmp",
-        "--secure-port=10250",
-        "--kubelet-preferred-address-types=InternalIP",
-        "--kubelet-certificate-authority=/var/run/secrets/kubernetes.io/serviceaccount/ca.crt",
-        "--metric-resolution=10s",
-        "--kubelet-request-timeout=5s",
-      ],
-      readinessProbe: { httpGet: { path: "/readyz", port: 10250, scheme: "HTTPS" }, periodSeconds: 2 },
-      mounts: { "/tmp": { emptyDir: {} } },
-    }),
   ];
 }
 

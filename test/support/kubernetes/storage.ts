@@ -17,7 +17,7 @@ import { watchObjects } from "./watch.ts";
 
 /** It also stands in for the EBS driver of EKS Auto Mode. */
 const servedProvisioners = [provisionerName, "ebs.csi.eks.amazonaws.com"];
-const provisionerAnnotation = "volume.kubernetes.io/storage-provisioner";
+export const provisionerAnnotation = "volume.kubernetes.io/storage-provisioner";
 const merge = setHeaderOptions("Content-Type", PatchStrategy.MergePatch);
 
 /** Reconciles claims until it is stopped. @param folder holds the volumes */
