@@ -112,6 +112,13 @@ test("derives buckets, replicas and records from the spec, without stack referen
   });
 });
 
+test("passes the DNS timing of the spec to the records and health checks", async () => {
+  const dns = { host: "orders.example.com", zoneId: "Z1", ttl: "45s", checkInterval: "30s", failureThreshold: 2 };
+  const { getResource } = await deploy(createArgs([], { dns }));
+  assert.equal(getResource("g-west-record").inputs["ttl"], 45);
+  assert.partialDeepStrictEqual(getResource("g-west-check").inputs, { requestInterval: 30, failureThreshold: 2 });
+});
+
 test("creates no record for a witness, and gives a non-AWS region the nearest region's record and no bucket", async () => {
   const witness = await deploy(createArgs([{}, {}, { role: "witness", backups: {} }]));
   assert.deepEqual(

@@ -9,7 +9,9 @@ import { createEksRegion } from "./eks-region.ts";
 
 const deploy = (args: StackArgs, lookup = afterGlobalStack(args)) =>
   run(() => createEksRegion("c", args, account), lookup);
-const west = await deploy(createEksArgs({ here: "west" }));
+const adminRole = "arn:aws:iam::111122223333:role/operators";
+const eks = { apiNetworks: ["203.0.113.0/24"], version: "1.34", adminRoles: [adminRole] };
+const west = await deploy(createEksArgs({ here: "west" }, [{ eks }]));
 const { getResource, assertDependsOn, resources } = west;
 const digest = `sha256:${"1".repeat(64)}`;
 
@@ -41,6 +43,7 @@ test("creates the region's own AWS resources, and none that connect it to anothe
   assert.deepEqual(Object.fromEntries(counts.map(([type, all]) => [type, all?.length])), {
     ...{ Eip: 3, NatGateway: 3, Route: 3, SecurityGroup: 1, SecurityGroupIngressRule: 1 },
     ...{ Role: 2, RolePolicyAttachment: 7, Cluster: 1, PodIdentityAssociation: 1, Repository: 2, Record: 2 },
+    ...{ AccessEntry: 1, AccessPolicyAssociation: 1 },
   });
   for (const { type, name, inputs } of aws) {
     if (!/^aws:(?:iam|route53)/.test(type)) assert.equal(inputs["region"], "us-west-2", name);
@@ -49,10 +52,12 @@ test("creates the region's own AWS resources, and none that connect it to anothe
     protect: true,
     inputs: {
       name: "orders-west",
+      version: "1.34",
       computeConfig: { enabled: true },
       vpcConfig: { publicAccessCidrs: ["203.0.113.0/24"] },
     },
   });
+  assert.equal(aws.find(({ type }) => type.endsWith(":AccessEntry"))?.inputs["principalArn"], adminRole);
   assert.partialDeepStrictEqual(getResource("c-platform-eks-us-west-2b-route").inputs, {
     routeTableId: "rtb-us-west-2b",
   });

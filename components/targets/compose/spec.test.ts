@@ -138,3 +138,23 @@ test("rejects a user name that basic auth cannot represent if the UIs are proxie
     ["observability.grafana.admin_user"],
   );
 });
+
+test("omits each monitoring service that is disabled", () => {
+  const off = { enabled: false };
+  const listSupporting = (observability: object) =>
+    planCompose({ ...smallest, members: 1, observability })
+      .value?.services.services.map(({ name }) => name)
+      .slice(1);
+  assert.deepEqual(listSupporting({ alertmanager: off, nodeExporter: off }), [
+    "load-balancer",
+    "nginx-exporter",
+    "prometheus",
+    "grafana",
+  ]);
+  assert.deepEqual(listSupporting({ grafana: off, nginxExporter: off }), [
+    "load-balancer",
+    "node-exporter",
+    "alertmanager",
+    "prometheus",
+  ]);
+});

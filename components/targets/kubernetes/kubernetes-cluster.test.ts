@@ -101,6 +101,11 @@ describe("created resources", () => {
     for (const secret of [adminToken, "the-token", "key of orders-1"]) assert.ok(!text.includes(secret), secret);
   });
 
+  test("waits for the members as long as start_timeout allows", async () => {
+    await createCluster({ target: { kind: "kubernetes", kubernetes: { startTimeout: "9m" } } });
+    assert.equal(getInputs("orders-ready")["readyTimeout"], "9m");
+  });
+
   test("outputs the cluster's addresses", async () => {
     const cluster = await createCluster();
     assert.equal(await resolveOutput(cluster.address), "https://192.0.2.1");

@@ -90,6 +90,18 @@ describe("three members", () => {
     assert.deepEqual(order, ["orders-process-1", "orders-process-2", "orders-process-3", "orders-members"]);
   });
 
+  test("have the timeouts, port step and data retention of the spec", async () => {
+    const localCluster = { startTimeout: "41s", stopTimeout: "42s", keepData: false, portStep: 20 };
+    await registered(new LocalCluster("orders", { ...args, target: { kind: "local-cluster", localCluster } }));
+    assert.partialDeepStrictEqual(getInputs("orders-process-2"), {
+      startTimeout: "41s",
+      stopTimeout: "42s",
+      keepData: false,
+      config: { api: { port: 8100 } },
+    });
+    assert.equal(getInputs("orders-members")["readyTimeout"], "41s");
+  });
+
   test("have their own directories, ports, join token and certificates", async () => {
     await registered(new LocalCluster("orders", args));
     const { config, files, ...inputs } = getInputs("orders-process-2");

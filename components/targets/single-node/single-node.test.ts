@@ -2,6 +2,8 @@ import assert from "node:assert/strict";
 import { homedir } from "node:os";
 import { afterEach, beforeEach, describe, test } from "node:test";
 import * as pulumi from "@pulumi/pulumi";
+import { readNodeConfig } from "@quorumkit/schema";
+import { getUnitPaths, nodeUnitInputs, renderUnitFile } from "../../provider/unit/inputs.ts";
 import type { SingleNodeArgs } from "./spec.ts";
 import { SingleNode } from "./single-node.ts";
 import { recordResources, resolveOutput, type RegisteredResource } from "../../../test/engine/mocks.ts";
@@ -276,6 +278,25 @@ describe("a container", () => {
     assert.equal((inputs["healthcheck"] as { tests: string[] }).tests[0], "CMD");
   });
 
+  test("has the image, address, timeouts and limits of the spec", async () => {
+    const singleNode = {
+      runOn: "container" as const,
+      startTimeout: "41s",
+      stopTimeout: "42s",
+      container: { image: "acme/node:1", publishAddress: "127.0.0.2" },
+    };
+    await registered(
+      new SingleNode("orders", { ...args, target: { singleNode }, resources: { limits: { memory: "3Gi" } } }),
+    );
+    assert.equal(find("docker:index/remoteImage:RemoteImage")["name"], "acme/node:1");
+    assert.equal(find("quorumkit:host:NodeReady")["startTimeout"], "41s");
+    assert.partialDeepStrictEqual(find("docker:index/container:Container"), {
+      stopTimeout: 42,
+      memory: 3_072,
+      ports: [{ internal: 8080, ip: "127.0.0.2" }],
+    });
+  });
+
   test("has copies of the files that its config refers to", async () => {
     const tls = { enabled: true, certFile: "/srv/live/cert.pem", keyFile: "/srv/live/key.pem" };
     await registered(new SingleNode("orders", { ...container, api: { tls } }));
@@ -358,6 +379,31 @@ describe("a systemd unit", () => {
     });
     assert.equal(await resolveOutput(node.address), "https://10.1.2.3:8443");
     assert.equal(await resolveOutput(node.dataDirectory), "/var/lib/coordinator");
+  });
+
+  test("gets the options of the spec, and renders them in the unit file", async () => {
+    const systemd = {
+      host: "10.1.2.3",
+      sshPort: 2222,
+      serviceUser: "orders",
+      installDirectory: "/srv/kit",
+      nodeBinary: "/usr/local/bin/node",
+      restartDelay: "7s",
+      memoryMax: "3G",
+    };
+    const singleNode = { startTimeout: "41s", stopTimeout: "42s", keepData: false };
+    await registered(
+      new SingleNode("orders", { ...args, target: { singleNode: { ...singleNode, runOn: "systemd", systemd } } }),
+    );
+    const { files: _, ...given } = find("quorumkit:host:NodeUnit");
+    assert.partialDeepStrictEqual(given, { ...systemd, ...singleNode });
+    const inputs = nodeUnitInputs.parse(given);
+    const config = readNodeConfig(given["config"]).value ?? assert.fail();
+    const unit = renderUnitFile(inputs, config, getUnitPaths(inputs, "orders-1", "abc"), "main.js");
+    assert.match(unit, /^ExecStart=\/usr\/local\/bin\/node \/srv\/kit\/runtime-abc\/main\.js /m);
+    for (const line of ["User=orders", "RestartSec=7s", "TimeoutStopSec=42s", "MemoryMax=3G"]) {
+      assert.ok(unit.split("\n").includes(line), `${line} is not in ${unit}`);
+    }
   });
 });
 

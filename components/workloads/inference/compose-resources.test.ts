@@ -55,8 +55,12 @@ test("creates the children of a node and its model server", async () => {
   assert.ok(others.every(({ name }) => !name.includes("ollama") && !name.endsWith("-models")));
 });
 
-test("model servers start one at a time, each after its node's container", async () => {
-  await createCluster();
+test("model servers start one at a time, each after its node's container and within start_timeout", async () => {
+  await createCluster({ target: { kind: "compose", compose: { startTimeout: "4m" } } });
+  for (const name of ["models-models-1-ready", "models-models-1-ollama-ready"]) {
+    assert.equal(getInputs(resources, name)["startTimeout"], "4m", name);
+  }
+  assert.equal(getInputs(resources, "models-members")["readyTimeout"], "4m");
   const order = resources.map(({ name }) => name);
   const at = (name: string) => {
     const position = order.indexOf(name);

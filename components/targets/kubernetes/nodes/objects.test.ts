@@ -89,7 +89,7 @@ test("the namespace is restricted and is retained with its volumes", () => {
 });
 
 test("cert-manager issues one certificate for all possible members and all gateways", () => {
-  const kubernetes = { certificates: { issuer: "shop", issuer_kind: "ClusterIssuer", duration: "90d" } };
+  const kubernetes = { certificates: { issuer: "shop", issuer_kind: "ClusterIssuer", duration: "30d" } };
   const spec = createSpec({ gateways: 1 }, kubernetes);
   const { dnsNames, secretTemplate, ...certificate } = getObjectSpec(
     planNodes(toLayout(spec, "cert-manager")),
@@ -100,8 +100,8 @@ test("cert-manager issues one certificate for all possible members and all gatew
     ipAddresses: ["127.0.0.1", "::1"],
     usages: ["server auth", "client auth"],
     privateKey: { algorithm: "ECDSA", size: 256, rotationPolicy: "Always" },
-    duration: "2160h0m0s",
-    renewBefore: "720h0m0s",
+    duration: "720h0m0s",
+    renewBefore: "240h0m0s",
     issuerRef: { group: "cert-manager.io", kind: "ClusterIssuer", name: "shop" },
   });
   assert.ok(secretTemplate);
