@@ -83,7 +83,11 @@ const toleration = section(
 );
 
 const scheduling = section(
-  { title: "Scheduling", description: "Controls which Kubernetes nodes the pods are scheduled on." },
+  {
+    title: "Scheduling",
+    description:
+      "Controls which Kubernetes nodes the members and gateways are scheduled on. Other pods are not affected.",
+  },
   {
     spread: option(z.enum(["required", "preferred"]).default("preferred"), {
       description:
@@ -91,12 +95,12 @@ const scheduling = section(
       apply: "rolling",
     }),
     nodeSelector: option(labels().default({}), {
-      description: "Labels that a Kubernetes node must have to run the pods.",
+      description: "Labels that a Kubernetes node must have to run a member or a gateway.",
       apply: "rolling",
       example: { disk: "nvme" },
     }),
     tolerations: option(z.array(toleration).max(32).default([]), {
-      description: "Tolerations of the pods, for tainted Kubernetes nodes.",
+      description: "Tolerations of the member and gateway pods, for tainted Kubernetes nodes.",
       apply: "rolling",
     }),
     priorityClass: option(objectName().optional(), {
@@ -300,7 +304,8 @@ export const kubernetes = section(
       apply: "rolling",
     }),
     labels: option(labels().default({}), {
-      description: "Additional labels for all Kubernetes objects.",
+      description:
+        "Additional labels for the Kubernetes objects that quorumkit creates. Pods and the PVCs of StatefulSets do not get them, so a change restarts nothing.",
       apply: "hot",
       example: { team: "orders" },
     }),
@@ -337,7 +342,7 @@ export const kubernetes = section(
     startTimeout: startTimeout("5m", "the whole cluster"),
     stopTimeout: option(duration({ min: "10s", max: "30m" }).default("5m"), {
       description:
-        "Termination grace period of a pod. A member that is needed for the quorum delays its shutdown by at most this period, minus api.drain_timeout and the time needed to shut down.",
+        "Termination grace period of the member and gateway pods. A member that is needed for the quorum delays its shutdown by at most this period, minus api.drain_timeout and the time needed to shut down.",
       apply: "rolling",
     }),
     limitCpu: option(z.boolean().default(false), {

@@ -7,15 +7,21 @@ import { cpuQuantity } from "../kit/string-formats.ts";
 
 const memorySize = () => size({ min: "128Mi", max: "64Ti" });
 
+const reservation =
+  "It is reserved on Kubernetes and in a Swarm stack file. For nodes on the local host, `quorumkit doctor` only compares it with the host's capacity.";
+
 const requests = section(
   { title: "Requests", description: "Resources that are reserved for each node." },
   {
     cpu: option(cpuQuantity().default("1"), {
-      description: "CPU request of each node.",
+      description: `CPU request of each node. ${reservation}`,
       unit: "cores",
       apply: "rolling",
     }),
-    memory: option(memorySize().default("2Gi"), { description: "Memory request of each node.", apply: "rolling" }),
+    memory: option(memorySize().default("2Gi"), {
+      description: `Memory request of each node. ${reservation}`,
+      apply: "rolling",
+    }),
     storage: option(size({ min: "1Gi", max: "1000Ti" }).default("50Gi"), {
       description: "Size of each node's data volume. Volumes can be expanded while the nodes run, but cannot shrink.",
       apply: "hot",
@@ -27,17 +33,18 @@ const requests = section(
 const limits = section(
   {
     title: "Limits",
-    description: "Resource limits of each node.",
+    description: "Resource limits of each node that runs in a container.",
   },
   {
     cpu: option(cpuQuantity().default("4"), {
       description:
-        "CPU limit of each node. On Kubernetes, it applies to members only if target.kubernetes.limit_cpu is true.",
+        "CPU limit of each node's container. On Docker, `pulumi up` rounds it up to whole cores. On Kubernetes, it applies to members only if target.kubernetes.limit_cpu is true.",
       unit: "cores",
       apply: "rolling",
     }),
     memory: option(memorySize().default("8Gi"), {
-      description: "Memory limit of each node. A node that exceeds it is OOM-killed.",
+      description:
+        "Memory limit of each node's container. A container that exceeds it is OOM-killed. It is not enforced on a local process or a systemd unit, which has target.single_node.systemd.memory_max.",
       apply: "rolling",
     }),
   },

@@ -279,7 +279,8 @@ const tls = section(
         .max(64)
         .default([]),
       {
-        description: "TLS 1.2 cipher suites, in order of preference. If empty, OpenSSL's secure defaults are used.",
+        description:
+          "Cipher suites, in order of preference. Names that start with TLS_ apply to TLS 1.3, and the others to TLS 1.2. If empty, nodes use the defaults of Node.js, and the load balancer allows only ECDHE with AES-GCM or ChaCha20 for TLS 1.2.",
         apply: "rolling",
         example: ["ECDHE-RSA-AES256-GCM-SHA384"],
       },

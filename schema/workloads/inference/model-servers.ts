@@ -61,12 +61,12 @@ const requests = section(
   { title: "Requests", description: "Resources that are reserved for each model server." },
   {
     cpu: option(cpuQuantity().default("1"), {
-      description: "CPU request of each model server.",
+      description: "CPU request of each model server, on Kubernetes and in a Swarm stack file.",
       unit: "cores",
       apply: "rolling",
     }),
     memory: option(size({ min: "64Mi", max: "64Ti" }).default("2Gi"), {
-      description: "Memory request of each model server.",
+      description: "Memory request of each model server, on Kubernetes and in a Swarm stack file.",
       apply: "rolling",
     }),
     storage: option(size({ min: "100Mi", max: "1000Ti" }).default("50Gi"), {
@@ -79,15 +79,16 @@ const requests = section(
 );
 
 const limits = section(
-  { title: "Limits", description: "Resource limits of each model server." },
+  { title: "Limits", description: "Resource limits of each model server that runs in a container." },
   {
     cpu: option(cpuQuantity().default("8"), {
-      description: "CPU limit of each model server.",
+      description: "CPU limit of each model server that runs in a container.",
       unit: "cores",
       apply: "rolling",
     }),
     memory: option(size({ min: "64Mi", max: "64Ti" }).default("16Gi"), {
-      description: "Memory limit of each model server. A model server that exceeds it is OOM-killed.",
+      description:
+        "Memory limit of each model server that runs in a container. A model server that exceeds it is OOM-killed.",
       apply: "rolling",
     }),
   },
@@ -113,7 +114,8 @@ export const modelServers = section(
     limits: limits.prefault({}),
     gpus: gpus.prefault({}),
     keepModels: option(z.boolean().default(true), {
-      description: "Keeps the model volumes when the stack is destroyed.",
+      description:
+        "Keeps the model volumes when the stack is destroyed. Except on Compose, it must equal the target's keep_data.",
       apply: "hot",
       decides: ["compose"],
     }),
