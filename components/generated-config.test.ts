@@ -281,7 +281,7 @@ describe("on Kubernetes", () => {
   });
 
   test("every object has the labels", () => {
-    const unlabeled = objects.filter(({ manifest }) => manifest.metadata.labels?.["team"] !== "shop");
+    const unlabeled = objects.filter(({ manifest }) => manifest.metadata.labels["team"] !== "shop");
     assert.deepEqual(
       unlabeled.map(({ key }) => key),
       [],

@@ -395,9 +395,9 @@ describe("a systemd unit", () => {
     await registered(
       new SingleNode("orders", { ...args, target: { singleNode: { ...singleNode, runOn: "systemd", systemd } } }),
     );
-    const { files: _, ...given } = find("quorumkit:host:NodeUnit");
+    const given = find("quorumkit:host:NodeUnit");
     assert.partialDeepStrictEqual(given, { ...systemd, ...singleNode });
-    const inputs = nodeUnitInputs.parse(given);
+    const inputs = nodeUnitInputs.parse({ ...given, files: {} });
     const config = readNodeConfig(given["config"]).value ?? assert.fail();
     const unit = renderUnitFile(inputs, config, getUnitPaths(inputs, "orders-1", "abc"), "main.js");
     assert.match(unit, /^ExecStart=\/usr\/local\/bin\/node \/srv\/kit\/runtime-abc\/main\.js /m);
