@@ -14,13 +14,14 @@ import {
   composeTool,
   conformanceTool,
   dockerCliTool,
+  jaegerTool,
   llamaServerTool,
   orasTool,
   versitygwTool,
 } from "./tools.mjs";
 import { ensureKubeconform, ensureKubernetes } from "./kubernetes.mjs";
 
-/** @typedef {"pulumi" | "docker" | "etcd" | "checker" | "compose" | "kubernetes" | "versitygw" | "actionlint" | "oras" | "llama-server" | "conformance" | "opentofu" | "cfn-lint" | (string & {})} Need a tool, or the name of an engine */
+/** @typedef {"pulumi" | "docker" | "etcd" | "checker" | "compose" | "kubernetes" | "versitygw" | "jaeger" | "actionlint" | "oras" | "llama-server" | "conformance" | "opentofu" | "cfn-lint" | (string & {})} Need a tool, or the name of an engine */
 
 /**
  * Finds, downloads or builds the tools.
@@ -35,6 +36,7 @@ export async function ensureNeeds(needs) {
       : {}),
     ...(needs.includes("actionlint") ? { QUORUMKIT_ACTIONLINT: await ensureActionlint() } : {}),
     ...(needs.includes("versitygw") ? { QUORUMKIT_VERSITYGW: await ensureVersitygw() } : {}),
+    ...(needs.includes("jaeger") ? { QUORUMKIT_JAEGER: await ensureJaeger() } : {}),
     ...(needs.includes("oras") ? { QUORUMKIT_ORAS: await ensureOras() } : {}),
     ...(needs.includes("llama-server") ? { QUORUMKIT_LLAMA_SERVER: await provideLlamaServer() } : {}),
     ...(needs.includes("conformance") ? { QUORUMKIT_OCI_CONFORMANCE: await ensureConformance() } : {}),
@@ -59,6 +61,11 @@ export async function ensureChecker() {
 /** Returns QUORUMKIT_VERSITYGW, or builds the S3 server for tests. */
 export async function ensureVersitygw() {
   return process.env.QUORUMKIT_VERSITYGW || ensureBuiltExecutable(versitygwTool);
+}
+
+/** Returns QUORUMKIT_JAEGER, or builds the trace collector for tests. */
+export async function ensureJaeger() {
+  return process.env.QUORUMKIT_JAEGER || ensureBuiltExecutable(jaegerTool);
 }
 
 /** Returns QUORUMKIT_ACTIONLINT, or builds the linter for GitHub workflows. */

@@ -182,6 +182,21 @@ export const versitygwTool = {
   install: "https://github.com/versity/versitygw/releases/tag/v1.8.0, and put its path in QUORUMKIT_VERSITYGW",
 };
 
+/** Receives traces over OTLP/HTTP and serves Jaeger's query API. Its `main` is in this repository, so it is always built. @type {Tool} */
+export const jaegerTool = {
+  name: "jaeger",
+  version: "1.75.0",
+  builds: [
+    {
+      binary: "jaeger",
+      folder: goModule("jaeger"),
+      package: ".",
+      unoptimized: ["github.com/...", "go.opentelemetry.io/...", "google.golang.org/..."],
+    },
+  ],
+  install: "go build in toolchain/testing/go/jaeger, and put its path in QUORUMKIT_JAEGER",
+};
+
 /** Lints GitHub workflows. Only the tests of the examples need it. @type {Tool} */
 export const actionlintTool = {
   name: "actionlint",
