@@ -34,6 +34,7 @@ const slowQueriesResponse = z.object({
         route: z.string().describe("Route pattern, without key names"),
         status: z.int(),
         milliseconds: z.number(),
+        trace_id: z.string().optional().describe("Present if the request was sampled for tracing"),
       }),
     )
     .describe("Newest first"),
@@ -84,7 +85,9 @@ export function adminNodeRoutes(parent: FastifyInstance, deps: AppDeps): void {
     ({ query }) => ({
       node_id: identity.nodeId,
       threshold_ms: slowRequests.thresholdMilliseconds,
-      queries: slowRequests.latest(query.limit).map(({ at, ...rest }) => ({ at: at.toISOString(), ...rest })),
+      queries: slowRequests
+        .latest(query.limit)
+        .map(({ at, traceId, ...rest }) => ({ at: at.toISOString(), ...rest, trace_id: traceId })),
     }),
   );
 }

@@ -106,6 +106,7 @@ export async function buildApp(deps: AppDeps, serverFactory?: FastifyServerFacto
   registerErrorHandlers(app);
   registerAliases(app);
   if (proxies !== undefined) registerTrustedProxies(app, proxies);
+  deps.tracing?.traceRequests(app);
   registerRequestHooks(app, deps);
   trackSlowRequests(app, deps.slowRequests);
   registerLoadShedding(app, deps.pressure ?? (() => deps.loop.recentDelayMilliseconds));

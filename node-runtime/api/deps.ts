@@ -7,6 +7,7 @@ import type { FaultTolerance } from "../fault-tolerance/fault-tolerance.ts";
 import type { LoadSampler } from "../load/sampler.ts";
 import type { RequestMeter } from "../metrics/request-meter.ts";
 import type { EventLoopMonitor } from "../common/event-loop.ts";
+import type { NodeTracing } from "../tracing/node-tracing.ts";
 import type { NodeState } from "./node-state.ts";
 import type { DeferredStore } from "../store/deferred-store.ts";
 import type { EngineSupervisor } from "../process/engine-supervisor.ts";
@@ -67,6 +68,8 @@ export interface AppDeps {
   /** Undefined with the embedded engine, which runs as a single-node cluster. */
   cluster: ClusterHandle | undefined;
   slowRequests: SlowRequestLog;
+  /** Undefined if tracing is off. */
+  tracing: NodeTracing | undefined;
   faultTolerance: FaultTolerance;
   backups: BackupService;
   /** Defined only in standby mode. */

@@ -1,6 +1,7 @@
 /** A background loop that runs until it is closed. Each round sets the next delay, and `wake` skips that delay. */
 import { setTimeout as delay } from "node:timers/promises";
 import { ExponentialBackoff } from "cockatiel";
+import { runInSpan } from "./spans.ts";
 
 export interface LoopOptions {
   /** Runs one round. @returns milliseconds until the next round, or Infinity to wait until woken */
@@ -23,7 +24,7 @@ export class Loop {
   /** Runs the first round immediately. */
   constructor(options: LoopOptions) {
     this.#options = options;
-    this.#finished = this.#run();
+    this.#finished = runInSpan(undefined, () => this.#run());
   }
 
   /** Starts the next round immediately, or as soon as the current one finishes. */

@@ -10,6 +10,7 @@ import Dispatcher from "undici/lib/dispatcher/dispatcher.js";
 import PoolClass from "undici/lib/dispatcher/pool.js";
 // Node.js's fetch then shares this copy's HTTP parser instead of compiling its own.
 import "undici/lib/global.js";
+import { httpClientSpan, statusAttributes, traceCall } from "./spans.ts";
 
 Object.assign((Dispatcher as typeof undici.Dispatcher).prototype, api);
 
@@ -19,13 +20,21 @@ export const Pool = PoolClass as typeof undici.Pool;
 export type Pool = undici.Pool;
 export const buildConnector = connector as typeof undici.buildConnector;
 
-type RequestOptions = Omit<undici.Dispatcher.RequestOptions, "origin" | "path"> & { dispatcher: undici.Dispatcher };
+type RequestOptions = Omit<undici.Dispatcher.RequestOptions, "origin" | "path" | "headers"> & {
+  dispatcher: undici.Dispatcher;
+  headers?: Readonly<Record<string, string>>;
+};
 
-/** Like undici's `request`, but the dispatcher is required. */
+/** Like undici's `request`, but the dispatcher is required. Its span ends when the response headers arrive. */
 export function request(
   url: string | URL,
   { dispatcher, ...options }: RequestOptions,
 ): Promise<undici.Dispatcher.ResponseData> {
   const { origin, pathname, search } = new URL(url);
-  return dispatcher.request({ ...options, origin, path: pathname + search });
+  return traceCall(
+    () => httpClientSpan(options.method, origin),
+    (trace) =>
+      dispatcher.request({ ...options, headers: { ...options.headers, ...trace }, origin, path: pathname + search }),
+    ({ statusCode }) => statusAttributes(statusCode),
+  );
 }

@@ -119,11 +119,11 @@ test("rejects unsupported settings and warns about ignored ones", async (t) => {
   const problems = await getProblems(loadConfig({ file: refused }));
   assert.equal(problems.length, 1);
   assert.match(problems[0] ?? "", /security\.users\[0\]\.password_hash: unsupported password hash/);
-  const traced = await writeConfigFile(t, `${minimalConfig}monitoring: { tracing: { enabled: true } }\n`);
-  const { warnings } = await loadConfig({ file: traced });
+  const retired = await writeConfigFile(t, `${minimalConfig}gc: { target_percentage: 50 }\n`);
+  const { warnings } = await loadConfig({ file: retired });
   assert.deepEqual(
     warnings.map(({ path }) => path),
-    ["monitoring.tracing.enabled"],
+    ["gc.target_percentage"],
   );
 });
 

@@ -6,6 +6,7 @@ import { type ClientHttp2Session, type ClientHttp2Stream, constants, type Incomi
 import { unescape } from "node:querystring";
 import { Readable } from "node:stream";
 import type { InFlightEntry } from "../common/in-flight.ts";
+import { activeSpan, runInSpan, serverAttributes, traceCall } from "../common/spans.ts";
 import type { Connection, ConnectionCall } from "./connection.ts";
 import { GrpcError, status } from "./status.ts";
 import { type Method, noBytes, Reader, Writer } from "./wire.ts";
@@ -171,6 +172,24 @@ export function callUnary<Request, Response>(
   timeoutMilliseconds: number,
   signal: AbortSignal | undefined,
 ): Promise<Response> {
+  if (activeSpan() === undefined) return sendUnary(target, request, timeoutMilliseconds, signal);
+  const name = target.method.path.slice(1);
+  return traceCall(
+    () => ({
+      name,
+      attributes: { "rpc.system.name": "grpc", "rpc.method": name, ...serverAttributes(target.connection.endpoint) },
+    }),
+    (headers) =>
+      sendUnary({ ...target, metadata: { ...target.metadata, ...headers } }, request, timeoutMilliseconds, signal),
+  );
+}
+
+function sendUnary<Request, Response>(
+  target: CallTarget<Request, Response>,
+  request: Request,
+  timeoutMilliseconds: number,
+  signal: AbortSignal | undefined,
+): Promise<Response> {
   return new Promise((resolve, reject) => {
     let result: Response | undefined;
     const call = new Call(target, {
@@ -215,7 +234,9 @@ export class StreamingCall<Request, Response> extends Readable {
         else this.destroy(error);
       },
     });
-    this.#call.start();
+    runInSpan(undefined, () => {
+      this.#call.start();
+    });
   }
 
   write(request: Request, last = false): void {

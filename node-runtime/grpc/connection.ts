@@ -1,6 +1,7 @@
 /** One HTTP/2 connection to an endpoint, monitored by pings and closed when it is no longer needed. */
 import { type ClientHttp2Session, connect } from "node:http2";
 import { sharedLookup } from "../common/shared-lookup.ts";
+import { runInSpan } from "../common/spans.ts";
 import { InFlightList, type InFlightEntry } from "../common/in-flight.ts";
 
 /** PEM certificates. Without `key` and `cert`, the client presents no certificate. */
@@ -30,6 +31,7 @@ const windowBytes = 1024 * 1024;
 const maxCalls = 2 ** 29;
 
 export class Connection {
+  readonly endpoint: string;
   readonly #session: ClientHttp2Session;
   readonly #calls = new InFlightList<ConnectionCall>();
   #timer: NodeJS.Timeout;
@@ -39,13 +41,17 @@ export class Connection {
 
   /** @param pings false for a server that closes connections that ping */
   constructor(endpoint: string, tls: EtcdTls | undefined, onEnd: (connection: Connection) => void, pings = true) {
-    const session = connect(endpoint, {
-      lookup: sharedLookup,
-      ...tls,
-      settings: { enablePush: false, initialWindowSize: windowBytes },
-      // In MB. The callers bound the number of calls.
-      maxSessionMemory: 1024,
-    });
+    this.endpoint = endpoint;
+    // The connection outlives the request that opens it.
+    const session = runInSpan(undefined, () =>
+      connect(endpoint, {
+        lookup: sharedLookup,
+        ...tls,
+        settings: { enablePush: false, initialWindowSize: windowBytes },
+        // In MB. The callers bound the number of calls.
+        maxSessionMemory: 1024,
+      }),
+    );
     this.#session = session;
     this.#timer = this.#dropAfter(connectMilliseconds, "connecting timed out");
     session.on("error", (error: NodeJS.ErrnoException) => {

@@ -3,6 +3,7 @@ import { randomUUID } from "node:crypto";
 import type { IncomingMessage } from "node:http";
 import type { FastifyBaseLogger, FastifyRequest as Request } from "fastify";
 import type { Bindings, ChildLoggerOptions } from "pino";
+import type { Span } from "../common/spans.ts";
 import type { PrincipalLimits } from "./access/principal-limits.ts";
 import type { CredentialKind, QuotaKind } from "./access/keyring.ts";
 import type { Access } from "./access/permissions.ts";
@@ -60,6 +61,8 @@ declare module "fastify" {
     audited: boolean;
     /** The principal's limits. Null if no credential was required. */
     holderLimits: PrincipalLimits | null;
+    /** Undefined if tracing is off or the route is not traced. */
+    span?: Span | undefined;
   }
 }
 

@@ -11,6 +11,8 @@ interface SlowRequest {
   readonly route: string;
   readonly status: number;
   readonly milliseconds: number;
+  /** Set if its trace is exported. */
+  readonly traceId?: string | undefined;
 }
 
 const maxRetained = 200;
@@ -50,7 +52,15 @@ export function trackSlowRequests(app: FastifyInstance, slow: SlowRequestLog): v
     const milliseconds = reply.elapsedTime;
     const slowEnough = milliseconds >= slow.thresholdMilliseconds;
     if (slowEnough && url !== undefined && config.stream !== true && config.waits !== true) {
-      slow.record({ at: new Date(), method: request.method, route: url, status: reply.statusCode, milliseconds });
+      const traceId = request.span?.sampled === true ? request.span.traceId : undefined;
+      slow.record({
+        at: new Date(),
+        method: request.method,
+        route: url,
+        status: reply.statusCode,
+        milliseconds,
+        traceId,
+      });
     }
     done();
   });

@@ -126,6 +126,9 @@ export async function assemble(loaded: LoadedConfig, options: StartOptions): Pro
   };
   const live = new LiveConfig(loaded, { log, now, load: createConfigLoader(options) });
   const metrics = new Metrics(systems[config.system].metricPrefix);
+  const tracing = config.monitoring.tracing.enabled
+    ? (await import("../tracing/node-tracing.ts")).createNodeTracing(live, metrics, log, version)
+    : undefined;
   const writeDuration = metrics.histogram(nodeMetrics.writeDuration);
   const store = new DeferredStore((milliseconds) => {
     writeDuration.observe(milliseconds / 1000);
@@ -252,6 +255,7 @@ export async function assemble(loaded: LoadedConfig, options: StartOptions): Pro
     }),
     audit: new AuditLog({ nodeId, settings: () => live.current.security.audit, log, now }),
     slowRequests: createSlowRequestLog(live),
+    tracing,
     term,
     cluster,
     formation: {

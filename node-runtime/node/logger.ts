@@ -8,6 +8,7 @@ import { hidden, type NodeConfig, parseSize } from "@quorumkit/schema";
 import pino from "pino";
 import type { DestinationStream, Logger } from "pino";
 import { LineFile } from "../common/line-file.ts";
+import { activeSpan } from "../common/spans.ts";
 import { version } from "./version.ts";
 
 /** Log record paths that may contain a credential. */
@@ -44,9 +45,17 @@ export function createLogger(config: NodeConfig, destination?: DestinationStream
       timestamp: pino.stdTimeFunctions.isoTime,
       formatters: { level: (label) => ({ level: label }) },
       redact: { paths: secretPaths, censor: hidden },
+      ...(config.monitoring.tracing.enabled ? { mixin: traceFields } : {}),
     },
     streams,
   );
+}
+
+/** The field names are OpenTelemetry's. The flags are `01` if the trace is exported. */
+function traceFields(): object {
+  const span = activeSpan();
+  if (span === undefined) return {};
+  return { trace_id: span.traceId, span_id: span.spanId, trace_flags: span.sampled ? "01" : "00" };
 }
 
 /** Limits the buffer while the disk is full or the reader is stalled. */

@@ -97,6 +97,7 @@ const abortMarginMilliseconds = 2_000;
 /** Returns the phases in startup order. */
 export function createPhases(node: NodeComponents): StartPhase[] {
   return [
+    ...(node.deps.tracing === undefined ? [] : [node.deps.tracing.phase]),
     securityPhase(node),
     metricsPhase(node),
     apiPhase(node),
@@ -157,7 +158,7 @@ function apiPhase(node: NodeComponents): StartPhase {
 }
 
 function storePhase(node: NodeComponents): StartPhase {
-  const { config, cluster, store } = node.deps;
+  const { config, cluster, store, tracing } = node.deps;
   const usesEtcd = engineOfNode(config.current) === "etcd";
   return {
     name: usesEtcd ? "cluster" : "store",
@@ -167,7 +168,7 @@ function storePhase(node: NodeComponents): StartPhase {
     start: async () => {
       const engine = usesEtcd ? await openEtcd(node) : await openEmbedded(node);
       node.engine = engine;
-      store.open(engine.store);
+      store.open(tracing?.traceStore(engine.store) ?? engine.store);
       if (engine.cluster !== undefined) cluster?.open(engine.cluster);
     },
     stop: async () => {

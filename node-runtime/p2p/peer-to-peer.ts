@@ -2,6 +2,7 @@
 import type { Logger } from "pino";
 import { workerUrl } from "../common/worker-url.ts";
 import type { HealingTracker } from "../metrics/healing-meter.ts";
+import { traceCall } from "../common/spans.ts";
 import { getErrorMessage } from "./errors.ts";
 import { gossipIntervalMilliseconds, LoadTable, type LoadRecord } from "./load-records.ts";
 import type { P2pMetrics } from "./phase.ts";
@@ -182,7 +183,10 @@ export class PeerToPeer implements P2pView {
   }
 
   fetchBlock(request: FetchRequest, signal?: AbortSignal): Promise<FetchedBlock> {
-    return this.#calls.call("fetch", request, signal);
+    return traceCall(
+      () => ({ name: "libp2p fetch block", attributes: { "quorumkit.block.size": request.size } }),
+      () => this.#calls.call("fetch", request, signal),
+    );
   }
 
   get #interval(): number {

@@ -3,22 +3,57 @@ import { z } from "zod";
 import { httpUrl } from "../kit/address.ts";
 import { option, section } from "../kit/option.ts";
 
+/** OpenTelemetry's parser treats a semicolon as the start of metadata, and drops the rest of the value. */
+const header = String.raw` *[\w.-]+ *=(?:[ !-$&-+\--:<-~]|%[2-7][\dA-Fa-f])+`;
+
 export const tracing = section(
-  { title: "Tracing", description: "Request tracing with OpenTelemetry (OTLP).", planned: true },
+  { title: "Tracing", description: "Request tracing with OpenTelemetry (OTLP)." },
   {
     // Off by default, because every export fails without a collector at the endpoint.
     enabled: option(z.boolean().default(false), {
-      description: "Exports traces.",
+      description: "Nodes and the load balancer export traces of requests, and add trace IDs to their logs.",
       apply: "rolling",
     }),
     sampleRate: option(z.number().min(0).max(1).default(0.1), {
-      description: "Fraction of requests that are traced.",
+      description: "Fraction of new traces that are exported. A trace that a client has started keeps its decision.",
       apply: "hot",
     }),
+    trustClientContext: option(z.boolean().default(true), {
+      description:
+        "Continues the trace in a client's traceparent header, including its sampling decision. If false, each client request starts a new trace, so that clients cannot force sampling.",
+      apply: "rolling",
+    }),
     endpoint: option(httpUrl().default("http://127.0.0.1:4318"), {
-      description: "URL of the OTLP/HTTP collector.",
+      description: "URL of the OTLP/HTTP collector. /v1/traces is appended unless the URL ends with it.",
       apply: "rolling",
       env: ["OTEL_EXPORTER_OTLP_ENDPOINT"],
     }),
+    headers: option(
+      z
+        .string()
+        .regex(
+          new RegExp(`^${header}(?:,${header})*$`),
+          "name=value pairs separated by commas, in which commas, semicolons and percent signs are percent-encoded",
+        )
+        .optional(),
+      {
+        description: "Headers for the collector, such as its API key, as name=value pairs separated by commas.",
+        apply: "rolling",
+        secret: true,
+        env: ["OTEL_EXPORTER_OTLP_HEADERS"],
+        example: "authorization=Bearer%20TOKEN",
+      },
+    ),
+    caCertificate: option(
+      z
+        .string()
+        .regex(/-----BEGIN CERTIFICATE-----/, "a certificate in PEM format")
+        .optional(),
+      {
+        description: "The CA certificate (PEM) of an https collector with a private CA.",
+        apply: "rolling",
+        example: "-----BEGIN CERTIFICATE-----…",
+      },
+    ),
   },
 );

@@ -94,6 +94,11 @@ export const nodeMetrics = {
     "1 if the circuit breaker for the target (api/ followed by the node ID) is open, otherwise 0.",
     ["target"],
   ),
+  tracingSpans: counter(
+    "tracing_spans_total",
+    "Sampled spans, by outcome (exported, failed, dropped); absent if tracing is off.",
+    ["outcome"],
+  ),
   ...faultToleranceMetrics,
   ...backupMetrics,
   ...regionMetrics,

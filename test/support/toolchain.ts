@@ -14,6 +14,7 @@ export {
   ensureActionlint,
   ensureChecker,
   ensureConformance,
+  ensureJaeger,
   ensureOras,
   ensureVersitygw,
   provideLlamaServer,

@@ -8,7 +8,7 @@ const layers = {
   components: ["plan", "resources", "services", "provider", "targets"],
   "node-runtime": [
     ...["common", "process", "config", "tls", "metrics", "store", "storage", "etcd", "http", "load", "cluster", "p2p"],
-    ...["command", "workloads", "backup", "regions", "fault-tolerance", "api", "node", "balancer", "cli"],
+    ...["tracing", "command", "workloads", "backup", "regions", "fault-tolerance", "api", "node", "balancer", "cli"],
   ],
   toolchain: ["installer", "image", "release", "testing", "bin"],
 };

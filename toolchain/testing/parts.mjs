@@ -76,6 +76,11 @@ export const parts = {
     debian: ["iproute2", "iptables", "strace"],
   },
   regions: { folders: ["node-runtime/regions"], needs: ["etcd", "versitygw"], debian: ["iproute2", "iptables"] },
+  tracing: {
+    folders: ["node-runtime/tracing", "node-runtime/common/spans.ts", "node-runtime/balancer"],
+    needs: ["etcd", "jaeger", "versitygw"],
+    debian: ["nginx"],
+  },
   workloads: { folders: ["node-runtime/workloads", "schema/workloads"] },
   inference: {
     folders: ["test/support/mock-ollama", "test/support/ollama", "node-runtime/workloads/inference"],

@@ -38,8 +38,8 @@ export function withLateValues(plan: KubernetesPlan, values: Readonly<Record<str
 const placeholderSecret = "https://secret.invalid/0123456789abcdefghijklmnop";
 
 /**
- * Plans the args with their Outputs replaced: a secret by a placeholder, and any other option by its default, or by its
- * example if the default is invalid. The set of resources must not depend on them, which {@link requireSameShape} verifies.
+ * Plans the args with their Outputs replaced: a secret by a placeholder, any other option by its default, and either by its
+ * example if that is invalid. The set of resources must not depend on them, which {@link requireSameShape} verifies.
  * An Output without a valid replacement must be plain.
  */
 export function planShape(
@@ -93,8 +93,9 @@ function replaceOutputs(value: unknown, path: readonly (string | number)[], exam
   if (isOutput(value)) {
     const schema = schemaAt(clusterSpecSchema, path);
     const details = schema && findDetails(schema);
-    if (details?.secret === true) return placeholderSecret;
-    return examples.includes(path.join(".")) ? details?.example : revealIfHidden(value);
+    const needsExample = examples.includes(path.join("."));
+    if (details?.secret === true) return (needsExample ? details.example : undefined) ?? placeholderSecret;
+    return needsExample ? details?.example : revealIfHidden(value);
   }
   if (Array.isArray(value)) {
     return value

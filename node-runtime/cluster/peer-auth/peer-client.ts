@@ -1,6 +1,7 @@
 /** Client for the API of other nodes. It signs every request and accepts only signed responses. */
 import { Agent as HttpAgent, request as requestHttp, type IncomingMessage } from "node:http";
 import { Agent as HttpsAgent, request as requestHttps } from "node:https";
+import { httpClientSpan, statusAttributes, type TraceHeaders, traceCall } from "../../common/spans.ts";
 import type { Logger } from "pino";
 import type { z } from "zod";
 import { parseJson } from "@quorumkit/schema/internal/kit/json.ts";
@@ -89,7 +90,15 @@ export class PeerClient {
     const { signature, requestId } = await this.#signer.signRequest({ method, path, bodyDigest: computeDigest(body) });
     const sentAt = this.#signer.now();
     const startedAt = performance.now();
-    const { status, text, answerSignature: responseSignature } = await this.#send(call, body, signature);
+    const {
+      status,
+      text,
+      answerSignature: responseSignature,
+    } = await traceCall(
+      () => httpClientSpan(method, url),
+      (trace) => this.#send(call, body, signature, trace),
+      (sent) => statusAttributes(sent.status),
+    );
     const roundTripMilliseconds = performance.now() - startedAt;
     const parsed = parseJson(text);
     if (status < 200 || status >= 300) throw toResponseError(url, status, parsed);
@@ -111,12 +120,18 @@ export class PeerClient {
     return { answer: validated.data, nodeId, clock: computeClockReading({ sentAt, roundTripMilliseconds, peerTime }) };
   }
 
-  async #send({ url, path, method, ...options }: PeerRequest<unknown>, body: string, signature: string) {
+  async #send(
+    { url, path, method, ...options }: PeerRequest<unknown>,
+    body: string,
+    signature: string,
+    trace: TraceHeaders,
+  ) {
     const timeout = AbortSignal.timeout(options.timeoutMilliseconds ?? defaultTimeoutMilliseconds);
     const signal = options.signal === undefined ? timeout : AbortSignal.any([timeout, options.signal]);
     const target = new URL(appendPath(url, path));
     const secure = target.protocol === "https:";
     const headers = {
+      ...trace,
       authorization: `Bearer ${signature}`,
       accept: "application/json, application/problem+json",
       ...(body === "" ? {} : { "content-type": "application/json", "content-length": Buffer.byteLength(body) }),

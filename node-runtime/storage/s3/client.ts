@@ -1,6 +1,7 @@
 /** The S3 client of one bucket and prefix: its credentials, region, timeouts and error translation. */
 import { createHash } from "node:crypto";
 import { DeleteObjectCommand, paginateListObjectsV2, S3Client, type _Object } from "@aws-sdk/client-s3";
+import { traceCall } from "../../common/spans.ts";
 import { bucketError, findBucketRegion, isMissing } from "./errors.ts";
 import type { StoreOwner } from "../object-store.ts";
 
@@ -110,7 +111,7 @@ function createS3Client(storage: BucketStorage): S3Client {
   const { region, endpoint, checksums, pathStyle } = storage;
   const mode = checksums === true ? "WHEN_SUPPORTED" : "WHEN_REQUIRED";
   const credentials = staticCredentials(storage, process.env);
-  return new S3Client({
+  const client = new S3Client({
     ...(region !== undefined || endpoint !== undefined ? { region: region ?? "us-east-1" } : {}),
     // S3-compatible services often support neither virtual-hosted buckets nor the newer checksums.
     ...(endpoint === undefined
@@ -128,6 +129,15 @@ function createS3Client(storage: BucketStorage): S3Client {
       throwOnRequestTimeout: true,
     },
   });
+  client.middlewareStack.add((next, { commandName = "" }) => (args) => {
+    const name = `S3/${commandName.replace(/Command$/, "")}`;
+    const attributes = { "rpc.system.name": "aws-api", "rpc.method": name, "aws.s3.bucket": storage.bucket };
+    return traceCall(
+      () => ({ name, attributes }),
+      () => next(args),
+    );
+  });
+  return client;
 }
 
 /**

@@ -4,6 +4,7 @@
  */
 import { setTimeout as pause } from "node:timers/promises";
 import { InFlightList, type InFlightEntry } from "../../common/in-flight.ts";
+import { activeSpan, runInSharedSpan, type Span } from "../../common/spans.ts";
 import { LeaseNotFoundError, StoreClosedError } from "../errors.ts";
 import type { TxnRequest, TxnResult } from "../store.ts";
 import {
@@ -33,6 +34,7 @@ interface PendingTxn {
   readonly request: TxnRequest;
   readonly bytes: number;
   readonly footprint: Footprint;
+  readonly span: Span | undefined;
   readonly answer: PromiseWithResolvers<TxnResult>;
   /** On the monotonic clock. */
   readonly deadline: number;
@@ -102,6 +104,7 @@ export class Committer {
       request,
       bytes,
       footprint: computeFootprint(request),
+      span: activeSpan(),
       answer: Promise.withResolvers(),
       deadline: performance.now() + this.#options.requestTimeoutMilliseconds,
       alone: false,
@@ -157,7 +160,7 @@ export class Committer {
         const txns = this.#takeBatch();
         this.#backlog = this.#queue.length > 0;
         if (txns.length === 0) return;
-        void this.#sendBatch(txns);
+        void runInSharedSpan(txns, () => this.#sendBatch(txns));
       }
     });
   }

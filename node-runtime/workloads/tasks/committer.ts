@@ -3,6 +3,7 @@
  * log. The store therefore cannot batch them, so queued changes share a transaction here; without that, 64 clients would get
  * a quarter of the throughput. Each change succeeds or fails on its own guards, which alone ensure its correctness.
  */
+import { activeSpan, runInSharedSpan, type Span, type SpanStart, traceCall } from "../../common/spans.ts";
 import { ApiProblem } from "../../http/problem.ts";
 import { StoreFullError } from "../../store/errors.ts";
 import type { Compare, Entry, Operation, Store, StoreLimits, TxnRequest } from "../../store/store.ts";
@@ -44,8 +45,11 @@ export type CommitOutcome =
 /** Maximum transactions that a change may go through while another writer keeps modifying this node's ledger. */
 const maximumRounds = 8;
 
+const commitSpan = (): SpanStart => ({ name: "tasks commit", kind: "internal" });
+
 interface PendingChange {
   readonly change: Change;
+  readonly span: Span | undefined;
   readonly resolve: (outcome: CommitOutcome) => void;
   readonly reject: (error: unknown) => void;
   rounds: number;
@@ -104,8 +108,12 @@ export class Committer {
 
   /** Commits a change, batched with others. Rejects with the store's errors. */
   commit(change: Change): Promise<CommitOutcome> {
+    return traceCall(commitSpan, () => this.#enqueue(change));
+  }
+
+  #enqueue(change: Change): Promise<CommitOutcome> {
     return new Promise((resolve, reject) => {
-      this.#queue.push({ change, resolve, reject, rounds: 0 });
+      this.#queue.push({ change, span: activeSpan(), resolve, reject, rounds: 0 });
       this.#addCounts(change.records, 1);
       this.#running ??= this.#run();
     });
@@ -122,7 +130,7 @@ export class Committer {
     while (this.#queue.length > 0) {
       const batch = selectBatch(this.#queue, this.#store.limits);
       try {
-        this.#inFlight = this.#commitBatch(batch);
+        this.#inFlight = runInSharedSpan(batch, () => this.#commitBatch(batch));
         await this.#inFlight;
       } catch (error) {
         // The transaction may or may not have been applied, so the ledger must be read again.

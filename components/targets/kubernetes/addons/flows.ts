@@ -1,4 +1,5 @@
 /** The allowed network flows of a cluster on Kubernetes. Everything else is denied. Pure. */
+import { isLoopback } from "@quorumkit/schema";
 import { getWorkload } from "@quorumkit/schema/internal/workloads.ts";
 import { metricsPorts } from "../../../services/prometheus/service.ts";
 import { getEnabledServices } from "../../../services/monitoring.ts";
@@ -10,7 +11,7 @@ import type { PodComponent } from "../../../plan/kubernetes-names.ts";
 import { balancerPorts } from "./load-balancer.ts";
 import { peerPurposes, nodeComponents, nodePorts } from "../common.ts";
 import { getMonitoredSpec } from "./bundled.ts";
-import { findServiceNamespace, listAlertReceivers, toDestination } from "./destinations.ts";
+import { findServiceNamespace, getUrlHost, listAlertReceivers, toDestination } from "./destinations.ts";
 import { checksStatusPort, statusPort } from "./nlb.ts";
 import { publicPorts } from "./public-service.ts";
 import { regionFlows, witnessClientFlows } from "./region-flows.ts";
@@ -235,15 +236,32 @@ function egressFlows(layout: Layout): Flow[] {
     ...(egressNetworks.length === 0 ? [] : [networks]),
     ...receiverFlows(layout),
     ...bucketFlows(layout),
+    ...tracingFlows(layout),
   ];
 }
 
 /** A Service may forward to any port of its pods, and policies see only that port. */
+function toServiceDestinations({ spec }: Layout, url: string): [Destination, ...Destination[]] {
+  const namespace = findServiceNamespace(spec, url);
+  return [toDestination(url), ...(namespace === undefined ? [] : [{ to: { namespaces: [namespace] } }])];
+}
+
+function tracingFlows(layout: Layout): Flow[] {
+  const { monitoring, loadBalancer } = layout.spec;
+  const { enabled, endpoint } = monitoring.tracing;
+  if (!enabled) return [];
+  // The endpoint may be an Output, so the policy exists even if it has nothing to allow.
+  const isRemote = URL.canParse(endpoint) && !isLoopback(getUrlHost(endpoint));
+  const pods: PodComponent[] = [
+    ...nodeComponents(layout),
+    ...(loadBalancer.enabled ? (["load-balancer"] as const) : []),
+  ];
+  const [first, ...alsoTo] = toServiceDestinations(layout, isRemote ? endpoint : "http://127.0.0.1:4318");
+  return [{ name: "tracing", description: "pods export spans to the collector", from: [{ pods }], ...first, alsoTo }];
+}
+
 function receiverFlows(layout: Layout): Flow[] {
-  const destinations = listAlertReceivers(layout).flatMap(({ url }): Destination[] => {
-    const namespace = findServiceNamespace(layout.spec, url);
-    return [toDestination(url), ...(namespace === undefined ? [] : [{ to: { namespaces: [namespace] } }])];
-  });
+  const destinations = listAlertReceivers(layout).flatMap(({ url }) => toServiceDestinations(layout, url));
   const [first, ...alsoTo] = new Map(destinations.map((each) => [JSON.stringify(each), each])).values();
   if (first === undefined) return [];
   const description = "Alertmanager sends notifications to its receivers";

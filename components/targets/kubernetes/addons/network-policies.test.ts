@@ -229,3 +229,15 @@ test("members reach the backup bucket at its IP address, or else on its port at 
   assert.deepEqual(summarizeFlow({ ...s3, endpoint: "https://[2001:db8::7]" }).to, { networks: ["2001:db8::7/128"] });
   assert.equal(getBucketFlow({ type: "filesystem" }), undefined);
 });
+
+test("nodes and the load balancer reach the trace collector, unless it has a loopback address", () => {
+  const listSenders = (tracing: object) =>
+    Object.entries(matrix(createLayout({ load_balancer: { enabled: true }, monitoring: { tracing } })))
+      .filter(([pair, open]) => pair.endsWith("> monitoring") && open === "all")
+      .map(([pair]) => pair.split(" ")[0]);
+  const endpoint = "http://jaeger.monitoring.svc:4318";
+  assert.deepEqual(listSenders({ enabled: true, endpoint }), ["orders-1", "orders-2", "load-balancer"]);
+  assert.deepEqual(listSenders({ enabled: false, endpoint }), []);
+  const local = listFlows(createLayout({ monitoring: { tracing: { enabled: true, endpoint: "http://localhost" } } }));
+  assert.deepEqual(local.find(({ name }) => name === "tracing")?.to, { networks: ["127.0.0.1/32"] });
+});

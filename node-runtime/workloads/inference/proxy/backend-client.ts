@@ -4,7 +4,9 @@
  */
 import type { IncomingHttpHeaders } from "node:http";
 import { Readable } from "node:stream";
+import type { FastifyRequest } from "fastify";
 import type { Dispatcher } from "undici";
+import { activeSpan, httpClientSpan } from "../../../common/spans.ts";
 import { createPool, getDefaultNetwork, type NetworkSettings } from "../../../common/connections.ts";
 import type { Pool } from "../../../common/undici.ts";
 import type { PeerTls } from "../../../cluster/peer-auth/peer-tls.ts";
@@ -13,6 +15,7 @@ import type { PeerTransport } from "../../workload.ts";
 import type { Backend, BackendApi } from "../types.ts";
 import type { Attempt } from "./attempt.ts";
 import { loadHeader } from "./failure.ts";
+import { TracedAttempt } from "./traced-attempt.ts";
 
 interface Destination {
   /** Keep-alive connections, for proxied requests. */
@@ -21,6 +24,7 @@ interface Destination {
   control: Pool;
   /** Prepended to the path of every request; empty if the URL has no path. */
   basePath: string;
+  origin: string;
 }
 
 /** A host that is down does not refuse connections; it never responds. */
@@ -119,7 +123,7 @@ function createDestination(url: string, network: NetworkSettings, tls?: PeerTls)
     connections: null,
     failoverMilliseconds: Infinity,
   });
-  return { pool, control, basePath: pathname.replace(/\/+$/, "") };
+  return { pool, control, origin, basePath: pathname.replace(/\/+$/, "") };
 }
 
 /** Ignores errors: a pool that fails to close has no connections left. */
@@ -147,6 +151,8 @@ export interface BackendRequest {
   /** The model to run, or empty if there is none. The backend's node uses it for accounting. */
   model: string;
   loadOptions?: string;
+  /** The client's request, if it is relayed. Its trace context is passed on even if tracing is off. */
+  caller?: Pick<FastifyRequest, "headers" | "span">;
 }
 
 /** The cheapest request that shows that a backend is up. */
@@ -277,7 +283,7 @@ export class BackendClient {
   }
 }
 
-/** No other client headers are forwarded, in particular no credentials or cookies. */
+/** Apart from the trace context, no other client headers are forwarded, in particular no credentials or cookies. */
 function buildHeaders({ contentType, accept, requestId }: BackendRequest): string[] {
   const headers = [forwardedRequestIdHeader, requestId];
   if (contentType !== undefined) headers.push("content-type", contentType);
@@ -285,13 +291,30 @@ function buildHeaders({ contentType, accept, requestId }: BackendRequest): strin
   return headers;
 }
 
+const traceparentPattern = /^00-(?!0{32})[\da-f]{32}-(?!0{16})[\da-f]{16}-[\da-f]{2}$/;
+const tracestatePattern = /^[ -~]{1,512}$/;
+
+function passTraceContext({ traceparent, tracestate }: IncomingHttpHeaders, headers: string[]): void {
+  if (typeof traceparent !== "string" || !traceparentPattern.test(traceparent)) return;
+  headers.push("traceparent", traceparent);
+  if (typeof tracestate === "string" && tracestatePattern.test(tracestate)) headers.push("tracestate", tracestate);
+}
+
 function dispatch(
-  { pool }: Destination,
+  { pool, origin }: Destination,
   path: string,
   headers: string[],
-  { method, body }: BackendRequest,
+  { method, body, model, caller }: BackendRequest,
   attempt: SentAttempt,
 ): void {
+  let handler: Dispatcher.DispatchHandler = attempt;
+  const parent = caller === undefined ? activeSpan() : caller.span;
+  if (parent !== undefined) {
+    const start = httpClientSpan(method, origin, { "gen_ai.request.model": model === "" ? undefined : model });
+    const traced = new TracedAttempt(attempt, parent, start);
+    headers.push(...Object.entries(traced.span.headers).flat());
+    handler = traced;
+  } else if (caller !== undefined) passTraceContext(caller.headers, headers);
   const isSinglePart = body === null || Buffer.isBuffer(body) || body instanceof Readable;
-  pool.dispatch({ path, method, headers, body: isSinglePart ? body : Readable.from(body) }, attempt);
+  pool.dispatch({ path, method, headers, body: isSinglePart ? body : Readable.from(body) }, handler);
 }

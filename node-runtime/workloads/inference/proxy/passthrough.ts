@@ -56,7 +56,7 @@ export class Passthrough implements ResponseListener<PlainAttempt> {
       else this.#raw.destroy();
     });
     this.#sentAt = performance.now();
-    client.send(backend, request, this.#attempt);
+    client.send(backend, { ...request, caller: reply.request }, this.#attempt);
   }
 
   onHead(_attempt: PlainAttempt, status: number, headers: IncomingHttpHeaders): void {

@@ -218,11 +218,12 @@ export class Relay implements PlacementRequest, ResponseListener<PlacedAttempt>,
     const { backend } = attempt.placement;
     const { path, contentType, bodyFor, loadOptions } = this.#request;
     const { requestId, model } = this;
+    const caller = this.#reply.request;
     const body = bodyFor(backend, this.#aliasModel?.name);
     this.#workingSince ??= attempt.sentAt;
     this.#deps.client.send(
       backend,
-      { method: "POST", path, contentType, accept: this.#accept, body, requestId, model, loadOptions },
+      { method: "POST", path, contentType, accept: this.#accept, body, requestId, model, loadOptions, caller },
       attempt,
     );
   }

@@ -1,4 +1,5 @@
 /** Calls one Weaviate instance: gRPC for documents and searches, and REST for the schema and the replicas. */
+import { httpClientSpan, statusAttributes, traceCall } from "../../../common/spans.ts";
 import { portOffsets } from "@quorumkit/schema/internal/workloads/vectors/engine.ts";
 import { callUnary } from "../../../grpc/call.ts";
 import { Connection } from "../../../grpc/connection.ts";
@@ -62,12 +63,17 @@ export class WeaviateClient {
 
   /** @param path below `/v1/` @throws RestError, or the errors of `fetch` */
   async rest<Response>(method: string, path: string, body?: object): Promise<Response> {
-    const response = await fetch(this.#url(path), {
-      method,
-      headers: { ...this.#metadata, "content-type": "application/json" },
-      body: body === undefined ? null : JSON.stringify(body),
-      signal: AbortSignal.timeout(restTimeoutMilliseconds),
-    });
+    const response = await traceCall(
+      () => httpClientSpan(method, this.#url(path)),
+      (trace) =>
+        fetch(this.#url(path), {
+          method,
+          headers: { ...this.#metadata, ...trace, "content-type": "application/json" },
+          body: body === undefined ? null : JSON.stringify(body),
+          signal: AbortSignal.timeout(restTimeoutMilliseconds),
+        }),
+      ({ status }) => statusAttributes(status),
+    );
     const text = await response.text();
     if (!response.ok)
       throw new RestError(`Weaviate ${method} ${path}: ${response.status} ${text.trim().slice(0, 500)}`);
