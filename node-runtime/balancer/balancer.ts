@@ -1,5 +1,6 @@
 /** The balancer checks the health of the nodes and configures nginx's upstreams. */
 import { readFile } from "node:fs/promises";
+import { hostname } from "node:os";
 import { isDeepStrictEqual } from "node:util";
 import { nodeConfigSchema, parseDuration } from "@quorumkit/schema";
 import { getRouteClasses } from "@quorumkit/schema/internal/workloads.ts";
@@ -12,13 +13,16 @@ import type { StabilityCheck } from "../config/watch.ts";
 import { Metrics } from "../metrics/metrics.ts";
 import { startMetricsServer } from "../metrics/server.ts";
 import { createLogger } from "../node/logger.ts";
+import { version } from "../node/version.ts";
 import { CertificateFiles } from "../tls/certificates.ts";
+import type { Tracer } from "../tracing/tracer.ts";
 import { LatencyTracker } from "./adaptive.ts";
 import { type BalancerMeter, listenForRequests, createBalancerMeter } from "./requests.ts";
 import { readBalancerConfig, type BalancerConfig } from "./config.ts";
 import { addIpv6Listeners, Nginx, NginxRefusedError, type NginxFiles } from "./nginx.ts";
 import type { NodeTls } from "./node-check.ts";
 import { NodeMonitor } from "./node-monitor.ts";
+import { parseSpanLine } from "./spans.ts";
 import { planReads, type ReadPlan, renderUpstreams } from "./upstreams.ts";
 
 const maxNginxConfigBytes = 1024 * 1024;
@@ -41,6 +45,7 @@ export class Balancer {
   #monitor: NodeMonitor;
   #certificates: CertificateFiles | undefined;
   #applyLoop: Loop | undefined;
+  #tracer: Tracer | undefined;
   #latencies = new LatencyTracker();
   #adaptTimer: NodeJS.Timeout | undefined;
   /** Set if nginx must reload even though its config is unchanged. */
@@ -87,6 +92,7 @@ export class Balancer {
     this.#cleanups.push(
       () => this.#monitor.close(),
       async () => this.#applyLoop?.close(),
+      async () => this.#tracer?.close(),
     );
   }
 
@@ -127,13 +133,22 @@ export class Balancer {
     const { certificate, metrics } = config;
     if (certificate !== undefined) await this.#watchCertificate(certificate);
     this.#cleanups.push(
-      await listenForRequests(config.requestsPort, getRouteClasses(config.system), (request) => {
-        this.#meter.recordRequest(request);
-        for (const attempt of request.attempts) this.#latencies.record(attempt);
-        // A node failed a request, so check now instead of at the next interval.
-        if (request.furtherNodes > 0) this.#monitor.wake();
-      }),
+      await listenForRequests(
+        config.requestsPort,
+        getRouteClasses(config.system),
+        (request) => {
+          this.#meter.recordRequest(request);
+          for (const attempt of request.attempts) this.#latencies.record(attempt);
+          // A node failed a request, so check now instead of at the next interval.
+          if (request.furtherNodes > 0) this.#monitor.wake();
+        },
+        (line) => {
+          const span = parseSpanLine(line);
+          if (span !== undefined) this.#tracer?.record(span);
+        },
+      ),
     );
+    await this.#replaceTracer(config);
     const server = await startMetricsServer(this.#metrics, { ...metrics, externalMetrics: () => Promise.resolve("") });
     this.#cleanups.push(() => server.close());
     await this.#monitor.start();
@@ -154,6 +169,19 @@ export class Balancer {
     });
     this.#startAdapting();
     this.#log.info({ nodes: config.nodes.length, ready: this.#monitor.routing.ready.length }, "ready");
+  }
+
+  async #replaceTracer({ tracing, cluster }: BalancerConfig): Promise<void> {
+    const previous = this.#tracer;
+    this.#tracer =
+      tracing &&
+      new (await import("../tracing/tracer.ts")).Tracer({
+        service: { name: `${cluster}-load-balancer`, instance: hostname(), version },
+        collector: tracing,
+        log: this.#log,
+        count: this.#meter.recordSpans,
+      });
+    await previous?.close();
   }
 
   /** Starts without measurements, because they are relative to the settings. */
@@ -219,13 +247,17 @@ export class Balancer {
       monitor = next;
       await next.start();
       const old = this.#monitor;
-      const { adaptive } = this.#settings.config.upstreams;
+      const {
+        tracing,
+        upstreams: { adaptive },
+      } = this.#settings.config;
       await this.#writeMutex.runExclusive(async () => {
         await this.#nginx.reload(this.#files(settings, next));
         this.#monitor = next;
         this.#settings = settings;
       });
       if (!isDeepStrictEqual(adaptive, settings.config.upstreams.adaptive)) this.#startAdapting();
+      if (!isDeepStrictEqual(tracing, settings.config.tracing)) await this.#replaceTracer(settings.config);
       await old.close();
       // In a container, overwritten files raise no change events.
       await this.#certificates?.check();

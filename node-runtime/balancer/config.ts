@@ -57,6 +57,10 @@ const balancerSchema = z.strictObject({
   /** Loopback UDP port on which nginx reports each request. */
   requestsPort: port,
   metrics: z.strictObject({ host, port }),
+  /** The collector. Present only if tracing is enabled. */
+  tracing: z
+    .strictObject({ endpoint: z.string(), headers: z.string().optional(), caCertificate: z.string().optional() })
+    .optional(),
   /** The client-facing certificate. It is watched and reloaded when it changes. */
   certificate: z.strictObject({ certFile: absolutePath, keyFile: absolutePath }).optional(),
 });

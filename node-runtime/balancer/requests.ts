@@ -88,6 +88,7 @@ export interface BalancerMeter {
   recordCheck: (node: string, outcome: CheckResult["outcome"]) => void;
   recordReload: (outcome: "done" | "refused") => void;
   recordRequest: (request: CompletedRequest) => void;
+  recordSpans: (outcome: string, count: number) => void;
 }
 
 export function createBalancerMeter(metrics: Metrics, sources: MeterSources): BalancerMeter {
@@ -121,6 +122,7 @@ export function createBalancerMeter(metrics: Metrics, sources: MeterSources): Ba
   const durations = metrics.histogram(registry.requestDuration);
   const retries = metrics.counter(registry.upstreamTries);
   const limited = metrics.counter(registry.limited);
+  const spans = metrics.counter(registry.tracingSpans);
   for (const outcome of ["done", "refused"]) reloads.inc({ outcome }, 0);
   return {
     recordCheck: (node, outcome) => {
@@ -128,6 +130,9 @@ export function createBalancerMeter(metrics: Metrics, sources: MeterSources): Ba
     },
     recordReload: (outcome) => {
       reloads.inc({ outcome });
+    },
+    recordSpans: (outcome, count) => {
+      spans.inc({ outcome }, count);
     },
     recordRequest: (request) => {
       requests.inc({ kind: request.kind, status: request.status });
@@ -149,11 +154,14 @@ export async function listenForRequests(
   port: number,
   classes: ReadonlyMap<string, RouteClass>,
   onRequest: (request: CompletedRequest) => void,
+  onOtherLine: (line: string) => void = () => undefined,
 ): Promise<() => Promise<void>> {
   const socket = createSocket("udp4");
   socket.on("message", (message) => {
-    const request = parseRequestLine(message.toString("latin1"), classes);
-    if (request !== undefined) onRequest(request);
+    const line = message.toString("latin1");
+    const request = parseRequestLine(line, classes);
+    if (request === undefined) onOtherLine(line);
+    else onRequest(request);
   });
   socket.bind(port, "127.0.0.1");
   await once(socket, "listening");

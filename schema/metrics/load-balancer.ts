@@ -40,6 +40,11 @@ export const loadBalancerMetrics = {
     "Times that a request was retried on a different node after a failure.",
   ),
   limited: counter("load_balancer_limited_total", "Requests rejected by a limit."),
+  tracingSpans: counter(
+    "load_balancer_tracing_spans_total",
+    "Sampled spans, by outcome (exported, failed, dropped); absent if tracing is off.",
+    ["outcome"],
+  ),
   certificateExpiry: gauge(
     "load_balancer_certificate_expiry_timestamp_seconds",
     "Unix time at which the certificate served to clients expires; absent without TLS.",

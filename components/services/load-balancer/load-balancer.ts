@@ -38,6 +38,7 @@ export function balancerConfig(
   const layout = resolveLayout(overrides);
   const { healthCheck, strategy, adaptive, connections, tls } = spec.loadBalancer;
   const { primary, fallback, switchThreshold, interval } = adaptive;
+  const { enabled: traced, endpoint, headers, caCertificate } = spec.monitoring.tracing;
   return writeYaml({
     system: spec.system,
     cluster: spec.name,
@@ -68,6 +69,7 @@ export function balancerConfig(
       stop_timeout: stopTimeout,
     },
     requests_port: layout.requestsPort,
+    ...(traced ? { tracing: { endpoint, headers, ca_certificate: caCertificate } } : {}),
     metrics: { host: layout.metrics.address, port: layout.metrics.port },
     ...(tls.enabled ? { certificate: { cert_file: tls.certFile, key_file: tls.keyFile } } : {}),
   });
@@ -106,6 +108,8 @@ export function planLoadBalancer(
   const { loadBalancer } = spec;
   const reload: ServiceReload = watches ? { kind: "watches" } : { kind: "signal", signal: "SIGHUP" };
   const temporary = temporaryDirectories(spec, layout);
+  const { tracing } = spec.monitoring;
+  const secrecy = tracing.enabled && tracing.headers !== undefined ? { secret: true } : {};
   const service = {
     name: balancerName,
     kind: "load-balancer",
@@ -135,7 +139,7 @@ export function planLoadBalancer(
     files: [
       {
         directory: configDirectory,
-        files: [{ name: "balancer.yaml", content: { text: balancerConfig(spec, nodes, layout) } }],
+        files: [{ name: "balancer.yaml", content: { text: balancerConfig(spec, nodes, layout), ...secrecy } }],
         reload,
       },
       {

@@ -127,7 +127,7 @@ function adminLines(spec: ClusterSpec): string[] {
       : [
           `auth_basic "admin";`,
           `auth_basic_user_file ${quotePath("load_balancer.access.admin_password_file", adminPasswordFile)};`,
-          ...requestHeaders(),
+          ...requestHeaders(spec),
           // The password is the load balancer's own, so the node must not receive it.
           `proxy_set_header Authorization "";`,
         ]),

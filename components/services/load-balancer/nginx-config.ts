@@ -9,6 +9,7 @@ import { keepAliveLimit } from "./regions.ts";
 import { routeMaps } from "./routes.ts";
 import { servers } from "./servers.ts";
 import { block, bytes, milliseconds, quotePath } from "./syntax.ts";
+import { traceLogFields, tracingLines } from "./tracing.ts";
 
 /** Numbers are unquoted. */
 const accessLogFields: Readonly<Record<string, string>> = {
@@ -44,8 +45,11 @@ const attemptsFormat = "|$upstream_addr|$upstream_header_time|$upstream_response
 const requestsTag = "quorumkit_request";
 
 /** Returns the directives of the access log and of the log for the balancer's metrics. Neither contains credentials. */
-function logLines({ loadBalancer }: Pick<ClusterSpec, "loadBalancer">, layout: BalancerLayout): string[] {
-  const line = Object.entries(accessLogFields).map(([name, value]) => `"${name}":${value}`);
+function logLines(spec: Pick<ClusterSpec, "loadBalancer" | "monitoring">, layout: BalancerLayout): string[] {
+  const { loadBalancer } = spec;
+  const line = Object.entries({ ...accessLogFields, ...traceLogFields(spec) }).map(
+    ([name, value]) => `"${name}":${value}`,
+  );
   return [
     // Query strings may contain sensitive data, so no log includes them.
     `log_format access escape=json '{${line.join(",")}}';`,
@@ -96,6 +100,7 @@ function httpLines(spec: ClusterSpec, nodes: readonly BalancedNode[], layout: Ba
     ...routeMaps(spec),
     ...balanceKey(spec),
     ...problemMaps(spec),
+    ...tracingLines(spec, layout),
     ...logLines(spec, layout),
     ...limitZones(spec),
     ...cacheZone(spec),

@@ -2,6 +2,7 @@
 import { parseDuration, type ClusterSpec } from "@quorumkit/schema";
 import type { BalancedNode, BalancerLayout } from "./topology.ts";
 import { milliseconds, quotePath } from "./syntax.ts";
+import { traceHeaders } from "./tracing.ts";
 
 type Spec = Pick<ClusterSpec, "loadBalancer">;
 
@@ -13,11 +14,11 @@ export function proxyPass(upstream: Upstream, nodes: readonly BalancedNode[]): s
 }
 
 /** Returns the directives of the http block that apply to every request. */
-export function proxyDefaults(spec: Spec, nodes: readonly BalancedNode[], layout: BalancerLayout): string[] {
+export function proxyDefaults(spec: ClusterSpec, nodes: readonly BalancedNode[], layout: BalancerLayout): string[] {
   const { timeouts, requestBuffering } = spec.loadBalancer;
   return [
     "proxy_http_version 1.1;",
-    ...requestHeaders(),
+    ...requestHeaders(spec),
     `proxy_connect_timeout ${milliseconds(timeouts.connect)};`,
     `proxy_send_timeout ${milliseconds(timeouts.send)};`,
     `proxy_read_timeout ${milliseconds(timeouts.read)};`,
@@ -37,7 +38,7 @@ export function proxyDefaults(spec: Spec, nodes: readonly BalancedNode[], layout
  * Returns the headers sent to the node. The load balancer is the outermost proxy, so it overwrites a client's forwarding
  * headers to prevent address spoofing. A location that sets its own headers must repeat these.
  */
-export function requestHeaders(): string[] {
+export function requestHeaders(spec: Pick<ClusterSpec, "monitoring">): string[] {
   return [
     "proxy_set_header Host $host;",
     "proxy_set_header X-Real-IP $remote_addr;",
@@ -47,6 +48,7 @@ export function requestHeaders(): string[] {
     "proxy_set_header X-Forwarded-Port $server_port;",
     `proxy_set_header Forwarded "";`,
     "proxy_set_header X-Request-Id $answer_request_id;",
+    ...traceHeaders(spec),
     // Keeps the upstream connection alive.
     `proxy_set_header Connection "";`,
   ];
