@@ -3,9 +3,9 @@
  * tables, or one JSON document with --json.
  * - `--seconds N`: duration of each measurement (default 5).
  * - `--kills N`: number of leader kills (default 20).
- * - `--only lone-node|cluster|growth|inference|vectors|artifacts|fault-tolerance|kubernetes|inference-soak`: runs one benchmark.
- *   `kubernetes` (needs root) and `inference-soak` (`--minutes N`, default 15) run only if selected. `fault-tolerance` takes
- *   25 minutes.
+ * - `--only lone-node|cluster|growth|inference|vectors|artifacts|fault-tolerance|kubernetes|inference-soak|tracing`: runs one
+ *   benchmark. `kubernetes` (needs root), `inference-soak` (`--minutes N`, default 15) and `tracing` run only if selected.
+ *   `fault-tolerance` takes 25 minutes.
  * - `--targets direct,nginx,litellm,quorumkit`: the proxies that `inference` compares.
  * - `--datasets clustered,sentences,uniform,million`: the data for `vectors`. `million` runs only if selected.
  * - `--gibibytes N`: the size of the file that `artifacts` streams to measure memory (default and maximum 10).
@@ -26,7 +26,9 @@ import { describeInference } from "./inference/describe.ts";
 import { measureInference } from "./inference/inference.ts";
 import { targetNames } from "./inference/targets.ts";
 import { describeKubernetes, measureKubernetes } from "./kubernetes.ts";
+import { describeRounds } from "./rounds.ts";
 import { describeSingleNode, measureSingleNode } from "./single-node.ts";
+import { measureTracing } from "./tracing.ts";
 import { describeVectors, measureVectors } from "./vectors/vectors.ts";
 
 const { values } = parseArgs({
@@ -103,6 +105,11 @@ if (values.only === "inference-soak") {
   report["inference_soak"] = soaked;
   if (soaked.problems.length > 0) process.exitCode = 1;
   if (!values.json) process.stdout.write(`${describeSoak(soaked)}\n`);
+}
+if (values.only === "tracing") {
+  const rounds = await measureTracing(seconds, program);
+  report["tracing"] = rounds;
+  if (!values.json) process.stdout.write(`${describeRounds([rounds])}\n`);
 }
 if (values.only === "kubernetes") {
   const result = await measureKubernetes();
