@@ -126,8 +126,11 @@ export async function assemble(loaded: LoadedConfig, options: StartOptions): Pro
   };
   const live = new LiveConfig(loaded, { log, now, load: createConfigLoader(options) });
   const metrics = new Metrics(systems[config.system].metricPrefix);
+  const spans = metrics.counter(nodeMetrics.tracingSpans);
   const tracing = config.monitoring.tracing.enabled
-    ? (await import("../tracing/node-tracing.ts")).createNodeTracing(live, metrics, log, version)
+    ? (await import("../tracing/node-tracing.ts")).createNodeTracing(live, log, version, (outcome, count) => {
+        spans.inc({ outcome }, count);
+      })
     : undefined;
   const writeDuration = metrics.histogram(nodeMetrics.writeDuration);
   const store = new DeferredStore((milliseconds) => {

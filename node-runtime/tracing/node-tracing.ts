@@ -1,11 +1,11 @@
 /** Sets up the tracing of a node. */
-import { engineOfNode, nodeMetrics } from "@quorumkit/schema";
+import { engineOfNode } from "@quorumkit/schema";
 import type { FastifyInstance } from "fastify";
 import type { Logger } from "pino";
 import type { StartPhase } from "../common/phases.ts";
 import type { LiveConfig } from "../config/live-config.ts";
-import type { Metrics } from "../metrics/metrics.ts";
 import type { Store } from "../store/store.ts";
+import type { ExportOptions } from "./exporter.ts";
 import { traceRequests } from "./requests.ts";
 import { tracedStore } from "./store.ts";
 import { Tracer } from "./tracer.ts";
@@ -17,17 +17,19 @@ export interface NodeTracing {
   phase: StartPhase;
 }
 
-export function createNodeTracing(live: LiveConfig, metrics: Metrics, log: Logger, version: string): NodeTracing {
+export function createNodeTracing(
+  live: LiveConfig,
+  log: Logger,
+  version: string,
+  count: ExportOptions["count"],
+): NodeTracing {
   const config = live.current;
   const { tracing } = config.monitoring;
-  const spans = metrics.counter(nodeMetrics.tracingSpans);
   const tracer = new Tracer({
     service: { name: config.cluster.name, instance: config.node.id, version },
     collector: tracing,
     log,
-    count: (outcome, count) => {
-      spans.inc({ outcome }, count);
-    },
+    count,
   });
   tracer.setSampleRate(tracing.sampleRate);
   live.subscribe((changed) => {

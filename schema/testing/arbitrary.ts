@@ -98,6 +98,7 @@ const candidateStrings = [
   "EU",
   "ECDHE-RSA-AES256-GCM-SHA384",
   "maif/",
+  "x-team=shop",
   "-----BEGIN CERTIFICATE-----",
   "9f2c41d07a3b55e1",
   "orders.example.com",

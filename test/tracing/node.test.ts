@@ -56,7 +56,7 @@ test("continues a client's trace into SQLite, without keys, values or probes, an
     ["http.route", "http.response.status_code", "quorumkit.request_id", "db.system.name"].flatMap(attribute),
     ["/api/v1/kv/*", "200", "order-7", "sqlite"],
   );
-  const slow = await requestJson(`${node.setup.url}/admin/slow_queries`);
+  const slow = await requestJson(`${node.setup.url}/admin/slow-queries`);
   assert.match(JSON.stringify(slow.body), new RegExp(`"trace_id":"${client.traceId}"`));
 
   const unsampled = clientContext("00");
@@ -67,7 +67,7 @@ test("continues a client's trace into SQLite, without keys, values or probes, an
   const all = await jaeger.spans("orders");
   assert.deepEqual(all.map(({ name }) => name).sort(), [
     "GET",
-    "GET /admin/slow_queries",
+    "GET /admin/slow-queries",
     "PUT /api/v1/kv/*",
     "store txn",
   ]);

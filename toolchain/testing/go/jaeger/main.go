@@ -40,7 +40,7 @@ func main() {
 	if len(os.Args) != 3 {
 		log.Fatal("usage: jaeger OTLP_ADDRESS QUERY_ADDRESS")
 	}
-	store := memory.NewStore()
+	store := memory.WithConfiguration(memory.Configuration{MaxTraces: 10_000})
 
 	writer, err := consumer.NewTraces(v1adapter.NewTraceWriter(store).WriteTraces)
 	check(err)
