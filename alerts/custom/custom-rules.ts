@@ -18,7 +18,7 @@ const reservedLabels = /^(?:alertname|cluster|severity|system|__.*)$/;
 export function validateCustomRule(rule: CustomRule, index: number, builtInNames: ReadonlySet<string>): Problem[] {
   const problem = (field: string, want: string, reason: string): Problem => {
     const path = `observability.alerts.rules[${index}].${field}`;
-    const message = `${path} of the alert ${rule.alert} must be ${want}: ${reason}`;
+    const message = `${field} of the alert ${rule.alert} must be ${want}: ${reason}`;
     return { severity: "error", path, message, want, rule: "custom-alert-is-valid" };
   };
   const check = (field: string, want: string, checkSyntax: (text: string) => void, text: string): Problem[] => {

@@ -72,7 +72,7 @@ describe("planAlertRules", () => {
     for (const summary of validTemplates) assert.doesNotThrow(plan({ annotations: { summary } }));
     for (const [expr, reason] of invalidExpressions) assert.throws(plan({ expr }), reason, expr);
     for (const [team, reason] of invalidTemplates) assert.throws(plan({ labels: { team } }), reason, team);
-    assert.throws(plan({ annotations: { summary: "{{" } }), /rules\[0\]\.annotations\.summary of the alert A must be/);
+    assert.throws(plan({ annotations: { summary: "{{" } }), /annotations\.summary of the alert A must be/);
     for (const alert of ["Watchdog", "HighSearchLatency"])
       assert.throws(plan({ alert }), /a built-in alert has this name/);
     assert.throws(plan({ labels: { severity: "page" } }), /use the rule's severity field/);

@@ -74,7 +74,7 @@ export function ignoredReceiverWarnings({ spec, monitoring }: Layout): Problem[]
   return ignored.map((option) => {
     const path = `observability.alertmanager.${option}`;
     const want = "the same setting in your own Alertmanager, or target.kubernetes.monitoring.by: bundled";
-    const message = `${path} has no effect, because quorumkit runs no Alertmanager with the Prometheus Operator. Fix: use ${want}`;
+    const message = `${option} has no effect with the Prometheus Operator, because quorumkit then runs no Alertmanager`;
     return { severity: "warning", path, message, want, rule: "receivers-need-the-bundled-alertmanager" };
   });
 }
