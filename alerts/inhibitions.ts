@@ -94,6 +94,8 @@ export const inhibitions: readonly Inhibition[] = [
   inhibit(["DrillFailed"], ["BackupUnverified", "DrillOverTarget"]),
   // The conflict is the reason why every attempt fails.
   inhibit(["BackupTimelineConflict"], ["BackupFailing"]),
+  // Copies are read from the primary location.
+  inhibit(["BackupTimelineConflict", "BackupChangesLate"], ["BackupCopyBehind"]),
   // If a backup is overdue, the alert about its failed attempts is redundant.
   {
     sources: [matchAlerts("BackupChangesLate")],

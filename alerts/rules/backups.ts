@@ -11,13 +11,15 @@ const minComparableBytes = 1_048_576;
 const repeatedFailures = 3;
 /** Seconds by which a backup may be dated ahead of the Prometheus clock. */
 const clockTolerance = 300;
+/** Seconds by which a copy may lag behind the primary backup location. */
+const copyLag = 600;
 
 export function backupAlerts({ node, nodeIncrease, metrics, input, window }: RuleContext) {
   const { backupAge, verificationAge } = input.thresholds;
   const { changesAge } = input.backups;
   const { backupEnabled, backupLastSuccess, backupLastVerified, backupCoveredUntil, backupFailures, backupSize } =
     metrics.node;
-  const { backupTimelineConflict } = metrics.node;
+  const { backupTimelineConflict, backupCopyCoveredUntil, backupCopyFailing } = metrics.node;
   // One node takes the backup for the whole cluster.
   const latest = (metric: string, condition: string) => `max by (cluster) (${node(metric)}) ${condition}`;
   const ifEnabled = `and on (cluster) ${latest(backupEnabled, "== 1")}`;
@@ -38,6 +40,8 @@ export function backupAlerts({ node, nodeIncrease, metrics, input, window }: Rul
   const ahead = [backupLastSuccess, backupCoveredUntil, backupLastVerified]
     .map((metric) => latest(metric, `- time() > ${clockTolerance}`))
     .join(" or ");
+  const byCopy = (metric: string) => `max by (cluster, copy) (${node(metric)})`;
+  const lag = `max by (cluster) (${node(backupCoveredUntil)}) - on (cluster) group_right () ${byCopy(backupCopyCoveredUntil)}`;
   return {
     "BackupTimelineConflict/critical": {
       expression: `${latest(backupTimelineConflict, "== 1")} ${ifEnabled}`,
@@ -102,6 +106,14 @@ export function backupAlerts({ node, nodeIncrease, metrics, input, window }: Rul
       summary: "Backups of {{ $labels.cluster }} keep failing ({{ $labels.operation }})",
       description:
         'The backup operation {{ $labels.operation }} of {{ $labels.cluster }} failed {{ $value | printf "%.0f" }} times in the last hour.',
+    },
+    // A copy that hangs reports no failure, and one that lacks an old backup does not lag.
+    "BackupCopyBehind/warning": {
+      expression: `(${lag} > ${copyLag} or ${byCopy(backupCopyFailing)} == 1) ${ifEnabled}`,
+      for: "15m",
+      summary: "The backup copy {{ $labels.copy }} of {{ $labels.cluster }} is not up to date",
+      description:
+        "For 15 minutes, copying the backups of {{ $labels.cluster }} to {{ $labels.copy }} has failed or has lagged by more than 10 minutes.",
     },
     "BackupShrunk/warning": {
       expression: `${size} / on (cluster) (${largest} > ${minComparableBytes}) < ${shrinkRatio}`,

@@ -27,6 +27,18 @@ export function backupFolder({ backup, storage }: Pick<NodeConfig, "backup" | "s
   return backsUpToFolder({ backup }) ? (backup.storage.path ?? defaultBackupFolder(storage.dataDir)) : undefined;
 }
 
+/** Returns the directories of `backup.copies`, which the nodes write to. */
+export function copyDirectories({ backup }: Pick<ClusterSpec, "backup">): string[] {
+  const copies = backup.enabled ? (backup.copies ?? []) : [];
+  return [...new Set(copies.flatMap(({ type, path }) => (type === "filesystem" ? (path ?? []) : [])))];
+}
+
+/** Returns the host directories that a node's container needs for backups. */
+export function backupMounts(spec: Pick<ClusterSpec, "backup">): string[] {
+  const own = backsUpToFolder(spec) ? spec.backup.storage.path : undefined;
+  return [...new Set([...(own === undefined ? [] : [own]), ...copyDirectories(spec)])];
+}
+
 /** The default is next to the data directory, because backups inside it would be lost with the data. */
 export function defaultBackupFolder(dataDirectory: string): string {
   return `${dataDirectory.replace(/\/+$/, "")}-backups`;

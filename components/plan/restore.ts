@@ -1,7 +1,7 @@
 /** Target settings for `restore`, and the data that a preview needs to read the backups. Pure. */
 import { type ClusterSpec, type NodeConfig, nodeConfigSchema, toWire, withPresets } from "@quorumkit/schema";
 import { optionAt } from "./args/wire.ts";
-import { backsUpToFolder, backupFolder, generatesBackupPassword } from "./backups.ts";
+import { backupFolder, backupMounts, generatesBackupPassword } from "./backups.ts";
 import { isWithin } from "./paths.ts";
 import { type ConfigParts, splitSecrets } from "./secrets.ts";
 
@@ -15,9 +15,11 @@ export function mayUseBackups(args: object): boolean {
   return enabled !== false || optionAt(args, "restore") !== undefined;
 }
 
-/** Returns the directory in `restore.from`, or undefined for a bucket. */
-export function restoreDirectory({ restore }: Backups): string | undefined {
-  return restore?.from.startsWith("/") === true ? restore.from.replace(/(?<=.)\/+$/, "") : undefined;
+/** Returns the directory in `restore.from` or of the copy that it names, or undefined for a bucket. */
+export function restoreDirectory({ restore, backup }: Backups): string | undefined {
+  const copy = backup.copies?.find(({ name, type }) => name === restore?.from && type === "filesystem");
+  const from = copy?.path ?? restore?.from;
+  return from?.startsWith("/") === true ? from.replace(/(?<=.)\/+$/, "") : undefined;
 }
 
 /**
@@ -26,7 +28,7 @@ export function restoreDirectory({ restore }: Backups): string | undefined {
  */
 export function restoreMounts(spec: Backups, volume: string): { host: string; path: string }[] {
   const path = restoreDirectory(spec);
-  const own = [volume, ...(backsUpToFolder(spec) ? [spec.backup.storage.path ?? volume] : [])];
+  const own = [volume, ...backupMounts(spec)];
   if (path === undefined || own.some((directory) => isWithin(path, directory))) return [];
   // If both paths were identical, the mount would be treated as a file to copy.
   return [{ host: `${path}/`, path }];
@@ -52,12 +54,13 @@ export function whyUnreachable(spec: Backups, config: NodeConfig, access: PathAc
 export function getBackupConfig(spec: Backups, config: NodeConfig): ConfigParts {
   const { passwordFile, ...storage } = config.backup.storage;
   const own = generatesBackupPassword(spec) || passwordFile === undefined ? storage : { ...storage, passwordFile };
+  const { copies } = config.backup;
   const wire = toWire(nodeConfigSchema, {
     system: config.system,
     node: { id: config.node.id },
     cluster: { name: config.cluster.name },
     storage: { dataDir: config.storage.dataDir },
-    backup: { enabled: config.backup.enabled, storage: own },
+    backup: { enabled: config.backup.enabled, storage: own, ...(copies && { copies }) },
     ...(config.restore === undefined ? {} : { restore: config.restore }),
   });
   return splitSecrets(wire as Record<string, unknown>);

@@ -11,6 +11,8 @@ export interface UnitOptions {
   user: string;
   /** Directories that the node may write to. Everything else is read-only. */
   writable: readonly string[];
+  /** Those of `writable` whose absence must not prevent the node from starting. */
+  optional?: readonly string[];
   /** Delay before a failed node is restarted. */
   restartSeconds: number;
   /** Grace period for shutdown. */
@@ -31,6 +33,7 @@ export function unitConfigDirectory(nodeId: string): string {
 export function renderUnit(options: UnitOptions): string {
   const { nodeId, system, nodeBinary, entry, configFile, user, writable, restartSeconds, stopSeconds, memoryMax } =
     options;
+  const writablePaths = writable.map((path) => (options.optional?.includes(path) === true ? `-${path}` : path));
   const lines = [
     "# Written by `pulumi up` (quorumkit). Use `systemctl edit` for what has to differ on this host.",
     "[Unit]",
@@ -63,7 +66,7 @@ export function renderUnit(options: UnitOptions): string {
     "CapabilityBoundingSet=",
     "AmbientCapabilities=",
     "ProtectSystem=strict",
-    `ReadWritePaths=${writable.map(escapeValue).map(quoteWord).join(" ")}`,
+    `ReadWritePaths=${writablePaths.map(escapeValue).map(quoteWord).join(" ")}`,
     "ProtectHome=yes",
     "PrivateTmp=yes",
     "PrivateDevices=yes",

@@ -5,6 +5,7 @@ import { increase, maximum, minimum, orZero, sum } from "../kit/query.ts";
 import { badFrom, neutral, yesOrNo } from "../kit/thresholds.ts";
 
 const noBackup = "no backup has been taken yet";
+const noCopies = "backup.copies is not set";
 const noDrill = "no restore drill has run yet";
 
 export function storageRow({ metrics: { node }, select: { nodes, chosen } }: DashboardContext): Row {
@@ -47,6 +48,24 @@ export function storageRow({ metrics: { node }, select: { nodes, chosen } }: Das
         })),
         thresholds: badFrom(1),
         alerts: ["BackupFailing"],
+      }),
+      timeSeries("Copy recovery point age", {
+        description: "Age of the latest change in each of backup.copies. A copy without a backup is not shown.",
+        unit: units.seconds,
+        queries: [
+          { expression: `time() - (${maximum(nodes(node.backupCopyCoveredUntil), "copy")} > 0)`, legend: "{{copy}}" },
+        ],
+        minimum: 0,
+        mayBeEmpty: noCopies,
+        alerts: ["BackupCopyBehind"],
+      }),
+      timeSeries("Failing copies", {
+        description: "1 while backups cannot be copied to a location. The leader logs the cause.",
+        unit: units.count,
+        queries: [{ expression: maximum(nodes(node.backupCopyFailing), "copy"), legend: "{{copy}}" }],
+        thresholds: badFrom(1),
+        mayBeEmpty: noCopies,
+        alerts: ["BackupCopyBehind"],
       }),
       timeSeries("Checkpoints", {
         description: "Full backups that each node keeps locally, in addition to those in the backup storage.",

@@ -2,7 +2,7 @@
 import type { FastifyInstance } from "fastify";
 import type { ZodTypeProvider } from "fastify-type-provider-zod";
 import { z } from "zod";
-import { drillResult, readBackupStatus } from "../backup/status.ts";
+import { drillResult, getCopyStatuses, readBackupStatus } from "../backup/status.ts";
 import { recordFields } from "../backup/repository/record.ts";
 import type { BackupRecord } from "../backup/types.ts";
 import { BackupError, TimelineConflictError } from "../backup/errors.ts";
@@ -51,6 +51,15 @@ const latestResponse = z.object({
   drill: drillResult.nullable().describe("The latest restore drill. Null if there is none"),
 });
 
+const copyResponse = z.object({
+  name: z.string(),
+  place: z.string().nullable().describe("A directory or s3://bucket/prefix. Null before the first attempt to copy"),
+  covered_until: timestamp
+    .nullable()
+    .describe("The copy has all changes up to this time. Null before its first backup"),
+  failure: z.string().nullable().describe("Why the latest attempt to update the copy failed. Null if it succeeded"),
+});
+
 export const backupsResponse = z.object({
   place: z.string().describe("Backup location: a directory or s3://bucket/prefix"),
   encrypted: z.boolean(),
@@ -66,6 +75,7 @@ export const backupsResponse = z.object({
     .nullable()
     .describe("The full backup in progress. Null if none is running"),
   failure: z.string().nullable().describe("Why full backups are failing. Null if they are not"),
+  copies: z.array(copyResponse).optional().describe("The state of each of backup.copies"),
 });
 
 const drillResponse = z.object({ latest: latestResponse });
@@ -134,6 +144,7 @@ export function backupRoutes(parent: FastifyInstance, deps: AppDeps): void {
         running:
           local.running === null ? null : { since: local.running.since.toISOString(), entries: local.running.entries },
         failure: deps.backups.failure ?? null,
+        copies: getCopyStatuses(local.latest, deps.config.current.backup.copies),
       };
     },
   );

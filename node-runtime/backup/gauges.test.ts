@@ -17,6 +17,7 @@ test("report the backup status: 0 if there is no backup, and no value if the sta
   const node: { store?: Store; backup: boolean; checkpoints?: number } = { backup: false };
   const count = registerBackupGauges(metrics, {
     enabled: () => node.backup,
+    copies: () => [],
     store: () => node.store,
     checkpoints: () => node.checkpoints,
   });
@@ -84,7 +85,12 @@ test("ignore an invalid record and report the available fields of an older relea
   const scrapeWith = async (value: string) => {
     await store.txn({ then: [{ operation: "put", key: backupStatusKey, value }] });
     const metrics = new Metrics("test_");
-    registerBackupGauges(metrics, { enabled: () => true, store: () => store, checkpoints: () => undefined });
+    registerBackupGauges(metrics, {
+      enabled: () => true,
+      copies: () => [],
+      store: () => store,
+      checkpoints: () => undefined,
+    });
     return metrics.text();
   };
   for (const value of ["{", '{"last_success":"yesterday","last_verified":null}']) {

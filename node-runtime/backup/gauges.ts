@@ -2,12 +2,13 @@
 import { nodeMetrics } from "@quorumkit/schema";
 import { type DefinitionOf, type TypedGauge, type LabelOf, type Metrics, oncePerScrape } from "../metrics/metrics.ts";
 import type { Store } from "../store/store.ts";
-import { readBackupStatus, type BackupStatus } from "./status.ts";
+import { getCopyStatuses, readBackupStatus, type BackupStatus } from "./status.ts";
 import { backupOperations, type BackupOperation } from "./writer/failures.ts";
 import type { BackupKind } from "./types.ts";
 
 interface BackupGaugeSources {
   enabled: () => boolean;
+  copies: () => readonly { name: string }[];
   /** Undefined until the store is open. */
   store: () => Store | undefined;
   /** Number of checkpoints on this node; undefined if unknown. */
@@ -20,7 +21,7 @@ interface BackupGaugeSources {
  */
 export function registerBackupGauges(
   metrics: Metrics,
-  { enabled, store, checkpoints }: BackupGaugeSources,
+  { enabled, copies, store, checkpoints }: BackupGaugeSources,
 ): (operation: BackupOperation) => void {
   metrics.gauge(nodeMetrics.backupEnabled, (gauge) => {
     gauge.set(enabled() ? 1 : 0);
@@ -60,6 +61,17 @@ export function registerBackupGauges(
       }
     });
   };
+  const gaugeByCopy = (
+    definition: DefinitionOf<"gauge"> & { labels: readonly ["copy"] },
+    getValue: (copy: ReturnType<typeof getCopyStatuses>[number]) => number,
+  ): void => {
+    recordGauge(definition, (gauge, record) => {
+      gauge.reset();
+      for (const copy of getCopyStatuses(record, copies())) gauge.set({ copy: copy.name }, getValue(copy));
+    });
+  };
+  gaugeByCopy(nodeMetrics.backupCopyCoveredUntil, (copy) => toEpochSeconds(copy.covered_until));
+  gaugeByCopy(nodeMetrics.backupCopyFailing, ({ failure }) => (failure === null ? 0 : 1));
   singleGauge(nodeMetrics.backupLastSuccess, (record) => toEpochSeconds(record.last_success));
   singleGauge(nodeMetrics.backupCoveredUntil, (record) => toEpochSeconds(record.covered_until));
   singleGauge(nodeMetrics.backupLastVerified, (record) => toEpochSeconds(record.last_verified));

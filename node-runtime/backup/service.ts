@@ -7,7 +7,7 @@ import type { LiveConfig } from "../config/live-config.ts";
 import type { Store } from "../store/store.ts";
 import type { ManagedFiles, RestorePoints } from "../workloads/workload.ts";
 import { Checkpoints } from "./writer/checkpoints.ts";
-import { type DrillResult, type BackupStatus, readBackupStatus, recordDrill } from "./status.ts";
+import { type DrillResult, type BackupStatus, getCopyStatuses, readBackupStatus, recordDrill } from "./status.ts";
 import type { RepositorySettings } from "./repository/location.ts";
 import type { LocationSurvey } from "./repository/survey.ts";
 import { type BackupOperation, FailureTracker } from "./writer/failures.ts";
@@ -134,8 +134,10 @@ export class BackupService {
   async restorePoints(): Promise<RestorePoints> {
     const { backup, recovery } = this.#options.config.current;
     const status = backup.enabled ? await readBackupStatus(this.#options.store) : undefined;
+    // A copy without backups receives only those that backup.storage still has.
+    const ofCopies = (status && getCopyStatuses(status, backup.copies))?.flatMap((copy) => copy.oldest_revision ?? []);
     return {
-      oldestBackup: status === undefined ? Infinity : (status.oldest_revision ?? 0),
+      oldestBackup: status === undefined ? Infinity : Math.min(status.oldest_revision ?? 0, ...(ofCopies ?? [])),
       newestBackup: status === undefined ? Infinity : (status.covered_revision ?? 0),
       oldestCheckpoint: recovery.enabled ? (this.#open?.checkpoints.oldestRevision ?? 0) : Infinity,
     };

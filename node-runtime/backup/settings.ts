@@ -7,7 +7,7 @@ import { writeJsonDurably } from "../cluster/durable-file.ts";
 import { getCredentialPath, readStoredCredential } from "../cluster/credential-rotation/shared-secret.ts";
 import type { ManagedFiles } from "../workloads/workload.ts";
 import { readBackupPassword } from "./repository/password.ts";
-import { storageDefaults, type RepositorySettings } from "./repository/location.ts";
+import { listCopies, storageDefaults, type RepositorySettings } from "./repository/location.ts";
 
 /** @throws BackupError `backup-config` if a password is required but cannot be read */
 export async function backupSettings(config: NodeConfig, managed?: ManagedFiles): Promise<RepositorySettings> {
@@ -19,6 +19,7 @@ export async function backupSettings(config: NodeConfig, managed?: ManagedFiles)
   const datasets = { directory: dataDirectory, names, managed };
   return {
     storage,
+    copies: listCopies(config.backup),
     defaults: storageDefaults(config),
     dataDirectory,
     datasets,

@@ -30,6 +30,18 @@ export const backupStatusKey = "backups/latest";
 const time = z.iso.datetime().nullable();
 const byKind = z.object({ full: z.number().nullable(), delta: z.number().nullable() });
 
+const copyStatusSchema = z.object({
+  /** Display name of the location. */
+  place: z.string(),
+  /** The copy has all changes up to this time; null before its first backup. */
+  covered_until: time,
+  oldest_revision: z.int().nullable(),
+  /** Why the latest attempt to update the copy failed; null if it succeeded. */
+  failure: z.string().nullable(),
+});
+
+export type CopyStatus = z.output<typeof copyStatusSchema>;
+
 /** Unreadable fields are treated as absent, because a different release may have written them. */
 const backupStatusSchema = z.object({
   /** Start time of the latest completed full backup; null before the first. */
@@ -58,6 +70,8 @@ const backupStatusSchema = z.object({
   /** Number of stored backups: the last listing, adjusted for changes since. */
   stored: byKind.catch({ full: null, delta: null }),
   drill: drillResult.nullable().catch(null),
+  /** It may include copies that have since been removed from the config. */
+  copies: z.array(copyStatusSchema.extend({ name: z.string() })).catch([]),
 });
 
 export type BackupStatus = z.output<typeof backupStatusSchema>;
@@ -77,6 +91,7 @@ export const emptyBackupStatus: BackupStatus = {
   took_ms: { full: null, delta: null },
   stored: { full: null, delta: null },
   drill: null,
+  copies: [],
 };
 
 /** Reads this node's local copy, which needs no quorum. An unreadable record counts as absent. @throws StoreError */
@@ -119,6 +134,31 @@ function parseStatus(entry: Pick<Entry, "value"> | null): BackupStatus | undefin
 export async function recordConflict(store: Pick<Store, "get" | "txn">, conflict: string | null): Promise<void> {
   if ((await readBackupStatus(store)).conflict === conflict) return;
   await updateBackupStatus(store, (before) => ({ ...before, conflict }));
+}
+
+/** Returns the status of each configured copy. */
+export function getCopyStatuses(
+  status: BackupStatus,
+  copies: readonly { name: string }[] = [],
+): (Omit<CopyStatus, "place"> & { name: string; place: string | null })[] {
+  const unknown = { place: null, covered_until: null, oldest_revision: null, failure: null };
+  return copies.map(({ name }) => status.copies.find((copy) => copy.name === name) ?? { name, ...unknown });
+}
+
+/** Fields that `update` lacks stay unchanged, unless the copy has moved. @throws StoreError */
+export async function recordCopyStatus(
+  store: Pick<Store, "get" | "txn">,
+  name: string,
+  update: Pick<CopyStatus, "place" | "failure"> & Partial<CopyStatus>,
+): Promise<void> {
+  await updateBackupStatus(store, (before) => {
+    const known = before.copies.find((copy) => copy.name === name && copy.place === update.place);
+    const others = before.copies.filter((copy) => copy.name !== name);
+    return {
+      ...before,
+      copies: [...others, { name, covered_until: null, oldest_revision: null, ...known, ...update }],
+    };
+  });
 }
 
 /** Changes to the status. Undefined fields stay unchanged. */

@@ -4,6 +4,7 @@
  * directory.
  */
 import type { EncodedChanges } from "./repository/lines.ts";
+import type { RepositoryContext } from "./repository/location.ts";
 import type { BackupErrorCode } from "./errors.ts";
 
 /** One key of the state. The state excludes keys with a lease and host-specific keys. */
@@ -215,6 +216,8 @@ export interface BackupRepository {
   remove(ids: readonly string[]): Promise<void>;
   /** Display name of the location, without secrets: `/mnt/backups/orders`, `s3://bucket/orders`. */
   readonly place: string;
+  /** The object store and the key, for copying objects as they are stored. */
+  readonly context: RepositoryContext;
   close(): Promise<void>;
 }
 

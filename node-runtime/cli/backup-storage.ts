@@ -3,7 +3,7 @@ import type { NodeConfig } from "@quorumkit/schema";
 import { recordFields } from "../backup/repository/record.ts";
 import { checkLocation } from "../backup/repository/check.ts";
 import { readBackupPassword } from "../backup/repository/password.ts";
-import { storageDefaults } from "../backup/repository/location.ts";
+import { listCopies, type RepositorySettings, storageDefaults } from "../backup/repository/location.ts";
 import { type BackupsCommand, describeStored } from "./backups.ts";
 import { loadNodeConfig } from "../command/node-client.ts";
 import { count, type Output, printResult } from "../command/output.ts";
@@ -13,18 +13,22 @@ import { openFlaggedSource, withCommandErrors } from "./restore.ts";
 export async function checkStorageCommand(files: readonly string[], output: Output): Promise<void> {
   const config = await loadNodeConfig(files, output);
   const { storage } = config.backup;
-  const { place, warnings, leftovers } = await withCommandErrors(async () => {
-    await readBackupPassword(storage);
-    return checkLocation({ storage, defaults: storageDefaults(config), dataDirectory: config.storage.dataDir });
-  });
-  for (const warning of warnings) output.err(output.style("yellow", warning));
-  const parts = storage.type === "s3" ? ", including a multipart upload" : "";
-  const text = `${place} is usable for backups: a test object was written, listed, read back and deleted${parts}`;
-  printResult(
-    output,
-    { ok: true, place, warnings, leftovers },
-    leftovers === undefined ? text : `${text}\n${leftovers}`,
-  );
+  const common = { defaults: storageDefaults(config), dataDirectory: config.storage.dataDir };
+  await withCommandErrors(() => readBackupPassword(storage));
+  const lines: string[] = [];
+  const check = async (location: Pick<RepositorySettings, "storage" | "options">): Promise<object> => {
+    const result = await withCommandErrors(() => checkLocation({ ...common, ...location }));
+    const { place, warnings, leftovers } = result;
+    for (const warning of warnings) output.err(output.style("yellow", warning));
+    const parts = location.storage.type === "s3" ? ", including a multipart upload" : "";
+    lines.push(`${place} is usable for backups: a test object was written, listed, read back and deleted${parts}`);
+    if (leftovers !== undefined) lines.push(leftovers);
+    return result;
+  };
+  const primary = await check({ storage });
+  const copies: object[] = [];
+  for (const copy of listCopies(config.backup)) copies.push({ name: copy.name, ...(await check(copy)) });
+  printResult(output, { ok: true, ...primary, ...(copies.length > 0 && { copies }) }, lines.join("\n"));
 }
 
 /** @throws CommandError */

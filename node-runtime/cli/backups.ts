@@ -79,6 +79,11 @@ function describeBackups(list: BackupList, now: number, output: Pick<Output, "st
     ...describeStored(list, now, output),
     ...(list.failure === null ? [] : [output.style("red", `backups are failing: ${list.failure}`)]),
     formatSummary(list, now),
+    ...(list.copies ?? []).map(({ name, place, covered_until: covered, failure }) => {
+      const state = covered === null ? "no backup yet" : `up to date as of ${describeAge(new Date(covered), now)}`;
+      const line = `copy ${name}${place === null ? "" : ` in ${place}`}: ${state}`;
+      return failure === null ? line : output.style("red", `${line}; failing: ${failure}`);
+    }),
   ].join("\n");
 }
 

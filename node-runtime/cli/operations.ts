@@ -27,7 +27,10 @@ const identity = [
 
 function withSource(command: Command): Command {
   return command
-    .option("--from <place>", "read backups from this directory or s3://bucket/prefix instead of backup.storage")
+    .option(
+      "--from <place>",
+      "read backups from this directory, s3://bucket/prefix or named copy (backup.copies) instead of backup.storage",
+    )
     .option("--from-region <region>", "region of the --from bucket, if it differs from backup.storage.region")
     .option("--versions-at <time>", "read a versioned bucket as of this time, to recover deleted objects", parseTime)
     .option(...identity);
@@ -42,7 +45,7 @@ export function addBackupCommands(program: Command, output: Output): void {
     .addOption(
       new Option(
         "--check",
-        "only test access to backup.storage from this host; needs no running node and leaves nothing behind",
+        "only test access to backup.storage and backup.copies from this host; needs no running node and leaves nothing behind",
       )
         .default(false)
         .conflicts("url"),

@@ -210,6 +210,7 @@ export async function assemble(loaded: LoadedConfig, options: StartOptions): Pro
   const countBackupFailure = registerBackupGauges(metrics, {
     enabled: () => live.current.backup.enabled,
     store: () => store.opened,
+    copies: () => live.current.backup.copies ?? [],
     checkpoints: () => backups.checkpoints,
   });
   const recovery = new ConditionMonitor({

@@ -62,6 +62,14 @@ function variants(directory: string, providerUrl: string): Record<string, Varian
             secret_access_key: secretKey,
             session_token: secrets["backup.storage.sessionToken"],
           },
+          copies: [
+            {
+              ...{ ...bucket, name: "offsite", bucket: "offsite" },
+              access_key_id: secrets["backup.copies.[].accessKeyId"],
+              secret_access_key: secrets["backup.copies.[].secretAccessKey"],
+              session_token: secrets["backup.copies.[].sessionToken"],
+            },
+          ],
         },
         inference: {
           backends: [{ name: "local", url: "http://127.0.0.1:1", api_key: secrets["inference.backends.[].apiKey"] }],

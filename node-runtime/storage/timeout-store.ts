@@ -17,6 +17,8 @@ export class TimeoutObjectStore implements ObjectStore {
   readonly description: string;
   readonly #store: ObjectStore;
   readonly #limit: number;
+  /** Buckets of different services can have the same description. */
+  readonly #location: string;
   /** The last operation found the store unavailable. */
   #needsProbe = false;
 
@@ -25,6 +27,7 @@ export class TimeoutObjectStore implements ObjectStore {
     this.description = store.description;
     this.#store = store;
     this.#limit = limitMilliseconds;
+    this.#location = `${store.owner.options} ${store.description}`;
   }
 
   prepare(create: boolean): Promise<boolean> {
@@ -96,14 +99,14 @@ export class TimeoutObjectStore implements ObjectStore {
     work: (timer: IdleTimer) => Promise<Result>,
     limit = this.#limit,
   ): Promise<Result> {
-    if (stalled.has(this.description)) throw this.#timeoutError(action, "has not responded to an earlier request yet");
+    if (stalled.has(this.#location)) throw this.#timeoutError(action, "has not responded to an earlier request yet");
     const timer = new IdleTimer(limit);
     const done = work(timer);
     const outcome = await Promise.race([done.then((result) => ({ result })), timer.expired]).finally(() => {
       timer.stop();
     });
     if (outcome !== undefined) return outcome.result;
-    trackStalled(this.description, done);
+    trackStalled(this.#location, done);
     throw this.#timeoutError(action, `has transferred no data for ${limit / 1000} s`);
   }
 

@@ -4,10 +4,10 @@ import { httpUrl } from "../kit/address.ts";
 import { ageRecipient } from "../kit/age-recipient.ts";
 import { duration } from "../kit/duration.ts";
 import { option, section, serviceTargets } from "../kit/option.ts";
-import { absolutePath, bucketName, cron } from "../kit/string-formats.ts";
+import { absolutePath, bucketName, cron, dnsLabel } from "../kit/string-formats.ts";
 
 const storage = section(
-  { title: "Backup storage", description: "Where backups are stored." },
+  { title: "Backup storage", description: "The primary backup location. Every backup is written here first." },
   {
     type: option(z.enum(["filesystem", "s3"]).default("filesystem"), {
       description: "Type of the backup storage: a directory (preferably on another host's disk) or an S3 bucket.",
@@ -85,6 +85,63 @@ const storage = section(
     }),
   },
 );
+
+const copy = section(
+  {
+    title: "Backup copy",
+    description:
+      "An additional backup location. It can be restored without backup.storage, and has the same encryption and retention.",
+  },
+  {
+    name: option(dnsLabel(), {
+      description: "Name of the copy in the status and in metrics, and for `--from` and restore.from.",
+      apply: "hot",
+      example: "offsite",
+    }),
+    type: option(z.enum(["filesystem", "s3"]), {
+      description: "Type of the location: a directory or an S3 bucket. Kubernetes supports only `s3`.",
+      apply: "hot",
+      example: "s3",
+    }),
+    path: option(absolutePath().optional(), {
+      description: "Directory of the copy. Required if the type is `filesystem`.",
+      apply: "hot",
+      example: "/mnt/offsite/quorumkit",
+    }),
+    bucket: option(bucketName().optional(), {
+      description: "Bucket of the copy. Required if the type is `s3`.",
+      apply: "hot",
+      example: "acme-backups-offsite",
+    }),
+    prefix: option(z.string().max(512).optional(), {
+      description:
+        "Prefix of the names of all objects of the copy. Defaults to the cluster name. In standby mode, each region appends its name.",
+      apply: "hot",
+      example: "production",
+    }),
+    region: option(z.string().min(1).max(63).optional(), {
+      description: "Region of the bucket.",
+      apply: "hot",
+      example: "eu-west-1",
+    }),
+    endpoint: storage.shape.endpoint,
+    checksums: storage.shape.checksums,
+    accessKeyId: option(z.string().min(1).optional(), {
+      description:
+        "Access key ID for the bucket. If unset, the AWS SDK's default credential chain is used, not the keys of backup.storage.",
+      apply: "hot",
+      secret: true,
+    }),
+    secretAccessKey: option(z.string().min(1).optional(), {
+      description: "Secret access key that belongs to access_key_id.",
+      apply: "hot",
+      secret: true,
+    }),
+    sessionToken: storage.shape.sessionToken,
+  },
+);
+
+export type BackupCopy = z.output<typeof copy>;
 
 /** The default of `backup.keep.minimum`. */
 export const defaultMinimumBackups = 3;
@@ -186,6 +243,12 @@ export const backup = section(
     delta: delta.prefault({}),
     drill: drill.prefault({}),
     storage: storage.prefault({}),
+    copies: option(z.array(copy).max(8).optional(), {
+      description:
+        "Additional locations, each of which receives a copy of every backup in backup.storage. A copy that is unavailable catches up later.",
+      apply: "hot",
+      example: [{ name: "offsite", type: "s3", bucket: "acme-backups-offsite", region: "eu-west-1" }],
+    }),
   },
 );
 

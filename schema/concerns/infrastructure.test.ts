@@ -155,7 +155,9 @@ test("secrets are marked", () => {
   const secrets = listOptions(schema).filter(({ details }) => details.secret === true);
   assert.deepEqual(
     secrets.map(({ path }) => path.join(".")),
-    ["backup.storage.accessKeyId", "backup.storage.secretAccessKey", "backup.storage.sessionToken"],
+    ["storage", "copies.[]"].flatMap((location) =>
+      ["accessKeyId", "secretAccessKey", "sessionToken"].map((name) => `backup.${location}.${name}`),
+    ),
   );
 });
 

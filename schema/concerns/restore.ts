@@ -13,8 +13,8 @@ export const backupConflict =
 const location = z
   .string()
   .regex(
-    /^(?:s3:\/\/[a-z0-9][a-z0-9.-]{1,61}[a-z0-9](?:\/[^\0]*)?|\/[^\0]*)$/,
-    "s3://bucket/prefix or an absolute path",
+    /^(?:s3:\/\/[a-z0-9][a-z0-9.-]{1,61}[a-z0-9](?:\/[^\0]*)?|\/[^\0]*|[a-z0-9][a-z0-9-]*)$/,
+    "s3://bucket/prefix, an absolute path or the name of one of backup.copies",
   );
 
 export const restore = section(
@@ -26,7 +26,7 @@ export const restore = section(
   {
     from: option(location, {
       description:
-        "Location of the backups, including their prefix. A bucket is read with the endpoint and credentials of backup.storage.",
+        "Location of the backups, including their prefix, or the name of one of backup.copies. An s3:// URL is read with the endpoint and credentials of backup.storage.",
       apply: "hot",
       example: "s3://acme-backups/orders",
     }),
@@ -63,7 +63,7 @@ export const restore = section(
       secret: true,
     }),
     region: option(z.string().min(1).max(63).optional(), {
-      description: "Region of the bucket to restore from. Defaults to backup.storage.region.",
+      description: "Region of the bucket to restore from. Defaults to the region of backup.storage or of the copy.",
       apply: "hot",
       example: "us-east-2",
     }),

@@ -18,26 +18,43 @@ export function finishSdk(draft: Draft): void {
   finishPrimaryRegion(draft);
 }
 
-/** A spec has one backup location, so the first is used. */
+/** The first location becomes backup.storage, and the others backup.copies. */
 function finishBackupLocations(draft: Draft): void {
   const locations = valueAt(draft.source, ["disaster_recovery_manager", "backup_locations"]);
-  if (!Array.isArray(locations) || locations.length === 0) return;
-  const from = "disaster_recovery_manager.backup_locations";
-  for (const name of ["type", "bucket", "region", "encryption"]) {
-    const value = valueAt(locations[0], [name]);
-    if (value === undefined) continue;
-    draft.set(`backup.storage.${name}`, value, [`${from}[0].${name}`]);
-    draft.note({
-      kind: "renamed",
-      from: `${from}[0].${name}`,
-      to: `backup.storage.${name}`,
-      reason: "the first backup location is used",
-    });
-  }
-  locations.slice(1).forEach((_, index) => {
-    const reason = "a spec has only one backup location";
-    draft.note({ kind: "dropped", from: `${from}[${index + 1}]`, reason, ruling: "import.backup-locations" });
+  if (!Array.isArray(locations)) return;
+  const ruling = "import.backup-locations";
+  locations.forEach((location: unknown, index) => {
+    const from = `disaster_recovery_manager.backup_locations[${index}]`;
+    const to = index === 0 ? "backup.storage" : `backup.copies[${index - 1}]`;
+    if (index > 0) draft.add(`${to}.name`, `copy-${index}`, "each copy needs a name", ruling);
+    for (const name of ["type", "bucket", "region", "encryption"]) {
+      const [value, source] = [valueAt(location, [name]), `${from}.${name}`];
+      if (value === undefined) continue;
+      if (name === "encryption" && index > 0) {
+        draft.note({
+          kind: "dropped",
+          from: source,
+          reason: "backup.storage.encryption applies to all copies",
+          ruling,
+        });
+      } else if (name === "type" && value === "gcs") {
+        draft.set(`${to}.type`, "s3", [source]);
+        draft.set(`${to}.endpoint`, "https://storage.googleapis.com", [source]);
+        const reason =
+          "Google Cloud Storage is used through its S3-compatible API, which is untested: set access_key_id and secret_access_key to an HMAC key, and run backup-data --check";
+        draft.note({ kind: "converted", from: source, to: `${to}.type`, reason, ruling });
+      } else {
+        draft.set(`${to}.${name}`, value, [source]);
+        const reason = "the first location is the primary one, and the others receive copies";
+        draft.note({ kind: "renamed", from: source, to: `${to}.${name}`, reason });
+      }
+    }
   });
+  // No location may lose its encryption.
+  const isEncrypted = locations.some((location) => valueAt(location, ["encryption"]) === true);
+  if (isEncrypted && draft.get("backup.storage.encryption") === false) {
+    draft.add("backup.storage.encryption", true, "a copy is encrypted, and all locations share this option", ruling);
+  }
 }
 
 function finishReplicatedRegions(draft: Draft): void {

@@ -20,6 +20,16 @@ export const backupMetrics = {
     "backup_timeline_conflict",
     "1 if backups are stopped because the backup location holds another timeline, otherwise 0; absent if unknown.",
   ),
+  backupCopyCoveredUntil: gauge(
+    "backup_copy_covered_until_timestamp_seconds",
+    "Unix time up to which a copy (backup.copies) covers all changes, by copy; 0 before its first backup.",
+    ["copy"],
+  ),
+  backupCopyFailing: gauge(
+    "backup_copy_failing",
+    "1 if the latest attempt to update a copy (backup.copies) failed, otherwise 0, by copy.",
+    ["copy"],
+  ),
   backupSize: gauge(
     "backup_size_bytes",
     "Stored size of the latest backup, by kind (full, delta); absent before the first backup.",

@@ -3,6 +3,7 @@ import type { ClusterSpec } from "../cluster-spec.ts";
 import type { NodeConfig } from "../node-config.ts";
 import { workloads } from "../workloads/index.ts";
 import { autoscalingRules } from "./autoscaling.ts";
+import { backupCopyRules, regionalBackupCopyRules } from "./backup-copies.ts";
 import { backupRules } from "./backup.ts";
 import { consensusRules } from "./consensus.ts";
 import { faultToleranceRules } from "./fault-tolerance.ts";
@@ -32,6 +33,7 @@ const shared = [
   ...networkingRules,
   ...storageRules,
   ...backupRules,
+  ...backupCopyRules,
   ...restoreRules,
   ...faultToleranceRules,
   ...securityRules,
@@ -56,6 +58,7 @@ export const clusterRules: readonly Rule<ClusterSpec>[] = [
   ...regionsRules,
   ...regionModeRules,
   ...regionDataRules,
+  ...regionalBackupCopyRules,
   healthCheckRule,
   ...regionPlatformRules,
   ...datasetRules.flatMap(({ cluster }) => cluster),

@@ -7,13 +7,13 @@ import { type Rule, type Violation, violationIf } from "./rule.ts";
 
 const usesEks = ({ platform }: Region) => platform === "eks";
 
-const eksRegion = {
+export const eksRegion = {
   platform: "eks",
   machines: { region: "us-west-2" },
   zones: ["us-west-2a", "us-west-2b", "us-west-2c"],
   networks: ["10.1.0.0/16"],
 };
-const withDns = { dns: { host: "orders.example.com", zone_id: "Z0123456789ABCDEFGHIJ" } };
+export const withDns = { dns: { host: "orders.example.com", zone_id: "Z0123456789ABCDEFGHIJ" } };
 
 function isVpcNetwork(network = ""): boolean {
   const [, third = "", length = ""] = /^\d+\.\d+\.(\d+)\.0\/(1[6-9]|20)$/.exec(network) ?? [];

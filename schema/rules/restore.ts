@@ -19,6 +19,19 @@ export const restoreRules: readonly Rule<SharedConfig>[] = [
     counterexample: { restore: { from, at: "2026-11-21T08:00:00Z", revision: 4711 } },
   },
   {
+    id: "restore-names-an-existing-copy",
+    severity: "error",
+    description: "If restore.from is neither a bucket nor a directory, it must be the name of one of backup.copies.",
+    reads: ["restore", "backup.copies"],
+    check: ({ restore, backup: { copies = [] } }) => {
+      const names = copies.map(({ name }) => name);
+      if (restore === undefined || restore.from.includes("/") || names.includes(restore.from)) return [];
+      const want = `s3://bucket/prefix, an absolute path or the name of a copy (${names.join(", ") || "there is none"})`;
+      return [{ path: "restore.from", message: `backup.copies has no copy named ${restore.from}`, want }];
+    },
+    counterexample: { restore: { from: "offsite" } },
+  },
+  {
     id: "restore-has-one-secret",
     severity: "error",
     description: "restore.password and restore.recovery_key are mutually exclusive.",

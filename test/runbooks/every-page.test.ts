@@ -15,6 +15,7 @@ const notFollowed: Readonly<Record<string, readonly string[]>> = {
   "has to last for minutes or hours": [
     "TargetAbsent",
     "BackupChangesLate",
+    "BackupCopyBehind",
     "DiskFillingUp",
     "MemoryFillingUp",
     "PredictionsUnreliable",

@@ -1,5 +1,5 @@
 /** A real local S3 server for tests, in its own folder. */
-import { execFile, spawn } from "node:child_process";
+import { type ChildProcess, execFile, spawn } from "node:child_process";
 import { once } from "node:events";
 import { mkdir, mkdtemp, rm } from "node:fs/promises";
 import { tmpdir } from "node:os";
@@ -21,6 +21,10 @@ export interface S3Server {
   /** Credentials with full access. */
   readonly owner: Credentials;
   readonly pid: number;
+  /** Kills the server and keeps its data. */
+  crash(): Promise<void>;
+  /** Starts it again after a crash, on the same port. */
+  restart(): Promise<void>;
   /** Returns the folder that holds a bucket's objects as files. */
   bucketFolder: (name: string) => string;
   createBucket: (name: string) => Promise<void>;
@@ -69,28 +73,37 @@ export async function startS3Server({
   const versions = versioning ? ["--versioning-dir", await folder(own, "versions")] : [];
   const backend = ["posix", "--sidecar", await folder(own, "metadata"), ...versions, buckets];
   const options = ["--port", address, "--iam-dir", iamDirectory, "--iam-cache-disable", "--health", "/health"];
-  const child = spawn(program, [...options, ...backend], { env, stdio: ["ignore", "pipe", "pipe"] });
-  const exited = once(child, "exit");
   let text = "";
-  for (const stream of [child.stdout, child.stderr]) {
-    stream.setEncoding("utf8").on("data", (part: string) => {
-      text = (text + part).slice(-keptCharacters);
-    });
-  }
+  const launch = (): { child: ChildProcess; exited: Promise<unknown> } => {
+    const child = spawn(program, [...options, ...backend], { env, stdio: ["ignore", "pipe", "pipe"] });
+    for (const stream of [child.stdout, child.stderr]) {
+      stream.setEncoding("utf8").on("data", (part: string) => {
+        text = (text + part).slice(-keptCharacters);
+      });
+    }
+    return { child, exited: once(child, "exit") };
+  };
+  let running = launch();
+  const kill = async (signal: NodeJS.Signals): Promise<void> => {
+    running.child.kill(signal);
+    await running.exited;
+  };
   const stop = async (): Promise<void> => {
-    if (child.exitCode === null && child.signalCode === null) child.kill("SIGTERM");
-    await exited;
+    await kill("SIGTERM");
     await rm(own, { recursive: true, force: true });
   };
-  try {
-    await until("versitygw answers", startMilliseconds, async () => {
-      if (child.exitCode !== null) throw new Error("it has ended");
-      return (await fetch(`${url}/health`)).ok ? true : undefined;
-    });
-  } catch (error) {
-    await stop();
-    throw new Error(`versitygw did not start:\n${text}`, { cause: error });
-  }
+  const ready = async (): Promise<void> => {
+    try {
+      await until("versitygw answers", startMilliseconds, async () => {
+        if (running.child.exitCode !== null) throw new Error("it has ended");
+        return (await fetch(`${url}/health`)).ok ? true : undefined;
+      });
+    } catch (error) {
+      await stop();
+      throw new Error(`versitygw did not start:\n${text}`, { cause: error });
+    }
+  };
+  await ready();
   const admin = async (...args: string[]): Promise<void> => {
     const { accessKeyId, secretAccessKey } = owner;
     const auth = ["--access", accessKeyId, "--secret", secretAccessKey, "--endpoint-url", url];
@@ -99,7 +112,14 @@ export async function startS3Server({
   return {
     url,
     owner,
-    pid: child.pid ?? 0,
+    get pid() {
+      return running.child.pid ?? 0;
+    },
+    crash: () => kill("SIGKILL"),
+    restart: () => {
+      running = launch();
+      return ready();
+    },
     bucketFolder: (name) => join(buckets, name),
     createBucket: (name) => admin("create-bucket", "--bucket", name, "--owner", owner.accessKeyId),
     addUnprivilegedUser: async (name) => {

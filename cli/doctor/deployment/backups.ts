@@ -21,6 +21,9 @@ const backupsSchema = z.object({
   }),
   running: z.object({ since: time }).nullable(),
   failure: z.string().nullable(),
+  copies: z
+    .array(z.object({ name: z.string(), covered_until: time.nullable(), failure: z.string().nullable() }))
+    .optional(),
 });
 
 export type BackupStatus = z.output<typeof backupsSchema>;
@@ -73,7 +76,8 @@ export function evaluateBackups(status: BackupStatus, spec: ClusterSpec, now: nu
   });
   const full = evaluateFullBackup(status, spec, now);
   if (backups.length === 0) return [full, ...corrupted];
-  return [full, ...corrupted, ...evaluateIncrementalBackups(status, spec, now), evaluateDrill(status, spec, now)];
+  const incremental = evaluateIncrementalBackups(status, spec, now);
+  return [full, ...corrupted, ...incremental, ...evaluateCopies(status, now), evaluateDrill(status, spec, now)];
 }
 
 function evaluateFullBackup(
@@ -115,6 +119,18 @@ function evaluateIncrementalBackups({ latest }: BackupStatus, spec: ClusterSpec,
   return [
     isCurrent ? { name: check, state: "ok", found } : { name: check, state: "failed", found, fix: getStorageFix(spec) },
   ];
+}
+
+function evaluateCopies({ copies = [], latest }: BackupStatus, now: number): Finding[] {
+  const fix = `see ${docsPath("runbooks/BackupCopyBehind.md")}`;
+  return copies.map(({ name: copy, covered_until: covered, failure }): Finding => {
+    const check = "Backup copy";
+    if (failure !== null) return { name: check, state: "failed", found: `${copy}: ${failure}`, fix };
+    if (covered === null) return { name: check, state: "warning", found: `${copy} has no backup yet`, fix };
+    const found = `${copy} has the changes until ${formatAge(now - covered)} ago`;
+    const isBehind = (latest.covered_until ?? 0) - covered > minDelay;
+    return isBehind ? { name: check, state: "warning", found, fix } : { name: check, state: "ok", found };
+  });
 }
 
 function evaluateDrill({ latest: { drill } }: BackupStatus, spec: ClusterSpec, now: number): Finding {

@@ -120,13 +120,17 @@ function dataPart(
   const { bucket } = region.backups;
   // The rule region-buckets-override-backup-storage warns about the values that this replaces.
   const storage = bucket === undefined ? {} : { bucket, region: region.machines.region ?? region.name };
+  // Each standby region has its own timeline. A stretched cluster has only one.
+  const copies = backup.copies?.map((copy) =>
+    mode === "standby" ? { ...copy, prefix: `${copy.prefix ?? spec.name}/${region.name}` } : copy,
+  );
   return {
     spec: {
       ...spec,
       // Even a single member uses etcd, because it needs the CA and tokens of a cluster.
       consensus: { ...consensus, engine: "etcd" },
       placement: { ...placement, region: region.name, zones: region.zones.length > 0 ? region.zones : placement.zones },
-      backup: { ...backup, storage: { ...backup.storage, ...storage } },
+      backup: { ...backup, storage: { ...backup.storage, ...storage }, ...(copies && { copies }) },
       security: {
         ...security,
         tls: { ...security.tls, names: [...new Set([...security.tls.names, ...regionHosts(regions)])] },

@@ -3,7 +3,7 @@ import { execFile } from "node:child_process";
 import { mkdtemp, rm, writeFile } from "node:fs/promises";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
-import { layer, valueAt, writeYaml } from "@quorumkit/schema";
+import { isMap, layer, valueAt, writeYaml } from "@quorumkit/schema";
 import { z } from "zod";
 import { parseJson } from "@quorumkit/schema/internal/kit/json.ts";
 import type { WireMap } from "../../plan/secrets.ts";
@@ -37,7 +37,7 @@ export async function readBackups(
   { config, password, runtime }: BackupsQuery,
   signal: AbortSignal,
 ): Promise<BackupsFinding> {
-  const hasKeys = valueAt(config, ["backup", "storage", "access_key_id"]) !== undefined;
+  const hasKeys = listBuckets(config).every((location) => valueAt(location, ["access_key_id"]) !== undefined);
   const env = Object.fromEntries(
     Object.entries(process.env).filter(
       ([name]) => inheritedVariables.test(name) || (!hasKeys && name.startsWith("AWS_")),
@@ -60,6 +60,14 @@ export async function readBackups(
   } finally {
     await rm(directory, { recursive: true, force: true });
   }
+}
+
+/** Returns the locations that the check may open with their own credentials. */
+function listBuckets(config: WireMap): unknown[] {
+  const storage = valueAt(config, ["backup", "storage"]);
+  const copies = [valueAt(config, ["backup", "copies"])].flat();
+  const copy = copies.find((each) => isMap(each) && each["name"] === valueAt(config, ["restore", "from"]));
+  return copy === undefined ? [storage] : [storage, copy].filter((each) => valueAt(each, ["type"]) === "s3");
 }
 
 function parseFinding(stdout: string, failure: string, hasKeys: boolean): BackupsFinding {

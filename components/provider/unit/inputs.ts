@@ -2,7 +2,7 @@
 import { join } from "node:path";
 import { listPaths, nodeConfigSchema, parseDuration, type NodeConfig } from "@quorumkit/schema";
 import { z } from "zod";
-import { backupFolder } from "../../plan/backups.ts";
+import { backupFolder, copyDirectories } from "../../plan/backups.ts";
 import { renderUnit, unitConfigDirectory, unitName } from "../../plan/systemd-unit.ts";
 import { ownerFile } from "../core/ownership.ts";
 import { absolutePathInput, durationInput } from "../core/inputs.ts";
@@ -88,6 +88,7 @@ export function renderUnitFile(
     configFile: unitPaths.configFile,
     user: inputs.serviceUser,
     writable: listWritableDirectories(config),
+    optional: copyDirectories(config),
     restartSeconds: toSeconds(inputs.restartDelay),
     stopSeconds: toSeconds(inputs.stopTimeout),
     memoryMax: inputs.memoryMax,
@@ -105,6 +106,7 @@ export function listWritablePaths(config: NodeConfig): { directories: string[]; 
       config.storage.dataDir,
       ...ofKind("directory", "optional-directory"),
       backupFolder(config),
+      ...copyDirectories(config),
     ]),
     files: outsideTmp(ofKind("file")),
   };

@@ -4,7 +4,7 @@ import { createHash } from "node:crypto";
 import { createReadStream } from "node:fs";
 import { machine, type } from "node:os";
 import { type NodeConfig, shellQuote } from "@quorumkit/schema";
-import { backupFolder } from "../../plan/backups.ts";
+import { backupFolder, copyDirectories } from "../../plan/backups.ts";
 import { apiAddress } from "../../plan/endpoints.ts";
 import { escapeArgument } from "../../plan/systemd-unit.ts";
 import { fetchReadinessWith, type ReadyResponse } from "../node/ready.ts";
@@ -74,11 +74,11 @@ export async function installNode(
   bundle: Bundle,
 ): Promise<void> {
   const user = shellQuote(inputs.serviceUser);
-  const backups = backupFolder(config);
+  const backups = [backupFolder(config) ?? [], copyDirectories(config)].flat();
   const { directories, files } = listWritablePaths(config);
-  const own = directories.filter((path) => path !== backups);
+  const own = directories.filter((path) => !backups.includes(path));
   // An existing directory keeps its permissions: it may be a mount, or /var/log.
-  const shared = [...(backups === undefined ? [] : [backups]), ...files.map(getDirname)];
+  const shared = [...backups, ...files.map(getDirname)];
   const ownerFlags = `-o ${user} -g ${user}`;
   await runRemoteOrThrow(
     target,

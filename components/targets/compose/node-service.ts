@@ -2,6 +2,8 @@
 import { checksumOf, type ClusterSpec, reachOf } from "@quorumkit/schema";
 import {
   backsUpToFolder,
+  backupMounts,
+  copyDirectories,
   backupPassword,
   backupPasswordFile,
   defaultBackupFolder,
@@ -62,6 +64,9 @@ export function planNodeService(
   const { compose } = spec.target;
   const { id, config } = node;
   const restored = restoreMounts(spec, defaultBackupFolder(dataDirectory));
+  const writtenPaths = backupMounts(spec);
+  // A new mount replaces the container, so it must be part of a rolling update.
+  const mounts = [...restored, ...copyDirectories(spec)];
   return {
     name: id,
     kind: "node",
@@ -77,9 +82,7 @@ export function planNodeService(
       },
     ],
     hostPaths: [...userFiles(config, configDirectory).map((path) => ({ host: path, path })), ...restored],
-    ...(backsUpToFolder(spec) && spec.backup.storage.path !== undefined
-      ? { writtenPaths: [spec.backup.storage.path] }
-      : {}),
+    ...(writtenPaths.length > 0 ? { writtenPaths } : {}),
     volumes: [
       { name: `${id}-data`, path: dataDirectory, keep: compose.keepData },
       ...backupVolumes(spec, position),
@@ -93,7 +96,7 @@ export function planNodeService(
     stopTimeout: compose.stopTimeout,
     after: [],
     aliases: [],
-    checksum: restored.length === 0 ? node.coldChecksum : checksumOf([node.coldChecksum, restored]),
+    checksum: mounts.length === 0 ? node.coldChecksum : checksumOf([node.coldChecksum, mounts]),
     labels: { "quorumkit.node": id },
   };
 }

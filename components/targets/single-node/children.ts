@@ -1,7 +1,7 @@
 /** Creates the child resources of a SingleNode: a local process, a local Docker container, or a systemd unit on another host. */
 import * as docker from "@pulumi/docker";
 import * as pulumi from "@pulumi/pulumi";
-import { backsUpToFolder, defaultBackupFolder } from "../../plan/backups.ts";
+import { backupMounts, defaultBackupFolder } from "../../plan/backups.ts";
 import { userFiles } from "../../plan/clustered.ts";
 import { clientNames } from "../../plan/credentials.ts";
 import { apiAddress } from "../../plan/endpoints.ts";
@@ -256,9 +256,7 @@ function createContainer(
         ...hostMounts(getHostMounts(planned), source),
         { type: "volume", source: data, target: dataDirectory },
         { type: "volume", source: stored, target: backupsDirectory },
-        ...(backsUpToFolder(spec) && spec.backup.storage.path !== undefined
-          ? [{ type: "bind", source: spec.backup.storage.path, target: spec.backup.storage.path }]
-          : []),
+        ...backupMounts(spec).map((path) => ({ type: "bind", source: path, target: path })),
       ]),
     ports: plan.apply(({ spec, node: { endpoints } }) =>
       endpoints.map(({ port, purpose }) => {

@@ -28,7 +28,7 @@ interface LocationCheck {
 
 /** @throws BackupError that names the missing option or permission */
 export async function checkLocation(
-  settings: Pick<RepositorySettings, "storage" | "defaults" | "dataDirectory">,
+  settings: Pick<RepositorySettings, "storage" | "options" | "defaults" | "dataDirectory">,
 ): Promise<LocationCheck> {
   const storage = await openObjectStore({ ...settings, create: true });
   const store = new TimeoutObjectStore(storage);
@@ -73,7 +73,7 @@ async function checkObject(store: ObjectStore, name: string): Promise<void> {
   if (listed?.sizeBytes === testBytes && same) return;
   throw new BackupError(
     "backup-damaged",
-    `${store.description} did not return the data that was written to it (${name}): set a different location in backup.storage`,
+    `${store.description} did not return the data that was written to it (${name}): set a different location in ${store.owner.options}`,
   );
 }
 

@@ -1,5 +1,6 @@
 /** Writes and reads the content of one backup, with its digests. */
 import { createHash, type Hash } from "node:crypto";
+import type { ObjectStore } from "../../storage/object-store.ts";
 import { BackupError } from "../errors.ts";
 import type { BackupRecord, StoredBlob } from "../types.ts";
 import { gunzip, gzip } from "./cipher.ts";
@@ -48,6 +49,25 @@ export async function verifyStored(
     "backup-damaged",
     `${place.description} did not return the data that was written to ${name} (wrote ${expected.sizeBytes} bytes, read ${meter.bytes}): check whether the storage modifies files`,
   );
+}
+
+/**
+ * Copies an object as it is stored, and reads it back. An object that does not match its digest is not stored.
+ * @param id the backup that the object belongs to
+ * @throws BackupError backup-damaged, object store errors
+ */
+export async function copyBlob(from: ObjectStore, to: ObjectStore, id: string, blob: StoredBlob): Promise<void> {
+  const stored = await from.get(blob.name);
+  const corrupted = (problem: string): BackupError =>
+    new BackupError("backup-damaged", `backup ${id} was not copied: ${blob.name} in ${from.description} ${problem}`);
+  if (stored === undefined) throw corrupted("is missing");
+  async function* verified(blocks: AsyncIterable<Uint8Array>): AsyncGenerator<Uint8Array> {
+    const meter = new Meter();
+    yield* meter.pass(blocks);
+    if (meter.digest() !== blob.storedDigest) throw corrupted("does not match its checksum");
+  }
+  await to.put(blob.name, verified(stored));
+  await verifyStored({ place: to }, blob.name, blob);
 }
 
 /** Captures errors from the source itself, as distinct from those that a stopping reader throws into it. */

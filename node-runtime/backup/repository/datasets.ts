@@ -205,7 +205,8 @@ export async function removeUnusedFiles(
   for (const name of unused) await source.place.remove(name);
 }
 
-async function readManifest(source: RepositoryContext, { id, datasets }: BackupRecord): Promise<StoredFile[]> {
+/** @throws BackupError */
+export async function readManifest(source: RepositoryContext, { id, datasets }: BackupRecord): Promise<StoredFile[]> {
   if (datasets === undefined) return [];
   const files: StoredFile[] = [];
   try {
@@ -251,6 +252,6 @@ async function* hashing(
   }
 }
 
-function ignoreUnreadable(error: unknown): undefined {
+export function ignoreUnreadable(error: unknown): undefined {
   if (!(error instanceof BackupError && ["backup-damaged", "backup-archived"].includes(error.code))) throw error;
 }

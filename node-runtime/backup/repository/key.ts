@@ -31,12 +31,17 @@ export async function rekey(
     const key = await readKeyText(store, each).catch(ignoreWrongKey);
     if (key === undefined) continue;
     if (readOnly) return key;
-    await store.put(keyName, singleChunk(await encryptKey(key, password)));
-    for (const { name } of await store.list(passwordsFolder)) await store.remove(name);
+    await replaceKey(store, key, password);
     break;
   }
   // Always read it back: another node may have rekeyed too, and the stored key is authoritative.
   return readKeyText(store, password);
+}
+
+/** Stores the key so that only this password opens it. @throws BackupError */
+export async function replaceKey(store: ObjectStore, key: string, password: string): Promise<void> {
+  await store.put(keyName, singleChunk(await encryptKey(key, password)));
+  for (const { name } of await store.list(passwordsFolder)) await store.remove(name);
 }
 
 function ignoreWrongKey(error: unknown): undefined {
@@ -84,8 +89,8 @@ export async function storePassword(store: ObjectStore, key: string, password: s
 }
 
 /** Creates the key. If another node has just created one, that key wins. @throws BackupError */
-export async function createKey(store: ObjectStore, password: string): Promise<string> {
-  await store.putIfAbsent(keyName, await encryptKey(generateKey(), password));
+export async function createKey(store: ObjectStore, password: string, proposed = generateKey()): Promise<string> {
+  await store.putIfAbsent(keyName, await encryptKey(proposed, password));
   // Always read it back, because the stored key is authoritative.
   const key = await readKeyText(store, password);
   if (key !== undefined) return key;

@@ -18,12 +18,32 @@ export const backupStoreOwner: StoreOwner = {
 export interface RepositoryContext {
   readonly place: ObjectStore;
   readonly cipher: Cipher;
+  /** The repository key behind `cipher`; undefined without encryption. */
+  readonly key?: string | undefined;
   /** Local directory through which uploads are spooled; undefined if they go directly to the object store. */
   readonly spool?: string | undefined;
 }
 
 /** `backup.storage` of the config. */
 export type BackupStorage = NodeConfig["backup"]["storage"];
+
+/** One of `backup.copies`. */
+export interface CopyLocation {
+  readonly name: string;
+  /** The path of its options, for messages: `backup.copies[0]`. */
+  readonly options: string;
+  readonly storage: BackupStorage;
+}
+
+/** A copy shares only its encryption with `backup.storage`. */
+export function listCopies({ storage, copies = [] }: NodeConfig["backup"]): CopyLocation[] {
+  const { encryption, passwordFile, recoveryRecipients } = storage;
+  return copies.map(({ name, ...location }, index) => ({
+    name,
+    options: `backup.copies[${index}]`,
+    storage: { ...location, encryption, passwordFile, recoveryRecipients },
+  }));
+}
 
 /** An age identity file and its private keys. */
 export interface Identity {
@@ -43,6 +63,10 @@ export interface RepositorySettings {
   /** Every backup that is written includes these. Default: none. */
   readonly datasets?: DatasetDirectories;
   readonly storage: BackupStorage;
+  /** The path of the options in `storage`, for messages. Default: `backup.storage`. */
+  readonly options?: string;
+  /** If the location has no key yet, it adopts the key of one of these. */
+  readonly copies?: readonly CopyLocation[];
   /** Defaults for storage.path and storage.prefix. An empty prefix means the root of the directory or bucket. */
   readonly defaults: { readonly path: string; readonly prefix: string };
   /** The node's storage.data_dir. A backup directory on the same disk leaves a reserve of free space for it. */
@@ -68,11 +92,11 @@ export function storageDefaults(config: {
 }
 
 /** @throws BackupError if the prefix escapes the location */
-export function cleanPrefix(prefix: string): string {
+export function cleanPrefix(prefix: string, options = backupStoreOwner.options): string {
   const parts = prefix.split("/").filter((part) => part !== "");
   if (!parts.some((part) => part === "." || part === ".." || part.includes("\0"))) return parts.join("/");
   throw new BackupError(
     "backup-config",
-    `backup.storage.prefix ${JSON.stringify(prefix)} must not contain . or .. as a path segment`,
+    `${options}.prefix ${JSON.stringify(prefix)} must not contain . or .. as a path segment`,
   );
 }

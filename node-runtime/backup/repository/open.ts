@@ -10,7 +10,7 @@ import { createKey, keyName, readKeyText, rekey, storePassword } from "./key.ts"
 import { describeRecipients, readKeyCopy, writeKeyCopies } from "./key-copies.ts";
 import { TimeoutObjectStore } from "../../storage/timeout-store.ts";
 import type { ObjectStore } from "../../storage/object-store.ts";
-import { cleanPrefix, backupStoreOwner, type RepositorySettings } from "./location.ts";
+import { cleanPrefix, backupStoreOwner, type CopyLocation, type RepositorySettings } from "./location.ts";
 import { ObjectStoreRepository } from "./repository.ts";
 import { isSameDisk, DiskReserve } from "./disk-reserve.ts";
 import { removeSpooled } from "./spool.ts";
@@ -32,9 +32,10 @@ export async function openRepository(settings: RepositorySettings): Promise<Back
   try {
     const existed = await store.prepare(create);
     if (!create) await requireBackups(store, existed, settings);
-    const cipher = storage.encryption ? createCipher(await openKey(store, { ...settings, create })) : noCipher;
+    const key = storage.encryption ? await openKey(store, { ...settings, create }) : undefined;
+    const cipher = key === undefined ? noCipher : createCipher(key);
     const spool = create ? await prepareSpool(store, settings) : undefined;
-    return new ObjectStoreRepository({ place: store, cipher, spool }, Date.now, settings.datasets);
+    return new ObjectStoreRepository({ place: store, cipher, key, spool }, Date.now, settings.datasets);
   } catch (error) {
     await store.close();
     throw error;
@@ -87,20 +88,21 @@ async function prepareSpool(
 
 /** Returns the bare object store, without timeouts. Sends no request. @throws BackupError backup-config */
 export async function openObjectStore(
-  settings: Pick<RepositorySettings, "storage" | "defaults" | "dataDirectory" | "create" | "versionsAt">,
+  settings: Pick<RepositorySettings, "storage" | "options" | "defaults" | "dataDirectory" | "create" | "versionsAt">,
 ): Promise<ObjectStore> {
-  const { storage, defaults, dataDirectory, create, versionsAt } = settings;
+  const { storage, options = backupStoreOwner.options, defaults, dataDirectory, create, versionsAt } = settings;
+  const owner = { ...backupStoreOwner, options };
   if (versionsAt !== undefined && Number.isNaN(versionsAt.getTime())) {
     throw new BackupError(
       "backup-config",
       "--versions-at (restore.versions_at) must be a time such as 2026-11-21T02:00:00Z",
     );
   }
-  const prefix = cleanPrefix(storage.prefix ?? defaults.prefix);
+  const prefix = cleanPrefix(storage.prefix ?? defaults.prefix, options);
   if (storage.type === "filesystem") {
     const path = join(storage.path ?? defaults.path, prefix);
     if (versionsAt === undefined)
-      return new FilesystemObjectStore(backupStoreOwner, path, (folder) => new DiskReserve(folder, dataDirectory));
+      return new FilesystemObjectStore(owner, path, (folder) => new DiskReserve(folder, dataDirectory));
     throw new BackupError(
       "backup-config",
       `--versions-at (restore.versions_at) requires a versioned S3 bucket, but ${path} is a directory: remove the option`,
@@ -111,7 +113,7 @@ export async function openObjectStore(
   }
   // Loaded lazily, so that only S3 users pay for the SDK's memory.
   const { openS3Store } = await import("../../storage/s3/s3-store.ts");
-  return openS3Store(backupStoreOwner, { ...storage, bucket: storage.bucket }, prefix, {
+  return openS3Store(owner, { ...storage, bucket: storage.bucket }, prefix, {
     followRedirect: !create,
     versionsAt,
   });
@@ -130,12 +132,12 @@ async function openKey(store: ObjectStore, settings: RepositorySettings): Promis
         return rekey(store, password, formerPasswords, versionsAt !== undefined);
       }
       throw error;
-    })) ?? (await initializeKey(store, password, create));
+    })) ?? (await initializeKey(store, password, settings));
   if (create) await writeKeyCopies(store, key, storage.recoveryRecipients ?? []);
   return key;
 }
 
-async function initializeKey(store: ObjectStore, password: string, create: boolean): Promise<string> {
+async function initializeKey(store: ObjectStore, password: string, settings: RepositorySettings): Promise<string> {
   const newest = await newestRecord(store);
   // Creating a new key next to backups whose key was lost would hide the loss.
   if (newest?.encrypted === true) {
@@ -145,12 +147,38 @@ async function initializeKey(store: ObjectStore, password: string, create: boole
       `the object ${keyName} in ${store.description} is missing, so ${newest.name} and the other backups there cannot be decrypted: ${advice}`,
     );
   }
-  if (create) return createKey(store, password);
+  if (settings.create) return createKey(store, password, await findKeyOfCopies(settings, password));
   if (newest === undefined) throw noBackupsError(store);
   throw new BackupError(
     "backup-config",
     `the backups in ${store.description} (${newest.name} and others) are not encrypted: set backup.storage.encryption to false to use them`,
   );
+}
+
+/** How long a new location waits for its copies. A copy that is down must not prevent its first backup. */
+const copyTimeoutMilliseconds = 10_000;
+
+/** Runs `work` on all copies at once. The result for a copy that fails or does not respond is undefined. */
+function tryEachCopy<Result>(
+  settings: RepositorySettings,
+  work: (store: ObjectStore) => Promise<Result>,
+): Promise<(Result | undefined)[]> {
+  const run = async (copy: CopyLocation): Promise<Result> => {
+    const store = new TimeoutObjectStore(await openObjectStore({ ...settings, ...copy }), copyTimeoutMilliseconds);
+    return work(store).finally(() => store.close());
+  };
+  return Promise.all((settings.copies ?? []).map((copy) => run(copy).catch(() => undefined)));
+}
+
+/** Backups are copied as they are stored, so a location that replaces a lost one needs the same key to continue its copies. */
+async function findKeyOfCopies(settings: RepositorySettings, password: string): Promise<string | undefined> {
+  const keys = await tryEachCopy(settings, (store) => readKeyText(store, password));
+  return keys.find((key) => key !== undefined);
+}
+
+/** Adds a password to each copy that is reachable and that the password or identity in `settings` opens. */
+export async function addPasswordToCopies(settings: RepositorySettings, password: string): Promise<void> {
+  await tryEachCopy(settings, async (store) => storePassword(store, await openKey(store, settings), password));
 }
 
 /** Bounds the time that an outage takes to report. */

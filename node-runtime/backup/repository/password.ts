@@ -2,6 +2,7 @@
 import { once } from "node:events";
 import { readFile } from "node:fs/promises";
 import { Worker } from "node:worker_threads";
+import { Mutex } from "../../common/mutex.ts";
 import { workerUrl } from "../../common/worker-url.ts";
 import { BackupError } from "../errors.ts";
 import type { BackupStorage, Identity } from "./location.ts";
@@ -71,12 +72,18 @@ export type KeyTask =
 export type KeyResponse = { bytes: Uint8Array } | { error: string };
 
 const workerFile = workerUrl("./passphrase-worker", import.meta.url);
+/** A worker takes 64 MiB, and all copies are opened at the same time. */
+const workers = new Mutex();
 
 /**
  * Encrypts or decrypts in a worker thread, because scrypt would block the event loop and key pair operations slow down all
  * promises (see cipher.ts). @throws Error from age
  */
-export async function runInWorker(task: KeyTask): Promise<Uint8Array> {
+export function runInWorker(task: KeyTask): Promise<Uint8Array> {
+  return workers.runExclusive(() => runTask(task));
+}
+
+async function runTask(task: KeyTask): Promise<Uint8Array> {
   const worker = new Worker(workerFile, { name: "passphrase", workerData: task });
   try {
     const [response] = (await once(worker, "message")) as [KeyResponse];

@@ -34,14 +34,14 @@ const unlinked: FullBackupLinks = { parent: null, uncountedMilliseconds: 0 };
 
 export class ObjectStoreRepository implements BackupRepository {
   readonly place: string;
-  readonly #source: RepositoryContext;
+  readonly context: RepositoryContext;
   readonly #records: RecordReader;
   readonly #now: () => number;
   readonly #datasets: DatasetWriter | undefined;
 
   constructor(source: RepositoryContext, now: () => number = Date.now, datasets?: DatasetDirectories) {
     this.place = source.place.description;
-    this.#source = source;
+    this.context = source;
     this.#records = new RecordReader(source);
     this.#now = now;
     if (datasets !== undefined && datasets.names.length > 0) {
@@ -71,24 +71,24 @@ export class ObjectStoreRepository implements BackupRepository {
   }
 
   markCovered(coverage: StoredCoverage): Promise<void> {
-    return writeCoverage(this.#source, coverage);
+    return writeCoverage(this.context, coverage);
   }
 
   getOwner(owner: StateOwner): Promise<LocationOwner | undefined> {
-    return readOwner(this.#source, owner);
+    return readOwner(this.context, owner);
   }
 
   markOwner(owner: LocationOwner): Promise<void> {
-    return writeOwner(this.#source, owner);
+    return writeOwner(this.context, owner);
   }
 
   async abortUnfinished(): Promise<void> {
     const folders = ["full", "delta", ...(this.#datasets === undefined ? [] : [datasetFolder])];
-    for (const folder of folders) await this.#source.place.abortUploads(folder, `${folder}-`);
+    for (const folder of folders) await this.context.place.abortUploads(folder, `${folder}-`);
   }
 
   async has(id: string): Promise<boolean> {
-    const record = await this.#source.place.get(objectNames(id).record);
+    const record = await this.context.place.get(objectNames(id).record);
     if (record !== undefined) await readAll(record, maxRecordBytes);
     return record !== undefined;
   }
@@ -101,28 +101,28 @@ export class ObjectStoreRepository implements BackupRepository {
   async find(request: RestoreRequest): Promise<RestorePoint> {
     return findRestorePoint(await this.list(), request, {
       now: new Date(this.#now()),
-      readChanges: (delta) => readChanges(this.#source, delta),
-      readCoverage: (timeline) => readCoverage(this.#source, timeline),
+      readChanges: (delta) => readChanges(this.context, delta),
+      readCoverage: (timeline) => readCoverage(this.context, timeline),
     });
   }
 
   open(point: RestorePoint): Promise<RestoredState> {
-    return readRestorePoint(this.#source, point);
+    return readRestorePoint(this.context, point);
   }
 
   restoreDatasets(point: RestorePoint, locate: (dataset: string) => string, signal?: AbortSignal): Promise<void> {
-    return restoreDatasets(this.#source, point, locate, signal);
+    return restoreDatasets(this.context, point, locate, signal);
   }
 
   async removeUnusedFiles({ timeline, ancestors, now }: BackupWriter): Promise<void> {
     const datasets = this.#datasets;
     if (datasets === undefined) return;
     const options = { timelines: [timeline, ...ancestors], inUse: () => datasets.objectsInUse, now: now() };
-    await removeUnusedFiles(this.#source, await this.list(), options);
+    await removeUnusedFiles(this.context, await this.list(), options);
   }
 
   async remove(ids: readonly string[]): Promise<void> {
-    const { place } = this.#source;
+    const { place } = this.context;
     for (const id of ids) {
       const { record, content } = objectNames(id);
       // Remove the record first, so that a partially removed backup no longer counts as a backup.
@@ -133,7 +133,7 @@ export class ObjectStoreRepository implements BackupRepository {
 
   close(): Promise<void> {
     this.#datasets?.close();
-    return this.#source.place.close();
+    return this.context.place.close();
   }
 
   async #write(
@@ -146,14 +146,14 @@ export class ObjectStoreRepository implements BackupRepository {
     const began = now();
     const id = newRecordId({ kind, ...position });
     const names = objectNames(id);
-    const { place, cipher, spool } = this.#source;
+    const { place, cipher, spool } = this.context;
     // Deltas are already in memory and need no spool.
     const source = { place, cipher, spool: kind === "full" ? spool : undefined };
     // Files are listed now and uploaded later, because the revision of a full backup may be compacted meanwhile.
     const files = (await this.#datasets?.scan()) ?? [];
     const stored = await writeContent(source, names.content, blocks);
     try {
-      await verifyStored(this.#source, names.content, stored);
+      await verifyStored(this.context, names.content, stored);
       const datasets = await this.#datasets?.store(files, { timeline, verify: kind === "full", now });
       const tookMilliseconds = Math.max(0, now() - began);
       const owner = { cluster, system, timeline, generation, ancestors, nodeId, version };

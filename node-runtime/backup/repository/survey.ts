@@ -13,7 +13,7 @@ export interface LocationSurvey {
 
 /** Writes nothing. @throws BackupError */
 export async function surveyLocation(
-  settings: Pick<RepositorySettings, "storage" | "defaults">,
+  settings: Pick<RepositorySettings, "storage" | "options" | "defaults">,
 ): Promise<LocationSurvey> {
   const store = new TimeoutObjectStore(await openObjectStore({ ...settings, create: false }));
   try {

@@ -1,7 +1,8 @@
 /** The `restore` option: a cluster without data is bootstrapped from a backup. */
 import type { NodeConfig } from "@quorumkit/schema";
 import { BackupError } from "../errors.ts";
-import { addPassword, openRepository } from "../repository/open.ts";
+import { addPassword, addPasswordToCopies, openRepository } from "../repository/open.ts";
+import { listCopies } from "../repository/location.ts";
 import { parseIdentity, readBackupPassword } from "../repository/password.ts";
 import { describeHistory, hasOwner, groupByTimeline } from "../repository/timelines.ts";
 import type { BackupRepository, RestorePoint, RestoreRequest } from "../types.ts";
@@ -139,7 +140,10 @@ async function shareKey(config: NodeConfig, restore: RestoreOption, onProgress: 
   if (!config.backup.enabled || (secret.password ?? secret.identity) === undefined) return;
   try {
     const password = await readBackupPassword(config.backup.storage);
-    if (password !== undefined) await addPassword(await sourceSettings(config, secret), password);
+    if (password === undefined) return;
+    const settings = await sourceSettings(config, secret);
+    await addPasswordToCopies({ ...settings, copies: listCopies(config.backup) }, password);
+    await addPassword(settings, password);
   } catch (error) {
     if (!(error instanceof BackupError) || error.code === "backup-storage-unavailable") throw error;
     // An empty location needs no key. Any other problem is reported by the first backup.

@@ -5,13 +5,20 @@ import type { NodeConfig } from "@quorumkit/schema";
 import { BackupError } from "../errors.ts";
 import { openRepository } from "../repository/open.ts";
 import { readBackupPassword } from "../repository/password.ts";
-import { type BackupStorage, type Identity, type RepositorySettings, storageDefaults } from "../repository/location.ts";
+import {
+  type BackupStorage,
+  type CopyLocation,
+  type Identity,
+  listCopies,
+  type RepositorySettings,
+  storageDefaults,
+} from "../repository/location.ts";
 import { surveyLocation } from "../repository/survey.ts";
 import type { BackupRepository } from "../types.ts";
 
 /** Overrides for `backup.storage`. */
 export interface RestoreSource {
-  /** A directory or `s3://bucket/prefix`. */
+  /** A directory, `s3://bucket/prefix` or the name of one of `backup.copies`. */
   readonly from?: string | undefined;
   readonly region?: string | undefined;
   /** Reads a versioned bucket as it was at this time. */
@@ -24,16 +31,28 @@ export interface RestoreSource {
 /** Returns settings that open the source read-only. @throws BackupError backup-config */
 export async function sourceSettings(config: NodeConfig, source: RestoreSource = {}): Promise<RepositorySettings> {
   const { from, region, versionsAt, password, identity } = source;
-  const located = from === undefined ? config.backup.storage : await storageAt(config.backup.storage, from);
+  const copy = findCopy(config, from);
+  const located =
+    copy?.storage ?? (from === undefined ? config.backup.storage : await storageAt(config.backup.storage, from));
   const hasSecret = password !== undefined || identity !== undefined;
   const storage = {
     ...located,
     ...(region === undefined ? {} : { region }),
     ...(hasSecret ? { encryption: true } : {}),
   };
-  const common = { storage, defaults: storageDefaults(config), create: false, ...(versionsAt && { versionsAt }) };
+  const common = {
+    ...(copy && { options: copy.options }),
+    storage,
+    defaults: storageDefaults(config),
+    create: false,
+    ...(versionsAt && { versionsAt }),
+  };
   if (identity !== undefined) return { ...common, password: undefined, identity };
   return { ...common, password: password ?? (await readBackupPassword(storage)) };
+}
+
+function findCopy({ backup }: NodeConfig, from: string | undefined): CopyLocation | undefined {
+  return listCopies(backup).find(({ name }) => name === from);
 }
 
 async function storageAt(storage: BackupStorage, from: string): Promise<BackupStorage> {

@@ -3,6 +3,7 @@ import type { Store } from "../../store/store.ts";
 import { TimelineConflictError } from "../errors.ts";
 import { branchTimeline, type ClusterTimeline, ensureTimeline } from "../identity.ts";
 import { readCurrentStatus, type BackupStatus } from "../status.ts";
+import type { CopyLocation } from "../repository/location.ts";
 import { legacyTimeline, parseRecordId } from "../repository/record.ts";
 import { describeHistory, hasOwner, groupByTimeline, isLegacy, nextGeneration } from "../repository/timelines.ts";
 import type { BackupListing, BackupAuthor, BackupRecord, BackupRepository, BackupWriter } from "../types.ts";
@@ -11,6 +12,8 @@ interface AdmissionOptions {
   store: Pick<Store, "get" | "range" | "txn">;
   repository: Pick<BackupRepository, "list" | "getOwner" | "place">;
   maker: BackupAuthor;
+  /** Set if the repository is one of `backup.copies`. */
+  copy?: CopyLocation;
 }
 
 export interface Admission {
@@ -21,17 +24,21 @@ export interface Admission {
   readonly restoredFrom: string | null;
 }
 
-export function timelineConflict(location: string, finding: string): TimelineConflictError {
+export function timelineConflict(
+  location: string,
+  finding: string,
+  copy?: Pick<CopyLocation, "name" | "options">,
+): TimelineConflictError {
   return new TimelineConflictError(
     "backup-other-timeline",
     `${location} ${finding}, so this cluster writes no backups there. ` +
-      `To get that data back, restore it (set restore.from to ${location}). ` +
-      "To start a new history instead, set backup.storage.prefix to an unused prefix",
+      `To get that data back, restore it (set restore.from to ${copy?.name ?? location}). ` +
+      `To start a new history instead, set ${copy?.options ?? "backup.storage"}.prefix to an unused prefix`,
   );
 }
 
 /** Writes nothing to the location. @throws TimelineConflictError, BackupError, StoreError */
-export async function admit({ store, repository, maker }: AdmissionOptions): Promise<Admission> {
+export async function admit({ store, repository, maker, copy }: AdmissionOptions): Promise<Admission> {
   const { place } = repository;
   const [listing, owner] = await Promise.all([repository.list(), repository.getOwner(maker)]);
   // Read after the listing, so that the store's revision is not older than any backup of its own.
@@ -43,17 +50,17 @@ export async function admit({ store, repository, maker }: AdmissionOptions): Pro
     // Dropping the ancestors keeps the conflict in effect after the store's revision has caught up.
     await branchTimeline(store, { ancestors: [], backup: null });
     const finding = `has backups up to revision ${own.toRevision}, but the cluster's data was rolled back to revision ${revision}`;
-    throw timelineConflict(place, finding);
+    throw timelineConflict(place, finding, copy);
   }
   const isOwner = owner?.timeline === timeline.id;
   const relative = own ?? backups.findLast((backup) => isAncestor(backup, timeline, latest, isOwner));
   const [newest] = groupByTimeline(backups);
   const unreadable = listing.problems.find(({ id, code }) => code !== "backup-unfinished" && parseRecordId(id));
   if (relative === undefined && newest !== undefined) {
-    throw timelineConflict(place, `holds the backups of another timeline, ${describeHistory(newest)}`);
+    throw timelineConflict(place, `holds the backups of another timeline, ${describeHistory(newest)}`, copy);
   }
   if (relative === undefined && unreadable !== undefined && !isOwner) {
-    throw timelineConflict(place, `holds backups of an unknown timeline (${unreadable.reason})`);
+    throw timelineConflict(place, `holds backups of an unknown timeline (${unreadable.reason})`, copy);
   }
   const inherited = relative === undefined ? [] : [relative.timeline, ...relative.ancestors];
   const ancestors = [...new Set([...timeline.ancestors, ...inherited])].filter((id) => id !== timeline.id);

@@ -14,6 +14,8 @@ const claimTtlMilliseconds = 3 * renewMilliseconds;
 interface OwnershipOptions {
   store: Pick<Store, "get" | "txn">;
   repository: Pick<BackupRepository, "getOwner" | "markOwner" | "place">;
+  /** The path of the location's options, for messages. Default: `backup.storage`. */
+  optionsPath?: string;
   maker: BackupAuthor;
 }
 
@@ -52,22 +54,23 @@ export class Ownership {
 
   /** Claims the location for this cluster. @throws BackupError if a different cluster owns it */
   async claim(): Promise<void> {
-    const { store, repository, maker } = this.#options;
+    const { store, repository, maker, optionsPath = "backup.storage" } = this.#options;
     const now = maker.now();
     this.#claimedAt = now;
     const { id, since } = await ensureTimeline(store, now);
     const found = await repository.getOwner(maker);
-    if (found !== undefined && found.timeline !== id) assertClaimExpired(found.at, since, now, repository.place);
+    if (found !== undefined && found.timeline !== id)
+      assertClaimExpired(found.at, since, now, repository.place, optionsPath);
     await repository.markOwner({ cluster: maker.cluster, system: maker.system, timeline: id, at: new Date(now) });
   }
 }
 
 /** Throws unless the other cluster's claim predates this timeline and has expired. */
-function assertClaimExpired(lastSeen: Date, since: Date, now: number, location: string): void {
+function assertClaimExpired(lastSeen: Date, since: Date, now: number, location: string, optionsPath: string): void {
   if (lastSeen > since) {
     throw new TimelineConflictError(
       "backup-config",
-      `this cluster is a copy of another cluster with the same name, which writes its backups to ${location} (last seen ${lastSeen.toISOString()}): set a different backup.storage.prefix here, or stop the other cluster and delete the folder owners there`,
+      `this cluster is a copy of another cluster with the same name, which writes its backups to ${location} (last seen ${lastSeen.toISOString()}): set a different ${optionsPath}.prefix here, or stop the other cluster and delete the folder owners there`,
     );
   }
   if (now - lastSeen.getTime() >= claimTtlMilliseconds) return;

@@ -118,7 +118,13 @@ export class BackupScheduler {
       });
     try {
       await this.#checkNewLocation(settings);
-      const session = await BackupSession.open({ ...this.#options, repository: await open(settings) });
+      const copying = (settings.copies ?? []).length === 0 ? undefined : await import("./copier.ts");
+      const repository = await open(settings);
+      const session = await BackupSession.open({
+        ...{ ...this.#options, repository },
+        startCopiers: (writer) =>
+          copying?.startCopiers({ ...this.#options, settings, primary: repository, writer }) ?? [],
+      });
       await report(null);
       return session;
     } catch (error) {

@@ -12,6 +12,7 @@ import { isFull } from "../repository/timelines.ts";
 import { BackupError } from "../errors.ts";
 import type { BackupKind, BackupListing, BackupRecord, BackupRepository, BackupWriter, StateSource } from "../types.ts";
 import { type Admission, admit, getLineage } from "./admission.ts";
+import type { Copier } from "./copier.ts";
 import { DrillScheduler, type DrillSchedulerOptions } from "./drill-scheduler.ts";
 import { ScheduleBackoff, withRetries, getRetryPolicy } from "./failures.ts";
 import { countKinds, backupCreatedEvent, createFullBackup, unlessFuture } from "./full-backup.ts";
@@ -24,6 +25,8 @@ export interface SessionOptions extends DrillSchedulerOptions {
   store: Pick<Store, "get" | "range" | "txn">;
   /** Closed with the session. */
   repository: BackupRepository;
+  /** Starts to copy the repository to `backup.copies`. */
+  startCopiers?: (writer: BackupWriter) => readonly Copier[];
   enqueueEvent: (event: ClusterEvent) => void;
   log: Logger;
 }
@@ -43,6 +46,7 @@ export class BackupSession {
   readonly #stop = new AbortController();
   readonly #fullBackoff = new ScheduleBackoff();
   readonly #drills: DrillScheduler;
+  readonly #copiers: readonly Copier[];
   #recorder: DeltaRecorder | undefined;
   readonly #writer: BackupWriter;
   /** The parent of the timeline's first backup. */
@@ -80,6 +84,7 @@ export class BackupSession {
     this.#oldestFull = backups.find(isFull)?.toTime ?? null;
     this.#drills = new DrillScheduler(options, latest?.drill ? new Date(latest.drill.at) : null, this.#stop.signal);
     this.#stored = countKinds(backups);
+    this.#copiers = options.startCopiers?.(writer) ?? [];
   }
 
   /**
@@ -130,6 +135,7 @@ export class BackupSession {
     const { backup } = config();
     const now = new Date(maker.now());
     this.#ownership.tick();
+    for (const copier of this.#copiers) copier.tick();
     this.#reconcileRecorder();
     const fullDue = this.#needsFull || isDue(backup.schedule, unlessFuture(this.#newestFull?.toTime ?? null, now), now);
     if (this.#full === null && fullDue && this.#fullBackoff.canStart(now.getTime())) {
@@ -173,7 +179,8 @@ export class BackupSession {
   /** Resolves when all work has stopped, without waiting for operations that hang. */
   async close(): Promise<void> {
     this.#stop.abort();
-    await Promise.race([this.settled(), delay(closeTimeoutMilliseconds, undefined, { ref: false })]);
+    const stopped = Promise.all([this.settled(), ...this.#copiers.map((copier) => copier.close())]);
+    await Promise.race([stopped, delay(closeTimeoutMilliseconds, undefined, { ref: false })]);
     await this.#recorder?.close();
     this.#recorder = undefined;
     await this.#options.repository.close();
@@ -318,6 +325,8 @@ export class BackupSession {
   }
 
   #updateStatus(update: Parameters<StatusWriter["update"]>[0]): Promise<void> {
+    // Every change to the repository updates the status.
+    for (const copier of this.#copiers) copier.wake();
     const storedRevision = this.#chainEnd?.revision;
     return this.#status.update({
       ...update,

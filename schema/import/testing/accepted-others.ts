@@ -100,6 +100,13 @@ export const acceptedOthers: Readonly<Record<string, Expectation>> = {
       },
       "replication.cross_region": { enabled: true, regions: ["us-east-1", "eu-west-1", "ap-southeast-1"] },
       "backup.storage": { type: "s3", bucket: "maif-backups-primary", region: "us-east-1", encryption: true },
+      "backup.copies": [
+        { name: "copy-1", type: "s3", bucket: "maif-backups-secondary", region: "eu-west-1" },
+        {
+          ...{ name: "copy-2", type: "s3", bucket: "maif-backups-tertiary", region: "asia-southeast1" },
+          endpoint: "https://storage.googleapis.com",
+        },
+      ],
     },
   },
   "002-621-multi-cloud.yaml": {

@@ -268,17 +268,26 @@ function receiverFlows(layout: Layout): Flow[] {
   return [{ name: "alert-receivers", description, from: [{ pods: ["alertmanager"] }], ...first, alsoTo }];
 }
 
+const amazonS3 = "https://s3.amazonaws.com";
+
 function bucketFlows(layout: Layout): Flow[] {
   const { spec } = layout;
   const workloadBucket = getWorkload(spec.system).bucket?.(spec);
   const flows: Flow[] = [];
-  const add = (name: string, description: string, pods: PodComponent[], endpoint = "https://s3.amazonaws.com") =>
+  const add = (name: string, description: string, pods: PodComponent[], endpoint = amazonS3) =>
     flows.push({ name, description, from: [{ pods }], ...toDestination(endpoint) });
   const { enabled, storage } = spec.backup;
   // This also covers the buckets of other regions, which have the same endpoint.
   if ((enabled && storage.type === "s3") || spec.restore?.from.startsWith("s3://") === true) {
     const description = "members upload backups to the bucket and download them for restore drills";
     add("backup-bucket", description, ["node"], storage.endpoint);
+  }
+  const [firstCopy, ...alsoTo] = (spec.backup.copies ?? [])
+    .filter(({ name, type }) => type === "s3" && (enabled || name === spec.restore?.from))
+    .map(({ endpoint = amazonS3 }) => toDestination(endpoint));
+  if (firstCopy !== undefined) {
+    const description = "members copy backups to the buckets of backup.copies";
+    flows.push({ name: "backup-copies", description, from: [{ pods: ["node"] }], ...firstCopy, alsoTo });
   }
   if (workloadBucket !== undefined) {
     const description = "nodes reach the bucket that stores the workload's data";

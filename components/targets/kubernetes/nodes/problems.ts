@@ -23,6 +23,7 @@ export function nodeProblems(spec: ClusterSpec): Problem[] {
     ...fileProblems(spec),
     ...writablePathProblems(spec),
     ...backupProblems(spec),
+    ...copyProblems(spec),
     ...restoreProblems(spec),
     ...scalingProblems(spec),
     ...sizeProblems(spec),
@@ -183,6 +184,23 @@ function backupProblems(spec: ClusterSpec): Problem[] {
   if (path === undefined || isWithin(path, directories.backups)) return [];
   const want = `${directories.backups} (the pod's backup volume), a path under it, or no value`;
   return [mustBe("kubernetes-backups-go-to-their-volume", "backup.storage.path", path, want)];
+}
+
+function copyProblems({ backup }: ClusterSpec): Problem[] {
+  const because = "a pod has no volume for a copy";
+  return (backup.enabled ? (backup.copies ?? []) : []).flatMap(({ type }, index) =>
+    type === "s3"
+      ? []
+      : [
+          mustBe(
+            "kubernetes-backups-go-to-a-bucket",
+            `backup.copies[${index}].type`,
+            type,
+            "s3 on Kubernetes",
+            because,
+          ),
+        ],
+  );
 }
 
 /** A pod can restore from a directory only if that is on its own backup volume. */

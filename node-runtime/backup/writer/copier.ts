@@ -1,0 +1,267 @@
+/** Keeps one of `backup.copies` up to date, in a loop of its own, so that it never delays a backup. */
+import { randomBytes } from "node:crypto";
+import type { NodeConfig } from "@quorumkit/schema";
+import type { Logger } from "pino";
+import { Loop } from "../../common/loop.ts";
+import type { ObjectStore } from "../../storage/object-store.ts";
+import { TimeoutObjectStore } from "../../storage/timeout-store.ts";
+import type { Store } from "../../store/store.ts";
+import { BackupError } from "../errors.ts";
+import { chainEnd } from "../repository/chain.ts";
+import { readAll, singleChunk } from "../repository/content.ts";
+import { copyBackups } from "../repository/copy.ts";
+import { ignoreUnreadable, removeUnusedFiles } from "../repository/datasets.ts";
+import { writeKeyCopies } from "../repository/key-copies.ts";
+import { createKey, keyName, readKeyText, replaceKey } from "../repository/key.ts";
+import type { CopyLocation, RepositorySettings } from "../repository/location.ts";
+import { readCoverage } from "../repository/markers.ts";
+import { openObjectStore } from "../repository/open.ts";
+import { ObjectStoreRepository } from "../repository/repository.ts";
+import { expiredBackups, retentionPolicy } from "../repository/retention.ts";
+import { inTimelineOrder, isFull, isLegacy } from "../repository/timelines.ts";
+import { type CopyStatus, recordCopyStatus } from "../status.ts";
+import type { BackupListing, BackupRecord, BackupRepository, BackupWriter } from "../types.ts";
+import { type Admission, admit, getLineage, timelineConflict } from "./admission.ts";
+import { Ownership } from "./ownership.ts";
+
+export interface CopierOptions {
+  config: () => Pick<NodeConfig, "backup">;
+  store: Pick<Store, "get" | "range" | "txn">;
+  /** The settings of `primary`. */
+  settings: RepositorySettings;
+  primary: BackupRepository;
+  writer: BackupWriter;
+  log: Pick<Logger, "error" | "info" | "debug">;
+}
+
+/** The longest time between rounds. Each new backup starts one immediately. */
+const idleMilliseconds = 600_000;
+/** How often backups that were found corrupted are tried again. */
+const recheckMilliseconds = 3_600_000;
+const maxKeyBytes = 64 * 1024;
+
+export interface Copier {
+  /** Renews the claim on the location. */
+  tick(): void;
+  /** Starts a round. */
+  wake(): void;
+  close(): Promise<void>;
+}
+
+export function startCopiers(options: CopierOptions): Copier[] {
+  return (options.settings.copies ?? []).map((location) => {
+    const copy = new BackupCopy(options, location);
+    const loop = new Loop({
+      round: (signal) => copy.update(signal).then(() => idleMilliseconds),
+      // update() has logged and recorded the error.
+      onError: () => undefined,
+      backoffMilliseconds: { first: 1_000, most: 60_000 },
+    });
+    return {
+      tick: () => copy.ownership?.tick(),
+      wake: () => {
+        loop.wake();
+      },
+      close: async () => {
+        await Promise.all([loop.close(), copy.close()]);
+      },
+    };
+  });
+}
+
+/** Every round compares the two locations, so a new leader or a new copy needs no saved state. */
+export class BackupCopy {
+  /** Set while this cluster may write to the location. */
+  ownership: Ownership | undefined;
+  readonly #options: CopierOptions;
+  readonly #location: CopyLocation;
+  readonly #corrupted = new Map<string, BackupError>();
+  #recheckedAt = 0;
+  #repository: BackupRepository | undefined;
+  /** The object `key` as it was when it was last verified. */
+  #storedKey: string | undefined;
+  #needsCleanup = true;
+  #isFailing = false;
+
+  constructor(options: CopierOptions, location: CopyLocation) {
+    this.#options = options;
+    this.#location = location;
+  }
+
+  /** Copies what is missing, applies retention and records the status. @throws BackupError, StoreError */
+  async update(signal: AbortSignal): Promise<void> {
+    try {
+      await this.#report(await this.#update(signal));
+    } catch (error) {
+      if (!signal.aborted) await this.#report({ failure: error instanceof Error ? error.message : String(error) });
+      throw error;
+    }
+  }
+
+  async close(): Promise<void> {
+    await this.#repository?.close();
+  }
+
+  async #update(signal: AbortSignal): Promise<Omit<CopyStatus, "place">> {
+    const { store, primary, writer, config } = this.#options;
+    const repository = (this.#repository ??= await this.#open());
+    const admission = await admit({ store, repository, maker: writer, copy: this.#location });
+    await this.#prepare(repository, admission.listing);
+
+    // Read before the listing, which then has the backup that the marker refers to.
+    const coverage = await readCoverage(primary.context, writer.timeline);
+    // Format 1 records cannot be written.
+    const wanted = getLineage((await primary.list()).backups, writer).filter(({ timeline }) => !isLegacy(timeline));
+    const present = getLineage(admission.listing.backups, admission.writer);
+    const corrupted = this.#getCorrupted();
+    const added = await copyBackups({
+      ...{ from: primary.context, to: repository.context, wanted, present, corrupted, signal },
+      ...{ current: admission.writer, schedule: config().backup.schedule },
+    });
+    const backups = inTimelineOrder([...present, ...added]);
+    const end = chainEnd(backups.filter(({ timeline }) => timeline === writer.timeline));
+    const times = end === undefined ? [] : [Number(end.toTime)];
+    if (coverage !== undefined && end !== undefined && coverage.storedRevision <= end.toRevision) {
+      await repository.markCovered(coverage);
+      times.push(Number(coverage.at));
+    }
+
+    this.#needsCleanup ||= added.some(isFull);
+    const listing = { backups, problems: admission.listing.problems };
+    const expired = await this.#applyRetention(repository, listing, wanted, admission);
+    const revisions = backups
+      .filter((backup) => isFull(backup) && !expired.has(backup.id))
+      .map((full) => full.toRevision);
+    // A backup that retention has removed in the meantime is not a failure.
+    for (const id of corrupted.keys()) if (!(await primary.has(id))) corrupted.delete(id);
+    const newest = wanted.at(-1);
+    const gap =
+      newest !== undefined && newest.toRevision > (end?.toRevision ?? 0)
+        ? `${newest.id} was not copied, because a backup before it is unusable in ${primary.place}: take a full backup`
+        : null;
+    return {
+      covered_until: times.length === 0 ? null : new Date(Math.max(...times)).toISOString(),
+      oldest_revision: revisions.length === 0 ? null : Math.min(...revisions),
+      failure: [...corrupted.values()].at(-1)?.message ?? gap,
+    };
+  }
+
+  async #open(): Promise<BackupRepository> {
+    const { settings, primary, writer } = this.#options;
+    const place = new TimeoutObjectStore(await openObjectStore({ ...settings, ...this.#location }));
+    return new ObjectStoreRepository({ place, cipher: primary.context.cipher }, writer.now);
+  }
+
+  /** Stores the key and claims the location. It runs in every round, because the location may have been emptied. */
+  async #prepare(repository: BackupRepository, listing: BackupListing): Promise<void> {
+    // Objects that the cluster's key decrypts prove that it is the copy's key too.
+    const isSameKey = listing.backups.length > 0 || (await repository.getOwner(this.#options.writer)) !== undefined;
+    // The keys of a location that a different cluster owns must not change.
+    if (isSameKey) await this.#claim(repository);
+    await this.#ensureKey(repository.context.place, isSameKey);
+    await this.#claim(repository);
+  }
+
+  async #claim(repository: BackupRepository): Promise<void> {
+    const { store, writer } = this.#options;
+    if (this.ownership?.lost === false) return;
+    this.ownership = undefined;
+    const ownership = new Ownership({ store, repository, maker: writer, optionsPath: this.#location.options });
+    await this.#rejectAlias(repository.context.place);
+    await ownership.claim();
+    // A missing permission to abort uploads must not prevent copies.
+    for (const folder of ["full", "delta", "datasets"]) {
+      await repository.context.place.abortUploads(folder, `${folder}-`).catch(() => undefined);
+    }
+    this.ownership = ownership;
+  }
+
+  /** Validation cannot see that a symbolic link or a second host name leads to the primary location. */
+  async #rejectAlias(place: ObjectStore): Promise<void> {
+    const name = `check/check-${Date.now()}-${randomBytes(4).toString("hex")}`;
+    await place.put(name, singleChunk(Buffer.from("check\n")));
+    const inPrimary = await this.#options.primary.context.place.list("check").finally(() => place.remove(name));
+    if (!inPrimary.some((object) => object.name === name)) return;
+    const advice = `set a different location in ${this.#location.options}`;
+    throw new BackupError("backup-config", `${place.description} is the same location as backup.storage: ${advice}`);
+  }
+
+  async #ensureKey(place: ObjectStore, isSameKey: boolean): Promise<void> {
+    const { settings, primary } = this.#options;
+    const [{ key }, { password }] = [primary.context, settings];
+    if (key === undefined || password === undefined) return;
+    const read = async (): Promise<string | undefined> => {
+      const stored = await place.get(keyName);
+      return stored && (await readAll(stored, maxKeyBytes)).toString("base64");
+    };
+    const before = await read();
+    if (before !== undefined && before === this.#storedKey) return;
+    const opening = before === undefined ? createKey(place, password, key) : readKeyText(place, password);
+    const found = await opening.catch((error: unknown) => {
+      if (!(error instanceof BackupError && error.code === "backup-wrong-key")) ignoreUnreadable(error);
+    });
+    if (found !== key) {
+      if (!isSameKey || found !== undefined) {
+        throw timelineConflict(place.description, "has a different encryption key", this.#location);
+      }
+      // The password was rotated, or the object is corrupted.
+      await replaceKey(place, key, password);
+    }
+    await writeKeyCopies(place, key, settings.storage.recoveryRecipients ?? []);
+    this.#storedKey = await read();
+  }
+
+  #getCorrupted(): Map<string, BackupError> {
+    const now = this.#options.writer.now();
+    if (Math.abs(now - this.#recheckedAt) >= recheckMilliseconds) {
+      this.#recheckedAt = now;
+      this.#corrupted.clear();
+    }
+    return this.#corrupted;
+  }
+
+  /**
+   * Only the copy's own listing expires a backup, so the loss of the primary location deletes nothing. Backups that the
+   * primary location still has are kept, because the next round would copy them again.
+   */
+  async #applyRetention(
+    repository: BackupRepository,
+    listing: BackupListing,
+    wanted: readonly BackupRecord[],
+    { writer, latest }: Admission,
+  ): Promise<Set<string>> {
+    const newest = wanted.findLast(isFull);
+    if (newest === undefined || !listing.backups.some(({ id }) => id === newest.id)) return new Set();
+    const policy = retentionPolicy(this.#options.config().backup);
+    // As in the primary location, only a new full backup expires others. Time alone does not.
+    const now = newest.recordedAt;
+    const expired = new Set(expiredBackups(listing, { policy, now, verified: latest?.verified ?? null }));
+    for (const { id } of wanted) expired.delete(id);
+    await repository.remove([...expired]);
+    if (expired.size > 0)
+      this.#options.log.info({ copy: this.#location.name, removed: [...expired] }, "removed old backups");
+    if (expired.size > 0 || this.#needsCleanup) {
+      const options = { timelines: [writer.timeline, ...writer.ancestors], inUse: () => [], now: writer.now() };
+      await removeUnusedFiles(repository.context, await repository.list(), options);
+      this.#needsCleanup = false;
+    }
+    return expired;
+  }
+
+  /** Logs only the first of consecutive failures. Never throws. */
+  async #report(status: Pick<CopyStatus, "failure"> & Partial<CopyStatus>): Promise<void> {
+    const { store, log } = this.#options;
+    const { name } = this.#location;
+    const isFailing = status.failure !== null;
+    if (isFailing && !this.#isFailing) {
+      log.error({ copy: name, reason: status.failure }, "copying backups failed and will be retried");
+    }
+    if (!isFailing && this.#isFailing) log.info({ copy: name }, "copying backups succeeded again");
+    this.#isFailing = isFailing;
+    await recordCopyStatus(store, name, { place: this.#repository?.place ?? name, ...status }).catch(
+      (error: unknown) => {
+        log.debug({ err: error }, "cannot save the status of a copy");
+      },
+    );
+  }
+}
