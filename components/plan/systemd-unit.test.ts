@@ -68,10 +68,11 @@ test("paths with spaces, quotes and specifiers stay one word", () => {
   const text = renderUnit({
     ...options,
     configFile: '/etc/my "own"/100%/node.yaml',
-    writable: ["/data with space", "/b"],
+    writable: ["/data with space", "/b", "/mnt/my nas"],
+    optional: ["/mnt/my nas"],
   });
   assert.match(text, /--config "\/etc\/my \\"own\\"\/100%%\/node\.yaml"$/m);
-  assert.match(text, /^ReadWritePaths="\/data with space" \/b$/m);
+  assert.match(text, /^ReadWritePaths="\/data with space" \/b "-\/mnt\/my nas"$/m);
 });
 
 test("systemd accepts the unit without warnings", async () => {

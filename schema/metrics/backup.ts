@@ -22,12 +22,12 @@ export const backupMetrics = {
   ),
   backupCopyCoveredUntil: gauge(
     "backup_copy_covered_until_timestamp_seconds",
-    "Unix time up to which a copy (backup.copies) covers all changes, by copy; 0 before its first backup.",
+    "Unix time up to which a copy (backup.copies) covers all changes, by copy; 0 before its first backup; absent without copies.",
     ["copy"],
   ),
   backupCopyFailing: gauge(
     "backup_copy_failing",
-    "1 if the latest attempt to update a copy (backup.copies) failed, otherwise 0, by copy.",
+    "1 if the latest attempt to update a copy (backup.copies) failed, otherwise 0, by copy; absent without copies.",
     ["copy"],
   ),
   backupSize: gauge(

@@ -24,6 +24,23 @@ const cases: [name: string, spec: Values, paths: string[]][] = [
   ["three regions in standby", threeRegions("standby"), []],
   ["seven members, stretched", threeRegions("stretched", [], { members: 7 }), []],
   ["one member, stretched", threeRegions("stretched", [], { members: 1 }), ["members"]],
+  [
+    "a backup copy in a region's own bucket",
+    threeRegions("stretched", [{}, { backups: { bucket: "orders-east" } }], {
+      backup: { storage: { type: "s3", bucket: "orders" }, copies: [{ name: "a", type: "s3", bucket: "orders-east" }] },
+    }),
+    ["backup.copies[0].bucket"],
+  ],
+  [
+    "a backup copy in the primary directory, spelled differently",
+    {
+      backup: {
+        storage: { path: "/mnt/a" },
+        copies: [{ name: "a", type: "filesystem", path: "/mnt//", prefix: "a/orders" }],
+      },
+    },
+    ["backup.copies[0].path"],
+  ],
   ["two regions, stretched", twoRegions("stretched"), ["regions.list"]],
   ["a witness without an endpoint", threeRegions("standby", [{}, {}, { role: "witness", endpoint: undefined }]), []],
   ["a standby without one", threeRegions("standby", [{}, { endpoint: undefined }]), ["regions.list[1].endpoint"]],

@@ -98,6 +98,8 @@ describe("panels that may be empty", () => {
       "Certificate expiry: the load balancer does not serve TLS",
       "Checkpoints: recovery.enabled is false",
       "Confidence by signal: predictive detection is disabled",
+      "Copy recovery point age: backup.copies is not set",
+      "Failing copies: backup.copies is not set",
       "Healing success rate: no self-healing was needed",
       "Health score by node: self-healing is disabled",
       "Health score: self-healing is disabled",

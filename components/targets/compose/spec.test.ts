@@ -129,6 +129,19 @@ test("mounts a host backup folder writable, and needs no volume for a bucket", (
   assert.deepEqual(planned({ type: "s3", bucket: "orders-backups" }), [undefined, ["orders-1-data"]]);
 });
 
+test("mounts the directories of backup copies, which replaces the containers in a rolling update", () => {
+  const planNode = (more: object) => planCompose({ ...smallest, ...more }).value?.services.services[0];
+  const copies = [
+    { name: "nas", type: "filesystem", path: "/mnt/nas" },
+    { name: "offsite", type: "s3", bucket: "orders-offsite" },
+  ];
+  const node = planNode({ backup: { enabled: true, copies } });
+  assert.deepEqual(node?.writtenPaths, ["/mnt/nas"]);
+  assert.notEqual(node.checksum, planNode({ backup: { enabled: true } })?.checksum);
+  const clone = planNode({ backup: { copies }, restore: { from: "nas" } });
+  assert.deepEqual([clone?.writtenPaths, clone?.hostPaths], [undefined, [{ host: "/mnt/nas/", path: "/mnt/nas" }]]);
+});
+
 test("rejects a user name that basic auth cannot represent if the UIs are proxied", () => {
   const observability = { grafana: { adminUser: "ops:admin" } };
   assert.deepEqual(getErrors({ observability }), []);

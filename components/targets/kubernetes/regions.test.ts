@@ -62,6 +62,19 @@ describe("standby", () => {
     assert.equal(getRemoteMembers(east), undefined);
   });
 
+  test("each region has its own prefix in a backup copy, whose credentials are only in a Secret", () => {
+    const keys = { accessKeyId: "copy-key-id", secretAccessKey: "copy-key-secret", sessionToken: "copy-key-token" };
+    const backup = { copies: [{ name: "offsite", type: "s3", bucket: "offsite", region: "eu-west-1", ...keys }] };
+    const east = createPlan("standby", "east", items, { backup });
+    assert.deepEqual(firstConfig(east).backup.copies, [{ ...backup.copies[0], prefix: "orders/east" }]);
+    const withKeys = east.objects.filter((object) => JSON.stringify(object).includes("copy-key-"));
+    assert.deepEqual(
+      withKeys.map(({ manifest, secret }) => [manifest.kind, secret]),
+      [["Secret", true]],
+    );
+    assert.deepEqual(firstConfig(createPlan("stretched", "east", [], { backup })).backup.copies, backup.copies);
+  });
+
   test("its nodes list the regions, and the witnesses nearest first", () => {
     const { multiRegion } = firstConfig(createPlan("standby", "eu", items));
     assert.deepEqual([multiRegion?.region, multiRegion?.primary], ["eu", "west"]);

@@ -211,6 +211,18 @@ test("plans no policies if they are disabled", () => {
   assert.deepEqual(planPolicies(createLayout(onKubernetes({ network_policies: { enabled: false } }))), []);
 });
 
+test("members reach the endpoint of each backup copy", () => {
+  const copies = [
+    { name: "aws", type: "s3", bucket: "orders-offsite" },
+    { name: "minio", type: "s3", bucket: "orders-offsite", endpoint: "http://192.0.2.7:9000" },
+  ];
+  const backup = { enabled: true, storage: { type: "s3", bucket: "orders-backups" }, copies };
+  const { from, to, ports, alsoTo } =
+    listFlows(createLayout({ backup })).find(({ name }) => name === "backup-copies") ?? {};
+  assert.deepEqual([from, to, ports], [[{ pods: ["node"] }], { everybody: true }, [{ port: 443 }]]);
+  assert.deepEqual(alsoTo, [{ to: { networks: ["192.0.2.7/32"] }, ports: [{ port: 9000 }] }]);
+});
+
 test("members reach the backup bucket at its IP address, or else on its port at any address", () => {
   const getBucketFlow = (storage: object) =>
     listFlows(createLayout({ backup: { enabled: true, storage } })).find(({ name }) => name === "backup-bucket");

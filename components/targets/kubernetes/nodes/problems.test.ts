@@ -36,6 +36,10 @@ test("rejects multi-member backups without a bucket, and backup folders outside 
     'backup.storage.type must be s3 on Kubernetes, with a bucket, got "filesystem": any of the 3 members can become the leader and take backups, but a volume belongs to one pod; only a single member can use "filesystem"',
   ]);
   assert.deepEqual(getMessages({ members: 1, backup }), []);
+  const copies = [{ name: "nas", type: "filesystem", path: "/mnt/nas" }];
+  assert.deepEqual(getMessages({ members: 1, backup: { ...backup, copies } }), [
+    'backup.copies[0].type must be s3 on Kubernetes, got "filesystem": a pod has no volume for a copy',
+  ]);
   const elsewhere = { members: 1, backup: { ...backup, storage: { path: "/mnt/backups" } } };
   assert.deepEqual(getMessages(elsewhere), [
     'backup.storage.path must be /var/lib/quorumkit-backups (the pod\'s backup volume), a path under it, or no value, got "/mnt/backups"',
