@@ -95,7 +95,7 @@ export const inhibitions: readonly Inhibition[] = [
   // The conflict is the reason why every attempt fails.
   inhibit(["BackupTimelineConflict"], ["BackupFailing"]),
   // Copies are read from the primary location.
-  inhibit(["BackupTimelineConflict", "BackupChangesLate"], ["BackupCopyBehind"]),
+  inhibit(["BackupTimelineConflict", "BackupChangesLate", "BackupMissing", "BackupTooOld"], ["BackupCopyBehind"]),
   // If a backup is overdue, the alert about its failed attempts is redundant.
   {
     sources: [matchAlerts("BackupChangesLate")],

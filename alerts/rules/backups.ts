@@ -11,8 +11,6 @@ const minComparableBytes = 1_048_576;
 const repeatedFailures = 3;
 /** Seconds by which a backup may be dated ahead of the Prometheus clock. */
 const clockTolerance = 300;
-/** Seconds by which a copy may lag behind the primary backup location. */
-const copyLag = 600;
 
 export function backupAlerts({ node, nodeIncrease, metrics, input, window }: RuleContext) {
   const { backupAge, verificationAge } = input.thresholds;
@@ -41,7 +39,7 @@ export function backupAlerts({ node, nodeIncrease, metrics, input, window }: Rul
     .map((metric) => latest(metric, `- time() > ${clockTolerance}`))
     .join(" or ");
   const byCopy = (metric: string) => `max by (cluster, copy) (${node(metric)})`;
-  const lag = `max by (cluster) (${node(backupCoveredUntil)}) - on (cluster) group_right () ${byCopy(backupCopyCoveredUntil)}`;
+  const copyAge = changesAge ?? backupAge;
   return {
     "BackupTimelineConflict/critical": {
       expression: `${latest(backupTimelineConflict, "== 1")} ${ifEnabled}`,
@@ -109,11 +107,10 @@ export function backupAlerts({ node, nodeIncrease, metrics, input, window }: Rul
     },
     // A copy that hangs reports no failure, and one that lacks an old backup does not lag.
     "BackupCopyBehind/warning": {
-      expression: `(${lag} > ${copyLag} or ${byCopy(backupCopyFailing)} == 1) ${ifEnabled}`,
+      expression: `(time() - ${byCopy(backupCopyCoveredUntil)} > ${seconds(copyAge)} or ${byCopy(backupCopyFailing)} == 1) ${ifEnabled}`,
       for: "15m",
       summary: "The backup copy {{ $labels.copy }} of {{ $labels.cluster }} is not up to date",
-      description:
-        "For 15 minutes, copying the backups of {{ $labels.cluster }} to {{ $labels.copy }} has failed or has lagged by more than 10 minutes.",
+      description: `For 15 minutes, copying the backups of {{ $labels.cluster }} to {{ $labels.copy }} has failed, or its recovery point has been older than ${toPromDuration(copyAge)}.`,
     },
     "BackupShrunk/warning": {
       expression: `${size} / on (cluster) (${largest} > ${minComparableBytes}) < ${shrinkRatio}`,

@@ -21,11 +21,10 @@ export const backupCases: CasesOf<"backups"> = ({ node, metrics }) => {
       alerts: [{ value: "40d 0h 0m 0s" }],
     }) as const;
   const conflict = (value: 0 | 1) => ({ [node(metrics.node.backupTimelineConflict)]: `${value}x25` });
-  /** The primary location is up to date, and so is the copy `local`. */
+  /** The copy `local` is up to date. */
   const copies = (covered: string, failing: string, isEnabled: 0 | 1 = 1) => ({
     [node(backupEnabled)]: `${isEnabled}x40`,
-    [node(backupCoveredUntil)]: "1000+60x40",
-    [node(metrics.node.backupCopyCoveredUntil, { copy: "local" })]: "1000+60x40",
+    [node(metrics.node.backupCopyCoveredUntil, { copy: "local" })]: "0+60x40",
     [node(metrics.node.backupCopyFailing, { copy: "local" })]: "0x40",
     [node(metrics.node.backupCopyCoveredUntil, { copy: "offsite" })]: covered,
     [node(metrics.node.backupCopyFailing, { copy: "offsite" })]: failing,
@@ -34,14 +33,13 @@ export const backupCases: CasesOf<"backups"> = ({ node, metrics }) => {
   return {
     "BackupCopyBehind/warning": {
       fires: [
-        { about: "a copy is unreachable", series: copies("1000x40", "1x40"), at: "17m", alerts: offsite },
-        { about: "a copy hangs", series: copies("1000x40", "0x40"), at: "28m", alerts: offsite },
-        { about: "a copy has never had a backup", series: copies("0x40", "0x40"), at: "17m", alerts: offsite },
+        { about: "a copy is unreachable", series: copies("1x40", "1x40"), at: "17m", alerts: offsite },
+        { about: "a copy hangs", series: copies("1x40", "0x40"), at: "28m", alerts: offsite },
       ],
       silent: [
-        { about: "a copy lags by one backup", series: copies("940+60x40", "0x40"), at: "30m" },
-        { about: "a copy has caught up", series: copies("1000x9 1600+60x30", "1x9 0x30"), at: "17m" },
-        { about: "backups were turned off", series: copies("1000x40", "1x40", 0), at: "30m" },
+        { about: "a copy lags by one backup", series: copies("0 0+60x39", "0x40"), at: "30m" },
+        { about: "a copy has caught up", series: copies("1x9 600+60x30", "1x9 0x30"), at: "17m" },
+        { about: "backups were turned off", series: copies("1x40", "1x40", 0), at: "30m" },
       ],
     },
     "BackupTimelineConflict/critical": {
