@@ -44,6 +44,8 @@ describe("every option", () => {
   for (const { path, schema: field, details } of listOptions(schema)) {
     test(path.join("."), () => {
       assert.match(details.description, /^[A-Z].*\.$/);
+      // The items of an optional list may have required options.
+      if (path.includes("[]")) return;
       assert.ok(isOptional(field) || defaultOf(field) !== undefined, "has a default or may be left out");
     });
   }
