@@ -33,18 +33,18 @@ const connectionPool = section(
 export const network = section(
   {
     title: "Network",
-    description: "Buffers, sockets and connection limits.",
+    description: "Sockets, connection limits and outgoing connections.",
   },
   {
     sendBufferSize: option(size({ min: "4KB", max: "64MB" }).default("1MB"), {
       description: "Size of a connection's send buffer. Backpressure applies when it is full.",
       apply: "rolling",
-      planned: true,
+      retired: { reason: "the kernel autotunes socket buffers", replacement: "the net.ipv4.tcp_wmem sysctl" },
     }),
     recvBufferSize: option(size({ min: "4KB", max: "64MB" }).default("1MB"), {
       description: "Size of a connection's receive buffer. Backpressure applies when it is full.",
       apply: "rolling",
-      planned: true,
+      retired: { reason: "the kernel autotunes socket buffers", replacement: "the net.ipv4.tcp_rmem sysctl" },
     }),
     tcpNodelay: option(z.boolean().default(true), {
       description: "Sends small packets without delay (TCP_NODELAY).",

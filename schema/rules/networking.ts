@@ -2,7 +2,6 @@
 import { tlsPortOf } from "../concerns/api.ts";
 import { defaultEnginePorts } from "../concerns/consensus.ts";
 import { listenPort } from "../concerns/p2p.ts";
-import { parseDuration } from "../kit/duration.ts";
 import { camelCase, wirePath } from "../kit/naming.ts";
 import { type Engine, engines } from "../workloads/index.ts";
 import { knownEngine, type SharedScope } from "./consensus.ts";
@@ -185,18 +184,5 @@ export const networkingRules: readonly Rule<SharedScope>[] = [
         }),
       ),
     counterexample: { p2p: { bootstrap_peers: ["/dns4/node-1/tcp/4001"] } },
-  },
-  {
-    id: "pool-idle-timeout-within-lifetime",
-    severity: "warning",
-    description: "The connection pool's idle_timeout should not exceed max_lifetime, or it has no effect.",
-    reads: ["network.connectionPool"],
-    check: ({ network: { connectionPool: pool } }) =>
-      violationIf(parseDuration(pool.idleTimeout) > parseDuration(pool.maxLifetime), {
-        path: "network.connectionPool.idleTimeout",
-        message: `idle_timeout ${pool.idleTimeout} has no effect: connections are replaced after max_lifetime ${pool.maxLifetime}`,
-        want: `at most ${pool.maxLifetime}`,
-      }),
-    counterexample: { network: { connection_pool: { idle_timeout: "2h" } } },
   },
 ];
