@@ -50,19 +50,15 @@ test("relays chunked output with mapped levels and does not retain stack traces"
     "goroutine 1 [running]:",
     "main.main()",
     '{"level":"info","msg":"after"}',
+    '{"level":"info","logger":"raft","msg":"abc became leader at term 2"}',
   ].join("\n");
   for (let begin = 0; begin < lines.length; begin += 7) output.write(lines.slice(begin, begin + 7));
   output.end();
-  assert.deepEqual(output.lastLines, [
-    "warn: slow",
-    "fatal: failed: no space left on device",
-    "panic: failed",
-    "info: after",
-  ]);
+  assert.deepEqual(output.lastLines, ["warn: slow", "fatal: failed: no space left on device", "panic: failed"]);
   assert.equal(relay.memberId, "abc");
   assert.deepEqual(
     records.map(({ level }) => level),
-    [40, 20, 50, 50, 20, 20, 30],
+    [40, 20, 50, 50, 20, 20, 20, 30],
   );
   assert.deepEqual(records[2]?.["etcd"], { error: "no space left on device" });
 });

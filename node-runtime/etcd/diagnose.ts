@@ -26,6 +26,8 @@ const harmlessMessages = [
   /failed to update storage version: .*missing term information/,
 ];
 
+const membershipMessage = /^(?:added|removed|promote|updated) member$/;
+
 export class LogRelay {
   readonly #log: Logger;
   #inStack = false;
@@ -60,12 +62,15 @@ export class LogRelay {
     this.memberId = fields["local-member-id"] ?? this.memberId;
     const own = Object.fromEntries(Object.entries(fields).filter(([name]) => name !== "ts" && name !== "stacktrace"));
     const message = error === undefined ? msg : `${msg}: ${error}`;
-    const harmless = ending || harmlessMessages.some((pattern) => pattern.test(message));
+    // etcd logs at level info only for monitoring.log_raft_events.
+    const isRaftEvent = fields["logger"] === "raft" || membershipMessage.test(msg);
+    const harmless =
+      ending || (level === "info" && !isRaftEvent) || harmlessMessages.some((pattern) => pattern.test(message));
     this.#log[harmless ? "debug" : (levels[level] ?? "warn")](
       { etcd: error === undefined ? own : { ...own, error } },
       `etcd: ${msg}`,
     );
-    return harmless ? undefined : `${level}: ${message}`;
+    return harmless || level === "info" ? undefined : `${level}: ${message}`;
   }
 }
 

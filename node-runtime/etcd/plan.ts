@@ -60,6 +60,7 @@ export interface EtcdPlan {
   keptRevisions: number;
   /** Path of the etcd binary, if configured. */
   binary: string | undefined;
+  logRaftEvents: boolean;
 }
 
 /** Returns the directory that contains a node's WAL files. */
@@ -111,6 +112,7 @@ export function planEtcd(config: NodeConfig, start: EtcdStart): EtcdPlan {
     snapshotCount: consensus.snapshotThreshold,
     keptRevisions: consensus.maxLogSize,
     binary: consensus.binary,
+    logRaftEvents: config.monitoring.logRaftEvents,
   };
   checkStart(plan);
   return plan;
@@ -253,7 +255,7 @@ export function etcdConfigYaml(plan: EtcdPlan, hostInfo: EtcdHostInfo = {}): str
     "watch-progress-notify-interval": nanoseconds(watchProgressMilliseconds),
     "enable-grpc-gateway": false,
     logger: "zap",
-    "log-level": "warn",
+    "log-level": plan.logRaftEvents ? "info" : "warn",
     "log-outputs": ["stderr"],
   };
   return writeYaml(options);

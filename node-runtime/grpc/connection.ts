@@ -9,6 +9,8 @@ export interface EtcdTls {
   ca?: Buffer;
   key?: Buffer;
   cert?: Buffer;
+  minVersion?: "TLSv1.2" | "TLSv1.3";
+  rejectUnauthorized?: boolean;
 }
 
 /** The interface through which a connection drives a call. */

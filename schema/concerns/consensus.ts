@@ -54,7 +54,8 @@ export const consensus = section(
       title: "TLS for an external etcd",
       description: "Certificates for connecting to an external etcd. A managed etcd uses p2p.tls instead.",
       verifyPeer: true,
-      filesAlone: true,
+      verifyPeerDescription:
+        "Verifies that etcd's certificate is signed by a CA in ca_file and is valid for the endpoint's host. Disable it only for tests.",
     }).prefault({}),
     algorithm: option(z.literal("raft").default("raft"), {
       description: "Consensus protocol. etcd supports only Raft.",

@@ -50,9 +50,9 @@ export const monitoring = section(
       apply: "rolling",
     }),
     logRaftEvents: option(z.boolean().default(false), {
-      description: "Logs elections, leader changes and membership changes in detail.",
-      apply: "hot",
-      planned: true,
+      description:
+        "Logs the Raft events of the node's managed etcd at level info: campaigns, votes, leader changes and membership changes. A single node with the embedded engine has none.",
+      apply: "rolling",
     }),
     slowRequestTime: option(duration({ min: "1ms", max: "1h" }).default("500ms"), {
       description: "Latency at which a request is recorded in the node's slow request list, /admin/slow-queries.",

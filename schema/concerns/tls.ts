@@ -6,8 +6,8 @@ import { absolutePath } from "../kit/string-formats.ts";
 interface TlsSectionOptions extends SectionDetails {
   /** The default for whether the peer must present a certificate. */
   verifyPeer: boolean;
-  /** Set if the node is only a client and uses only the file options. */
-  filesAlone?: true;
+  /** The description of `verify_peer`, if the node is the client. */
+  verifyPeerDescription?: string;
   /** The description of `enabled`, if there is more to say than that it enables TLS. */
   enabledDescription?: string;
   /** The `decides` metadata of `enabled`. */
@@ -16,7 +16,6 @@ interface TlsSectionOptions extends SectionDetails {
 
 /** Files are paths on the node's host and must be readable by the user that runs the node. */
 export function tls(options: TlsSectionOptions) {
-  const plannedIfClient = (behavior: string) => (options.filesAlone ? { planned: behavior } : {});
   return section(
     { title: options.title, description: options.description },
     {
@@ -44,14 +43,14 @@ export function tls(options: TlsSectionOptions) {
         example: "/etc/ssl/certs/ca.crt",
       }),
       verifyPeer: option(z.boolean().default(options.verifyPeer), {
-        description: "Rejects peers that do not present a certificate signed by a CA in ca_file (mTLS).",
+        description:
+          options.verifyPeerDescription ??
+          "Rejects peers that do not present a certificate signed by a CA in ca_file (mTLS).",
         apply: "rolling",
-        ...plannedIfClient("the certificate is always verified"),
       }),
       minVersion: option(z.enum(["TLSv1.2", "TLSv1.3"]).default("TLSv1.2"), {
         description: "Minimum TLS protocol version.",
         apply: "rolling",
-        ...plannedIfClient("the minimum is always TLSv1.2"),
       }),
     },
   );

@@ -140,6 +140,25 @@ export const consensusRules: readonly Rule<SharedScope>[] = [
     counterexample: { consensus: { mode: "external", endpoints: ["https://127.0.0.1:2379"] } },
   },
   {
+    id: "external-etcd-is-verified",
+    severity: "warning",
+    description: "consensus.tls.verify_peer should be true, or any server on the network path can pose as etcd.",
+    reads: [`${base}.tls.enabled`, `${base}.tls.verifyPeer`],
+    check: ({ consensus: { tls } }) =>
+      violationIf(tls.enabled && !tls.verifyPeer, {
+        path: `${base}.tls.verifyPeer`,
+        message: "etcd's certificate is not verified, so an attacker on the network can read and change all data",
+        want: "true, with ca_file for a private CA",
+      }),
+    counterexample: {
+      consensus: {
+        mode: "external",
+        endpoints: ["https://127.0.0.1:2379"],
+        tls: { enabled: true, verify_peer: false },
+      },
+    },
+  },
+  {
     id: "engine-ports-need-managed-etcd",
     severity: "error",
     description: "consensus.client_port and peer_port may be set only for a managed etcd.",

@@ -81,7 +81,11 @@ async function open(node: NodeComponents, cleanup: CleanupStack): Promise<Engine
   );
   cleanup.add(() => store.close());
   await retryTransient(node, () => claimCluster(store, config));
-  const openMember = createClientOpener(() => getEtcdTls(node, kind), parseDuration(config.consensus.requestTimeout));
+  const anonymousTls = await readTlsWithoutCertificate(config);
+  const openMember = createClientOpener(
+    () => getEtcdTls(node, kind) ?? anonymousTls,
+    parseDuration(config.consensus.requestTimeout),
+  );
   const cluster = await EtcdCluster.start({
     nodeId: config.node.id,
     clusterName: config.cluster.name,
@@ -221,7 +225,7 @@ async function openConnection(
       : kind === "external"
         ? consensus.endpoints
         : otherMembers(config).map(({ url }) => url);
-  const tls = getEtcdTls(node, kind) ?? (kind === "external" ? await readCa(config) : undefined);
+  const tls = getEtcdTls(node, kind) ?? (await readTlsWithoutCertificate(config));
   const client = new EtcdClient({
     endpoints,
     timeoutMilliseconds: parseDuration(consensus.requestTimeout),
@@ -240,12 +244,23 @@ function getEtcdTls({ deps }: NodeComponents, kind: NodeKind): EtcdTls | undefin
   const files = deps.certificates.get(kind === "external" ? "consensus" : "p2p");
   if (files === undefined) return undefined;
   const { ca, cert, key } = files.current;
-  return { cert, key, ...(ca === undefined ? {} : { ca }) };
+  return {
+    cert,
+    key,
+    ...(ca === undefined ? {} : { ca }),
+    ...(kind === "external" && getTlsPolicy(deps.config.current)),
+  };
+}
+
+function getTlsPolicy({ consensus: { tls } }: NodeConfig): EtcdTls {
+  return { minVersion: tls.minVersion, rejectUnauthorized: tls.verifyPeer };
 }
 
 /** An external etcd may use a private CA without requiring a client certificate. */
-async function readCa({ consensus: { tls } }: NodeConfig): Promise<EtcdTls | undefined> {
-  return tls.caFile === undefined ? undefined : { ca: await readFile(tls.caFile) };
+async function readTlsWithoutCertificate(config: NodeConfig): Promise<EtcdTls | undefined> {
+  const { enabled, caFile } = config.consensus.tls;
+  if (!enabled || config.consensus.mode !== "external") return undefined;
+  return { ...(caFile !== undefined && { ca: await readFile(caFile) }), ...getTlsPolicy(config) };
 }
 
 /** etcd reloads its certificate files automatically, but the clients must reconnect. */
