@@ -2,8 +2,9 @@ import assert from "node:assert/strict";
 import { chmod, writeFile } from "node:fs/promises";
 import { join } from "node:path";
 import { test, type TestContext } from "node:test";
-import { configChecksum } from "@quorumkit/schema";
+import { camelCase, configChecksum, valueAt } from "@quorumkit/schema";
 import { temporaryDirectory } from "../node/testing/in-process-node.ts";
+import { environmentTargets } from "./environment.ts";
 import { checkConfig, loadConfig } from "./load.ts";
 import { ConfigError, describeLocated } from "./problems.ts";
 
@@ -220,3 +221,45 @@ for (const [section, option, variable] of [
     assert.match(both.join(), new RegExp(`^environment variable ${variable}_FILE: .* mutually exclusive`));
   });
 }
+
+test("every environment variable sets its option in the loaded config", async (t) => {
+  const token = "a-token-that-is-long-enough-for-this-test";
+  const tokenFile = await writeConfigFile(t, token, "token");
+  const peer = "/dns4/node-2/tcp/4001";
+  const cases: Record<string, [value: string, option: string, expected?: unknown]> = {
+    AWS_ACCESS_KEY_ID: ["AKIAEXAMPLE", "backup.storage.access_key_id"],
+    AWS_SECRET_ACCESS_KEY: [token, "backup.storage.secret_access_key"],
+    BOOTSTRAP_PEERS: [peer, "p2p.bootstrap_peers", [peer]],
+    CLUSTER_NAME: ["shop", "cluster.name"],
+    DATA_DIR: ["/srv/data", "storage.data_dir"],
+    DB_PATH: ["/srv/a.db", "storage.database.path"],
+    GRAPE_CLUSTER_PEERS: ["node-2:9001,node-3:9002", "cluster.peers.1.port", 9002],
+    GRAPE_NODE_ID: ["grape-1", "node.id"],
+    HOST: ["127.0.0.2", "api.host"],
+    LOG_LEVEL: ["WARNING", "monitoring.log_level", "warn"],
+    MAIF_CLUSTER_NAME: ["shop", "cluster.name"],
+    MAIF_NODE_ID: ["maif-1", "node.id"],
+    MAIF_REPLICATION_FACTOR: ["1", "artifacts.replication_factor", 1],
+    NODE_ID: ["node-7", "node.id"],
+    NODE_NAME: ["seventh", "node.name"],
+    PEERS: ["node-2:8080,node-3:8080", "cluster.peers.1.id", "node-3"],
+    PORT: ["8086", "api.port", 8086],
+    QUORUMKIT_ADMIN_TOKEN: [token, "security.admin_token"],
+    QUORUMKIT_ADMIN_TOKEN_FILE: [tokenFile, "security.admin_token_file"],
+    QUORUMKIT_JOIN_TOKEN: [token, "cluster.join_token"],
+    QUORUMKIT_JOIN_TOKEN_FILE: [tokenFile, "cluster.join_token_file"],
+    RUST_LOG: ["debug,hyper=warn", "monitoring.log_level", "debug"],
+  };
+  // The tests of tracing cover its variables.
+  const declared = environmentTargets.flatMap(({ variables }) => variables).filter((name) => !name.startsWith("OTEL_"));
+  assert.deepEqual(declared.sort(), Object.keys(cases).sort());
+  const file = await writeConfigFile(t, "{ system: maif, node: { id: node-1 } }");
+  for (const [variable, [value, option, expected = value]] of Object.entries(cases)) {
+    const required = {
+      ...(variable.startsWith("AWS_") && { AWS_ACCESS_KEY_ID: "other", AWS_SECRET_ACCESS_KEY: "other" }),
+      ...(/^(?:GRAPE_CLUSTER_)?PEERS$/.test(variable) && { QUORUMKIT_JOIN_TOKEN: token }),
+    };
+    const { config } = await checkConfig({ file, environment: { ...required, [variable]: value } });
+    assert.deepEqual(valueAt(config, option.split(".").map(camelCase)), expected, variable);
+  }
+});
