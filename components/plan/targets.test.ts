@@ -15,6 +15,7 @@ import { planCompose } from "../targets/compose/spec.ts";
 import { deferredName, type KubernetesObject } from "../targets/kubernetes/object.ts";
 import { type KubernetesPlan, planKubernetes, resolveObjects } from "../targets/kubernetes/plan.ts";
 import { planLocalCluster } from "../targets/local-cluster/spec.ts";
+import { planSingleNode } from "../targets/single-node/spec.ts";
 import { targetOptions } from "./derive.ts";
 import type { PlannedNode } from "./plan.ts";
 import { joinSecrets, type WireMap } from "./secrets.ts";
@@ -129,4 +130,33 @@ test("merging a pod's config files yields the planned config", () => {
       }
     }),
   );
+});
+
+test("a target passes storage.database.path to its nodes only if the file would persist and not be shared", () => {
+  const onVolume = "/var/lib/quorumkit/a.db";
+  const args = (path: string, target: object, members = 1) => ({
+    ...{ name: "orders", system: "coordinator", members, target },
+    storage: { dataDir: "/var/lib/quorumkit", database: { path } },
+  });
+  const single = (path: string, singleNode: object) => planSingleNode(args(path, { singleNode }), "/state");
+  const systemd = { runOn: "systemd", systemd: { host: "orders.example.com" } };
+  const summarize = ({ value, warnings }: Validation<{ plan: { nodes: readonly PlannedNode[] } }>): unknown[] => [
+    value?.plan.nodes[0]?.config.storage.database.path,
+    warnings.some(({ rule }) => rule === "directory-is-usable"),
+  ];
+  for (const plan of [
+    (path: string) => planCompose(args(path, { kind: "compose" })),
+    (path: string) => planKubernetes(args(path, { kind: "kubernetes" })),
+    (path: string) => single(path, { runOn: "container" }),
+    (path: string) => single(path, systemd),
+  ]) {
+    assert.deepEqual(summarize(plan(onVolume)), [onVolume, false]);
+    assert.deepEqual(summarize(plan("/var/lib/quorumkit/../a.db")), [undefined, true]);
+    assert.deepEqual(summarize(plan("/tmp/a.db")), [undefined, true]);
+  }
+  assert.deepEqual(summarize(single("/srv/a.db", {})), ["/srv/a.db", false]);
+  assert.deepEqual(summarize(planLocalCluster(args("/srv/a.db", { kind: "local-cluster" }, 3), "/state")), [
+    undefined,
+    true,
+  ]);
 });

@@ -13,6 +13,7 @@ import type { ConditionMonitor } from "../fault-tolerance/reconciler/diagnosis/c
 import type { Regions } from "../regions/index.ts";
 import { startApi } from "./api.ts";
 import type { NodeComponents } from "./assemble.ts";
+import { cleanupPhase } from "./cleanup-phase.ts";
 import { retryTransient } from "./retry-transient.ts";
 import { securityPhase } from "./security-phase.ts";
 
@@ -107,6 +108,7 @@ export function createPhases(node: NodeComponents): StartPhase[] {
     faultTolerancePhase(node.deps.faultTolerance),
     backupsPhase(node),
     recoveryPhase(node.recovery),
+    cleanupPhase(node.deps),
     ...(node.deps.regions === undefined ? [] : [regionsPhase(node.deps.regions)]),
     workloadPhase(node),
     servingPhase(node),

@@ -9,23 +9,22 @@ const database = section(
   { title: "Database", description: "The SQLite database of the embedded engine." },
   {
     path: option(absolutePath().optional(), {
-      description: "Path of the database file. Defaults to `<system>.db` in the data directory.",
-      apply: "migrate",
-      writes: "file",
-      planned: "the database is store.sqlite in storage.data_dir",
+      description:
+        "Path at which a new node creates its database, instead of store/store.sqlite in the data directory, which then links to it. An existing database is never moved, and a restore writes to the data directory. In containers and under systemd, the path must be inside the data directory.",
+      apply: "rolling",
+      writes: "optional-file",
       env: ["DB_PATH"],
       example: "/var/lib/quorumkit/coordinator.db",
     }),
     memoryLimit: option(size({ min: "16MB", max: "64GB" }).default("512MB"), {
-      description: "Memory limit of the SQLite database.",
+      description:
+        "Upper limit for the page caches of the write and the read connection together. It lowers cache_size if necessary, as does half of resources.limits.memory, and never causes a request to fail.",
       apply: "rolling",
-      planned: true,
     }),
-    cacheSize: option(z.int().min(100).max(10_000_000).default(10_000), {
-      description: "Size of SQLite's page cache, in pages of 4 KiB.",
+    cacheSize: option(z.int().min(100).max(10_000_000).default(2_048), {
+      description: "Size of SQLite's page cache, in pages of 4 KiB. The write and the read connection each have one.",
       unit: "pages",
       apply: "rolling",
-      planned: true,
     }),
     journalMode: option(z.literal("WAL").default("WAL"), {
       description: "SQLite journal mode. Group commit requires the write-ahead log (WAL).",
@@ -34,9 +33,8 @@ const database = section(
     // NORMAL can lose acknowledged writes. It is parsed only so that a rule can reject it with that reason.
     synchronous: option(z.enum(["FULL", "EXTRA", "NORMAL"]).default("FULL"), {
       description:
-        "SQLite's `synchronous` setting, which controls when it calls fsync. NORMAL is rejected because it can lose acknowledged writes.",
+        "SQLite's `synchronous` setting, which controls when it calls fsync. With the WAL, FULL and EXTRA are equally durable. NORMAL is rejected because it can lose acknowledged writes.",
       apply: "rolling",
-      planned: "FULL is always used",
     }),
   },
 );
@@ -57,9 +55,9 @@ export const storage = section(
       example: "/var/lib/quorumkit-wal",
     }),
     tempDir: option(absolutePath().default("/tmp/quorumkit"), {
-      description: "Directory for temporary files. Each node clears its own subdirectory when it starts.",
+      description:
+        "Directory for temporary files: heap snapshots, and the copy of the database that recover checks. Nodes can share it. If it is read-only, too small or controlled by another user, a node uses tmp in its data directory.",
       apply: "rolling",
-      planned: true,
     }),
     // Fits into the default volume size.
     maxSize: option(size({ min: "100MB", max: "1000TB" }).default("50GB"), {
@@ -68,15 +66,13 @@ export const storage = section(
       apply: "hot",
     }),
     cleanupInterval: option(duration({ min: "1m", max: "7d" }).default("1h"), {
-      description: "How often data older than retention_period is deleted.",
+      description: "How often a node deletes its temporary files that are older than retention_period.",
       apply: "hot",
-      planned: true,
     }),
     retentionPeriod: option(duration({ min: "1h", max: "3650d" }).default("7d"), {
       description:
-        "How long old revisions and temporary files are kept. For finished tasks, see tasks.retention. Live data never expires.",
+        "How long a node keeps the temporary files that a crash left behind. Nothing else expires: see consensus.max_log_size for old revisions, and tasks.retention for finished tasks.",
       apply: "hot",
-      planned: true,
     }),
     database: database.prefault({}),
   },

@@ -68,9 +68,9 @@ export interface OptionDetails extends Details {
   reads?: "file";
   /**
    * The value is a path that a node writes. Not used for the data directory and backups, which targets handle themselves. A
-   * target that cannot provide an `optional-directory` unsets it with a warning.
+   * target that cannot provide an optional directory or file unsets it with a warning.
    */
-  writes?: "file" | "file-if-missing" | "directory" | "optional-directory";
+  writes?: "file" | "file-if-missing" | "directory" | "optional-directory" | "optional-file";
   /** The environment variables that set it on a node. The first one wins. */
   env?: readonly string[];
   /** The release that introduced it. */

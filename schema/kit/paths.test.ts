@@ -20,6 +20,6 @@ test("lists the written paths", () => {
   const config = { storage: { walDir: "/wal", database: { path: "/a.db" } } };
   assert.deepEqual(listPaths(nodeConfigSchema, config, "writes"), [
     { option: "storage.wal_dir", path: "/wal", kind: "directory" },
-    { option: "storage.database.path", path: "/a.db", kind: "file" },
+    { option: "storage.database.path", path: "/a.db", kind: "optional-file" },
   ]);
 });

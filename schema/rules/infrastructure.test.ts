@@ -170,14 +170,7 @@ describe("rule messages", () => {
         "error storage.database.synchronous: synchronous NORMAL can lose acknowledged writes if the host fails; want FULL or EXTRA",
       ],
     ],
-    [
-      "database in the temporary directory",
-      { storage: { temp_dir: "/scratch/", database: { path: "/scratch/node.db" } } },
-      [
-        "error storage.database.path: /scratch/node.db is inside temp_dir /scratch/, where a node deletes files when it starts; want a path outside temp_dir",
-      ],
-    ],
-    ["a directory that only begins like temp_dir", { storage: { data_dir: "/tmp/quorumkit-data" } }, []],
+    ["data in temp_dir, of which a node deletes only its own files", { storage: { data_dir: "/tmp/quorumkit/a" } }, []],
     ["WAL directory of etcd", { members: 3, storage: { wal_dir: "/wal" } }, []],
     [
       "memory request beyond its limit",

@@ -2,13 +2,8 @@
 import { engineOf } from "../concerns/consensus.ts";
 import { parseSize } from "../kit/size.ts";
 import { capRequestsToLimits } from "../resource-requests.ts";
-import type { SharedScope } from "./consensus.ts";
+import { knownEngine, type SharedScope } from "./consensus.ts";
 import { type Rule, type Violation, violationIf } from "./rule.ts";
-
-function isInside(path: string, directory: string): boolean {
-  const withSlash = (text: string) => `${text.replace(/\/+$/, "")}/`;
-  return withSlash(path).startsWith(withSlash(directory));
-}
 
 export const storageRules: readonly Rule<SharedScope>[] = [
   {
@@ -26,26 +21,6 @@ export const storageRules: readonly Rule<SharedScope>[] = [
     counterexample: { storage: { database: { synchronous: "NORMAL" } } },
   },
   {
-    id: "temporary-directory-holds-no-data",
-    severity: "error",
-    description:
-      "data_dir, wal_dir and the database must be outside temp_dir, where a node deletes files when it starts.",
-    reads: ["storage.dataDir", "storage.walDir", "storage.tempDir", "storage.database.path"],
-    check: ({ storage: { dataDir, walDir, tempDir, database } }) =>
-      Object.entries({ dataDir, walDir, "database.path": database.path }).flatMap(([name, directory]): Violation[] =>
-        directory === undefined || !isInside(directory, tempDir)
-          ? []
-          : [
-              {
-                path: `storage.${name}`,
-                message: `${directory} is inside temp_dir ${tempDir}, where a node deletes files when it starts`,
-                want: "a path outside temp_dir",
-              },
-            ],
-      ),
-    counterexample: { storage: { temp_dir: "/srv", data_dir: "/srv/data" } },
-  },
-  {
     id: "wal-directory-needs-etcd",
     severity: "warning",
     description: "wal_dir applies only to etcd. SQLite keeps its log next to the database.",
@@ -57,6 +32,19 @@ export const storageRules: readonly Rule<SharedScope>[] = [
       return [{ path: "storage.walDir", message, want: "no wal_dir, or engine: etcd" }];
     },
     counterexample: { storage: { wal_dir: "/var/lib/quorumkit-wal" } },
+  },
+  {
+    id: "database-path-needs-embedded",
+    severity: "warning",
+    description: "storage.database.path applies only to the embedded engine.",
+    reads: ["storage.database.path", "consensus.engine", "consensus.mode", "members", "gateways"],
+    check: (scope) =>
+      violationIf(scope.storage.database.path !== undefined && knownEngine(scope) === "etcd", {
+        path: "storage.database.path",
+        message: "storage.database.path has no effect with etcd, whose data is in the data directory",
+        want: "no path",
+      }),
+    counterexample: { members: 3, storage: { database: { path: "/srv/a.db" } } },
   },
   {
     id: "max-size-fits-the-volume",
@@ -89,19 +77,5 @@ export const storageRules: readonly Rule<SharedScope>[] = [
         }));
     },
     counterexample: { resources: { requests: { cpu: "4500m" } } },
-  },
-  {
-    id: "database-memory-within-limit",
-    severity: "error",
-    description:
-      "storage.database.memory_limit must be less than resources.limits.memory, at which the node is OOM-killed.",
-    reads: ["storage.database.memoryLimit", "resources.limits.memory"],
-    check: ({ storage: { database }, resources: { limits } }) =>
-      violationIf(parseSize(database.memoryLimit) >= parseSize(limits.memory), {
-        path: "storage.database.memoryLimit",
-        message: `storage.database.memory_limit ${database.memoryLimit} must be less than resources.limits.memory ${limits.memory}`,
-        want: `less than ${limits.memory}, or a higher limit`,
-      }),
-    counterexample: { storage: { database: { memory_limit: "16GB" } } },
   },
 ];

@@ -13,6 +13,7 @@ import {
 } from "../../components/provider/process/process-table.ts";
 import { freePorts } from "../support/ports.ts";
 import { createProject, type Project } from "../support/pulumi-project.ts";
+import { folderFor } from "../support/temporary.ts";
 
 const name = "life";
 const processType = "quorumkit:host:NodeProcess";
@@ -283,6 +284,16 @@ test("destroy removes the data if keep_data is false", async () => {
   await up();
   await stack.destroy({ color: "never" });
   assert.deepEqual((await readdir(project.nodeDirectory(name))).sort(), ["node.log", "place.json"]);
+});
+
+test("destroy also removes a database outside the data directory", async (t) => {
+  const volume = folderFor(t);
+  const storage = { database: { path: join(volume, "a.db") } };
+  await project.write(name, cluster({ storage, target: { single_node: { keep_data: false } } }));
+  await up();
+  assert.ok((await readdir(volume)).includes("a.db"));
+  await stack.destroy({ color: "never" });
+  assert.deepEqual(await readdir(volume), []);
 });
 
 test("a node that cannot start leaves only its log behind, and its error is shown", async () => {

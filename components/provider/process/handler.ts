@@ -1,5 +1,5 @@
 /** `quorumkit:host:NodeProcess`: a node that runs as a local process. Its id is the path of its config file. */
-import { rm } from "node:fs/promises";
+import { lstat, realpath, rm } from "node:fs/promises";
 import { homedir } from "node:os";
 import { dirname, isAbsolute, join, relative } from "node:path";
 import { configChecksum, parseDuration, type NodeConfig } from "@quorumkit/schema";
@@ -257,5 +257,13 @@ async function removeData(directory: string, configFile: string): Promise<void> 
         "Delete the data yourself and set the target's keep_data to true.",
     );
   }
+  await removeLinkedDatabase(join(directory, "store", "store.sqlite"));
   await rm(directory, { recursive: true, force: true });
+}
+
+/** The link records storage.database.path if the node uses it (see node-runtime/store/embedded/location.ts). */
+async function removeLinkedDatabase(link: string): Promise<void> {
+  const file = await realpath(link).catch(() => undefined);
+  if (file === undefined || !(await lstat(link)).isSymbolicLink()) return;
+  for (const suffix of ["-wal", "-shm", "-lock", "-lock-journal", ""]) await rm(file + suffix, { force: true });
 }

@@ -18,7 +18,7 @@ import { getCredentialFiles } from "../../plan/clustered.ts";
 import type { NodePlacement, Placement } from "../../plan/derive.ts";
 import type { Endpoint } from "../../plan/endpoints.ts";
 import { dockerHostProblems } from "../../plan/docker-host.ts";
-import { onDataVolume, withUsableDirectories } from "../../plan/optional-directories.ts";
+import { fileInDataDirectory, onDataVolume, withUsableDirectories } from "../../plan/optional-directories.ts";
 import { sidecarProblems } from "../../plan/sidecar-problems.ts";
 import { formatNodeId, type Plan, planCluster, type PlannedNode } from "../../plan/plan.ts";
 import { unitConfigDirectory } from "../../plan/systemd-unit.ts";
@@ -63,8 +63,9 @@ export interface SingleNodePlan {
  */
 export function planSingleNode(args: Readonly<Record<string, unknown>>, directory = ""): Validation<SingleNodePlan> {
   const read = readClusterArgs(withDataDirectory(args, `${directory}/data`), "single-node");
-  const isContainer = read.value?.target.singleNode.runOn === "container";
-  const { value: spec, errors, warnings } = isContainer ? withUsableDirectories(read, onDataVolume) : read;
+  const constraints = { container: onDataVolume, systemd: fileInDataDirectory, process: undefined };
+  const constraint = constraints[read.value?.target.singleNode.runOn ?? "process"];
+  const { value: spec, errors, warnings } = constraint === undefined ? read : withUsableDirectories(read, constraint);
   const found = spec === undefined ? [] : [...countProblems(spec), ...dockerProblems(spec), ...sidecarProblems(spec)];
   const problems = [...errors, ...found];
   if (spec === undefined || problems.length > 0) return { value: undefined, errors: problems, warnings };

@@ -1,6 +1,7 @@
 /** The engine of a single node: in-process SQLite. */
+import { realpath } from "node:fs/promises";
 import { join } from "node:path";
-import { parseSize } from "@quorumkit/schema";
+import { type NodeConfig, parseSize } from "@quorumkit/schema";
 import type { Logger } from "pino";
 import { keyspacePrefix } from "../../api/key-value/keyspace.ts";
 import type { LiveConfig } from "../../config/live-config.ts";
@@ -8,6 +9,7 @@ import { EventLog } from "../../cluster/events/event-log.ts";
 import { assertNoOtherEngineData } from "../../cluster/formation/records.ts";
 import { embeddedSource } from "../../backup/writer/embedded-source.ts";
 import { openEmbeddedStore } from "../../store/embedded/embedded-store.ts";
+import type { Pragmas } from "../../store/embedded/schema.ts";
 import type { Store } from "../../store/store.ts";
 import { claimData } from "../../cluster/data-ownership.ts";
 import type { Engine } from "./engine.ts";
@@ -33,6 +35,8 @@ export async function openEmbeddedEngine({
   await assertNoOtherEngineData(config);
   const store = await openEmbeddedStore({
     directory,
+    path: config.storage.database.path,
+    pragmas: getPragmas(config),
     historyLimit: config.consensus.maxLogSize,
     maximumBytes: parseSize(config.storage.maxSize),
     additions: {
@@ -50,6 +54,7 @@ export async function openEmbeddedEngine({
     );
   }
   try {
+    await logDatabase(store, config.storage.database.path, log);
     const term = await claimData(store, config);
     await recordElection(store, config.node.id, term);
     const applySizeLimit = (): void => {
@@ -60,7 +65,7 @@ export async function openEmbeddedEngine({
     const unsubscribe = live.subscribe(applySizeLimit);
     return {
       store,
-      source: embeddedSource({ store, file: join(directory, "store.sqlite"), now }),
+      source: embeddedSource({ store, file: store.file, now }),
       term: () => term,
       pid: () => undefined,
       metricsText: () => Promise.resolve(""),
@@ -74,6 +79,33 @@ export async function openEmbeddedEngine({
     await store.close();
     throw error;
   }
+}
+
+const pageBytes = 4096;
+/** The write connection and the read connection. Backups and checksums use short-lived connections with the default cache. */
+const cachedConnections = 2;
+
+/** A full page cache evicts pages, so unlike SQLite's hard heap limit, this limit cannot fail a statement. */
+function getPragmas({ storage: { database }, resources }: NodeConfig): Pragmas {
+  const bytes = Math.min(parseSize(database.memoryLimit), parseSize(resources.limits.memory) / 2);
+  return {
+    cachePages: Math.min(database.cacheSize, Math.floor(bytes / cachedConnections / pageBytes)),
+    synchronous: database.synchronous === "EXTRA" ? "EXTRA" : "FULL",
+  };
+}
+
+async function logDatabase(
+  { file, pragmas }: { file: string; pragmas: Pragmas },
+  configured: string | undefined,
+  log: Logger,
+): Promise<void> {
+  log.info({ file, cache_pages: pragmas.cachePages, synchronous: pragmas.synchronous }, "opened the database");
+  if (configured === undefined || (await realpath(configured).catch(() => undefined)) === (await realpath(file)))
+    return;
+  log.warn(
+    { file, configured },
+    "storage.database.path applies only to a new database; this node keeps using its existing one",
+  );
 }
 
 /** A single node elects itself once per start. */

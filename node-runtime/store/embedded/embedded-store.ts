@@ -1,6 +1,6 @@
 /** The single-node store: in-process SQLite. See `openEmbeddedStore` at the end of this file. */
 import { stat } from "node:fs/promises";
-import { join, resolve } from "node:path";
+import { dirname, resolve } from "node:path";
 import { StoreClosedError, StoreFullError } from "../errors.ts";
 import { toKeyInterval } from "../keys.ts";
 import type {
@@ -30,12 +30,13 @@ import {
 import { Committer, type StoreFailure } from "./committer.ts";
 import type { StoredRevisions } from "./history.ts";
 import { LeaseClock } from "./lease.ts";
-import { type DirectoryLock, lockDirectory } from "./lock.ts";
+import { placeDatabase } from "./location.ts";
+import { type DirectoryLock, lockDirectory, lockLinkedDatabase } from "./lock.ts";
 import { computeChecksum, Reader, type Snapshot, writeSnapshot } from "./reader.ts";
-import { openForReading } from "./schema.ts";
+import { defaultPragmas, openForReading, type Pragmas } from "./schema.ts";
 import { usedShare } from "./space.ts";
 import { WatchHub } from "./watch.ts";
-import type { GrowthRestrictions, CommitChanges, CommittedState } from "./write-thread.ts";
+import type { GrowthRestrictions, CommitChanges, CommittedState, OpenedState } from "./write-thread.ts";
 
 interface EmbeddedStoreComponents {
   readonly file: string;
@@ -61,6 +62,9 @@ async function getFileSize(path: string): Promise<number> {
 
 class EmbeddedStore implements Store {
   readonly limits = storeLimits;
+  readonly file: string;
+  /** As the write connection reports them. */
+  readonly pragmas: Pragmas;
   readonly #components: EmbeddedStoreComponents;
   #state: CommittedState;
   /** Set while live data is at the limit. */
@@ -71,7 +75,9 @@ class EmbeddedStore implements Store {
   /** Checksums and snapshots in progress. `close` waits for them. */
   readonly #activeScans = new Set<Promise<unknown>>();
 
-  constructor(components: EmbeddedStoreComponents, opened: CommittedState) {
+  constructor(components: EmbeddedStoreComponents, opened: OpenedState) {
+    this.file = components.file;
+    this.pragmas = opened.pragmas;
     this.#components = components;
     this.#state = opened;
     this.committed(opened);
@@ -267,6 +273,9 @@ class EmbeddedStore implements Store {
 interface EmbeddedStoreOptions {
   /** The store's dedicated data directory. Created with owner-only access if missing. */
   readonly directory: string;
+  /** Where to create the database if the directory has none yet. See location.ts. */
+  readonly path?: string | undefined;
+  readonly pragmas?: Pragmas;
   /** Number of revisions retained for watches, fewer if they are large (see space.ts). Default 10000. */
   readonly historyLimit?: number;
   /** Database size limit, excluding the WAL. Default: none. */
@@ -281,9 +290,9 @@ interface EmbeddedStoreOptions {
   readonly onHealthChange?: (healthy: boolean, error: StoreFailure | null) => void;
 }
 
-async function openReader(file: string, committer: Committer): Promise<Reader> {
+async function openReader(file: string, committer: Committer, { cachePages }: Pragmas): Promise<Reader> {
   try {
-    return new Reader(openForReading(file));
+    return new Reader(openForReading(file, cachePages));
   } catch (error) {
     await committer.close();
     throw error;
@@ -297,17 +306,23 @@ async function openReader(file: string, committer: Committer): Promise<Reader> {
  */
 export async function openEmbeddedStore(options: EmbeddedStoreOptions): Promise<EmbeddedStore> {
   const { historyLimit = 10000, progressIntervalMilliseconds = 5000 } = options;
-  const { quickCheckLimitBytes = 256 * 1024 * 1024, onHealthChange } = options;
+  const { quickCheckLimitBytes = 256 * 1024 * 1024, onHealthChange, pragmas = defaultPragmas } = options;
   const { maximumBytes = Number.MAX_SAFE_INTEGER, additions = { keys: [""], values: [""] } } = options;
   checkPositiveInteger("historyLimit", historyLimit);
   checkPositiveInteger("progressIntervalMilliseconds", progressIntervalMilliseconds);
   const directory = resolve(options.directory);
-  const lock = lockDirectory(directory);
-  const file = join(directory, "store.sqlite");
+  const locks = [lockDirectory(directory)];
+  const lock: DirectoryLock = {
+    release: () => {
+      for (const each of locks) each.release();
+    },
+  };
   const limit = { bytes: maximumBytes };
   try {
+    const file = await placeDatabase(directory, options.path);
+    if (dirname(file) !== directory) locks.push(lockLinkedDatabase(file));
     const committer: Committer = new Committer(
-      () => ({ file, quickCheckLimitBytes, historyLimit, additions, maximumBytes: limit.bytes }),
+      () => ({ file, pragmas, quickCheckLimitBytes, historyLimit, additions, maximumBytes: limit.bytes }),
       {
         committed: (state, changes) => {
           store.committed(state, changes);
@@ -320,7 +335,7 @@ export async function openEmbeddedStore(options: EmbeddedStoreOptions): Promise<
       },
     );
     const opened = await committer.open();
-    const reader = await openReader(file, committer);
+    const reader = await openReader(file, committer, pragmas);
     const hub = new WatchHub(reader, opened.revision, progressIntervalMilliseconds);
     const leases = new LeaseClock(committer);
     leases.load(opened);

@@ -5,6 +5,7 @@ import { compareKeys, toKeyInterval } from "../keys.ts";
 import type { Compare, CompareOperator, Entry, LeaseId, Operation, OperationResult, TxnRequest } from "../store.ts";
 import { createDeleteEvent, encodeEvents, createPutEvent, type StoredEvent } from "./history.ts";
 import { Queries } from "./queries.ts";
+import { readPragmas } from "./schema.ts";
 import type { SpaceManager } from "./space.ts";
 import type {
   GrowthRestrictions,
@@ -124,7 +125,7 @@ export class Executor {
 
   get opened(): OpenedState {
     const leases = Array.from(this.#leases, ([lease, ttlMilliseconds]) => ({ lease, ttlMilliseconds }));
-    return { ...this.state, leases };
+    return { ...this.state, leases, pragmas: readPragmas(this.#database) };
   }
 
   /** @throws BatchFailure if the batch as a whole could not be committed */

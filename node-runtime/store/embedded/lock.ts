@@ -52,15 +52,29 @@ function readHolder(file: string): number | null {
 export function lockDirectory(directory: string): DirectoryLock {
   prepareDirectory(directory);
   const holderFile = join(directory, "holder.json");
-  const database = new DatabaseSync(join(directory, "lock.sqlite"), { timeout: 0 });
+  const lock = tryLock(join(directory, "lock.sqlite"));
+  if (lock === undefined) throw new StoreLockedError(directory, readHolder(holderFile));
+  // Only for the error message of a second process. The lock itself never depends on this file.
+  writeFileSync(holderFile, `${JSON.stringify({ process_id: process.pid })}\n`, { mode: 0o600 });
+  return lock;
+}
+
+/** Locks a database outside the store's directory, to which a copy of that directory would link too. @throws InvalidRequestError */
+export function lockLinkedDatabase(file: string): DirectoryLock {
+  const lock = tryLock(`${file}-lock`);
+  if (lock === undefined)
+    throw new InvalidRequestError(`the database ${file} is in use by another node; stop that node`);
+  return lock;
+}
+
+function tryLock(file: string): DirectoryLock | undefined {
+  const database = new DatabaseSync(file, { timeout: 0 });
   try {
     database.exec("PRAGMA locking_mode = EXCLUSIVE; BEGIN EXCLUSIVE");
   } catch {
     database.close();
-    throw new StoreLockedError(directory, readHolder(holderFile));
+    return undefined;
   }
-  // Only for the error message of a second process. The lock itself never depends on this file.
-  writeFileSync(holderFile, `${JSON.stringify({ process_id: process.pid })}\n`, { mode: 0o600 });
   return {
     release: () => {
       database.close();

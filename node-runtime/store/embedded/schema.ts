@@ -47,6 +47,20 @@ const migrations: readonly string[] = [
 
 const busyMilliseconds = 5000;
 
+export interface Pragmas {
+  /** The page cache of one connection. */
+  readonly cachePages: number;
+  readonly synchronous: "FULL" | "EXTRA";
+}
+
+export const defaultPragmas: Pragmas = { cachePages: 2048, synchronous: "FULL" };
+
+/** Returns the settings that a connection really uses. */
+export function readPragmas(database: DatabaseSync): Pragmas {
+  const synchronous = queryNumber(database, "PRAGMA synchronous") === 3 ? "EXTRA" : "FULL";
+  return { cachePages: queryNumber(database, "PRAGMA cache_size"), synchronous };
+}
+
 /** Returns the single number that a statement yields, or 0 if there is none. */
 export function queryNumber(database: DatabaseSync, statement: string): number {
   const value = Object.values(database.prepare(statement).get() ?? {})[0];
@@ -102,24 +116,28 @@ function migrate(database: DatabaseSync, file: string): void {
 }
 
 /** Opens or creates the file for writing and migrates it. @throws StoreCorruptError, StoreFormatError */
-export function openForWriting(file: string, quickCheckLimitBytes: number): DatabaseSync {
+export function openForWriting(
+  file: string,
+  quickCheckLimitBytes: number,
+  pragmas: Pragmas = defaultPragmas,
+): DatabaseSync {
   checkFilePresent(file);
   const database = new DatabaseSync(file, { timeout: busyMilliseconds, enableForeignKeyConstraints: true });
   try {
     // This takes effect without a VACUUM only on an empty file; see enableIncrementalVacuum.
     if (statSync(file).size === 0) database.exec("PRAGMA auto_vacuum = INCREMENTAL");
-    // FULL: every commit is fsynced before it is acknowledged. The worker runs checkpoints separately from commits.
+    // Every commit is fsynced before it is acknowledged. The worker runs checkpoints separately from commits.
     database.exec(`
       PRAGMA encoding = 'UTF-8';
       PRAGMA cell_size_check = ON;
       PRAGMA trusted_schema = OFF;
       PRAGMA journal_mode = WAL;
-      PRAGMA synchronous = FULL;
+      PRAGMA synchronous = ${pragmas.synchronous};
       PRAGMA fullfsync = ON;
       PRAGMA checkpoint_fullfsync = ON;
       PRAGMA wal_autocheckpoint = 0;
       PRAGMA journal_size_limit = 33554432;
-      PRAGMA cache_size = -8192;
+      PRAGMA cache_size = ${pragmas.cachePages};
       PRAGMA temp_store = MEMORY;
     `);
     migrate(database, file);
@@ -172,9 +190,9 @@ export function truncateWal(database: DatabaseSync): void {
 }
 
 /** Opens a read connection, which sees each commit as soon as it is durable and never blocks the writer. */
-export function openForReading(file: string): DatabaseSync {
+export function openForReading(file: string, cachePages: number = defaultPragmas.cachePages): DatabaseSync {
   const database = new DatabaseSync(file, { readOnly: true, timeout: 1000 });
-  database.exec("PRAGMA cell_size_check = ON; PRAGMA trusted_schema = OFF; PRAGMA cache_size = -8192;");
+  database.exec(`PRAGMA cell_size_check = ON; PRAGMA trusted_schema = OFF; PRAGMA cache_size = ${cachePages};`);
   return database;
 }
 

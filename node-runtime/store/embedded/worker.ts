@@ -118,7 +118,7 @@ class WriteThread {
 
 function start(port: MessagePort, settings: WorkerSettings): void {
   try {
-    new WriteThread(port, openForWriting(settings.file, settings.quickCheckLimitBytes), settings);
+    new WriteThread(port, openForWriting(settings.file, settings.quickCheckLimitBytes, settings.pragmas), settings);
   } catch (error) {
     const code = error instanceof StoreError ? error.code : isCorruption(error) ? "store_corrupt" : "store_unavailable";
     const message = error instanceof Error ? error.message : String(error);

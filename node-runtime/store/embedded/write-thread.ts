@@ -3,6 +3,7 @@ import { Worker } from "node:worker_threads";
 import { workerUrl } from "../../common/worker-url.ts";
 import { StoreCorruptError, StoreFormatError, StoreUnavailableError, type WriteOutcome } from "../errors.ts";
 import type { LeaseId, TxnRequest, TxnResult } from "../store.ts";
+import type { Pragmas } from "./schema.ts";
 
 /** One request within a group commit. */
 export type WriteRequest =
@@ -63,11 +64,13 @@ export interface GrowthRestrictions {
 }
 
 export interface OpenedState extends CommittedState {
+  readonly pragmas: Pragmas;
   readonly leases: readonly { readonly lease: LeaseId; readonly ttlMilliseconds: number }[];
 }
 
 export interface WorkerSettings {
   readonly file: string;
+  readonly pragmas: Pragmas;
   /** Files up to this size get a full integrity check. In larger files only the small tables are checked. */
   readonly quickCheckLimitBytes: number;
   /** Number of revisions to retain if they are small enough. */

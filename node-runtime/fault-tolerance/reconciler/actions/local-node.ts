@@ -8,6 +8,7 @@ import { recoveryDirectory } from "../../../backup/settings.ts";
 import { formationPath, memberPath } from "../../../cluster/formation/records.ts";
 import { exists } from "../../../common/files.ts";
 import { identifyProcess, type ProcessIdentity, signalAndWait } from "../../../process/process-identity.ts";
+import { renameLinkedDatabase } from "../../../store/embedded/location.ts";
 import { lockDirectory } from "../../../store/embedded/lock.ts";
 import type { NodeApiClient } from "../../../cluster/node-api-client.ts";
 import { removeNode, waitUntilReady } from "./cluster-calls.ts";
@@ -197,6 +198,7 @@ export async function moveDataAside(config: NodeConfig, now: number): Promise<st
     for (const path of paths) if (await exists(path)) existing.push(path);
     if (existing.length === 0) return undefined;
     const to = await createUniqueDirectory(join(recoveryDirectory(config), name));
+    if (!etcd) await renameLinkedDatabase(join(dataDir, "store"), name);
     // Move the identity files first, so that a crash leaves data that no node treats as its own.
     for (const path of [...existing].reverse()) await move(path, join(to, path.slice(path.lastIndexOf("/") + 1)));
     const log = walDir === undefined ? undefined : join(walDir, "etcd");

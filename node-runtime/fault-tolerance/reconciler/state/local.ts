@@ -1,15 +1,16 @@
 /** Inspects the local node's process, files and disk without calling its API. */
 import { execFile } from "node:child_process";
-import { copyFile, mkdtemp, rm, statfs } from "node:fs/promises";
-import { tmpdir } from "node:os";
+import { copyFile, stat, statfs } from "node:fs/promises";
 import { dirname, join } from "node:path";
 import { promisify } from "node:util";
 import { engineOfNode, type NodeConfig } from "@quorumkit/schema";
 import { exists } from "../../../common/files.ts";
+import { createTemporaryDirectory } from "../../../common/temporary-files.ts";
 import { readLocalData } from "../../../cluster/formation/records.ts";
 import { locateEtcd } from "../../../etcd/binary.ts";
 import { checkLog } from "../../../etcd/log/check.ts";
 import { logDirectory } from "../../../etcd/plan.ts";
+import { findDatabase } from "../../../store/embedded/location.ts";
 import { findNodeProcess } from "../actions/local-node.ts";
 import type { LocalFacts } from "./cluster-facts.ts";
 
@@ -21,10 +22,16 @@ export async function gatherLocal(config: NodeConfig, files: readonly string[]):
   const base = { nodeId: config.node.id, process: found === undefined ? null : { pid: found.pid }, disk };
   const running = found !== undefined;
   if (!etcd) {
-    const file = join(dataDir, "store", "store.sqlite");
-    const [hasData, log] = await Promise.all([exists(file), exists(`${file}-wal`)]);
-    const database = running || !hasData ? null : await checkDatabase("embedded", file);
-    return { ...base, hasData, removed: false, crashed: log && !running, damage: { database, log: null } };
+    const file = await findDatabase(join(dataDir, "store"));
+    const hasLog = file !== undefined && (await exists(`${file}-wal`));
+    const database = running || file === undefined ? null : await checkSqlite(file, config);
+    return {
+      ...base,
+      hasData: file !== undefined,
+      removed: false,
+      crashed: hasLog && !running,
+      damage: { database, log: null },
+    };
   }
   const own = await readLocalData(config.storage).catch((error: unknown) => (error as Error).message);
   if (typeof own === "string") {
@@ -37,7 +44,7 @@ export async function gatherLocal(config: NodeConfig, files: readonly string[]):
     running || own.kind === "removed" || !hasData
       ? [null, null]
       : await Promise.all([
-          checkDatabase("etcd", join(dataDir, "etcd", "member", "snap", "db"), config.consensus.binary),
+          checkEtcdDatabase(join(dataDir, "etcd", "member", "snap", "db"), config.consensus.binary),
           checkLog(logDirectory(config.storage)),
         ]);
   return { ...base, hasData, removed: own.kind === "removed", crashed, damage: { database, log } };
@@ -53,13 +60,9 @@ async function readDisk(directory: string): Promise<LocalFacts["disk"]> {
 
 const checkTimeoutMilliseconds = 120_000;
 
-/**
- * Checks the integrity of a stopped node's database file. @returns a description of the corruption, or null if the file is
- * intact or cannot be checked here
- */
-async function checkDatabase(engine: "embedded" | "etcd", file: string, binary?: string): Promise<string | null> {
-  if (!(await exists(file))) return engine === "etcd" ? `${file} is missing` : null;
-  return engine === "etcd" ? checkEtcd(file, binary) : checkSqlite(file);
+/** @returns a description of the corruption, or null if the file is intact or cannot be checked here */
+async function checkEtcdDatabase(file: string, binary: string | undefined): Promise<string | null> {
+  return (await exists(file)) ? checkEtcd(file, binary) : `${file} is missing`;
 }
 
 /** Uses etcdutl, which is next to the etcd binary and reads every page and key. */
@@ -81,11 +84,12 @@ export async function checkEtcd(file: string, binary: string | undefined): Promi
 }
 
 /** Runs SQLite's integrity check on a copy, because opening a killed node's database writes to it. */
-async function checkSqlite(file: string): Promise<string | null> {
+async function checkSqlite(file: string, config: NodeConfig): Promise<string | null> {
+  if (!(await exists(file))) return `${file} is missing or inaccessible; check that its volume is mounted`;
   const { DatabaseSync } = await import("node:sqlite");
-  const folder = await mkdtemp(join(tmpdir(), "quorumkit-check-"));
-  const copy = join(folder, "copy.sqlite");
   try {
+    await using folder = await createTemporaryDirectory(config, (await stat(file)).size);
+    const copy = join(folder.path, "copy.sqlite");
     await copyFile(file, copy);
     if (await exists(`${file}-wal`)) await copyFile(`${file}-wal`, `${copy}-wal`);
     const database = new DatabaseSync(copy);
@@ -101,8 +105,6 @@ async function checkSqlite(file: string): Promise<string | null> {
     // A full disk or a permission error does not mean that the file is corrupted.
     const broken = /malformed|not a database|corrupt/i.test(`${errstr ?? ""} ${message}`);
     return broken ? `${file} is corrupted: ${firstLine(message)}` : null;
-  } finally {
-    await rm(folder, { recursive: true, force: true });
   }
 }
 

@@ -1,0 +1,35 @@
+/** Periodically deletes the node's expired temporary files. */
+import { parseDuration } from "@quorumkit/schema";
+import type { AppDeps } from "../api/deps.ts";
+import { Loop } from "../common/loop.ts";
+import type { StartPhase } from "../common/phases.ts";
+import { deleteExpiredTemporaryFiles } from "../common/temporary-files.ts";
+
+export function cleanupPhase({ config, log }: Pick<AppDeps, "config" | "log">): StartPhase {
+  let loop: Loop | undefined;
+  let unsubscribe: (() => void) | undefined;
+  return {
+    name: "cleanup",
+    startLimitMilliseconds: 1_000,
+    stopLimitMilliseconds: 5_000,
+    start: () => {
+      loop = new Loop({
+        round: async () => {
+          const paths = await deleteExpiredTemporaryFiles(config.current, Date.now());
+          if (paths.length > 0) log.info({ paths }, "deleted expired temporary files");
+          return parseDuration(config.current.storage.cleanupInterval);
+        },
+        onError: (error, consecutiveFailures) => {
+          if (consecutiveFailures === 1) log.warn({ err: error }, "cannot delete expired temporary files");
+        },
+        backoffMilliseconds: { first: 60_000, most: 3_600_000 },
+      });
+      unsubscribe = config.subscribe(() => loop?.wake());
+      return Promise.resolve();
+    },
+    stop: async () => {
+      unsubscribe?.();
+      await loop?.close();
+    },
+  };
+}
