@@ -35,12 +35,14 @@ import { registerRequestHooks } from "./request-hooks.ts";
 import { eventRoutes } from "./events.ts";
 import { faultToleranceRoutes } from "./fault-tolerance.ts";
 import { healthRoutes } from "./health.ts";
+import { heapSnapshotRoutes } from "./heap-snapshot.ts";
 import { keyValueRoutes } from "./key-value/routes.ts";
 import { watchRoutes } from "./key-value/watch-routes.ts";
 import { loadRoutes } from "./load.ts";
 import { loginRoutes } from "./login.ts";
 import { registerOpenApi } from "./openapi.ts";
 import { p2pRoutes } from "./p2p.ts";
+import { pprofRoutes } from "./pprof.ts";
 import { predictionRoutes } from "./prediction.ts";
 import { probeRoutes } from "./probes.ts";
 import { profileRoutes } from "./profile.ts";
@@ -57,7 +59,7 @@ const scopes: readonly (readonly AddRoutes[])[] = [
   [
     ...[probeRoutes, healthRoutes, statusRoutes, loadRoutes, loginRoutes, clusterRoutes, consensusRoutes, eventRoutes],
     ...[adminNodeRoutes, p2pRoutes, configRoutes, faultToleranceRoutes, predictionRoutes, backupRoutes, debugRoutes],
-    ...[profileRoutes, regionRoutes, statusPageRoutes],
+    ...[profileRoutes, pprofRoutes, heapSnapshotRoutes, regionRoutes, statusPageRoutes],
     (scope, { formation }) => {
       formationRoutes(scope, formation);
     },

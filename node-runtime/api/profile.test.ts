@@ -1,6 +1,7 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
 import { call, startTestNode } from "../node/testing/in-process-node.ts";
+import { findSnapshotRisk } from "./heap-snapshot.ts";
 
 test("only an admin can record a profile, and only one at a time", async (t) => {
   const token = "the-admin-token-of-this-test";
@@ -18,4 +19,11 @@ test("only an admin can record a profile, and only one at a time", async (t) => 
   assert.ok((cpu?.body["samples"] as number[]).length > 0);
   const heap = await record("heap?seconds=1");
   assert.deepEqual(Object.keys(heap.body), ["head", "samples"]);
+});
+
+test("a heap snapshot is rejected if it could exhaust the memory or trigger the watchdog", () => {
+  const mebibyte = 1024 * 1024;
+  assert.equal(findSnapshotRisk(50 * mebibyte, 1024 * mebibyte), undefined);
+  assert.match(findSnapshotRisk(50 * mebibyte, 100 * mebibyte) ?? "", /only 100 MiB is available/);
+  assert.match(findSnapshotRisk(300 * mebibyte, Infinity) ?? "", /watchdog/);
 });

@@ -154,7 +154,14 @@ test("admin paths are restricted by network and by password", async (t) => {
   const adminPasswordFile = join(await createTempDirectory(t), "htpasswd");
   await writeFile(adminPasswordFile, "admin:{PLAIN}open sesame\n");
   const fenced = await start(t, { ...unlimited, access: { admin_networks: ["10.9.8.0/24"] } });
-  for (const path of ["/admin/stats", "/%61dmin/stats", "//admin/stats", "/x/../admin/stats", "/api/debug/raft_log"]) {
+  for (const path of [
+    "/admin/stats",
+    "/%61dmin/stats",
+    "//admin/stats",
+    "/x/../admin/stats",
+    "/api/debug/raft_log",
+    "/debug/pprof/heap",
+  ]) {
     const reply = await sendRaw(fenced.url, `GET ${path} HTTP/1.1\r\nHost: a\r\nConnection: close\r\n\r\n`);
     assert.match(reply, /^HTTP\/1\.1 403 /, path);
     assert.match(reply, /"code":"forbidden"/);

@@ -6,7 +6,7 @@ import { isStandby, regionRoutes } from "./regions.ts";
 import { block } from "./syntax.ts";
 
 /** Paths that are admin-only for every method. */
-const adminPaths = ["/admin", "/api/debug", "/api/maintenance", "/api/v1/maintenance"];
+const adminPaths = ["/admin", "/api/debug", "/debug", "/api/maintenance", "/api/v1/maintenance"];
 
 /** Paths that any client may read but only admins may change. */
 const adminChangePaths = ["/api/v1/cluster", "/api/v1/config"];

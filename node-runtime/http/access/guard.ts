@@ -24,7 +24,7 @@ interface GuardSettings {
 }
 
 /** Paths that require the admin permission even if their route does not declare it. */
-const adminPaths = ["/api/maintenance/", "/api/v1/maintenance/", "/api/debug/", "/admin/"];
+const adminPaths = ["/api/maintenance/", "/api/v1/maintenance/", "/api/debug/", "/debug/", "/admin/"];
 
 /** Returns a route's declared access level (`config.access`), or derives it from the pattern. */
 export function getRouteAccess(pattern: string, declared: Access | undefined): Access {
