@@ -16,22 +16,28 @@ test("verify_peer and min_version apply to an external etcd", async (t) => {
   const files = await writeCertificate(await createTestCa(), join(setup.directory, "tls"), "etcd", "127.0.0.1");
   const [clientPort = 0, peerPort = 0] = await freePorts(2);
   const [url, peerUrl] = [`https://127.0.0.1:${clientPort}`, `http://127.0.0.1:${peerPort}`];
-  const etcd = spawn((await locateEtcd(undefined)).path, [
-    ...[`--data-dir=${join(setup.directory, "etcd")}`, `--listen-client-urls=${url}`, `--advertise-client-urls=${url}`],
-    ...[
-      `--listen-peer-urls=${peerUrl}`,
-      `--initial-advertise-peer-urls=${peerUrl}`,
-      `--initial-cluster=default=${peerUrl}`,
+  const etcd = spawn(
+    (await locateEtcd(undefined)).path,
+    [
+      ...[
+        `--data-dir=${join(setup.directory, "etcd")}`,
+        `--listen-client-urls=${url}`,
+        `--advertise-client-urls=${url}`,
+      ],
+      ...[
+        `--listen-peer-urls=${peerUrl}`,
+        `--initial-advertise-peer-urls=${peerUrl}`,
+        `--initial-cluster=default=${peerUrl}`,
+      ],
+      ...[
+        `--cert-file=${files.certificate}`,
+        `--key-file=${files.key}`,
+        "--tls-max-version=TLS1.2",
+        "--enable-grpc-gateway=false",
+      ],
     ],
-    ...[
-      `--cert-file=${files.certificate}`,
-      `--key-file=${files.key}`,
-      "--tls-max-version=TLS1.2",
-      "--enable-grpc-gateway=false",
-    ],
-  ]);
-  let etcdLog = "";
-  etcd.stderr.on("data", (chunk: Buffer) => (etcdLog += chunk.toString()));
+    { stdio: "ignore" },
+  );
   t.after(async () => {
     etcd.kill("SIGKILL");
     await once(etcd, "close");
@@ -43,10 +49,11 @@ test("verify_peer and min_version apply to an external etcd", async (t) => {
   const connect = async (tls: object): Promise<string> => {
     await configure(tls);
     const node = await spawnNode(setup);
-    const { status, body } = await call(setup.url, "/api/v1/kv/k", { method: "PUT", body: 1 });
-    node.process.kill("SIGTERM");
+    // A busy host makes the node shed requests.
+    const write = async () =>
+      (await call(setup.url, "/api/v1/kv/k", { method: "PUT", body: 1 })).status === 200 || undefined;
+    await until("a write", 10_000, write).finally(() => node.process.kill("SIGTERM"));
     await node.ended;
-    assert.equal(status, 200, JSON.stringify(body));
     return JSON.stringify(node.records);
   };
   assert.doesNotMatch(await connect({ ca_file: files.authority }), /not verified/);
@@ -57,18 +64,16 @@ test("verify_peer and min_version apply to an external etcd", async (t) => {
     const node = launch(setup);
     try {
       await until(`a failure like ${String(reason)}`, 10_000, async () => {
-        const seen = JSON.stringify([node.records, await call(setup.url, "/api/v1/ready")]);
-        return reason.test(seen + etcdLog) || undefined;
+        const { status, body } = await call(setup.url, "/api/v1/ready");
+        return (status === 503 && reason.test(JSON.stringify(body["reasons"]))) || undefined;
       });
-      assert.equal((await call(setup.url, "/api/v1/ready")).status, 503);
     } finally {
       node.process.kill("SIGKILL");
       await node.ended;
-      t.diagnostic(JSON.stringify(node.records.slice(-2)));
     }
   };
   await assertRejected({}, /unable to verify the first certificate/);
-  await assertRejected({ ca_file: files.authority, min_version: "TLSv1.3" }, /only unsupported versions/);
+  await assertRejected({ ca_file: files.authority, min_version: "TLSv1.3" }, /alert protocol version/);
 });
 
 test("log_raft_events logs etcd's elections and membership changes, and nothing else of its level info", async (t) => {

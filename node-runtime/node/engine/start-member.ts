@@ -121,7 +121,7 @@ export function waitUntilVoting(
       reject(signal.reason as Error);
     };
     const check = (view: MemberView | undefined): void => {
-      const reason = getWaitReason(view);
+      const reason = getWaitReason(view, monitor.tlsFailure);
       onWaiting(reason === undefined ? [] : [reason]);
       if (reason !== undefined) return;
       end();
@@ -134,8 +134,8 @@ export function waitUntilVoting(
   });
 }
 
-function getWaitReason(view: MemberView | undefined): string | undefined {
-  if (view === undefined) return "etcd is not responding yet";
+function getWaitReason(view: MemberView | undefined, tlsFailure: string | undefined): string | undefined {
+  if (view === undefined) return `etcd is not responding yet${tlsFailure === undefined ? "" : ` (${tlsFailure})`}`;
   if (view.leaderId === null) return "etcd knows of no leader: a majority of the members is not available yet";
   if (view.learner) return "the node is a learner and will be promoted to a voter when it has caught up";
   return undefined;

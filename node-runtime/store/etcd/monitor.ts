@@ -31,6 +31,8 @@ export interface MemberView {
 export interface MemberMonitor {
   /** Undefined while the member is unresponsive. */
   readonly current: MemberView | undefined;
+  /** The error of the latest TLS handshake that failed since the member last responded. Listeners are called when it is set. */
+  readonly tlsFailure?: string | undefined;
   /** Polls now. @returns the member's status, or undefined if it does not respond */
   poll(): Promise<MemberView | undefined>;
   /** Calls the listener whenever leader, term, learner, errors or reachability change. @returns a function that unsubscribes */
@@ -83,6 +85,7 @@ function getSignificantFields(view: MemberView | undefined): unknown {
 }
 
 class PollingMonitor implements MemberMonitor {
+  tlsFailure: string | undefined;
   readonly #client: EtcdClient;
   readonly #intervalMilliseconds: number;
   readonly #timeoutMilliseconds: number;
@@ -129,7 +132,9 @@ class PollingMonitor implements MemberMonitor {
   }
 
   async #updateView(): Promise<MemberView | undefined> {
+    const hadTlsFailure = this.tlsFailure !== undefined;
     const view = await this.#fetchStatus();
+    if (view !== undefined) this.tlsFailure = undefined;
     if (this.#closed) return this.#current;
     const now = performance.now();
     const isLost = view === undefined && now - this.#lastResponseAt > reconnectAfterMilliseconds;
@@ -137,7 +142,8 @@ class PollingMonitor implements MemberMonitor {
     if (isLost || view !== undefined) this.#lastResponseAt = now;
     const before = this.#current;
     this.#current = view;
-    if (!isDeepStrictEqual(getSignificantFields(view), getSignificantFields(before))) {
+    const isNewTlsFailure = !hadTlsFailure && this.tlsFailure !== undefined;
+    if (isNewTlsFailure || !isDeepStrictEqual(getSignificantFields(view), getSignificantFields(before))) {
       for (const listener of this.#listeners) listener(view, before);
     }
     return view;
@@ -154,8 +160,10 @@ class PollingMonitor implements MemberMonitor {
         const view = toView(await this.#client.status({ timeoutMilliseconds: this.#timeoutMilliseconds }));
         if (view.leaderId !== null) return view;
         leaderless ??= view;
-      } catch {
-        // The returned view already reflects the missing response.
+      } catch (error) {
+        // The returned view already reflects the missing response, but waiting does not fix a TLS error.
+        const { message } = error as Error;
+        if (/certificate|SSL routines/.test(message)) this.tlsFailure = message.trim();
       }
       if (this.#client.endpoint === endpoint) this.#client.rotate();
     }
