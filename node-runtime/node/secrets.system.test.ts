@@ -249,7 +249,8 @@ test("no secret appears in a response, log, error or metric", { timeout: 240_000
       const paths = Object.entries((JSON.parse(openApi) as OpenApi).paths).filter(([, methods]) => "get" in methods);
       assert.ok(paths.length > 20);
       for (const path of [...paths.map(([each]) => each), "/", "/nowhere"]) {
-        const target = `${url}${path.replace(/\{[^}]+\}/g, "a")}`;
+        const query = /\/debug\/(?:profile|pprof)\/./.test(path) ? "?seconds=1" : "";
+        const target = `${url}${path.replace(/\{[^}]+\}/g, "a")}${query}`;
         responses.push(await send(target, { headers: admin }), await send(target, {}));
       }
       responses.push(...(await exerciseApi(url, config)));
