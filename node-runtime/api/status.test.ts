@@ -83,3 +83,9 @@ test("the log shows the latest revisions without their values", async (t) => {
   const from = await call(url, `/api/debug/raft_log?from_index=${last + 1}`);
   assert.deepEqual(from.body["entries"], []);
 });
+
+test("reports the node's name, zone and rack", async (t) => {
+  const node = { name: "Orders A", zone: "eu-west-1b", rack: "r7" };
+  const { url } = await startTestNode(t, { node: { id: "node-1", ...node } });
+  assert.partialDeepStrictEqual((await call(url, "/api/v1/nodes")).body["nodes"], [node]);
+});

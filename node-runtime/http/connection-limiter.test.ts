@@ -65,3 +65,8 @@ test("sets TCP_NODELAY and SO_KEEPALIVE on accepted connections unless they are 
   assert.deepEqual(await listSocketOptions({ tcp_nodelay: false }), ["setKeepAlive"]);
   assert.deepEqual(await listSocketOptions({ tcp_keepalive: false }), ["setNoDelay"]);
 });
+
+test("announces api.keep_alive_timeout to clients", async (t) => {
+  const { url } = await startTestNode(t, { api: { keep_alive_timeout: "77s" } });
+  assert.equal((await openRequest(`${url}/health`)).resume().headers["keep-alive"], "timeout=77");
+});

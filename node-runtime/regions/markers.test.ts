@@ -18,7 +18,9 @@ async function setUp(
     const { pathname, searchParams } = new URL(request.url ?? "", "http://s3");
     const [, bucket = "", ...key] = pathname.split("/");
     const keys = buckets[bucket];
-    if (keys === undefined) sendError(response, 404, "NoSuchBucket");
+    const isInOtherRegion = bucket === "eu" && request.headers.authorization?.includes("/eu-west-1/") !== true;
+    if (isInOtherRegion) sendError(response, 400, "AuthorizationHeaderMalformed");
+    else if (keys === undefined) sendError(response, 404, "NoSuchBucket");
     else if (keys === "denied") sendError(response, 403, "AccessDenied");
     else {
       if (request.method === "PUT") keys.push(key.join("/"));
@@ -43,7 +45,7 @@ async function setUp(
       regions: [
         { name: "west", bucket: "west" },
         { name: "east", bucket: east },
-        { name: "eu", bucket: "eu" },
+        { name: "eu", bucket: "eu", bucketRegion: "eu-west-1" },
       ],
     },
   };

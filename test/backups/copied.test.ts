@@ -1,12 +1,14 @@
 /** Backups that are copied to another location file by file, in random order. TEST_SEED reproduces the order. */
 import assert from "node:assert/strict";
-import { cp, readdir } from "node:fs/promises";
+import { cp, readdir, rm } from "node:fs/promises";
 import { join, relative } from "node:path";
 import { test } from "node:test";
 import { openRepository } from "../../node-runtime/backup/repository/open.ts";
 import { objectNames } from "../../node-runtime/backup/repository/record.ts";
 import { createDelta, folderSettings, createImage } from "../../node-runtime/backup/repository/testing/fixtures.ts";
+import { planBootstrap } from "../../node-runtime/backup/restore/bootstrap.ts";
 import type { BackupRecord } from "../../node-runtime/backup/types.ts";
+import { testConfig } from "../../node-runtime/node/testing/in-process-node.ts";
 import { Random, testSeed } from "../support/random.ts";
 import { createNodeSetup } from "../support/running-cluster.ts";
 import { folderFor } from "../support/temporary.ts";
@@ -87,4 +89,26 @@ test("a drill fails on a copy that stays empty, and reports the age of a stale c
   assert.match((await drill()).reason ?? "", /revisions 2 to 2 are missing from the backups/);
   const { at, reason, rpo_seconds: rpo } = await drill("--copied");
   assert.deepEqual([reason, rpo], [null, (Date.parse(at) - first.toTime.getTime()) / 1000]);
+});
+
+test("the restore option selects a revision or a timeline, and tolerates a gap only in a copy", async (t) => {
+  const from = folderFor(t);
+  const records = await backUp(from);
+  const findRevision = async (restore: object) => {
+    const config = testConfig(folderFor(t), { cluster: { name: "test" }, restore: { from, ...restore } });
+    return (await planBootstrap(config, config.restore ?? assert.fail())).revision;
+  };
+  assert.equal(await findRevision({ revision: 2 }), 2);
+  for (const name of Object.values(objectNames(records[4]?.id ?? ""))) await rm(join(from, name));
+  await assert.rejects(findRevision({}), { code: "backup-gap" });
+  assert.equal(await findRevision({ copied: true }), 4);
+
+  const repository = await openRepository(folderSettings(from, { storage, password: undefined }));
+  const { timeline } = createWriter();
+  const successor = { ...createWriter(), timeline: "00000000000000b2", generation: 2, ancestors: [timeline] };
+  await repository.writeFull(createImage(new Map(), 50, new Date()), successor);
+  await repository.close();
+  assert.equal(await findRevision({}), 50);
+  const restore = { timeline, copied: true };
+  assert.equal(await findRevision(restore), 4);
 });

@@ -11,7 +11,7 @@ import { availableMemory, requireMemory } from "../../node-runtime/backup/restor
 import { drillResult } from "../../node-runtime/backup/status.ts";
 import { runScheduledDrill } from "../../node-runtime/backup/restore/scheduled-drill.ts";
 import { throwawayConfig } from "../../node-runtime/backup/restore/throwaway-node.ts";
-import { testConfig } from "../../node-runtime/node/testing/in-process-node.ts";
+import { startTestNode, testConfig } from "../../node-runtime/node/testing/in-process-node.ts";
 import { requestJson } from "../support/json-request.ts";
 import {
   createNodeSetup,
@@ -204,4 +204,22 @@ test("the throwaway node's config is valid for every system", (t) => {
     assert.equal(made.config.system, system);
     assert.deepEqual([made.config.p2p.enabled, made.config.backup.enabled], [false, false]);
   }
+});
+
+test("a scheduled drill fails after backup.drill.timeout", async (t) => {
+  // The shortest timeout is a minute, so the test makes this one expire immediately.
+  const timeout = AbortSignal.timeout.bind(AbortSignal);
+  t.mock.method(AbortSignal, "timeout", (milliseconds: number) => timeout(milliseconds === 420_000 ? 0 : milliseconds));
+  let skipped = 0;
+  const backup = { enabled: true, storage: { encryption: false }, drill: { schedule: "* * * * *", timeout: "7m" } };
+  const options = { configFile: join(folderFor(t), "unread.yaml"), now: () => Date.now() + skipped };
+  const { url } = await startTestNode(t, { backup }, options);
+  const reason = await until("a drill has ended", 60_000, async () => {
+    skipped += 10_000;
+    const { latest } = (await requestJson(`${url}/api/v1/backups`)).body as {
+      latest: { drill: { reason: string } | null };
+    };
+    return latest.drill?.reason;
+  });
+  assert.equal(reason, "it took longer than backup.drill.timeout (420 s)");
 });

@@ -22,8 +22,12 @@ import {
   createDelta,
   folderSettings,
   createImage,
+  testPassword,
   testWriter,
 } from "../../node-runtime/backup/repository/testing/fixtures.ts";
+import { MockS3 } from "../../node-runtime/backup/repository/testing/mock-s3.ts";
+import { planBootstrap } from "../../node-runtime/backup/restore/bootstrap.ts";
+import { testConfig } from "../../node-runtime/node/testing/in-process-node.ts";
 import { startS3Server } from "../support/versitygw.ts";
 
 const noon = new Date("2026-11-21T12:00:00Z");
@@ -141,6 +145,38 @@ test("overwritten backups restore from an earlier time, also with a former passw
     code: "backup-not-found",
     message: /^there were no backups in s3:\/\/locked\/overwritten at 1970-/,
   });
+});
+
+test("the restore option reads deleted backups at versions_at, with a password or a recovery key", async () => {
+  await backUp("option");
+  const versions_at = new Date().toISOString();
+  await advanceClock();
+  for (const Key of await currentKeys("option/")) await client.send(new DeleteObjectCommand({ Bucket, Key }));
+  const { accessKeyId: access_key_id, secretAccessKey: secret_access_key } = buckets.owner;
+  const storage = { type: "s3", bucket: "other", endpoint: buckets.url, access_key_id, secret_access_key };
+  const findRevision = async (options: object) => {
+    const restore = { from: `s3://${Bucket}/option`, versions_at, ...options };
+    const config = testConfig("/unused", { backup: { storage }, restore });
+    return (await planBootstrap(config, config.restore ?? assert.fail())).revision;
+  };
+  assert.equal(await findRevision({ password: testPassword }), 11);
+  assert.equal(await findRevision({ recovery_key: recoveryKey }), 11);
+});
+
+test("requests have the session token and the checksums of backup.storage, and a restore uses its own region", async (t) => {
+  const s3 = await MockS3.start(t);
+  const storage = {
+    ...{ type: "s3", bucket: "backups", endpoint: s3.settings().storage.endpoint, encryption: false },
+    ...{ access_key_id: "id", secret_access_key: "secret", session_token: "temporary", checksums: true },
+  };
+  const repository = await s3.repository(testConfig("/unused", { backup: { storage } }).backup.storage);
+  await repository.writeFull(createImage(new Map(), 1, noon), testWriter);
+  const { headers } = s3.requests.findLast(({ method }) => method === "PUT") ?? assert.fail();
+  assert.deepEqual([headers["x-amz-security-token"], "x-amz-checksum-crc32" in headers], ["temporary", true]);
+  const restore = { from: "s3://backups/orders", region: "eu-north-1" };
+  const config = testConfig("/unused", { backup: { storage }, restore });
+  await planBootstrap(config, config.restore ?? assert.fail());
+  assert.match(s3.requests.at(-1)?.headers.authorization ?? "", /\/eu-north-1\/s3\//);
 });
 
 test("the check reports the few bytes that object lock retains", async () => {

@@ -1,8 +1,13 @@
-/** The store of a node stays within its limit, on both engines. */
+/** The store of a node stays within its limits, on both engines. */
 import assert from "node:assert/strict";
+import { readFile, writeFile } from "node:fs/promises";
+import { join } from "node:path";
 import { test, type TestContext } from "node:test";
+import { setTimeout as delay } from "node:timers/promises";
+import { locateEtcd } from "../../node-runtime/etcd/binary.ts";
 import { requestJson } from "../support/json-request.ts";
 import { createNodeSetup, RunningCluster, spawnNode } from "../support/running-cluster.ts";
+import { folderFor } from "../support/temporary.ts";
 import { until } from "../support/until.ts";
 
 const large = "x".repeat(250_000);
@@ -53,6 +58,46 @@ test("stays within the limit while one key is rewritten: single node", async (t)
 test("stays within the limit while one key is rewritten: etcd", async (t) => {
   const nodes = await RunningCluster.start(t, 1, { ...limit, fault_tolerance: { self_healing: { enabled: false } } });
   await rewrite(nodes.setup("node-1").url);
+});
+
+test("commits at most consensus.max_batch_size writes together", async (t) => {
+  const nodes = await RunningCluster.start(t, 1, { consensus: { max_batch_size: 2 } });
+  const written = await Promise.all(Array.from({ length: 200 }, (_, key) => nodes.put("node-1", String(key), 1)));
+  const batches = Map.groupBy(written, (entry) => entry["mod_revision"]);
+  assert.deepEqual(
+    [...batches.values()].filter(({ length }) => length > 2),
+    [],
+  );
+});
+
+/** Starts a member that has one large key, and stops the process of its etcd until `resume` is called. */
+async function startWithFrozenEtcd(t: TestContext, consensus: object) {
+  const binary = join(folderFor(t), "etcd");
+  await writeFile(binary, `#!/bin/sh\necho $$ > "$0.pid"\nexec "${(await locateEtcd()).path}" "$@"\n`, { mode: 0o755 });
+  const config = { consensus: { binary, ...consensus }, fault_tolerance: { self_healing: { enabled: false } } };
+  const nodes = await RunningCluster.start(t, 1, config);
+  await nodes.put("node-1", "large", large);
+  await nodes.expectOk("node-1", "/api/v1/kv/large");
+  const pid = Number(await readFile(`${binary}.pid`, "utf8"));
+  process.kill(pid, "SIGSTOP");
+  return { url: `${nodes.setup("node-1").url}/api/v1/kv/large`, resume: () => process.kill(pid, "SIGCONT") };
+}
+
+test("a stale read needs etcd only if the state exceeds consensus.cache_size", async (t) => {
+  for (const [size, expected] of [
+    ["1Mi", 200],
+    ["100Ki", 503],
+  ] as const) {
+    const { url, resume } = await startWithFrozenEtcd(t, { cache_size: size });
+    assert.equal((await request(`${url}?consistency=stale`).finally(resume)).status, expected, size);
+  }
+});
+
+test("with a longer consensus.request_timeout, a write outlasts a pause of etcd", async (t) => {
+  const { url, resume } = await startWithFrozenEtcd(t, { request_timeout: "1m" });
+  // The default is 5 seconds.
+  const [{ status, body }] = await Promise.all([request(url, "PUT", 1), delay(7_000).then(resume)]);
+  assert.equal(status, 200, JSON.stringify(body));
 });
 
 test("a full single node starts, lets workers finish its tasks, and accepts more once there is space", async (t) => {

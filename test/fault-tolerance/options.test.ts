@@ -14,6 +14,7 @@ import {
   typeOf,
 } from "@quorumkit/schema";
 import { stringify } from "yaml";
+import { startTestNode } from "../../node-runtime/node/testing/in-process-node.ts";
 import { requestJson } from "../support/json-request.ts";
 import { createNodeSetup, spawnNode, type NodeSetup, type SpawnedNode } from "../support/running-cluster.ts";
 import { until } from "../support/until.ts";
@@ -287,4 +288,17 @@ test("disable and enable update the file, keep its comments, and toggle the same
     return switched.length === 2 ? switched.map((event) => event["enabled"]) : undefined;
   });
   assert.deepEqual(switches, [true, false]);
+});
+
+test("recommends gateways for a high CPU usage, unless enable_scaling is off", async (t) => {
+  t.mock.method(process, "cpuUsage", () => ({ user: performance.now() * 4_000, system: 0 }));
+  const startNode = async (self_healing: Tree) => {
+    const { url } = await startTestNode(t, { fault_tolerance: { self_healing } });
+    return async () =>
+      Number(read((await requestJson(`${url}/api/v1/metrics/fault-tolerance`)).body, ["wanted_gateways"]));
+  };
+  const withoutScaling = await startNode({ monitoring_interval: "1s", enable_scaling: false });
+  const withScaling = await startNode({ monitoring_interval: "2s" });
+  await until("four cores need seven nodes", 30_000, async () => (await withScaling()) === 6 || undefined);
+  assert.equal(await withoutScaling(), 0);
 });

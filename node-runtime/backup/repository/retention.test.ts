@@ -1,9 +1,10 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
 import fc from "fast-check";
+import { readNodeConfig } from "@quorumkit/schema";
 import type { BackupRecord } from "../types.ts";
 import { chainUpTo, longestChain } from "./chain.ts";
-import { expiredBackups, type RetentionPolicy, uncountedUntil } from "./retention.ts";
+import { expiredBackups, retentionPolicy, type RetentionPolicy, uncountedUntil } from "./retention.ts";
 import { deltaRecord, fullRecord, listing } from "./testing/fixtures.ts";
 
 const hour = 3_600_000;
@@ -195,4 +196,16 @@ test("removes an unfinished backup once it can no longer be in progress", () => 
     expiredBackups({ backups: [], problems }, { policy, now: new Date("2026-11-21T13:00:00Z"), verified: null }),
     [old],
   );
+});
+
+test("reads the policy from the config", () => {
+  const keep = { minimum: 2, daily: 9, weekly: 6, monthly: 5 };
+  const backup = { schedule: "0 5 * * *", retention: "200d", keep, delta: { retention: "11d" } };
+  const { value } = readNodeConfig({ system: "coordinator", node: { id: "node-1" }, backup });
+  assert.deepEqual(retentionPolicy(value?.backup ?? assert.fail()), {
+    ...keep,
+    schedule: "0 5 * * *",
+    retention: 200 * day,
+    deltaRetention: 11 * day,
+  });
 });

@@ -1,5 +1,6 @@
 import assert from "node:assert/strict";
 import { once } from "node:events";
+import { readdir } from "node:fs/promises";
 import { test } from "node:test";
 import { recordingLog, temporaryDirectory, testConfig } from "../../node/testing/in-process-node.ts";
 import { openEmbeddedStore } from "../../store/embedded/embedded-store.ts";
@@ -12,7 +13,8 @@ import { Checkpoints } from "./checkpoints.ts";
 import { FailureTracker } from "./failures.ts";
 
 test("prunes surplus checkpoints even if there is no space for a new one", async (t) => {
-  const config = testConfig(await temporaryDirectory(t), { recovery: { enabled: true, max_checkpoints: 1 } });
+  const dir = await temporaryDirectory(t);
+  const config = testConfig(await temporaryDirectory(t), { recovery: { enabled: true, max_checkpoints: 1, dir } });
   const store = await openEmbeddedStore({ directory: await temporaryDirectory(t) });
   const { id: timeline } = await ensureTimeline(store, Date.now());
   const repository = await openRepository(checkpointSettings(config));
@@ -36,4 +38,5 @@ test("prunes surplus checkpoints even if there is no space for a new one", async
     (await repository.list()).backups.map(({ toRevision }) => toRevision),
     [3],
   );
+  assert.deepEqual(await readdir(dir), ["checkpoints"]);
 });

@@ -1,13 +1,17 @@
 import assert from "node:assert/strict";
 import { describe, it } from "node:test";
+import { readNodeConfig } from "@quorumkit/schema";
 import { jsonNull, toJsonText } from "../../common/json-text.ts";
 import { ApiProblem } from "../../http/problem.ts";
-import type { RetrySettings } from "./settings.ts";
+import { taskSettings } from "./settings.ts";
 import type { Claim, TaskState } from "./task.ts";
 import * as transitions from "./transitions.ts";
 import type { Submission, Transition } from "./transitions.ts";
 
-const retry: RetrySettings = { maxAttempts: 3, delay: 1_000, backoff: 2, maxDelay: 3_000 };
+const tasks = { retry: { max_attempts: 3, delay: "1s", backoff: 2, max_delay: "3s" } };
+const { retry } = taskSettings(
+  readNodeConfig({ system: "coordinator", node: { id: "n" }, tasks }).value ?? assert.fail(),
+);
 const lease = 30_000;
 const submission: Submission = {
   type: "build",

@@ -7,6 +7,7 @@ import { get } from "node:http";
 import { connect } from "node:net";
 import { test } from "node:test";
 import { setTimeout as delay } from "node:timers/promises";
+import { MockS3 } from "../../../node-runtime/backup/repository/testing/mock-s3.ts";
 import { until } from "../../support/until.ts";
 import {
   digestOf,
@@ -114,4 +115,17 @@ test("a blob of 6 GiB is uploaded in chunks of 1 GiB, without a final copy", asy
   const range = `bytes=${1_500 * template.length - 5}-${1_500 * template.length + 9}`;
   const { bytes } = await client.expect(206, "GET", `/v2/huge/blobs/${digest}`, undefined, { range });
   assert.deepEqual(bytes, Buffer.concat([template.subarray(-9, -4), blockAt(1_500).subarray(0, 10)]));
+});
+
+test("blocks are signed for the configured region, and have a checksum if the option is set", async (t) => {
+  const mock = await MockS3.start(t);
+  const s3 = {
+    ...{ bucket: "backups", prefix: "orders/", endpoint: mock.settings().storage.endpoint, path_style: true },
+    ...{ access_key_id: "id", secret_access_key: "secret", region: "eu-north-1", checksums: true },
+  };
+  const { client } = await SingleNode.start(t, { artifacts: { storage: { backend: "s3", s3 } } });
+  await client.expect(201, "PUT", "/api/v1/artifacts/data", Buffer.from("content"));
+  const { headers } = mock.requests.find(({ body }) => body.toString() === "content") ?? assert.fail();
+  assert.match(headers.authorization ?? "", /\/eu-north-1\/s3\//);
+  assert.ok("x-amz-checksum-crc32" in headers);
 });
