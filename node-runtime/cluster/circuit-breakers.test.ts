@@ -1,6 +1,7 @@
 import assert from "node:assert/strict";
 import { test, type TestContext } from "node:test";
-import { PeerCircuitBreakers } from "./circuit-breakers.ts";
+import { readNodeConfig } from "@quorumkit/schema";
+import { circuitBreakersEnabled, PeerCircuitBreakers } from "./circuit-breakers.ts";
 
 class Unreachable extends Error {}
 class CircuitOpen extends Error {}
@@ -78,7 +79,8 @@ test("drops the breakers of removed nodes", async (t) => {
 test("fault_tolerance.circuit_breaker_enabled toggles the breakers at runtime", async (t) => {
   const { settings, call, fail, states } = setUp(t);
   for (let failures = 0; failures < 3; failures += 1) await fail("node-2");
-  settings.enabled = false;
+  const file = { system: "coordinator", node: { id: "node-1" }, fault_tolerance: { circuit_breaker_enabled: false } };
+  settings.enabled = circuitBreakersEnabled(readNodeConfig(file).value ?? assert.fail());
   assert.deepEqual(states(), {});
   assert.equal(await call("node-2"), "answer");
   settings.enabled = true;

@@ -136,18 +136,19 @@ test("a replica that lags by more than rpo_target is promoted only by force", as
   assert.equal((await command("west", "fail-over", "--force")).code, 0);
 });
 
-test("a switchover compares the data unless validate_data is off, and rto_target is exported for the alert", async (t) => {
+test("a switchover compares the data unless validate_data is off, and the targets are exported for alerts", async (t) => {
   const validating = await startRegions(t);
   assert.match(
     (await validating.command("east", "switch", "--to", "west")).said,
     /both regions have the same \d+ keys/,
   );
-  const disaster_recovery = { validate_data: false, rto_target: "7m" };
+  const disaster_recovery = { validate_data: false, rto_target: "7m", replication_lag_threshold: "41s" };
   const { command, reports: waitForMetric } = await startRegions(t, disaster_recovery);
   const { code, said } = await command("east", "switch", "--to", "west");
   assert.equal(code, 0, said);
   assert.doesNotMatch(said, /both regions have the same/);
   await waitForMetric("west", "region_rto_target_seconds 420");
+  await waitForMetric("west", "region_lag_threshold_seconds 41");
 });
 
 test("a primary that restarts without its data is no longer the primary", async (t) => {

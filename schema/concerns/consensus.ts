@@ -89,7 +89,7 @@ export const consensus = section(
     }),
     // etcd allows at most 128 operations per transaction.
     maxBatchSize: option(z.int().min(1).max(128).default(100), {
-      description: "Maximum number of client writes in one commit.",
+      description: "Maximum number of client writes in one etcd transaction. The embedded store ignores it.",
       unit: "operations",
       apply: "rolling",
     }),
@@ -99,7 +99,7 @@ export const consensus = section(
     }),
     cacheSize: option(size({ min: "0B", max: "8Gi" }).default("64Mi"), {
       description:
-        "Size of the node's in-memory copy of the state, which serves reads without a request to etcd. If the state is larger, reads go to etcd.",
+        "Size of the node's in-memory copy of the state, which serves reads without a request to etcd. If the state is larger, reads go to etcd. The embedded store ignores it.",
       apply: "rolling",
     }),
     quota: option(size({ min: "64Mi", max: "8Gi" }).default("2Gi"), {

@@ -88,7 +88,8 @@ test("a stale read needs etcd only if the state exceeds consensus.cache_size", a
     ["1Mi", 200],
     ["100Ki", 503],
   ] as const) {
-    const { url, resume } = await startWithFrozenEtcd(t, { cache_size: size });
+    const consensus = { cache_size: size };
+    const { url, resume } = await startWithFrozenEtcd(t, consensus);
     assert.equal((await request(`${url}?consistency=stale`).finally(resume)).status, expected, size);
   }
 });

@@ -292,13 +292,13 @@ test("disable and enable update the file, keep its comments, and toggle the same
 
 test("recommends gateways for a high CPU usage, unless enable_scaling is off", async (t) => {
   t.mock.method(process, "cpuUsage", () => ({ user: performance.now() * 4_000, system: 0 }));
-  const startNode = async (self_healing: Tree) => {
-    const { url } = await startTestNode(t, { fault_tolerance: { self_healing } });
+  const startNode = async (fault_tolerance: Tree) => {
+    const { url } = await startTestNode(t, { fault_tolerance });
     return async () =>
       Number(read((await requestJson(`${url}/api/v1/metrics/fault-tolerance`)).body, ["wanted_gateways"]));
   };
-  const withoutScaling = await startNode({ monitoring_interval: "1s", enable_scaling: false });
-  const withScaling = await startNode({ monitoring_interval: "2s" });
+  const withoutScaling = await startNode({ self_healing: { monitoring_interval: "1s", enable_scaling: false } });
+  const withScaling = await startNode({ self_healing: { monitoring_interval: "2s" } });
   await until("four cores need seven nodes", 30_000, async () => (await withScaling()) === 6 || undefined);
   assert.equal(await withoutScaling(), 0);
 });

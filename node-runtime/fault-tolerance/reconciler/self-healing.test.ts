@@ -246,21 +246,21 @@ test("each switch disables its own remedy and no other", async () => {
     ["fail-over", { ...leader, predictions: [slowCommits] }],
     ["defragment", { ...healthy, hollow: true, reclaimable: 0.5 }],
   ];
-  const listSkipped = async (selfHealing: object): Promise<ActionName[]> => {
+  const listSkipped = async (options: Options): Promise<ActionName[]> => {
     const skipped: ActionName[] = [];
     for (const [action, facts] of problems) {
-      const { round, done } = setUp({ selfHealing });
+      const { round, done } = setUp(options);
       await round(0, facts);
       if (!done.includes(action)) skipped.push(action);
     }
     return skipped;
   };
-  assert.deepEqual(await listSkipped({ service_restart: false }), ["restart-etcd"]);
-  assert.deepEqual(await listSkipped({ resource_reallocation: false }), ["compact", "defragment"]);
-  assert.deepEqual(await listSkipped({ load_redistribution: false }), ["move-leadership"]);
-  assert.deepEqual(await listSkipped({ enable_failover: false }), ["fail-over"]);
-  assert.deepEqual(await listSkipped({ enable_predictive: false }), ["fail-over"]);
-  assert.deepEqual(await listSkipped({ enable_proactive: false }), ["defragment"]);
+  assert.deepEqual(await listSkipped({ selfHealing: { service_restart: false } }), ["restart-etcd"]);
+  assert.deepEqual(await listSkipped({ selfHealing: { resource_reallocation: false } }), ["compact", "defragment"]);
+  assert.deepEqual(await listSkipped({ selfHealing: { load_redistribution: false } }), ["move-leadership"]);
+  assert.deepEqual(await listSkipped({ selfHealing: { enable_failover: false } }), ["fail-over"]);
+  assert.deepEqual(await listSkipped({ selfHealing: { enable_predictive: false } }), ["fail-over"]);
+  assert.deepEqual(await listSkipped({ selfHealing: { enable_proactive: false } }), ["defragment"]);
 });
 
 test("acts on a check only if its score is below healing_threshold", async () => {

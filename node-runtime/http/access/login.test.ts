@@ -22,8 +22,10 @@ const users = [
   { username: "bob", password_hash: scryptHash("battery staple"), roles: ["admin"] },
 ];
 
-const jwt = { type: "jwt", secret, issuer: "us", audience: "api", token_lifetime: "10m", roles_claim: "groups" };
-const security = { auth: { enabled: true, providers: [{ ...jwt }] }, users };
+const providers = [
+  { type: "jwt", secret, issuer: "us", audience: "api", token_lifetime: "10m", roles_claim: "groups" },
+];
+const security = { auth: { enabled: true, providers }, users };
 
 test("exchanges a password for a token with the user's roles", async (t) => {
   const node = await startTestNode(t, { security });
@@ -136,7 +138,7 @@ test("rejects invalid bodies, logins without configured users, and disallowed ne
     assert.equal((await call(node.url, "/api/v1/auth/login", { method: "POST", body })).status, 400);
   }
   const body = { username: "ada", password: "correct horse" };
-  const nobody = await startTestNode(t, { security: { auth: { providers: [jwt] } } });
+  const nobody = await startTestNode(t, { security: { auth: { providers } } });
   assert.equal((await call(nobody.url, "/api/v1/auth/login", { method: "POST", body })).status, 404);
   const far = await startTestNode(t, { security: { ...security, client_networks: ["10.0.0.0/8"] } });
   assert.equal((await call(far.url, "/api/v1/auth/login", { method: "POST", body })).status, 403);

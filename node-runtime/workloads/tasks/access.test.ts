@@ -5,12 +5,8 @@ import { call, startTestNode } from "../../node/testing/in-process-node.ts";
 type Send = (method: string, path: string, body?: object) => ReturnType<typeof call>;
 
 /** Starts a node that requires authentication, and returns clients for API keys with these options. */
-async function nodeWithKeys(t: TestContext, keys: Readonly<Record<string, object>>) {
-  const api_keys = Object.entries(keys).map(([name, options]) => ({
-    name,
-    key: `sk-${name}-0123456789abcdef`,
-    ...options,
-  }));
+async function nodeWithKeys(t: TestContext, keys: readonly { name: string }[]) {
+  const api_keys = keys.map((options) => ({ ...options, key: `sk-${options.name}-0123456789abcdef` }));
   const { url } = await startTestNode(t, { security: { auth: { enabled: true }, api_keys } });
   return (name: string): Send =>
     (method, path, body) =>
@@ -18,7 +14,10 @@ async function nodeWithKeys(t: TestContext, keys: Readonly<Record<string, object
 }
 
 test("worker and submitter keys can each do only their own part", async (t) => {
-  const as = await nodeWithKeys(t, { worker: { permissions: ["worker"] }, submitter: { permissions: ["submitter"] } });
+  const as = await nodeWithKeys(
+    t,
+    ["worker", "submitter"].map((name) => ({ name, permissions: [name] })),
+  );
   const [worker, submitter] = [as("worker"), as("submitter")];
   assert.equal((await worker("POST", "tasks", { type: "build" })).status, 403);
   const submitted = await submitter("POST", "tasks", { type: "build" });
@@ -48,7 +47,11 @@ test("worker and submitter keys can each do only their own part", async (t) => {
 
 test("a key scoped to some task types cannot access other types", async (t) => {
   const permissions = ["data:*"];
-  const as = await nodeWithKeys(t, { all: { permissions }, builder: { permissions, task_types: ["build", "test"] } });
+  const api_keys = [
+    { name: "all", permissions },
+    { name: "builder", permissions, task_types: ["build", "test"] },
+  ];
+  const as = await nodeWithKeys(t, api_keys);
   const [all, builder] = [as("all"), as("builder")];
   const submit = async (type: string) => String((await all("POST", "tasks", { type })).body["id"]);
   const [deploy, build] = [await submit("deploy"), await submit("build")];

@@ -62,7 +62,7 @@ test("text is embedded, and a failing endpoint changes nothing and reveals no ke
 });
 
 test("applies the configured distance and the limits of a request", async (t) => {
-  const vectors = { distance: "l2", writes: { max_batch_size: 2 }, search: { max_results: 5 } };
+  const vectors = { distance: "l2", max_collections: 1, writes: { max_batch_size: 2 }, search: { max_results: 5 } };
   const { client } = await start(t, vectors);
   const documents = [9, 1, 5].map((x) => ({ id: `d${x}`, vector: [x, 0, 0] }));
   const tooMany = await client.send("POST", "documents/batch", { documents });
@@ -75,6 +75,8 @@ test("applies the configured distance and the limits of a request", async (t) =>
   );
   const tooDeep = await client.send("POST", "search", { vector: [2, 0, 0], top_k: 5, offset: 1 });
   assert.match(String(tooDeep.body["detail"]), /more than vectors\.search\.max_results \(5\)/);
+  const second = await client.send("POST", "collections", { name: "second" });
+  assert.match(String(second.body["detail"]), /vectors\.max_collections/);
 });
 
 const mebibyte = 1024 * 1024;

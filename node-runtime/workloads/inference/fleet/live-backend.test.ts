@@ -68,6 +68,13 @@ describe("a recovered backend", () => {
 });
 
 describe("the breaker of a backend", () => {
+  it("stays closed if fault_tolerance.circuit_breaker_enabled is off", () => {
+    const settings = testSettings({}, { circuit_breaker_enabled: false });
+    const backend = liveBackend("node-1/local", { settings: () => settings });
+    backend.end({ kind: "unreachable" }, backend.begin(runner("llama3:latest")));
+    assert.equal(backend.breaker, "closed");
+  });
+
   it("uses a client request as the probe only if no health check is possible", () => {
     const settings = testSettings({ breaker: { open_for: "1s" } });
     const clock: TestClock = { time: 0 };

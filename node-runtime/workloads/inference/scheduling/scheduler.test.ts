@@ -103,22 +103,22 @@ describe("a request", () => {
 
   it("in a conversation has no preferred backend after prefix_lifetime, or without prefix affinity", async (test) => {
     const announced = [1, 2].map((node) => ({ id: `node-${node}/local`, models: [modelCopy(model, true)] }));
-    const staysAfter = async (milliseconds: number, affinity: object) => {
-      const { scheduler, clock } = createScheduler(test, announced, { affinity });
+    const staysAfter = async (milliseconds: number, inference: Record<string, unknown>) => {
+      const { scheduler, clock } = createScheduler(test, announced, inference);
       const first = await scheduler.place(request({ prefix: "p" }));
       clock.time += milliseconds;
       return (await scheduler.place(request({ prefix: "p" }))).backend === first.backend;
     };
-    assert.equal(await staysAfter(9_999, { prefix_lifetime: "10s" }), true);
-    assert.equal(await staysAfter(10_001, { prefix_lifetime: "10s" }), false);
-    assert.equal(await staysAfter(0, { prefix: false }), false);
-    assert.equal(await staysAfter(0, { slack: 0 }), false);
+    assert.equal(await staysAfter(9_999, { affinity: { prefix_lifetime: "10s" } }), true);
+    assert.equal(await staysAfter(10_001, { affinity: { prefix_lifetime: "10s" } }), false);
+    assert.equal(await staysAfter(0, { affinity: { prefix: false } }), false);
+    assert.equal(await staysAfter(0, { affinity: { slack: 0 } }), false);
   });
 
   it("goes to the faster backend, unless latency is ignored or was measured many half-lives ago", async (test) => {
-    const chooseAfter = async (milliseconds: number, latency: object) => {
+    const chooseAfter = async (milliseconds: number, inference: Record<string, unknown>) => {
       const announced = [{ id: "slow/local" }, { id: "fast/local" }];
-      const { scheduler, backends, clock } = createScheduler(test, announced, { latency });
+      const { scheduler, backends, clock } = createScheduler(test, announced, inference);
       for (const backend of backends) {
         const firstTokenMilliseconds = backend.nodeId === "slow" ? 900 : 100;
         backend.end({ kind: "answered", firstTokenMilliseconds }, backend.begin(runner("other")));
@@ -126,9 +126,9 @@ describe("a request", () => {
       clock.time += milliseconds;
       return (await scheduler.place(request())).backend.nodeId;
     };
-    assert.equal(await chooseAfter(0, { enabled: false }), "slow");
-    assert.equal(await chooseAfter(10_000, { half_life: "1s" }), "slow");
-    assert.equal(await chooseAfter(600_000, { half_life: "10m" }), "fast");
+    assert.equal(await chooseAfter(0, { latency: { enabled: false } }), "slow");
+    assert.equal(await chooseAfter(10_000, { latency: { half_life: "1s" } }), "slow");
+    assert.equal(await chooseAfter(600_000, { latency: { half_life: "10m" } }), "fast");
   });
 
   it("for an unknown model is rejected with the most similar names and their backends", async (test) => {
