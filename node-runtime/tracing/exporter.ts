@@ -45,9 +45,9 @@ export class CollectorExporter implements SpanProcessor {
       scheduledDelayMillis: batchDelayMilliseconds,
       exporter: {
         export: (spans, done) => {
-          otlp.export(spans, ({ code, error }) => {
+          otlp.export(spans, ({ error }) => {
             this.#pending -= spans.length;
-            if (code === ExportResultCode.SUCCESS) this.#onExported(spans.length);
+            if (error === undefined) this.#onExported(spans.length);
             else this.#onLost("failed", spans.length, describeFailure(error));
             // The failure is handled, and must not interrupt a flush.
             done({ code: ExportResultCode.SUCCESS });
@@ -98,8 +98,7 @@ export class CollectorExporter implements SpanProcessor {
   }
 }
 
-function describeFailure(error: (Error & { code?: unknown }) | undefined): string {
-  if (error === undefined) return "the export failed";
+function describeFailure(error: Error & { code?: unknown }): string {
   if (typeof error.code === "number") return `the collector responded with ${error.code}`;
   return describeConnectionError(error) ?? error.message;
 }

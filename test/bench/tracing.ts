@@ -7,7 +7,11 @@ import { manyClients, type Rounds, runRounds, type Scenario, warmUp } from "./ro
 /** @param command the node executable */
 export async function measureTracing(seconds: number, command: string): Promise<Rounds> {
   await using cleanup = new AsyncDisposableStack();
-  const { endpoint } = await startJaeger({ after: (stop) => cleanup.defer(stop as () => Promise<void>) });
+  const { endpoint } = await startJaeger({
+    after: (stop) => {
+      cleanup.defer(stop as () => Promise<void>);
+    },
+  });
   const sides: Scenario[] = [];
   for (const [name, rate] of Object.entries({ off: undefined, "10% sampled": 0.1, "all sampled": 1 })) {
     const tracing = rate === undefined ? {} : { enabled: true, sample_rate: rate, endpoint };

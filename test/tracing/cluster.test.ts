@@ -49,7 +49,8 @@ test("a trace leads from the load balancer through a node to etcd, and through a
   const balancer = await startTracedBalancer(t, "ollamamax", tracing, entry);
   const put = async (url: string, id: string, headers = {}): Promise<void> => {
     const options = { method: "PUT", headers: { "x-request-id": id, ...headers }, body: "private" };
-    assert.equal((await requestJson(`${url}/api/v1/kv/private`, options)).status, 200);
+    const { status, body } = await requestJson(`${url}/api/v1/kv/private`, options);
+    assert.equal(status, 200, JSON.stringify(body));
   };
   const writeTree = [
     `${balancerId}: PUT write`,
@@ -120,7 +121,7 @@ test("a trace leads from the load balancer through a node to etcd, and through a
     const partial = await startTracedBalancer(own, "ollamamax", { ...tracing, sample_rate: 0.5 }, entry);
     const flags = new Set<string | undefined>();
     for (let count = 0; count < 40; count += 1) {
-      await put(partial.url, `half-${count}`);
+      await requestJson(`${partial.url}/api/v1/kv/private`, { headers: { "x-request-id": `half-${count}` } });
       flags.add((await partial.logged(`half-${count}`))["trace_flags"]);
     }
     assert.deepEqual(flags, new Set(["00", "01"]));

@@ -16,7 +16,7 @@ for (const [kind, Component] of Object.entries(components)) {
       headers: pulumi.output("x-api-key=hush-hush"),
     };
     const args = { name: "orders", system: "coordinator", members: 3, target: { kind }, monitoring: { tracing } };
-    void new Component("orders", { ...args, loadBalancer: { enabled: true } } as never);
+    new Component("orders", { ...args, loadBalancer: { enabled: true } } as never);
     await pulumi.runtime.disconnect();
     const holders = resources.filter(({ inputs }) => JSON.stringify(inputs).includes("hush-hush"));
     assert.ok(holders.some(({ name }) => name.includes("load-balancer")));
