@@ -67,7 +67,7 @@ function listBuckets(config: WireMap): unknown[] {
   const storage = valueAt(config, ["backup", "storage"]);
   const copies = [valueAt(config, ["backup", "copies"])].flat();
   const copy = copies.find((each) => isMap(each) && each["name"] === valueAt(config, ["restore", "from"]));
-  return copy === undefined ? [storage] : [storage, copy].filter((each) => valueAt(each, ["type"]) === "s3");
+  return valueAt(copy, ["type"]) === "s3" ? [storage, copy] : [storage];
 }
 
 function parseFinding(stdout: string, failure: string, hasKeys: boolean): BackupsFinding {
