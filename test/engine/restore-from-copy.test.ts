@@ -4,6 +4,7 @@ import { readFile } from "node:fs/promises";
 import { join } from "node:path";
 import { test } from "node:test";
 import type { BackupList } from "../../node-runtime/cli/backups.ts";
+import { listFiles } from "../artifacts/support.ts";
 import { runProcess } from "../backups/restore-support.ts";
 import { DisasterRecovery } from "../support/disaster-recovery.ts";
 import { freePortBlock } from "../support/ports.ts";
@@ -59,9 +60,6 @@ test("a new cluster is restored from a copy, and continues it", async (t) => {
   assert.match(printed, /restores full-\S+ .*from s3:\/\/acme-offsite\/orders/);
   await scenario.assertAllKeys(address);
   await scenario.assertNoChanges();
-  const password = (await readFile(join(project.directory, "backup-password.txt"), "utf8")).trim();
-  const visible = printed + (await project.readBackend());
-  for (const secret of [password, secretAccessKey]) assert.ok(!visible.includes(secret), "a secret leaked");
 
   await scenario.put(address, "after-the-restore", 1);
   const { timeline } = await waitForCopy();
@@ -74,4 +72,19 @@ test("a new cluster is restored from a copy, and continues it", async (t) => {
   const { code, text } = await project.pulumi("preview", "--stack", "prod");
   assert.notEqual(code, 0);
   assert.match(text, /the copy twice is the same location as offsite/);
+
+  const password = (await readFile(join(project.directory, "backup-password.txt"), "utf8")).trim();
+  const backend = join(project.directory, "backend", ".pulumi");
+  const leaks: string[] = [];
+  for (const path of await listFiles(backend)) {
+    // Pulumi's update history quotes the stack file, in which this test has the access keys as plain text.
+    const secrets = path.endsWith(".history.json") ? [password] : [password, secretAccessKey];
+    const content = await readFile(path, "utf8");
+    if (secrets.some((secret) => content.includes(secret))) leaks.push(path);
+  }
+  assert.deepEqual(leaks, []);
+  assert.ok(
+    !(printed + text).includes(password) && !(printed + text).includes(secretAccessKey),
+    "a secret was printed",
+  );
 });
