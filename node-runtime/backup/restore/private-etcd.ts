@@ -117,6 +117,7 @@ async function privatePlan({ directory, quotaBytes, binary }: PrivateEtcdOptions
     start: { initialCluster: [{ name: memberName, peerUrl }], state: "new" },
     ...{ heartbeat: 50, election: 500 },
     quota: quotaBytes,
+    logRaftEvents: false,
     ...{ snapshotCount: 10_000, keptRevisions: 5_000 },
     binary: binary.path,
   };

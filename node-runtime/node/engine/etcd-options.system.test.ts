@@ -9,7 +9,7 @@ import { freePorts } from "../../../test/support/ports.ts";
 import { createCluster, createNodeSetup, launch, spawnNode } from "../../../test/support/running-cluster.ts";
 import { until } from "../../../test/support/until.ts";
 import { locateEtcd } from "../../etcd/binary.ts";
-import { call } from "../testing/in-process-node.ts";
+import { callWithRetry } from "../testing/in-process-node.ts";
 
 test("verify_peer and min_version apply to an external etcd", async (t) => {
   const setup = await createNodeSetup();
@@ -49,11 +49,10 @@ test("verify_peer and min_version apply to an external etcd", async (t) => {
   const connect = async (tls: object): Promise<string> => {
     await configure(tls);
     const node = await spawnNode(setup);
-    // A busy host makes the node shed requests.
-    const write = async () =>
-      (await call(setup.url, "/api/v1/kv/k", { method: "PUT", body: 1 })).status === 200 || undefined;
-    await until("a write", 10_000, write).finally(() => node.process.kill("SIGTERM"));
+    const { status } = await callWithRetry(setup.url, "/api/v1/kv/k", { method: "PUT", body: 1 });
+    node.process.kill("SIGTERM");
     await node.ended;
+    assert.equal(status, 200);
     return JSON.stringify(node.records);
   };
   assert.doesNotMatch(await connect({ ca_file: files.authority }), /not verified/);
@@ -64,7 +63,7 @@ test("verify_peer and min_version apply to an external etcd", async (t) => {
     const node = launch(setup);
     try {
       await until(`a failure like ${String(reason)}`, 10_000, async () => {
-        const { status, body } = await call(setup.url, "/api/v1/ready");
+        const { status, body } = await callWithRetry(setup.url, "/api/v1/ready");
         return (status === 503 && reason.test(JSON.stringify(body["reasons"]))) || undefined;
       });
     } finally {

@@ -4,6 +4,7 @@ import { mkdtemp, rm } from "node:fs/promises";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 import type { TestContext } from "node:test";
+import { setTimeout as delay } from "node:timers/promises";
 import { readNodeConfig, type NodeConfig } from "@quorumkit/schema";
 import pino, { type Logger } from "pino";
 import type { StartOptions } from "../assemble.ts";
@@ -107,4 +108,13 @@ export async function call(
     headers: response.headers,
     body: isJson ? (JSON.parse(text) as Record<string, unknown>) : {},
   };
+}
+
+/** Like {@link call}, for a node in its own process, which sheds requests if the host is busy. */
+export async function callWithRetry(...request: Parameters<typeof call>): Promise<TestResponse> {
+  for (;;) {
+    const response = await call(...request);
+    if (response.body["code"] !== "overloaded") return response;
+    await delay(100);
+  }
 }
