@@ -1,7 +1,10 @@
+import { mkdtempSync, rmSync } from "node:fs";
+import { tmpdir } from "node:os";
 import { join, relative, resolve } from "node:path";
 import process from "node:process";
 import { fileURLToPath } from "node:url";
 import { capture } from "../installer/process.mjs";
+import { groupByFolder } from "./shared-process.mjs";
 
 /** The number of slowest tests to report. */
 const slowestCount = 3;
@@ -37,10 +40,11 @@ function parseLine(line) {
  *
  * @param {{ node: string, root: string, files: string[], concurrency: number, timeoutSeconds: number, env:
  * NodeJS.ProcessEnv,
- * ownNetwork?: boolean, wrapper?: string, onProgress: (text: string) => void, onFailure?: (failure: Failure) => void }}
+ * ownNetwork?: boolean, wrapper?: string, sharesProcesses?: boolean, onProgress: (text: string) => void, onFailure?: (failure: Failure) => void }}
  * options
  * `onFailure` is called immediately; `ownNetwork` isolates the tests in a loopback-only network namespace (root only);
- * `wrapper` is a program that sets up what the files share and then starts the runner
+ * `wrapper` is a program that sets up what the files share and then starts the runner; `sharesProcesses` runs the
+ * files of a folder in one process
  * @returns {Promise<Outcome>}
  */
 export async function runNodeTests(options) {
@@ -80,6 +84,7 @@ export async function runNodeTests(options) {
     }
     onProgress(`${outcome.passed} passed${outcome.failed ? `, ${outcome.failed} failed` : ""}`);
   };
+  const entryPoints = mkdtempSync(join(tmpdir(), "quorumkit-tests-"));
   const args = [
     "--test",
     `--import=${seed}`,
@@ -87,7 +92,7 @@ export async function runNodeTests(options) {
     `--test-timeout=${timeoutSeconds * 1000}`,
     `--test-reporter=${reporter}`,
     "--test-reporter-destination=stdout",
-    ...files,
+    ...(options.sharesProcesses ? groupByFolder(root, files, entryPoints) : files),
   ];
   // Each test file is a process, which would otherwise spend most of its time recompiling the same modules.
   const compileCache = join(root, "node_modules", ".cache", "node-compile-cache");
@@ -102,7 +107,7 @@ export async function runNodeTests(options) {
     onLine: (line, stream) => {
       if (stream === "stdout") onLine(line);
     },
-  });
+  }).finally(() => rmSync(entryPoints, { recursive: true }));
   if (run.code !== 0 && outcome.failed === 0)
     fail("the test runner", `it exited with code ${run.code}\n${run.stderr.slice(-4000)}`);
   else if (outcome.passed + outcome.failed + outcome.skipped === 0) fail("the test runner", "no test ran");

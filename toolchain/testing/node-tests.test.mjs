@@ -8,7 +8,7 @@ import { temporaryFolder } from "./temporary.mjs";
 const imports = 'import { test, describe, before } from "node:test";\n';
 
 /** @param {import("node:test").TestContext} context @param {Record<string, string>} files */
-function runFiles(context, files, env = process.env, ownNetwork = false) {
+function runFiles(context, files, env = process.env, options = {}) {
   const root = temporaryFolder(
     context,
     Object.fromEntries(Object.entries(files).map(([name, text]) => [name, imports + text])),
@@ -21,7 +21,7 @@ function runFiles(context, files, env = process.env, ownNetwork = false) {
     concurrency: 2,
     timeoutSeconds: 60,
     env,
-    ownNetwork,
+    ...options,
     onProgress: () => {},
   });
 }
@@ -30,7 +30,7 @@ test("tests with ownNetwork see only the loopback interface", async (context) =>
   const file = `import { networkInterfaces } from "node:os";
     import assert from "node:assert/strict";
     test("interfaces", () => assert.deepEqual(Object.keys(networkInterfaces()), ["lo"]));`;
-  const own = await runFiles(context, { "a.test.mjs": file }, process.env, true);
+  const own = await runFiles(context, { "a.test.mjs": file }, process.env, { ownNetwork: true });
   assert.deepEqual([own.passed, own.failed], process.getuid?.() === 0 ? [1, 0] : [0, 1], JSON.stringify(own));
 });
 
@@ -41,6 +41,40 @@ test("tests and subtests are counted, suites are not", async (context) => {
     "b.test.mjs": 'test("parent", async (t) => { await t.test("child", () => {}); });',
   });
   assert.deepEqual([outcome.passed, outcome.failed, outcome.failures], [5, 0, []]);
+});
+
+test("files that share a process keep their own hooks, names and failures", async (context) => {
+  const files = {
+    "a.test.mjs": `import { after, beforeEach } from "node:test";
+      beforeEach(() => void (globalThis.calls = (globalThis.calls ?? 0) + 1));
+      after(() => void (globalThis.isClosed = true));
+      await new Promise((resolve) => setImmediate(resolve));
+      test("one", () => new Promise((resolve) => setTimeout(resolve, 20)));
+      describe("suite", () => test("fails", () => Promise.reject(new Error("expected"))));`,
+    "b.test.mjs": 'throw new Error("cannot load");',
+    "c.test.mjs": `import assert from "node:assert/strict";
+      test("after a", () => assert.deepEqual([globalThis.calls, globalThis.isClosed], [2, true]));`,
+    "d.test.mjs": `// Runs in its own process.\nimport assert from "node:assert/strict";
+      test("alone", () => assert.equal(globalThis.calls, undefined));`,
+    "e.test.mjs": `import { after } from "node:test";
+      after(() => Promise.reject(new Error("in the hook")));
+      test("two", () => {});`,
+  };
+  const { passed, failures } = await runFiles(context, files, process.env, { sharesProcesses: true });
+  assert.deepEqual(
+    failures.map(({ title, text }) => [title, text.split("\n")[0]]),
+    [
+      ["a.test.mjs: suite > fails", "Error: expected"],
+      ["b.test.mjs: loading the file, or a hook", "Error: cannot load"],
+      ["e.test.mjs: loading the file, or a hook", "Error: in the hook"],
+    ],
+  );
+  assert.equal(passed, 4);
+});
+
+test("a file that ends a shared process fails the run", async (context) => {
+  const files = { "a.test.mjs": 'test("one", () => process.exit(0));', "b.test.mjs": 'test("two", () => {});' };
+  assert.equal((await runFiles(context, files, process.env, { sharesProcesses: true })).failed, 1);
 });
 
 test("reports the slowest tests, slowest first", async (context) => {

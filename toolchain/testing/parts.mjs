@@ -213,7 +213,7 @@ export function listSteps(root) {
         { name: "lint", command: ["oxlint/bin/oxlint"] },
         { name: "knip", command: ["knip/bin/knip.js", "--no-progress"] },
       ],
-      [{ name: "unit", files: listTestFiles(root).unit, concurrency: 2, timeoutSeconds: 300 }],
+      [{ name: "unit", files: listTestFiles(root).unit, concurrency: 2, timeoutSeconds: 300, sharesProcesses: true }],
     ],
     smoke: { name: "smoke", files: ["test/engine/smoke.test.ts"], needs: ["pulumi", "etcd"], timeoutSeconds: 600 },
   };

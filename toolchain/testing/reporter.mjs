@@ -1,5 +1,6 @@
 // A reporter for `node --test` that writes one JSON line per result, for toolchain/testing/node-tests.mjs.
 import { inspect } from "node:util";
+import { wrapperPrefix } from "./shared-process.mjs";
 
 /** Unwraps the test's own error from node:test's wrapper (see test/support/violation.ts). @param {any} error */
 function describeFailure(error) {
@@ -18,8 +19,12 @@ export default async function* report(source) {
     // Diagnostics without a file come from the runner.
     if (type === "test:diagnostic" && data.file) yield `${JSON.stringify({ kind: "note", text: data.message })}\n`;
     if (type !== "test:pass" && type !== "test:fail") continue;
-    const name = [...path.slice(0, data.nesting), data.name].join(" > ");
-    const result = { name, file: data.file, milliseconds: data.details?.duration_ms };
+    const names = [...path.slice(0, data.nesting), data.name];
+    const wrapped = names[0].startsWith(wrapperPrefix) ? names.shift().slice(wrapperPrefix.length) : undefined;
+    // A file's wrapper counts only if it fails, because the file could not be loaded or one of its hooks failed.
+    if (names.length === 0 && type === "test:pass") continue;
+    const name = names.join(" > ") || "loading the file, or a hook";
+    const result = { name, file: wrapped ?? data.file, milliseconds: data.details?.duration_ms };
     if (data.skip !== undefined || data.todo !== undefined) {
       yield `${JSON.stringify({ kind: "skipped", ...result, reason: data.skip || data.todo })}\n`;
     } else if (type === "test:pass") {

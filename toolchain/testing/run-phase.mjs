@@ -14,7 +14,7 @@ import { runNodeTests } from "./node-tests.mjs";
  *
  * @typedef {{ name: string, command?: string[], files?: string[], concurrency?: number, timeoutSeconds?: number,
  * debian?: string[], needs?: import("./needs.mjs").Need[], ownNetwork?: boolean,
- * wrapper?: string }} Phase
+ * wrapper?: string, sharesProcesses?: boolean }} Phase
  * @typedef {import("./node-tests.mjs").Outcome} Outcome
  * @typedef {import("./node-tests.mjs").Failure} Failure
  * @typedef {ReturnType<typeof import("../installer/terminal.mjs").startProgress>} Progress
@@ -29,8 +29,8 @@ const slowMilliseconds = 10_000;
  */
 async function run(phase, env, onProgress, onFailure) {
   if (!phase.command) {
-    const { files = [], concurrency = 1, timeoutSeconds = 300, ownNetwork, wrapper } = phase;
-    const options = { files, concurrency, timeoutSeconds, ownNetwork, wrapper };
+    const { files = [], concurrency = 1, timeoutSeconds = 300, ownNetwork, wrapper, sharesProcesses } = phase;
+    const options = { files, concurrency, timeoutSeconds, ownNetwork, wrapper, sharesProcesses };
     return runNodeTests({ ...options, node: pinnedNode(), root, env, onProgress, onFailure });
   }
   const [script = "", ...args] = phase.command;
