@@ -59,8 +59,6 @@ describe("each rule of a node config", () => {
 
   for (const { id, severity, counterexample } of nodeRules) {
     const broken = layer(smallestNode, counterexample);
-    // Planned options cause no warnings about their effect.
-    if (severity === "warning" && readNodeConfig(broken).warnings.some(({ rule }) => rule === "planned")) continue;
     if (readNodeConfig(broken).warnings.some((warning) => warning.rule === id && isPresetWarning(warning))) continue;
 
     test(`${id} is enforced on a kit resource`, () => {
@@ -69,7 +67,7 @@ describe("each rule of a node config", () => {
     });
   }
 
-  test("setting a planned option violates no policy", () => {
+  test("setting a retired option violates no policy", () => {
     assert.deepEqual(
       getFindings("options-in-range", [nodeProcess(layer(smallestNode, { gc: { max_pause: "1s" } }))]),
       [],

@@ -65,13 +65,11 @@ describe("rules", () => {
 
   for (const rule of clusterRules) {
     test(`the counterexample of ${rule.id} violates only that rule`, () => {
-      const { value, errors, warnings } = readClusterSpec(layer(smallestSpec, rule.counterexample));
+      const { errors, warnings } = readClusterSpec(layer(smallestSpec, rule.counterexample));
       const found = [...errors, ...(rule.severity === "warning" ? warnings : [])]
         .filter(({ rule: id }) => id !== "other-target")
         .map(({ rule: id, severity }) => ({ id, severity }));
-      // Warnings about a planned option are suppressed until the option is implemented.
-      const isPlanned = found[0]?.id === "planned" && value !== undefined && rule.check(value).length > 0;
-      assert.deepEqual(found, [{ id: isPlanned ? "planned" : rule.id, severity: rule.severity }]);
+      assert.deepEqual(found, [{ id: rule.id, severity: rule.severity }]);
     });
   }
 

@@ -8,6 +8,7 @@ import { listOptions, unwrap } from "./kit/walk.ts";
 import { nodeConfigSchema } from "./node-config.ts";
 import { clusterRules } from "./rules/all.ts";
 import { findReaders } from "./testing/option-readers.ts";
+import { findTests } from "./testing/option-tests.ts";
 
 const getReaders = findReaders();
 const options = [
@@ -26,12 +27,17 @@ function isFixed({ schema }: Option): boolean {
   return inner instanceof z.ZodLiteral && inner.values.size === 1;
 }
 
+const effective = options.filter(
+  (option) => option.details.retired === undefined && option.details.onlyChecked === undefined && !isFixed(option),
+);
+
 test("every option that is not retired is read somewhere", () => {
-  const implemented = options.filter(
-    ({ details }) =>
-      details.planned === undefined && details.retired === undefined && details.onlyChecked === undefined,
-  );
-  assert.deepEqual(describeOptions(implemented.filter((option) => option.files.length === 0 && !isFixed(option))), []);
+  assert.deepEqual(describeOptions(effective.filter(({ files }) => files.length === 0)), []);
+});
+
+test("every option that is not retired is set by a test outside of validation", () => {
+  const getTests = findTests();
+  assert.deepEqual(describeOptions(effective.filter(({ path, files }) => getTests(path, files).length === 0)), []);
 });
 
 test("no retired option is read", () => {

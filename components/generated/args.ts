@@ -31,7 +31,7 @@ export interface ClusterArgs {
   restore?: Input<RestoreArgs>;
   recovery?: Input<RecoveryArgs>;
   resources?: Input<ResourcesArgs>;
-  /** @deprecated Retired, and has no effect: these tune Go's garbage collector, but the node runs on Node.js. Replacement: resources.limits.memory. */
+  /** @deprecated Retired, and has no effect: the node runs on Node.js, which does not use Go's garbage collector. Replacement: resources.limits.memory. */
   gc?: Input<GcArgs>;
   tasks?: Input<TasksArgs>;
   inference?: Input<InferenceArgs>;
@@ -166,7 +166,7 @@ export interface TargetKubernetesArgs {
   storageClass?: string;
   /** DNS domain of the Kubernetes cluster, as used in the names of Services. Default: "cluster.local". Apply mode: rolling. Since 0.1.0. */
   clusterDomain?: string;
-  /** Additional labels for all Kubernetes objects. Default: {}. Apply mode: hot. Since 0.1.0. */
+  /** Additional labels for the Kubernetes objects that quorumkit creates. Pods and the PVCs of StatefulSets do not get them, so a change restarts nothing. Default: {}. Apply mode: hot. Since 0.1.0. */
   labels?: Record<string, string>;
   /** Annotations of the load balancer's Service, for example to configure a cloud load balancer. Default: {}. Apply mode: hot. Since 0.1.0. */
   annotations?: Record<string, string>;
@@ -185,7 +185,7 @@ export interface TargetKubernetesArgs {
   admissionPolicy?: boolean;
   /** How long `pulumi up` waits for the whole cluster to become ready. Default: "5m". Range: 5s to 15m. Apply mode: hot. Since 0.1.0. */
   startTimeout?: string;
-  /** Termination grace period of a pod. A member that is needed for the quorum delays its shutdown by at most this period, minus api.drain_timeout and the time needed to shut down. Default: "5m". Range: 10s to 30m. Apply mode: rolling. Since 0.1.0. */
+  /** Termination grace period of the member and gateway pods. A member that is needed for the quorum delays its shutdown by at most this period, minus api.drain_timeout and the time needed to shut down. Default: "5m". Range: 10s to 30m. Apply mode: rolling. Since 0.1.0. */
   stopTimeout?: string;
   /** Applies resources.limits.cpu to members as well as gateways. A throttled member pauses for the rest of each 100 ms period, which can trigger a leader election. Default: false. Apply mode: rolling. Since 0.1.0. */
   limitCpu?: boolean;
@@ -203,13 +203,13 @@ export interface TargetKubernetesMountsItemArgs {
   directory: string;
 }
 
-/** Controls which Kubernetes nodes the pods are scheduled on. */
+/** Controls which Kubernetes nodes the members and gateways are scheduled on. Other pods are not affected. */
 export interface TargetKubernetesSchedulingArgs {
   /** Pod anti-affinity of the members. With `preferred`, two members may share a Kubernetes node if there are too few. Members are always spread across zones as far as possible. Default: "preferred". Apply mode: rolling. Since 0.1.0. */
   spread?: "required" | "preferred";
-  /** Labels that a Kubernetes node must have to run the pods. Default: {}. Apply mode: rolling. Since 0.1.0. */
+  /** Labels that a Kubernetes node must have to run a member or a gateway. Default: {}. Apply mode: rolling. Since 0.1.0. */
   nodeSelector?: Record<string, string>;
-  /** Tolerations of the pods, for tainted Kubernetes nodes. Default: []. Apply mode: rolling. Since 0.1.0. */
+  /** Tolerations of the member and gateway pods, for tainted Kubernetes nodes. Default: []. Apply mode: rolling. Since 0.1.0. */
   tolerations?: TargetKubernetesSchedulingTolerationsItemArgs[];
   /** Name of an existing PriorityClass for the node pods, so that other pods are evicted first. Apply mode: rolling. Since 0.1.0. */
   priorityClass?: string;
@@ -247,7 +247,7 @@ export interface TargetKubernetesNetworkPoliciesArgs {
   clientNamespaces?: string[];
   /** Networks outside Kubernetes that may reach the API through the load balancer's address. They are also the source ranges of a LoadBalancer Service. Default: []. Apply mode: hot. Since 0.1.0. */
   clientNetworks?: string[];
-  /** Namespaces whose pods may scrape metrics. Default: ["monitoring"]. Apply mode: hot. Since 0.1.0. */
+  /** Namespaces whose pods may scrape metrics and query the bundled Prometheus. Default: ["monitoring"]. Apply mode: hot. Since 0.1.0. */
   monitoringNamespaces?: string[];
   /** External networks that the nodes and Alertmanager may connect to, for example for model servers and OIDC providers. Buckets and alert receivers are allowed automatically. Default: []. Apply mode: hot. Since 0.1.0. */
   egressNetworks?: string[];
@@ -419,11 +419,11 @@ export interface ConsensusArgs {
   snapshotThreshold?: Input<number>;
   /** Number of revisions that compaction keeps, so that a watch can start from a past revision. Fewer are kept if they are large: on etcd, if they would fill half of the quota; on SQLite, if they exceed both an average of 10 kB each and the size of the live data. Members also keep up to 5000 of them (at most the size of the quota) in memory for lagging followers. Default: 10000. Range: 1000 to 10000000. Unit: revisions. Apply mode: rolling. Since 0.1.0. */
   maxLogSize?: Input<number>;
-  /** Maximum number of client writes in one commit. Default: 100. Range: 1 to 128. Unit: operations. Apply mode: rolling. Since 0.1.0. */
+  /** Maximum number of client writes in one etcd transaction. The embedded store ignores it. Default: 100. Range: 1 to 128. Unit: operations. Apply mode: rolling. Since 0.1.0. */
   maxBatchSize?: Input<number>;
   /** How long a write or a linearizable read waits for etcd before it fails. Default: "5s". Range: 100ms to 1m. Apply mode: rolling. Since 0.1.0. */
   requestTimeout?: Input<string>;
-  /** Size of the node's in-memory copy of the state, which serves reads without a request to etcd. If the state is larger, reads go to etcd. Default: "64Mi". Range: 0B to 8Gi. Apply mode: rolling. Since 0.1.0. */
+  /** Size of the node's in-memory copy of the state, which serves reads without a request to etcd. If the state is larger, reads go to etcd. The embedded store ignores it. Default: "64Mi". Range: 0B to 8Gi. Apply mode: rolling. Since 0.1.0. */
   cacheSize?: Input<string>;
   /** Storage quota of the etcd database. At this size, etcd rejects writes until space is freed. If storage.max_size is smaller, it applies instead. Default: "2Gi". Range: 64Mi to 8Gi. Apply mode: rolling. Since 0.1.0. */
   quota?: Input<string>;
@@ -439,9 +439,9 @@ export interface ConsensusTlsArgs {
   keyFile?: Input<string>;
   /** Path of the CA bundle that verifies the peer's certificate. Defaults to the system's CAs. Apply mode: rolling. Since 0.1.0. */
   caFile?: Input<string>;
-  /** Rejects peers that do not present a certificate signed by a CA in ca_file (mTLS). Default: true. Apply mode: hot. Since 0.1.0. */
+  /** Verifies that etcd's certificate is signed by a CA in ca_file and is valid for the endpoint's host. Disable it only for tests. Default: true. Apply mode: rolling. Since 0.1.0. */
   verifyPeer?: Input<boolean>;
-  /** Minimum TLS protocol version. Default: "TLSv1.2". Apply mode: hot. Since 0.1.0. */
+  /** Minimum TLS protocol version. Default: "TLSv1.2". Apply mode: rolling. Since 0.1.0. */
   minVersion?: Input<"TLSv1.2" | "TLSv1.3">;
 }
 
@@ -558,28 +558,28 @@ export interface StorageArgs {
   dataDir?: Input<string>;
   /** Directory for etcd's write-ahead log (WAL), to put it on a dedicated disk. By default, the WAL is in the data directory. Apply mode: migrate. Since 0.1.0. */
   walDir?: Input<string>;
-  /** Directory for temporary files. Each node clears its own subdirectory when it starts. Default: "/tmp/quorumkit". Apply mode: hot. Since 0.1.0. */
+  /** Directory for temporary files: heap snapshots, and the copy of the database that recover checks. Nodes can share it. If it is read-only, too small or controlled by another user, a node uses tmp in its data directory. Default: "/tmp/quorumkit". Apply mode: rolling. Since 0.1.0. */
   tempDir?: Input<string>;
   /** Maximum size of a node's database, excluding its write-ahead log. At the limit, the node first compacts history and then rejects writes that add data. On etcd, the smaller of this value and consensus.quota applies, and a change takes effect when a member next starts. It also limits the size of an uploaded model blob. Default: "50GB". Range: 100MB to 1000TB. Apply mode: hot. Since 0.1.0. */
   maxSize?: Input<string>;
-  /** How often data older than retention_period is deleted. Default: "1h". Range: 1m to 7d. Apply mode: hot. Since 0.1.0. */
+  /** How often a node deletes its temporary files that are older than retention_period. Default: "1h". Range: 1m to 7d. Apply mode: hot. Since 0.1.0. */
   cleanupInterval?: Input<string>;
-  /** How long old revisions and temporary files are kept. For finished tasks, see tasks.retention. Live data never expires. Default: "7d". Range: 1h to 3650d. Apply mode: hot. Since 0.1.0. */
+  /** How long a node keeps the temporary files that a crash left behind. Nothing else expires: see consensus.max_log_size for old revisions, and tasks.retention for finished tasks. Default: "7d". Range: 1h to 3650d. Apply mode: hot. Since 0.1.0. */
   retentionPeriod?: Input<string>;
   database?: Input<StorageDatabaseArgs>;
 }
 
 /** The SQLite database of the embedded engine. */
 export interface StorageDatabaseArgs {
-  /** Path of the database file. Defaults to `<system>.db` in the data directory. Apply mode: hot. Since 0.1.0. */
+  /** Path at which a new node creates its database, instead of store/store.sqlite in the data directory, which then links to it. An existing database is never moved, and a restore writes to the data directory. In containers and under systemd, the path must be inside the data directory. Apply mode: rolling. Since 0.1.0. */
   path?: Input<string>;
-  /** Memory limit of the SQLite database. Default: "512MB". Range: 16MB to 64GB. Apply mode: hot. Since 0.1.0. */
+  /** Upper limit for the page caches of the write and the read connection together. It lowers cache_size if necessary, as does half of resources.limits.memory, and never causes a request to fail. Default: "512MB". Range: 16MB to 64GB. Apply mode: rolling. Since 0.1.0. */
   memoryLimit?: Input<string>;
-  /** Size of SQLite's page cache, in pages of 4 KiB. Default: 10000. Range: 100 to 10000000. Unit: pages. Apply mode: hot. Since 0.1.0. */
+  /** Size of SQLite's page cache, in pages of 4 KiB. The write and the read connection each have one. Default: 2048. Range: 100 to 10000000. Unit: pages. Apply mode: rolling. Since 0.1.0. */
   cacheSize?: Input<number>;
   /** SQLite journal mode. Group commit requires the write-ahead log (WAL). Default: "WAL". Apply mode: restart. Since 0.1.0. */
   journalMode?: Input<"WAL">;
-  /** SQLite's `synchronous` setting, which controls when it calls fsync. NORMAL is rejected because it can lose acknowledged writes. Default: "FULL". Apply mode: hot. Since 0.1.0. */
+  /** SQLite's `synchronous` setting, which controls when it calls fsync. With the WAL, FULL and EXTRA are equally durable. NORMAL is rejected because it can lose acknowledged writes. Default: "FULL". Apply mode: rolling. Since 0.1.0. */
   synchronous?: Input<"FULL" | "EXTRA" | "NORMAL">;
 }
 
@@ -743,7 +743,7 @@ export interface SecurityAuditArgs {
 
 /** Settings for all TLS listeners of the cluster. Certificates and protocol versions are configured on each listener. */
 export interface SecurityTlsArgs {
-  /** TLS 1.2 cipher suites, in order of preference. If empty, OpenSSL's secure defaults are used. Default: []. Apply mode: rolling. Since 0.1.0. */
+  /** Cipher suites, in order of preference. Names that start with TLS_ apply to TLS 1.3, and the others to TLS 1.2. If empty, nodes use the defaults of Node.js, and the load balancer allows only ECDHE with AES-GCM or ChaCha20 for TLS 1.2. Default: []. Apply mode: rolling. Since 0.1.0. */
   ciphers?: Input<Input<string>[]>;
   /** Host names and IP addresses that clients use to reach the cluster. They become subject alternative names (SANs) of the certificate that quorumkit issues. localhost and the published address are always included. Default: []. Apply mode: hot. Since 0.1.0. */
   names?: Input<Input<string>[]>;
@@ -751,15 +751,15 @@ export interface SecurityTlsArgs {
   preferServerCiphers?: Input<boolean>;
 }
 
-/** Buffers, sockets and connection limits. */
+/** Sockets, connection limits and outgoing connections. */
 export interface NetworkArgs {
-  /** Size of a connection's send buffer. Backpressure applies when it is full. Default: "1MB". Range: 4KB to 64MB. Apply mode: hot. Since 0.1.0. */
+  /** @deprecated Retired, and has no effect: the kernel autotunes socket buffers. Replacement: the net.ipv4.tcp_wmem sysctl. */
   sendBufferSize?: Input<string>;
-  /** Size of a connection's receive buffer. Backpressure applies when it is full. Default: "1MB". Range: 4KB to 64MB. Apply mode: hot. Since 0.1.0. */
+  /** @deprecated Retired, and has no effect: the kernel autotunes socket buffers. Replacement: the net.ipv4.tcp_rmem sysctl. */
   recvBufferSize?: Input<string>;
-  /** Sends small packets without delay (TCP_NODELAY). Default: true. Apply mode: rolling. Since 0.1.0. */
+  /** Sends small packets without delay (TCP_NODELAY) on the connections that the API accepts. Default: true. Apply mode: rolling. Since 0.1.0. */
   tcpNodelay?: Input<boolean>;
-  /** Sends TCP keepalive probes on idle connections to detect dead peers. Default: true. Apply mode: rolling. Since 0.1.0. */
+  /** Sends TCP keepalive probes on idle connections that the API accepts, at the operating system's interval. Default: true. Apply mode: rolling. Since 0.1.0. */
   tcpKeepalive?: Input<boolean>;
   connectionPool?: Input<NetworkConnectionPoolArgs>;
   /** Timeout for opening a connection of connection_pool, including the TLS handshake, accurate to a second. To keep failover fast, it is at most 2s for inference requests, 3s for artifact blocks and 10s for other regions. Default: "5s". Range: 100ms to 5m. Apply mode: rolling. Since 0.1.0. */
@@ -798,7 +798,7 @@ export interface MonitoringArgs {
   logMaxSize?: Input<string>;
   /** Number of rotated log files to keep. Default: 10. Range: 0 to 1000. Unit: files. Apply mode: rolling. Since 0.1.0. */
   logBackupCount?: Input<number>;
-  /** Logs elections, leader changes and membership changes in detail. Default: false. Apply mode: hot. Since 0.1.0. */
+  /** Logs the Raft events of the node's managed etcd at level info: campaigns, votes, leader changes and membership changes. A single node with the embedded engine has none. Default: false. Apply mode: rolling. Since 0.1.0. */
   logRaftEvents?: Input<boolean>;
   /** Latency at which a request is recorded in the node's slow request list, /admin/slow-queries. Default: "500ms". Range: 1ms to 1h. Apply mode: hot. Since 0.1.0. */
   slowRequestTime?: Input<string>;
@@ -813,12 +813,18 @@ export interface MonitoringArgs {
 
 /** Request tracing with OpenTelemetry (OTLP). */
 export interface MonitoringTracingArgs {
-  /** Exports traces. Default: false. Apply mode: hot. Since 0.1.0. */
+  /** Nodes and the load balancer export traces of requests, and add trace IDs to their logs. Default: false. Apply mode: rolling. Since 0.1.0. */
   enabled?: Input<boolean>;
-  /** Fraction of requests that are traced. Default: 0.1. Range: 0.0 to 1.0. Apply mode: hot. Since 0.1.0. */
+  /** Fraction of new traces that are exported. A trace that a client has started keeps its decision. Default: 0.1. Range: 0.0 to 1.0. Apply mode: hot. Since 0.1.0. */
   sampleRate?: Input<number>;
-  /** URL of the OTLP/HTTP collector. Default: "http://127.0.0.1:4318". Apply mode: hot. Since 0.1.0. */
+  /** Continues the trace in a client's traceparent header, including its sampling decision. Default: true. If false, each client request starts a new trace, so that clients cannot force sampling. Apply mode: rolling. Since 0.1.0. */
+  trustClientContext?: Input<boolean>;
+  /** URL of the OTLP/HTTP collector. /v1/traces is appended unless the URL ends with it. Default: "http://127.0.0.1:4318". Apply mode: rolling. Since 0.1.0. */
   endpoint?: Input<string>;
+  /** Headers for the collector, such as its API key, as name=value pairs separated by commas. Apply mode: rolling. Secret. Since 0.1.0. */
+  headers?: Input<string>;
+  /** The CA certificate (PEM) of an https collector with a private CA. Apply mode: rolling. Since 0.1.0. */
+  caCertificate?: Input<string>;
 }
 
 /** Scheduled full and incremental backups of all data, stored outside the node. */
@@ -833,6 +839,8 @@ export interface BackupArgs {
   delta?: Input<BackupDeltaArgs>;
   drill?: Input<BackupDrillArgs>;
   storage?: Input<BackupStorageArgs>;
+  /** Additional locations, each of which receives a copy of every backup in backup.storage. A copy that is unavailable catches up later. Apply mode: hot. Since 0.1.0. */
+  copies?: Input<Input<BackupCopiesItemArgs>[]>;
 }
 
 /** Which full backups to keep, among those newer than backup.retention. One backup can count as the daily, weekly and monthly backup at once. Periods are in UTC, and weeks start on Monday. */
@@ -867,7 +875,7 @@ export interface BackupDrillArgs {
   timeout?: Input<string>;
 }
 
-/** Where backups are stored. */
+/** The primary backup location. Every backup is written here first. */
 export interface BackupStorageArgs {
   /** Type of the backup storage: a directory (preferably on another host's disk) or an S3 bucket. Default: "filesystem". Apply mode: hot. Must not be an Output on: compose, kubernetes. Since 0.1.0. */
   type?: Input<"filesystem" | "s3">;
@@ -897,9 +905,35 @@ export interface BackupStorageArgs {
   recoveryRecipients?: Input<Input<string>[]>;
 }
 
+/** An additional backup location. It can be restored without backup.storage, and has the same encryption and retention. */
+export interface BackupCopiesItemArgs {
+  /** Name of the copy in the status and in metrics, and for `--from` and restore.from. Apply mode: hot. Since 0.1.0. */
+  name: Input<string>;
+  /** Type of the location: a directory or an S3 bucket. Kubernetes supports only `s3`. Apply mode: hot. Since 0.1.0. */
+  type: Input<"filesystem" | "s3">;
+  /** Directory of the copy. Required if the type is `filesystem`. Apply mode: hot. Since 0.1.0. */
+  path?: Input<string>;
+  /** Bucket of the copy. Required if the type is `s3`. Apply mode: hot. Since 0.1.0. */
+  bucket?: Input<string>;
+  /** Prefix of the names of all objects of the copy. Defaults to the cluster name. In standby mode, each region appends its name. Apply mode: hot. Since 0.1.0. */
+  prefix?: Input<string>;
+  /** Region of the bucket. Apply mode: hot. Since 0.1.0. */
+  region?: Input<string>;
+  /** URL of an S3-compatible service other than Amazon S3. Apply mode: hot. Since 0.1.0. */
+  endpoint?: Input<string>;
+  /** Sends CRC32 checksums with uploads. Some S3 services require them and others reject them. Defaults to true for Amazon S3, and to false if an endpoint is set. Apply mode: hot. Since 0.1.0. */
+  checksums?: Input<boolean>;
+  /** Access key ID for the bucket. If unset, the AWS SDK's default credential chain is used, not the keys of backup.storage. Apply mode: hot. Secret. Since 0.1.0. */
+  accessKeyId?: Input<string>;
+  /** Secret access key that belongs to access_key_id. Apply mode: hot. Secret. Since 0.1.0. */
+  secretAccessKey?: Input<string>;
+  /** Session token of a temporary access key. It is not refreshed, so prefer a role for a running cluster. If the access key comes from AWS_ACCESS_KEY_ID, AWS_SESSION_TOKEN is used instead. Apply mode: hot. Secret. Since 0.1.0. */
+  sessionToken?: Input<string>;
+}
+
 /** Bootstraps a cluster that has no data from a backup. The cluster serves nothing until the restore is complete. Once it has data, this section has no effect. */
 export interface RestoreArgs {
-  /** Location of the backups, including their prefix. A bucket is read with the endpoint and credentials of backup.storage. Apply mode: hot. Since 0.1.0. */
+  /** Location of the backups, including their prefix, or the name of one of backup.copies. An s3:// URL is read with the endpoint and credentials of backup.storage. Apply mode: hot. Since 0.1.0. */
   from: Input<string>;
   /** Target time for point-in-time recovery (PITR), or `latest` for everything that was backed up. Default: "latest". Apply mode: hot. Since 0.1.0. */
   at?: Input<"latest" | string>;
@@ -911,7 +945,7 @@ export interface RestoreArgs {
   password?: Input<string>;
   /** Private age key of one of backup.storage.recovery_recipients, instead of the password. Apply mode: hot. Secret. Since 0.1.0. */
   recoveryKey?: Input<string>;
-  /** Region of the bucket to restore from. Defaults to backup.storage.region. Apply mode: hot. Since 0.1.0. */
+  /** Region of the bucket to restore from. Defaults to the region of backup.storage or of the copy. Apply mode: hot. Since 0.1.0. */
   region?: Input<string>;
   /** Set this if the location is a replica whose objects can arrive out of order. `latest` then restores the newest complete state instead of failing at a gap. Default: false. Apply mode: hot. Since 0.1.0. */
   copied?: Input<boolean>;
@@ -953,19 +987,19 @@ export interface ResourcesArgs {
 
 /** Resources that are reserved for each node. */
 export interface ResourcesRequestsArgs {
-  /** CPU request of each node. Default: "1". Unit: cores. Apply mode: rolling. Since 0.1.0. */
+  /** CPU request of each node. It is reserved on Kubernetes and in a Swarm stack file. For nodes on the local host, `quorumkit doctor` only compares it with the host's capacity. Default: "1". Unit: cores. Apply mode: rolling. Since 0.1.0. */
   cpu?: Input<string | number>;
-  /** Memory request of each node. Default: "2Gi". Range: 128Mi to 64Ti. Apply mode: rolling. Since 0.1.0. */
+  /** Memory request of each node. It is reserved on Kubernetes and in a Swarm stack file. For nodes on the local host, `quorumkit doctor` only compares it with the host's capacity. Default: "2Gi". Range: 128Mi to 64Ti. Apply mode: rolling. Since 0.1.0. */
   memory?: Input<string>;
   /** Size of each node's data volume. Volumes can be expanded while the nodes run, but cannot shrink. Only on target kubernetes. Default: "50Gi". Range: 1Gi to 1000Ti. Apply mode: hot. Since 0.1.0. */
   storage?: Input<string>;
 }
 
-/** Resource limits of each node. */
+/** Resource limits of each node that runs in a container. */
 export interface ResourcesLimitsArgs {
-  /** CPU limit of each node. On Kubernetes, it applies to members only if target.kubernetes.limit_cpu is true. Default: "4". Unit: cores. Apply mode: rolling. Since 0.1.0. */
+  /** CPU limit of each node's container. On Docker, `pulumi up` rounds it up to whole cores. On Kubernetes, it applies to members only if target.kubernetes.limit_cpu is true. Default: "4". Unit: cores. Apply mode: rolling. Since 0.1.0. */
   cpu?: Input<string | number>;
-  /** Memory limit of each node. A node that exceeds it is OOM-killed. Default: "8Gi". Range: 128Mi to 64Ti. Apply mode: rolling. Since 0.1.0. */
+  /** Memory limit of each node's container. A container that exceeds it is OOM-killed. It is not enforced on a local process or a systemd unit, which has target.single_node.systemd.memory_max. Default: "8Gi". Range: 128Mi to 64Ti. Apply mode: rolling. Since 0.1.0. */
   memory?: Input<string>;
 }
 
@@ -995,13 +1029,13 @@ export interface ResourcesStorageArgs {
   readAhead?: Input<string>;
 }
 
-/** Retired, and has no effect: these tune Go's garbage collector, but the node runs on Node.js. Replacement: resources.limits.memory. */
+/** Retired, and has no effect: the node runs on Node.js, which does not use Go's garbage collector. Replacement: resources.limits.memory. */
 export interface GcArgs {
-  /** @deprecated Retired, and has no effect: these tune Go's garbage collector, but the node runs on Node.js. Replacement: resources.limits.memory. */
+  /** @deprecated Retired, and has no effect: the node runs on Node.js, which does not use Go's garbage collector. Replacement: resources.limits.memory. */
   targetPercentage?: Input<number>;
-  /** @deprecated Retired, and has no effect: these tune Go's garbage collector, but the node runs on Node.js. Replacement: resources.limits.memory. */
+  /** @deprecated Retired, and has no effect: the node runs on Node.js, which does not use Go's garbage collector. Replacement: resources.limits.memory. */
   maxPause?: Input<string>;
-  /** @deprecated Retired, and has no effect: these tune Go's garbage collector, but the node runs on Node.js. Replacement: resources.limits.memory. */
+  /** @deprecated Retired, and has no effect: the node runs on Node.js, which does not use Go's garbage collector. Replacement: resources.limits.memory. */
   concurrentWorkers?: Input<number>;
 }
 
@@ -1255,9 +1289,9 @@ export interface VectorsCacheArgs {
   size?: Input<string>;
   /** @deprecated Retired, and has no effect: the HNSW graph keeps all of its vectors in memory. Replacement: vectors.index.quantization: binary, or vectors.index.type: flat. */
   vectors?: Input<string>;
-  /** Memory for cached documents, metadata and keyword postings. The default is 32Mi, or a quarter of `size` if that is less. Range: 1Mi to 1Ti. Apply mode: hot. Since 0.1.0. */
+  /** Memory for cached documents, metadata and keyword postings. The default is 32Mi, but at most a quarter of `size` and what the other cache leaves of it. Range: 1Mi to 1Ti. Apply mode: hot. Since 0.1.0. */
   metadata?: Input<string>;
-  /** Memory for cached search results. The default is 32Mi, or a quarter of `size` if that is less. Range: 1Mi to 1Ti. Apply mode: hot. Since 0.1.0. */
+  /** Memory for cached search results. The default is 32Mi, but at most a quarter of `size` and what the other cache leaves of it. Range: 1Mi to 1Ti. Apply mode: hot. Since 0.1.0. */
   queries?: Input<string>;
   /** Caches search results. A write invalidates the cached results of its collection. Results from Weaviate are not cached, because a replica can catch up without a write. Default: true. Apply mode: hot. Since 0.1.0. */
   queryResults?: Input<boolean>;
@@ -1474,25 +1508,25 @@ export interface ModelServersArgs {
   requests?: Input<ModelServersRequestsArgs>;
   limits?: Input<ModelServersLimitsArgs>;
   gpus?: Input<ModelServersGpusArgs>;
-  /** Keeps the model volumes when the stack is destroyed. Default: true. Apply mode: hot. Must not be an Output on: compose. Since 0.1.0. */
+  /** Keeps the model volumes when the stack is destroyed. Except on Compose, it must equal the target's keep_data. Default: true. Apply mode: hot. Must not be an Output on: compose. Since 0.1.0. */
   keepModels?: Input<boolean>;
 }
 
 /** Resources that are reserved for each model server. */
 export interface ModelServersRequestsArgs {
-  /** CPU request of each model server. Default: "1". Unit: cores. Apply mode: rolling. Since 0.1.0. */
+  /** CPU request of each model server, on Kubernetes and in a Swarm stack file. Default: "1". Unit: cores. Apply mode: rolling. Since 0.1.0. */
   cpu?: Input<string | number>;
-  /** Memory request of each model server. Default: "2Gi". Range: 64Mi to 64Ti. Apply mode: rolling. Since 0.1.0. */
+  /** Memory request of each model server, on Kubernetes and in a Swarm stack file. Default: "2Gi". Range: 64Mi to 64Ti. Apply mode: rolling. Since 0.1.0. */
   memory?: Input<string>;
   /** Size of each model server's volume for models. Volumes can be expanded in place, but cannot shrink. Only on target kubernetes. Default: "50Gi". Range: 100Mi to 1000Ti. Apply mode: hot. Since 0.1.0. */
   storage?: Input<string>;
 }
 
-/** Resource limits of each model server. */
+/** Resource limits of each model server that runs in a container. */
 export interface ModelServersLimitsArgs {
-  /** CPU limit of each model server. Default: "8". Unit: cores. Apply mode: rolling. Since 0.1.0. */
+  /** CPU limit of each model server that runs in a container. Default: "8". Unit: cores. Apply mode: rolling. Since 0.1.0. */
   cpu?: Input<string | number>;
-  /** Memory limit of each model server. A model server that exceeds it is OOM-killed. Default: "16Gi". Range: 64Mi to 64Ti. Apply mode: rolling. Since 0.1.0. */
+  /** Memory limit of each model server that runs in a container. A model server that exceeds it is OOM-killed. Default: "16Gi". Range: 64Mi to 64Ti. Apply mode: rolling. Since 0.1.0. */
   memory?: Input<string>;
 }
 
@@ -1524,7 +1558,7 @@ export interface AutoscalingArgs {
   targetMemoryUtilization?: Input<number>;
   scaleUp?: Input<AutoscalingScaleUpArgs>;
   scaleDown?: Input<AutoscalingScaleDownArgs>;
-  /** Threshold-based scaling steps in addition to the utilization targets. A Kubernetes HPA uses only the utilization targets, scale_up and scale_down. Only on target kubernetes. Default: []. Apply mode: hot. Since 0.1.0. */
+  /** Metrics and behavior of the HPA, in addition to the utilization targets, scale_up and scale_down. Only on target kubernetes. Default: []. Apply mode: hot. Since 0.1.0. */
   policies?: Input<Input<AutoscalingPoliciesItemArgs>[]>;
   vertical?: Input<AutoscalingVerticalArgs>;
 }
@@ -1549,29 +1583,29 @@ export interface AutoscalingScaleDownArgs {
   period?: Input<string>;
 }
 
-/** A scaling step that is triggered when a metric crosses a threshold. */
+/** Adds a metric to the HorizontalPodAutoscaler (HPA), or tunes how it scales. */
 export interface AutoscalingPoliciesItemArgs {
-  /** Name of the scaling policy. Only on target kubernetes. Apply mode: hot. Since 0.1.0. */
+  /** Name of the policy in warnings. Only on target kubernetes. Apply mode: hot. Since 0.1.0. */
   name: Input<string>;
-  /** Metric that triggers the policy, averaged over all gateways. Only on target kubernetes. Apply mode: hot. Since 0.1.0. */
-  metric: Input<"cpu_utilization" | "memory_utilization">;
-  /** Metric value above which a scale_up policy triggers, or below which a scale_down policy triggers. Only on target kubernetes. Range: 1 to 100. Unit: percent. Apply mode: hot. Since 0.1.0. */
+  /** Metric of the policy, per gateway. `queue_depth` counts pending tasks (coordinator) or requests that wait for a model server (ollamamax). It and `requests_in_flight` need prometheus-adapter. Only on target kubernetes. Apply mode: hot. Since 0.1.0. */
+  metric: Input<"cpu_utilization" | "memory_utilization" | "requests_in_flight" | "queue_depth">;
+  /** Target that the HPA keeps the metric at or below: a percentage of the request for CPU and memory, and otherwise a count per gateway. The lowest target of a metric applies. An HPA has no scale_down threshold. Only on target kubernetes. Range: 1 to 1000000. Apply mode: hot. Since 0.1.0. */
   threshold: Input<number>;
-  /** Whether the policy adds or removes gateways. Only on target kubernetes. Apply mode: hot. Since 0.1.0. */
+  /** Direction that the policy's adjustment and duration apply to. Only scale_up sets a target. Only on target kubernetes. Apply mode: hot. Since 0.1.0. */
   action: Input<"scale_up" | "scale_down">;
-  /** Number of gateways that the policy adds or removes. Only on target kubernetes. Default: 1. Range: 1 to 50. Unit: nodes. Apply mode: hot. Since 0.1.0. */
+  /** Raises the maximum step of the direction (`pods`) to this number of gateways, for all metrics. Only on target kubernetes. Default: 1. Range: 1 to 50. Unit: nodes. Apply mode: hot. Since 0.1.0. */
   adjustment?: Input<number>;
-  /** How long the metric must stay beyond the threshold before the policy triggers. Only on target kubernetes. Default: "0s". Range: 0s to 24h. Apply mode: hot. Since 0.1.0. */
+  /** Extends the stabilization window of the direction to this duration (at most 1h), for all metrics. Only on target kubernetes. Default: "0s". Range: 0s to 24h. Apply mode: hot. Since 0.1.0. */
   duration?: Input<string>;
 }
 
-/** Adjusts the CPU, memory and storage of the nodes to their usage. */
+/** Adjusts the CPU and memory requests and the data volumes of the members to their usage. */
 export interface AutoscalingVerticalArgs {
-  /** Mode of vertical autoscaling: `recommend` only publishes recommendations, and `auto` applies them to one node at a time, the leader last. Only on target kubernetes. Default: "off". Apply mode: hot. Since 0.1.0. */
+  /** Mode `recommend` creates a VerticalPodAutoscaler (VPA) that only publishes recommendations, and an alert for volumes that should grow. With `auto`, a member gets the recommended requests when its pod is recreated, and `pulumi up` expands the volumes. Only on target kubernetes. Default: "off". Apply mode: hot. Since 0.1.0. */
   mode?: Input<"off" | "recommend" | "auto">;
-  /** Time between two resource adjustments. Only on target kubernetes. Default: "5m". Range: 1m to 24h. Apply mode: hot. Since 0.1.0. */
+  /** @deprecated Retired, and has no effect: a VerticalPodAutoscaler has no interval of its own, and requests change only when a pod is recreated. Replacement: the VPA recommender's flag --recommender-interval. */
   interval?: Input<string>;
-  /** Fraction that is added to a node's observed usage as headroom. Only on target kubernetes. Default: 0.2. Range: 0.0 to 1.0. Apply mode: hot. Since 0.1.0. */
+  /** @deprecated Retired, and has no effect: all VerticalPodAutoscalers of a recommender share one margin. Replacement: the VPA recommender's flag --recommendation-margin-fraction. */
   safetyMargin?: Input<number>;
   cpu?: Input<AutoscalingVerticalCpuArgs>;
   memory?: Input<AutoscalingVerticalMemoryArgs>;
@@ -1584,9 +1618,9 @@ export interface AutoscalingVerticalCpuArgs {
   min?: Input<string | number>;
   /** Maximum that the vertical autoscaler may request for a node. Only on target kubernetes. Default: "16". Unit: cores. Apply mode: hot. Since 0.1.0. */
   max?: Input<string | number>;
-  /** Utilization of the resource request that the vertical autoscaler aims for. Only on target kubernetes. Default: 70. Range: 1 to 100. Unit: percent. Apply mode: hot. Since 0.1.0. */
+  /** @deprecated Retired, and has no effect: a VerticalPodAutoscaler has no utilization target. Replacement: the VPA recommender's flags --target-cpu-percentile and --recommendation-margin-fraction. */
   targetUtilization?: Input<number>;
-  /** Factor by which one scale-up step increases the resource. Only on target kubernetes. Default: 1.5. Range: 1.01 to 10.0. Apply mode: hot. Since 0.1.0. */
+  /** @deprecated Retired, and has no effect: a VerticalPodAutoscaler derives requests from usage and does not scale in steps. Replacement: autoscaling.vertical.cpu.min and max. */
   scalingFactor?: Input<number>;
 }
 
@@ -1596,21 +1630,21 @@ export interface AutoscalingVerticalMemoryArgs {
   min?: Input<string>;
   /** Maximum that the vertical autoscaler may request for a node. Only on target kubernetes. Default: "64Gi". Range: 64Mi to 16Ti. Apply mode: hot. Since 0.1.0. */
   max?: Input<string>;
-  /** Utilization of the resource request that the vertical autoscaler aims for. Only on target kubernetes. Default: 80. Range: 1 to 100. Unit: percent. Apply mode: hot. Since 0.1.0. */
+  /** @deprecated Retired, and has no effect: a VerticalPodAutoscaler has no utilization target. Replacement: the VPA recommender's flags --target-memory-percentile and --recommendation-margin-fraction. */
   targetUtilization?: Input<number>;
-  /** Factor by which one scale-up step increases the resource. Only on target kubernetes. Default: 1.3. Range: 1.01 to 10.0. Apply mode: hot. Since 0.1.0. */
+  /** @deprecated Retired, and has no effect: a VerticalPodAutoscaler derives requests from usage and does not scale in steps. Replacement: the VPA recommender's flag --oom-bump-up-ratio. */
   scalingFactor?: Input<number>;
 }
 
-/** Bounds for the size of a node's volume. Volumes can grow but never shrink. */
+/** Growth of the members' data volumes. Volumes never shrink. */
 export interface AutoscalingVerticalStorageArgs {
-  /** Minimum that the vertical autoscaler may request for a node. Only on target kubernetes. Default: "100Gi". Range: 1Gi to 1024Ti. Apply mode: hot. Since 0.1.0. */
+  /** Minimum size after an expansion. A smaller volume grows only if it exceeds growth_threshold. Only on target kubernetes. Default: "100Gi". Range: 1Gi to 1024Ti. Apply mode: hot. Since 0.1.0. */
   min?: Input<string>;
-  /** Maximum that the vertical autoscaler may request for a node. Only on target kubernetes. Default: "10Ti". Range: 1Gi to 1024Ti. Apply mode: hot. Since 0.1.0. */
+  /** Maximum size after an expansion. Only on target kubernetes. Default: "10Ti". Range: 1Gi to 1024Ti. Apply mode: hot. Since 0.1.0. */
   max?: Input<string>;
-  /** Disk usage at which the volume is expanded. Only on target kubernetes. Default: 85. Range: 1 to 100. Unit: percent. Apply mode: hot. Since 0.1.0. */
+  /** Disk usage of any member above which the volumes grow. Only on target kubernetes. Default: 85. Range: 1 to 100. Unit: percent. Apply mode: hot. Since 0.1.0. */
   growthThreshold?: Input<number>;
-  /** Factor by which one scale-up step increases the resource. Only on target kubernetes. Default: 2. Range: 1.01 to 10.0. Apply mode: hot. Since 0.1.0. */
+  /** Factor by which one expansion multiplies the size. The result is rounded up to a whole Gi. Only on target kubernetes. Default: 2. Range: 1.01 to 10.0. Apply mode: hot. Since 0.1.0. */
   scalingFactor?: Input<number>;
 }
 
@@ -1627,6 +1661,7 @@ export interface RegionsArgs {
   /** The regions of the cluster. If empty, the cluster runs in one region, wherever its target is. Default: []. Apply mode: rolling. Must not be an Output on: global. Since 0.1.0. */
   list?: Input<Input<RegionsListItemArgs>[]>;
   disasterRecovery?: Input<RegionsDisasterRecoveryArgs>;
+  /** @deprecated Retired, and has no effect: connections between regions are always encrypted and authenticated, over any network that you provide. Replacement: regions.list[].exposure and regions.list[].networks. */
   connectivity?: Input<RegionsConnectivityArgs>;
   dns?: Input<RegionsDnsArgs>;
 }
@@ -1672,23 +1707,23 @@ export interface RegionsListBackupsItemArgs {
   copyTo?: Input<string>;
 }
 
-/** Coordinates of the region, for geographic balancing. */
+/** Coordinates of the region's geoproximity record (load_balancer.geographic). */
 export interface RegionsListLocationItemArgs {
-  /** Latitude of the region. Positive values are north. Range: -90.0 to 90.0. Unit: degrees. Apply mode: hot. Since 0.1.0. */
+  /** Latitude of the region's geoproximity record, rounded to two decimal places. Positive values are north. Range: -90.0 to 90.0. Unit: degrees. Apply mode: hot. Since 0.1.0. */
   latitude: Input<number>;
-  /** Longitude of the region. Positive values are east. Range: -180.0 to 180.0. Unit: degrees. Apply mode: hot. Since 0.1.0. */
+  /** Longitude of the region's geoproximity record, rounded to two decimal places. Positive values are east. Range: -180.0 to 180.0. Unit: degrees. Apply mode: hot. Since 0.1.0. */
   longitude: Input<number>;
 }
 
-/** Capacity of the region, for load balancing and placement. */
+/** Capacity of the region, for geographic routing (load_balancer.geographic). */
 export interface RegionsListCapacityItemArgs {
-  /** Maximum request rate to send to the region. Range: 1 to . Unit: requests per second. Apply mode: hot. Since 0.1.0. */
+  /** Request rate that the region can serve. Its ratio to the smallest capacity sets the bias of the region's geoproximity record, so a larger region attracts reads from farther away. It is not a rate limit. If unset, the region counts as the smallest. Range: 1 to . Unit: requests per second. Apply mode: hot. Since 0.1.0. */
   requests?: Input<number>;
-  /** Total CPU cores of the region's hosts. Range: 1 to . Unit: cores. Apply mode: hot. Since 0.1.0. */
+  /** @deprecated Retired, and has no effect: the Kubernetes scheduler knows the capacity of the hosts. Replacement: resources to size the nodes, and regions.list[].capacity.requests to route reads. */
   cpu?: Input<number>;
-  /** Total memory of the region's hosts. Range: 1Gi to . Apply mode: hot. Since 0.1.0. */
+  /** @deprecated Retired, and has no effect: the Kubernetes scheduler knows the capacity of the hosts. Replacement: resources to size the nodes, and regions.list[].capacity.requests to route reads. */
   memory?: Input<string>;
-  /** Total storage of the region's hosts. Range: 1Gi to . Apply mode: hot. Since 0.1.0. */
+  /** @deprecated Retired, and has no effect: the Kubernetes scheduler knows the capacity of the hosts. Replacement: resources to size the nodes, and regions.list[].capacity.requests to route reads. */
   storage?: Input<string>;
 }
 
@@ -1696,11 +1731,11 @@ export interface RegionsListCapacityItemArgs {
 export interface RegionsListMachinesItemArgs {
   /** The cloud provider's name for the region. Defaults to the region's name in this spec. Apply mode: migrate. Since 0.1.0. */
   region?: Input<string>;
-  /** Instance type of the hosts (instance_type, machine_type or vm_size, depending on the provider). Apply mode: hot. Since 0.1.0. */
+  /** @deprecated Retired, and has no effect: an existing cluster has its own hosts, and EKS Auto Mode selects instances that fit the pods. Replacement: resources, or machineType of the EksCluster component. */
   machineType?: Input<string>;
-  /** Volume type of the hosts. Apply mode: hot. Since 0.1.0. */
+  /** @deprecated Retired, and has no effect: the storage class determines the volume type. Replacement: target.kubernetes.storage_class. */
   storageType?: Input<string>;
-  /** Existing network (VPC or VNet) for the hosts. Apply mode: hot. Since 0.1.0. */
+  /** @deprecated Retired, and has no effect: an existing cluster already has a network, and `platform: eks` creates its own VPC. Replacement: regions.list[].networks, or an existing cluster in that network. */
   network?: Input<string>;
 }
 
@@ -1722,7 +1757,7 @@ export interface RegionsDisasterRecoveryArgs {
   rtoTarget?: Input<string>;
   /** Recovery point objective (RPO): the maximum period of recent writes that a failover may lose. Default: "5m". Range: 0s to 7d. Apply mode: hot. Since 0.1.0. */
   rpoTarget?: Input<string>;
-  /** Replication lag of a standby region above which an alert fires. Default: "30s". Range: 100ms to 24h. Apply mode: hot. Since 0.1.0. */
+  /** Replication lag of a standby region above which an alert fires, and regions.dns.read_host stops resolving to it. Default: "30s". Range: 100ms to 24h. Apply mode: hot. Since 0.1.0. */
   replicationLagThreshold?: Input<string>;
   /** Promotes a standby region automatically if the primary is lost. If false, you must fail over manually. Default: true. Apply mode: hot. Since 0.1.0. */
   automatedFailover?: Input<boolean>;
@@ -1736,18 +1771,20 @@ export interface RegionsDisasterRecoveryArgs {
   rollback?: Input<boolean>;
 }
 
-/** Connections between regions. They always use TLS with AES-256 or stronger. */
+/** Retired, and has no effect: connections between regions are always encrypted and authenticated, over any network that you provide. Replacement: regions.list[].exposure and regions.list[].networks. */
 export interface RegionsConnectivityArgs {
-  /** Requires mutual TLS (mTLS) between regions. Default: true. Apply mode: hot. Since 0.1.0. */
+  /** @deprecated Retired, and has no effect: connections between regions are always encrypted and authenticated, over any network that you provide. Replacement: regions.list[].exposure and regions.list[].networks. */
   mutualTls?: Input<boolean>;
-  /** Declares that existing VPN tunnels connect the regions, which are reached at private addresses. Default: false. Apply mode: hot. Since 0.1.0. */
+  /** @deprecated Retired, and has no effect: connections between regions are always encrypted and authenticated, over any network that you provide. Replacement: regions.list[].exposure and regions.list[].networks. */
   vpnTunnels?: Input<boolean>;
 }
 
-/** Route 53 latency records with a health check for each region. The global stack creates them. */
+/** Route 53 records with a health check for each region. The global stack creates them. */
 export interface RegionsDnsArgs {
-  /** DNS name that clients use. It resolves to the endpoint of the nearest healthy region. Apply mode: rolling. Since 0.1.0. */
+  /** DNS name that clients use. It resolves to the primary in standby mode, and to the nearest healthy region in stretched mode. Apply mode: rolling. Since 0.1.0. */
   host: Input<string>;
+  /** Second DNS name, for reads that may be stale. It resolves to the nearest region whose data is current, even if that is a standby. Regions add it to their certificates. See also load_balancer.geographic. Apply mode: rolling. Since 0.1.0. */
+  readHost?: Input<string>;
   /** Name of the public hosted zone for the records, which must be a parent domain of host. The global stack requires zone or zone_id. Apply mode: hot. Since 0.1.0. */
   zone?: Input<string>;
   /** Creates the hosted zone instead of looking it up. A new zone is empty, so use it only for a domain without DNS records. Default: false. Apply mode: hot. Since 0.1.0. */
@@ -1847,7 +1884,7 @@ export interface LoadBalancerTimeoutsArgs {
   read?: Input<string>;
   /** Send and read timeout for search requests. Only on target compose or kubernetes. Default: "30s". Range: 100ms to 24h. Apply mode: hot. Since 0.1.0. */
   search?: Input<string>;
-  /** Send and read timeout for inference requests. It must allow for loading a model. Only on target compose or kubernetes. Default: "10m". Range: 100ms to 24h. Apply mode: hot. Since 0.1.0. */
+  /** Send and read timeout for inference requests, artifact uploads and vector ingestion. It must allow for loading a model. Only on target compose or kubernetes. Default: "10m". Range: 100ms to 24h. Apply mode: hot. Since 0.1.0. */
   inference?: Input<string>;
 }
 
@@ -1940,19 +1977,19 @@ export interface LoadBalancerAccessArgs {
   metricsNetworks?: Input<Input<string>[]>;
 }
 
-/** Routes each client to a region, using DNS in front of the regions' load balancers. */
+/** How Route 53 selects a region for regions.dns.read_host. The global stack applies these options. */
 export interface LoadBalancerGeographicArgs {
-  /** Enables geographic balancing. Each region must have a location. Only on target compose or kubernetes. Default: false. Apply mode: hot. Since 0.1.0. */
+  /** Routes regions.dns.read_host by each region's location and capacity (geoproximity records) instead of by latency. Each region that stores data must have a location. Only on target compose or kubernetes. Default: false. Apply mode: hot. Since 0.1.0. */
   enabled?: Input<boolean>;
-  /** Considers measured latency in addition to distance. Only on target compose or kubernetes. Default: true. Apply mode: hot. Since 0.1.0. */
+  /** @deprecated Retired, and has no effect: a DNS name is routed either by latency or by distance. Replacement: regions.dns.read_host, which is routed by latency unless load_balancer.geographic.enabled is set. */
   latencyOptimization?: Input<boolean>;
-  /** Strategy for choosing a client's region. Only on target compose or kubernetes. Default: "closest_region". Apply mode: hot. Since 0.1.0. */
+  /** @deprecated Retired, and has no effect: DNS cannot see the load of a region, so it always selects the closest healthy one. Replacement: regions.list[].capacity.requests. */
   primary?: Input<"closest_region" | "least_loaded_region">;
-  /** Strategy for choosing a region while the first choice is down or at capacity. Only on target compose or kubernetes. Default: "least_loaded_region". Apply mode: hot. Since 0.1.0. */
+  /** @deprecated Retired, and has no effect: DNS cannot see the load of a region, so it always selects the closest healthy one. Replacement: regions.list[].capacity.requests. */
   fallback?: Input<"closest_region" | "least_loaded_region">;
-  /** Prefers a region that stores the requested data. Only on target compose or kubernetes. Default: true. Apply mode: hot. Since 0.1.0. */
+  /** Creates geoproximity records only for the regions in which artifacts.placement allows every repository. The other regions reject reads of some repositories with 403. Only on target compose or kubernetes. Default: true. Apply mode: hot. Since 0.1.0. */
   dataLocality?: Input<boolean>;
-  /** Never routes a client to a region outside its jurisdictions (regions.list[].jurisdictions). Only on target compose or kubernetes. Default: true. Apply mode: hot. Since 0.1.0. */
+  /** @deprecated Retired, and has no effect: DNS cannot determine a client's jurisdiction, and the data residency checks cannot be disabled. Replacement: regions.jurisdiction. */
   complianceAware?: Input<boolean>;
 }
 
@@ -1972,7 +2009,7 @@ export interface ObservabilityPrometheusArgs {
   enabled?: Input<boolean>;
   /** Container image of Prometheus. It must be on the host or in a registry that the host can reach. Only on target compose or kubernetes. Default: "prom/prometheus:v2.53.5". Apply mode: rolling. Since 0.1.0. */
   image?: Input<string>;
-  /** Host port on which the web UI is published. Only on target compose or kubernetes. Default: 9090. Range: 1 to 65535. Apply mode: rolling. Since 0.1.0. */
+  /** Port on which the web UI is published: on the host with Compose, and on its Service on Kubernetes. Only on target compose or kubernetes. Default: 9090. Range: 1 to 65535. Apply mode: rolling. Since 0.1.0. */
   port?: Input<number>;
 }
 
@@ -2000,11 +2037,11 @@ export interface ObservabilityAlertsThresholdsArgs {
   commit?: Input<string>;
   /** Alert threshold for the clock skew between two nodes. Only on target compose or kubernetes. Default: "500ms". Range: 1ms to 365d. Apply mode: hot. Since 0.1.0. */
   clockSkew?: Input<string>;
-  /** Alert threshold for the used fraction of the data disk. Only on target compose or kubernetes. Default: 0.8. Range: 0.01 to 1.0. Apply mode: hot. Since 0.1.0. */
+  /** Alert threshold for the used fraction of the data disk, and with Compose also of the host's disks. Only on target compose or kubernetes. Default: 0.8. Range: 0.01 to 1.0. Apply mode: hot. Since 0.1.0. */
   diskUsage?: Input<number>;
-  /** Alert threshold for the used fraction of a node's memory limit. Only on target compose or kubernetes. Default: 0.9. Range: 0.01 to 1.0. Apply mode: hot. Since 0.1.0. */
+  /** Alert threshold for the used fraction of a node's memory limit, and with Compose also of the host's memory. Only on target compose or kubernetes. Default: 0.9. Range: 0.01 to 1.0. Apply mode: hot. Since 0.1.0. */
   memoryUsage?: Input<number>;
-  /** Alert threshold for the CPU utilization of a host, as a fraction. Only on target compose or kubernetes. Default: 0.9. Range: 0.01 to 1.0. Apply mode: hot. Since 0.1.0. */
+  /** Alert threshold for the CPU utilization of a host, as a fraction. Only Compose has this alert. Only on target compose or kubernetes. Default: 0.9. Range: 0.01 to 1.0. Apply mode: hot. Since 0.1.0. */
   cpuUsage?: Input<number>;
   /** Alert threshold for the used fraction of the store's quota. Only on target compose or kubernetes. Default: 0.8. Range: 0.01 to 1.0. Apply mode: hot. Since 0.1.0. */
   quotaUsage?: Input<number>;
@@ -2056,7 +2093,7 @@ export interface ObservabilityAlertmanagerArgs {
   enabled?: Input<boolean>;
   /** Container image of Alertmanager. It must be on the host or in a registry that the host can reach. Only on target compose or kubernetes. Default: "prom/alertmanager:v0.28.1". Apply mode: rolling. Since 0.1.0. */
   image?: Input<string>;
-  /** Host port on which the web UI is published. Only on target compose or kubernetes. Default: 9093. Range: 1 to 65535. Apply mode: rolling. Since 0.1.0. */
+  /** Port on which the web UI is published: on the host with Compose, and on its Service on Kubernetes. Only on target compose or kubernetes. Default: 9093. Range: 1 to 65535. Apply mode: rolling. Since 0.1.0. */
   port?: Input<number>;
   /** Labels by which alerts are grouped into one notification, in addition to their severity. Only on target compose or kubernetes. Default: ["cluster","alertname"]. Apply mode: hot. Since 0.1.0. */
   groupBy?: Input<Input<string>[]>;
@@ -2098,17 +2135,17 @@ export interface ObservabilityGrafanaArgs {
   enabled?: Input<boolean>;
   /** Container image of Grafana. It must be on the host or in a registry that the host can reach. Only on target compose or kubernetes. Default: "grafana/grafana:12.0.2". Apply mode: rolling. Since 0.1.0. */
   image?: Input<string>;
-  /** Host port on which the web UI is published. Only on target compose or kubernetes. Default: 3000. Range: 1 to 65535. Apply mode: rolling. Since 0.1.0. */
+  /** Port on which the web UI is published: on the host with Compose, and on its Service on Kubernetes. Only on target compose or kubernetes. Default: 3000. Range: 1 to 65535. Apply mode: rolling. Since 0.1.0. */
   port?: Input<number>;
   /** User name of the Grafana administrator. The account is created on the first start. Only on target compose or kubernetes. Default: "admin". Apply mode: rolling. Since 0.1.0. */
   adminUser?: Input<string>;
   /** Password of the Grafana administrator. If unset, a random password is generated and exposed as a stack output. Only on target compose or kubernetes. Apply mode: rolling. Secret. Since 0.1.0. */
   adminPassword?: Input<string>;
-  /** Host name at which users open Grafana. It is used for links in alerts. Only on target compose or kubernetes. Apply mode: rolling. Since 0.1.0. */
+  /** Host name at which users open Grafana. It sets Grafana's root URL. Only on target compose or kubernetes. Apply mode: rolling. Since 0.1.0. */
   hostName?: Input<string>;
 }
 
-/** Exports host metrics. */
+/** Exports host metrics. Only Compose deploys it. */
 export interface ObservabilityNodeExporterArgs {
   /** Deploys the exporter. Only on target compose or kubernetes. Default: true. Apply mode: hot. Must not be an Output on: compose. Since 0.1.0. */
   enabled?: Input<boolean>;

@@ -37,7 +37,7 @@ export function createNodeTracing(
   });
   return {
     traceRequests: (app) => {
-      traceRequests(app, tracer, tracing.trustClientContext);
+      traceRequests(app, tracer, tracing.trustClientContext ?? true);
     },
     traceStore: (store) => tracedStore(store, engineOfNode(config) === "etcd" ? "etcd" : "sqlite"),
     phase: {

@@ -102,7 +102,10 @@ const timeouts = section(
     send: timeout("60s", "Timeout between two writes while a request is sent to a node."),
     read: timeout("60s", "Timeout between two reads of a node's response."),
     search: timeout("30s", "Send and read timeout for search requests."),
-    inference: timeout("10m", "Send and read timeout for inference requests. It must allow for loading a model."),
+    inference: timeout(
+      "10m",
+      "Send and read timeout for inference requests, artifact uploads and vector ingestion. It must allow for loading a model.",
+    ),
   },
 );
 

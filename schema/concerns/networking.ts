@@ -47,11 +47,12 @@ export const network = section(
       retired: { reason: "the kernel autotunes socket buffers", replacement: "the net.ipv4.tcp_rmem sysctl" },
     }),
     tcpNodelay: option(z.boolean().default(true), {
-      description: "Sends small packets without delay (TCP_NODELAY).",
+      description: "Sends small packets without delay (TCP_NODELAY) on the connections that the API accepts.",
       apply: "rolling",
     }),
     tcpKeepalive: option(z.boolean().default(true), {
-      description: "Sends TCP keepalive probes on idle connections to detect dead peers.",
+      description:
+        "Sends TCP keepalive probes on idle connections that the API accepts, at the operating system's interval.",
       apply: "rolling",
     }),
     connectionPool: connectionPool.prefault({}),

@@ -14,7 +14,7 @@ const image = (defaultValue: string, service: string) =>
   });
 const uiPort = (defaultValue: number, service: string) =>
   option(port().default(defaultValue), {
-    description: `Host port on which ${service} is published.`,
+    description: `Port on which ${service} is published: on the host with Compose, and on its Service on Kubernetes.`,
     apply: "rolling",
   });
 const fraction = (defaultValue: number, description: string) =>
@@ -44,9 +44,18 @@ const thresholds = section(
     fsync: limit("10ms", "Alert threshold for the p99 latency of etcd's WAL fsync."),
     commit: limit("25ms", "Alert threshold for the p99 latency of etcd's backend commits."),
     clockSkew: limit("500ms", "Alert threshold for the clock skew between two nodes."),
-    diskUsage: fraction(0.8, "Alert threshold for the used fraction of the data disk."),
-    memoryUsage: fraction(0.9, "Alert threshold for the used fraction of a node's memory limit."),
-    cpuUsage: fraction(0.9, "Alert threshold for the CPU utilization of a host, as a fraction."),
+    diskUsage: fraction(
+      0.8,
+      "Alert threshold for the used fraction of the data disk, and with Compose also of the host's disks.",
+    ),
+    memoryUsage: fraction(
+      0.9,
+      "Alert threshold for the used fraction of a node's memory limit, and with Compose also of the host's memory.",
+    ),
+    cpuUsage: fraction(
+      0.9,
+      "Alert threshold for the CPU utilization of a host, as a fraction. Only Compose has this alert.",
+    ),
     quotaUsage: fraction(0.8, "Alert threshold for the used fraction of the store's quota."),
     healingSuccess: fraction(0.8, "Success rate of self-healing attempts below which an alert fires."),
     certificateExpiry: limit(
@@ -263,7 +272,7 @@ const grafana = section(
       secret: true,
     }),
     hostName: option(host().optional(), {
-      description: "Host name at which users open Grafana. It is used for links in alerts.",
+      description: "Host name at which users open Grafana. It sets Grafana's root URL.",
       apply: "rolling",
       example: "grafana.example.com",
     }),
@@ -290,7 +299,11 @@ export const observability = section(
     alerts: alerts.prefault({}),
     alertmanager: alertmanager.prefault({}),
     grafana: grafana.prefault({}),
-    nodeExporter: exporter("Node exporter", "Exports host metrics.", "prom/node-exporter:v1.9.1").prefault({}),
+    nodeExporter: exporter(
+      "Node exporter",
+      "Exports host metrics. Only Compose deploys it.",
+      "prom/node-exporter:v1.9.1",
+    ).prefault({}),
     nginxExporter: exporter(
       "nginx exporter",
       "Exports metrics of the load balancer's nginx.",

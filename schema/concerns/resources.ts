@@ -148,7 +148,7 @@ export const gc = section(
     title: "Garbage collection",
     description: "Memory management of the node and its engines.",
     retired: {
-      reason: "these tune Go's garbage collector, but the node runs on Node.js",
+      reason: "the node runs on Node.js, which does not use Go's garbage collector",
       replacement: "resources.limits.memory",
     },
   },

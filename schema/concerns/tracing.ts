@@ -18,9 +18,11 @@ export const tracing = section(
       description: "Fraction of new traces that are exported. A trace that a client has started keeps its decision.",
       apply: "hot",
     }),
-    trustClientContext: option(z.boolean().default(true), {
+    // No default in the schema, because nodes of an older release reject a config with an option that they do not know.
+    trustClientContext: option(z.boolean().optional(), {
       description:
-        "Continues the trace in a client's traceparent header, including its sampling decision. If false, each client request starts a new trace, so that clients cannot force sampling.",
+        "Continues the trace in a client's traceparent header, including its sampling decision. Default: true. If false, each client request starts a new trace, so that clients cannot force sampling.",
+      example: false,
       apply: "rolling",
     }),
     endpoint: option(httpUrl().default("http://127.0.0.1:4318"), {

@@ -85,8 +85,8 @@ export function withInactiveWarnings<Value>(
 }
 
 /**
- * Wraps rules that read inactive options so that they run only if such an option is set; its default must never cause a
- * rejection. Warning rules about planned options are disabled, because those options have no effect.
+ * Wraps rules that read options of a single target. On other targets they run only if such an option is set, because its
+ * default must never cause a rejection.
  */
 export function skipInactiveOptions<Value>(schema: z.ZodType<Value>, rules: readonly Rule<Value>[]): Rule<Value>[] {
   return rules.map((rule) => {
@@ -94,19 +94,13 @@ export function skipInactiveOptions<Value>(schema: z.ZodType<Value>, rules: read
       const path = read.split(".");
       const field = schemaAt(schema, path);
       if (field === undefined) return [];
-      const [first = {}, ...others]: Restrictions[] = listOptions(field).map(({ details }) => details);
-      const planned = [first, ...others].every((each) => each.planned !== undefined);
+      const [onlyOn, ...others] = listOptions(field).map(({ details }) => details.onlyOn);
       // Rules about services check the target themselves, and security rules apply on every target.
-      const isSingleTarget = typeof first.onlyOn === "string" && others.every((each) => each.onlyOn === first.onlyOn);
-      const onlyOn = isSingleTarget ? first.onlyOn : undefined;
-      return planned || onlyOn !== undefined ? [{ path, field, planned, onlyOn }] : [];
+      return typeof onlyOn === "string" && others.every((each) => each === onlyOn) ? [{ path, field, onlyOn }] : [];
     });
     if (restricted.length === 0) return rule;
-    if (rule.severity === "warning" && restricted.some(({ planned }) => planned)) return { ...rule, check: () => [] };
     const check = (value: Value) => {
-      const inactive = restricted.filter(
-        ({ planned, onlyOn }) => planned || (valueAt(value, ["target", "kind"]) ?? onlyOn) !== onlyOn,
-      );
+      const inactive = restricted.filter(({ onlyOn }) => (valueAt(value, ["target", "kind"]) ?? onlyOn) !== onlyOn);
       const set = inactive.some(
         ({ path, field }) => !listLeaves({ path, schema: field, value: valueAt(value, path) }).every(isDefault),
       );

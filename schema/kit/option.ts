@@ -43,7 +43,7 @@ export interface Retirement {
 export interface Restrictions {
   /** The option is accepted so that existing specs load, but it has no effect, and setting it gives a warning. */
   retired?: Retirement;
-  /** @deprecated Never set, because no option is planned. See `retired`. */
+  /** @deprecated Never set. It remains so that programs that read it still compile. */
   planned?: true | string | { supersededBy: string };
   /** The single target that uses the option, or the targets that create services. */
   onlyOn?: TargetKind | typeof serviceTargets;
@@ -101,13 +101,12 @@ export function section<Shape extends z.core.$ZodLooseShape>(details: SectionDet
   return schema;
 }
 
-function propagateRestrictions(schema: z.ZodType, { retired, planned, onlyOn }: Restrictions): void {
-  if (retired === undefined && planned === undefined && onlyOn === undefined) return;
+function propagateRestrictions(schema: z.ZodType, { retired, onlyOn }: Restrictions): void {
+  if (retired === undefined && onlyOn === undefined) return;
   for (const { schema: field, details } of listOptions(schema)) {
     optionDetails.add(field, {
       ...details,
       ...(onlyOn === undefined ? {} : { onlyOn }),
-      ...(planned === undefined ? {} : { planned: details.planned ?? planned, apply: "hot" }),
       // Changing a retired option must not restart a node.
       ...(retired === undefined ? {} : { retired: details.retired ?? retired, apply: "hot" }),
     });

@@ -11,11 +11,12 @@ const spec = { name: "example", system: "coordinator" };
 const errorSummaries = ({ errors }: Validation<unknown>) => errors.map(({ path, rule }) => `${path} ${rule}`);
 
 test("an unrelated error does not suppress a rule", () => {
-  const invalid = { name: "No Name", gc: { max_pause: true, no_such_option: 1 }, p2p: { allowed_peers: [7] } };
+  const invalid = {
+    resources: { cpu: { affinity: "all" } },
+    gc: { max_pause: true, no_such_option: 1 },
+    p2p: { allowed_peers: [7] },
+  };
   for (const rule of clusterRules) {
-    // Warning rules about planned options are disabled.
-    const baseline = readClusterSpec(layer(spec, rule.counterexample));
-    if (rule.severity === "warning" && baseline.warnings.some((warning) => warning.rule === "planned")) continue;
     const { errors, warnings } = readClusterSpec(layer(spec, rule.counterexample, invalid));
     const rules = [...errors, ...(rule.severity === "warning" ? warnings : [])].map((problem) => problem.rule);
     assert.deepEqual(rules.sort(), ["format", "type", "type", "unknown-key", rule.id].sort(), rule.id);

@@ -31,7 +31,10 @@ export function tracingLines({ loadBalancer, monitoring: { tracing } }: Spec, la
   const valid = `"~^00-(?!0{32})[0-9a-f]{32}-(?!0{16})[0-9a-f]{16}-[0-9a-f]{2}$" $http_traceparent;`;
   const record = Object.entries(spanFields).map(([name, value]) => `"${name}":"${value}"`);
   return [
-    ...block("map $http_traceparent $client_context", [...(tracing.trustClientContext ? [valid] : []), `default "";`]),
+    ...block("map $http_traceparent $client_context", [
+      ...(tracing.trustClientContext === false ? [] : [valid]),
+      `default "";`,
+    ]),
     ...block("map $client_context $trace_id", [`"~^00-(?<client_trace>.{32})" $client_trace;`, "default $request_id;"]),
     ...block("map $client_context $parent_span_id", [`"~^.{36}(?<client_span>.{16})" $client_span;`, `default "";`]),
     ...block("map $client_context $trace_state", [`"" "";`, "default $http_tracestate;"]),

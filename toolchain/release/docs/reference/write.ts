@@ -7,6 +7,7 @@ import { generateCliPage } from "./cli.ts";
 import { generateComponentsPage } from "./components.ts";
 import { generateErrorsPage } from "./errors.ts";
 import { generateMetricsPage } from "./metrics.ts";
+import { generateMigrationPage, migrationPage } from "./retired-options.ts";
 
 /** The generator of each page, by its path in the repository. */
 export const referencePages: Readonly<Record<string, () => string | Promise<string>>> = {
@@ -15,6 +16,7 @@ export const referencePages: Readonly<Record<string, () => string | Promise<stri
   "docs/reference/errors.md": generateErrorsPage,
   "docs/reference/metrics.md": generateMetricsPage,
   "docs/reference/components.md": generateComponentsPage,
+  [migrationPage]: generateMigrationPage,
 };
 
 if (import.meta.main) {
