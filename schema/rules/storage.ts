@@ -3,7 +3,7 @@ import { engineOf } from "../concerns/consensus.ts";
 import { parseSize } from "../kit/size.ts";
 import { capRequestsToLimits } from "../resource-requests.ts";
 import { knownEngine, type SharedScope } from "./consensus.ts";
-import { type Rule, type Violation, violationIf } from "./rule.ts";
+import { type Rule, violationIf } from "./rule.ts";
 
 export const storageRules: readonly Rule<SharedScope>[] = [
   {
