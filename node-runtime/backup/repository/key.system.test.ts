@@ -1,6 +1,6 @@
 /** Password rotation. These tests run scrypt for every attempt, which is too slow for the unit tests. */
 import assert from "node:assert/strict";
-import { readdirSync } from "node:fs";
+import { readdirSync, rmSync } from "node:fs";
 import { join } from "node:path";
 import { test } from "node:test";
 import { temporaryFolder } from "../../../test/support/temporary.ts";
@@ -36,4 +36,14 @@ test("an added password opens the backups too, until a password is replaced", as
   await openRepository(settings("rotated", ["new"]));
   assert.deepEqual(readdirSync(join(folder.path, "orders", "passwords")), []);
   await assert.rejects(openRepository(settings("old")), { code: "backup-wrong-key" });
+});
+
+test("a full backup stores the key again if the location was emptied while it was open", async () => {
+  using folder = temporaryFolder();
+  const repository = await openRepository(folderSettings(folder.path));
+  const location = join(folder.path, "orders");
+  for (const name of readdirSync(location)) rmSync(join(location, name), { recursive: true });
+  const full = await repository.writeFull(createImage(new Map([["a", "1"]]), 10, new Date()), testWriter);
+  const reopened = await openRepository(folderSettings(folder.path, { create: false }));
+  assert.equal((await reopened.find({ backupId: "latest" })).full.id, full.id);
 });

@@ -3,7 +3,7 @@ import { randomBytes } from "node:crypto";
 import { BackupError } from "../errors.ts";
 import { type Cipher, createCipher, generateKey } from "./cipher.ts";
 import { readAll, singleChunk } from "./content.ts";
-import { describeRecipients } from "./key-copies.ts";
+import { describeRecipients, writeKeyCopies } from "./key-copies.ts";
 import { runInWorker, isWrongKeyError } from "./password.ts";
 import type { ObjectStore } from "../../storage/object-store.ts";
 
@@ -86,6 +86,24 @@ async function decryptKey(store: ObjectStore, name: string, passphrase: string):
 export async function storePassword(store: ObjectStore, key: string, password: string): Promise<void> {
   if ((await readKeyText(store, password).catch(ignoreWrongKey)) === key) return;
   await store.put(`${passwordsFolder}/${randomBytes(8).toString("hex")}`, singleChunk(await encryptKey(key, password)));
+}
+
+/** Stores the key again if the location was emptied, because later backups would be unreadable. @throws BackupError */
+export async function restoreKey(
+  store: ObjectStore,
+  key: string,
+  password: string,
+  recipients: readonly string[],
+): Promise<void> {
+  const stored = await store.get(keyName);
+  if (stored !== undefined) {
+    await readAll(stored, maxBytes);
+    return;
+  }
+  if ((await createKey(store, password, key)) !== key) {
+    throw new BackupError("backup-wrong-key", `the object ${keyName} in ${store.description} has been replaced`);
+  }
+  await writeKeyCopies(store, key, recipients);
 }
 
 /** Creates the key. If another node has just created one, that key wins. @throws BackupError */

@@ -20,6 +20,8 @@ export interface RepositoryContext {
   readonly cipher: Cipher;
   /** The repository key behind `cipher`; undefined without encryption. */
   readonly key?: string | undefined;
+  /** Stores the key again if the location has lost it. */
+  readonly restoreKey?: (() => Promise<void>) | undefined;
   /** Local directory through which uploads are spooled; undefined if they go directly to the object store. */
   readonly spool?: string | undefined;
 }

@@ -6,7 +6,7 @@ import { createCipher, isEncrypted, noCipher } from "./cipher.ts";
 import { readAll } from "./content.ts";
 import { deletionAdvice } from "./deletions.ts";
 import { FilesystemObjectStore } from "../../storage/filesystem-store.ts";
-import { createKey, keyName, readKeyText, rekey, storePassword } from "./key.ts";
+import { createKey, keyName, readKeyText, rekey, restoreKey, storePassword } from "./key.ts";
 import { describeRecipients, readKeyCopy, writeKeyCopies } from "./key-copies.ts";
 import { TimeoutObjectStore } from "../../storage/timeout-store.ts";
 import type { ObjectStore } from "../../storage/object-store.ts";
@@ -35,7 +35,12 @@ export async function openRepository(settings: RepositorySettings): Promise<Back
     const key = storage.encryption ? await openKey(store, { ...settings, create }) : undefined;
     const cipher = key === undefined ? noCipher : createCipher(key);
     const spool = create ? await prepareSpool(store, settings) : undefined;
-    return new ObjectStoreRepository({ place: store, cipher, key, spool }, Date.now, settings.datasets);
+    const restore =
+      key === undefined || password === undefined
+        ? undefined
+        : () => restoreKey(store, key, password, storage.recoveryRecipients ?? []);
+    const context = { place: store, cipher, key, spool, restoreKey: restore };
+    return new ObjectStoreRepository(context, Date.now, settings.datasets);
   } catch (error) {
     await store.close();
     throw error;

@@ -154,6 +154,7 @@ export class ObjectStoreRepository implements BackupRepository {
     const stored = await writeContent(source, names.content, blocks);
     try {
       await verifyStored(this.context, names.content, stored);
+      if (kind === "full") await this.context.restoreKey?.();
       const datasets = await this.#datasets?.store(files, { timeline, verify: kind === "full", now });
       const tookMilliseconds = Math.max(0, now() - began);
       const owner = { cluster, system, timeline, generation, ancestors, nodeId, version };
