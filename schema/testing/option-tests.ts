@@ -20,20 +20,20 @@ const testFiles = {
 
 /**
  * Scans the tests once, and returns a lookup by option path. A test sets an option if it has the option's key under its
- * section's key. A test beside one of the option's `readers` may pass the key alone.
+ * section's key. Helpers often take one section, so the key alone counts if the file also has the section's key, or is beside
+ * one of the option's `readers`.
  */
 export function findTests(): (path: readonly string[], readers: readonly string[]) => string[] {
   const files = globSync(testFiles.include, { cwd: root, exclude: testFiles.exclude });
   const keysByFile = files.map((file) => ({ file, keys: listKeys(file) }));
   return (path, readers) => {
-    const names = path.filter((key) => key !== "[]" && key !== "*");
-    const isBesideReader = (file: string) => readers.some((reader) => dirname(reader) === dirname(file));
-    return keysByFile
-      .filter(
-        ({ file, keys }) =>
-          keys.has(names.slice(-2).join(".")) || (isBesideReader(file) && keys.has(names.at(-1) ?? "")),
-      )
-      .map(({ file }) => file);
+    const [key = "", section = ""] = path.filter((name) => name !== "[]" && name !== "*").reverse();
+    const sets = (file: string, keys: ReadonlySet<string>) => {
+      if (keys.has(`${section}.${key}`)) return true;
+      if (!keys.has(key)) return false;
+      return keys.has(section) || readers.some((reader) => dirname(reader) === dirname(file));
+    };
+    return keysByFile.filter(({ file, keys }) => sets(file, keys)).map(({ file }) => file);
   };
 }
 
