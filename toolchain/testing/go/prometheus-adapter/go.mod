@@ -100,7 +100,7 @@ require (
 	sigs.k8s.io/yaml v1.4.0 // indirect
 )
 
-// The library versions of ../metrics-server, so that both programs share Go's build cache.
+// The library versions of ../metrics-server (Kubernetes 0.29), with which the autoscaling test passes.
 replace (
 	github.com/emicklei/go-restful/v3 => github.com/emicklei/go-restful/v3 v3.11.0
 	github.com/evanphx/json-patch => github.com/evanphx/json-patch v5.6.0+incompatible
