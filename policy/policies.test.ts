@@ -57,7 +57,7 @@ describe("each rule of a node config", () => {
     Object.keys(counterexample).every((key) => known.has(key)),
   );
 
-  for (const { id, severity, counterexample } of nodeRules) {
+  for (const { id, counterexample } of nodeRules) {
     const broken = layer(smallestNode, counterexample);
     if (readNodeConfig(broken).warnings.some((warning) => warning.rule === id && isPresetWarning(warning))) continue;
 

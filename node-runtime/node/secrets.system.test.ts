@@ -223,13 +223,15 @@ test("no secret appears in a response, log, error or metric", { timeout: 240_000
       const [port = 0, metricsPort = 0] = await freePorts(2);
       const own = await temporaryDirectory(inner);
       const file = join(own, "node.yaml");
+      const headers = `x-api-key=${secrets["monitoring.tracing.headers"]}`;
+      const tracing = { enabled: true, sample_rate: 1, endpoint: "http://127.0.0.1:1", headers };
       const config = {
         system: "coordinator",
         node: { id: "node-1" },
         ...variant.config,
         api: { port },
         storage: { data_dir: join(own, "data") },
-        monitoring: { log_level: "debug", metrics_port: metricsPort, log_file: join(own, "node.log") },
+        monitoring: { log_level: "debug", metrics_port: metricsPort, log_file: join(own, "node.log"), tracing },
       };
       await writeFile(file, stringify(config));
       for (const [path, text] of Object.entries(variant.files)) await writeFile(path, text);

@@ -5,7 +5,7 @@ import { generatedFiles } from "../emit/generated-files.ts";
 import { nodeConfigSchema, readNodeConfig, restartChecksum } from "../node-config.ts";
 import { listChanges } from "./changes.ts";
 import { toWire } from "./naming.ts";
-import { describeProblem } from "./problems.ts";
+import { describeProblem, valueAt } from "./problems.ts";
 
 const spec = (overrides: object) => readClusterSpec({ name: "orders", system: "grape", ...overrides });
 const node = (overrides: object) => readNodeConfig({ system: "grape", node: { id: "node-1" }, ...overrides });
@@ -93,10 +93,12 @@ test("retired options leave the reference and the editor's completion, and are d
   assert.equal(files.has("docs/reference/options/gc.md"), false);
   assert.doesNotMatch(files.get("docs/reference/options/vectors.md") ?? "pq_segments", /pq_segments/);
   assert.match(files.get("components/generated/args.ts") ?? "", /@deprecated Retired, .*\n {2}gc\?:/);
-  const { properties } = JSON.parse(files.get("schema/generated/cluster-spec.schema.json") ?? "");
-  for (const field of [properties.gc, properties.vectors.properties.index.properties.pq_segments]) {
-    assert.equal(field.doNotSuggest, true);
-    assert.match(field.deprecationMessage, /^Retired, and has no effect: .*\. Replacement: /);
+  const root: unknown = JSON.parse(files.get("schema/generated/cluster-spec.schema.json") ?? "");
+  const keyword = (path: string, name: string) =>
+    valueAt(root, [...path.split(".").flatMap((key) => ["properties", key]), name]);
+  for (const path of ["gc", "vectors.index.pq_segments"]) {
+    assert.equal(keyword(path, "doNotSuggest"), true);
+    assert.match(String(keyword(path, "deprecationMessage")), /^Retired, and has no effect: .*\. Replacement: /);
   }
-  assert.equal(properties.vectors.doNotSuggest, undefined);
+  assert.equal(keyword("vectors", "doNotSuggest"), undefined);
 });

@@ -53,7 +53,9 @@ function listKeys(file: string): Set<string> {
     if (ts.isPropertyAssignment(node) || ts.isShorthandPropertyAssignment(node) || ts.isVariableDeclaration(node)) {
       if (ts.isIdentifier(node.name) || ts.isStringLiteral(node.name)) key = add(parent, node.name.text);
     } else if (ts.isStringLiteral(node) && /^\w+(\.\w+)+$/.test(node.text)) add("", node.text);
-    ts.forEachChild(node, (child) => visit(child, key));
+    ts.forEachChild(node, (child) => {
+      visit(child, key);
+    });
   };
   visit(ts.createSourceFile(file, readFileSync(join(root, file), "utf8"), ts.ScriptTarget.Latest), "");
   return keys;

@@ -34,7 +34,11 @@ export function groupByFolder(root, files, directory) {
   });
 }
 
-/** Loads each file after the tests of the previous one have finished. @param {readonly string[]} files */
+/**
+ * Loads each file after the tests of the previous one have finished.
+ * @public the generated entry points import it
+ * @param {readonly string[]} files
+ */
 export async function runFiles(files) {
   // If a file ended the process with code 0, the remaining files would be skipped unnoticed.
   const failOnEarlyExit = () => void (process.exitCode = 1);

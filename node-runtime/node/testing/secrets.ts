@@ -18,6 +18,7 @@ export const secrets = {
   "backup.copies.[].accessKeyId": "SECRETCOPYKEYID7G8H9I",
   "backup.copies.[].secretAccessKey": "SECRET-copy-key-Vr6Md2sX",
   "backup.copies.[].sessionToken": "SECRET-copy-token-Kb4Zy8pW",
+  "monitoring.tracing.headers": "SECRET-collector-key-Zf5Qa8nD",
   "restore.password": "SECRET-restore-password-Gm5Yd1xA",
   "restore.recoveryKey": "SECRET-recovery-key-Bs8Kf3wZ",
   "inference.backends.[].apiKey": "SECRET-backend-key-Cx4Wb9mQ",
