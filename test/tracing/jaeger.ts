@@ -38,10 +38,14 @@ export interface Jaeger {
   stop: () => Promise<void>;
 }
 
-/** @param otlpPort by default a free one */
-export async function startJaeger(t: Pick<TestContext, "after">, otlpPort?: number): Promise<Jaeger> {
+/** @param otlpPort by default a free one @param otlpHost the address on which it receives spans */
+export async function startJaeger(
+  t: Pick<TestContext, "after">,
+  otlpPort?: number,
+  otlpHost = "127.0.0.1",
+): Promise<Jaeger> {
   const [freePort, queryPort] = await freePorts(2);
-  const [otlp, address] = [`127.0.0.1:${otlpPort ?? freePort}`, `127.0.0.1:${queryPort}`];
+  const [otlp, address] = [`${otlpHost}:${otlpPort ?? freePort}`, `127.0.0.1:${queryPort}`];
   const command = await ensureJaeger();
   const { stop } = await startProgram(t, { command, args: [otlp, address], address, ready: "/api/v3/services" });
   const query = async (path: string): Promise<StoredSpan[]> => {

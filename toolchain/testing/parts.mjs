@@ -147,7 +147,7 @@ export const parts = {
       ...["toolchain/release/image-parts.ts", "toolchain/release/build-images.ts"],
       ...["components/images", "components/provider/images", "cli/images.ts"],
     ],
-    needs: ["pulumi", "docker", "etcd", "compose", "ollama", "versitygw"],
+    needs: ["pulumi", "docker", "etcd", "compose", "ollama", "versitygw", "jaeger"],
     debian: ["docker.io", "debootstrap", "docker-registry", "apache2-utils"],
     wrapper: "test/support/docker.ts",
   },
