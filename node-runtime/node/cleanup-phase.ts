@@ -11,7 +11,7 @@ export function cleanupPhase({ config, log }: Pick<AppDeps, "config" | "log">): 
   return {
     name: "cleanup",
     startLimitMilliseconds: 1_000,
-    stopLimitMilliseconds: 5_000,
+    stopLimitMilliseconds: 0,
     start: () => {
       loop = new Loop({
         round: async () => {
@@ -27,9 +27,11 @@ export function cleanupPhase({ config, log }: Pick<AppDeps, "config" | "log">): 
       unsubscribe = config.subscribe(() => loop?.wake());
       return Promise.resolve();
     },
-    stop: async () => {
+    // An interrupted deletion is harmless, so the shutdown does not wait for it.
+    stop: () => {
       unsubscribe?.();
-      await loop?.close();
+      void loop?.close();
+      return Promise.resolve();
     },
   };
 }

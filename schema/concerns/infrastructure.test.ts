@@ -157,9 +157,12 @@ test("secrets are marked", () => {
   const secrets = listOptions(schema).filter(({ details }) => details.secret === true);
   assert.deepEqual(
     secrets.map(({ path }) => path.join(".")),
-    ["storage", "copies.[]"].flatMap((location) =>
-      ["accessKeyId", "secretAccessKey", "sessionToken"].map((name) => `backup.${location}.${name}`),
-    ),
+    [
+      "monitoring.tracing.headers",
+      ...["storage", "copies.[]"].flatMap((location) =>
+        ["accessKeyId", "secretAccessKey", "sessionToken"].map((name) => `backup.${location}.${name}`),
+      ),
+    ],
   );
 });
 
