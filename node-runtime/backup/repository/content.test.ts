@@ -137,7 +137,11 @@ test("pages stay small", async () => {
 test("property: any bytes round-trip through gzip and age", async () => {
   const cipher = createCipher(generateKey());
   const other = createCipher(generateKey());
-  const blocks = fc.array(fc.uint8Array({ maxLength: 200_000, size: "max" }), { maxLength: 5 });
+  // fast-check takes seconds to generate this many bytes, so a hash expands a seed.
+  const block = fc
+    .tuple(fc.string(), fc.nat(200_000))
+    .map(([seed, outputLength]) => createHash("shake256", { outputLength }).update(seed).digest());
+  const blocks = fc.array(block, { maxLength: 5 });
   const property = fc.asyncProperty(blocks, async (parts) => {
     const stored = Buffer.concat(await collect(cipher.encrypt(gzip(one(...parts)))));
     assert.ok(isEncrypted(stored));

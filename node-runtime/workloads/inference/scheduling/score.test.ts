@@ -45,19 +45,26 @@ function createBackend(
   return backend;
 }
 
+/** Parsing a config for each of a thousand choices would take most of this file's time. */
+const parsedSettings = new Map<string, ReturnType<typeof testSettings>>();
+
 function createSettings(scheduling: string, slack = 2) {
-  return testSettings({ scheduling, affinity: { slack } });
+  const key = `${scheduling} ${slack}`;
+  const settings = parsedSettings.get(key) ?? testSettings({ scheduling, affinity: { slack } });
+  parsedSettings.set(key, settings);
+  return settings;
 }
 
 const idle = { healthy: true, draining: false, loaded: false, inFlight: 0, maxConcurrent: 4, weight: 1, latency: null };
 const none = new Set<string>();
+const emptyCache = new AffinityCache();
 
 function choose(
   backends: ReturnType<typeof createBackend>[],
   scheduling: string,
   options: { prefix?: string; memory?: AffinityCache; exclude?: ReadonlySet<string>; slack?: number } = {},
 ) {
-  const { prefix, memory = new AffinityCache(), exclude = none, slack } = options;
+  const { prefix, memory = emptyCache, exclude = none, slack } = options;
   const found = new Evaluation();
   const settings = createSettings(scheduling, slack);
   evaluate(
