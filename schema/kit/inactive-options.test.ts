@@ -15,7 +15,7 @@ test("a retired option that is set gets one warning with the reason and the repl
     const { errors, warnings } = read({ vectors: { shards: { compression: false } }, replication: { mode: "sync" } });
     assert.deepEqual(errors, []);
     assert.deepEqual(warnings.map(describeProblem).sort(), [
-      "replication.mode is retired, and has no effect: a quorum of the members stores every write, and only one region accepts writes; want it removed (replacement: members, and regions.mode between regions)",
+      "replication.mode is retired, and has no effect: a quorum of the members stores every write, and only one region accepts writes (replacement: members, and regions.mode between regions); want it removed",
       "vectors.shards.compression is retired, and has no effect: Weaviate moves shards uncompressed, and backups are always compressed; want it removed",
     ]);
   }

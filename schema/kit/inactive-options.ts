@@ -162,6 +162,15 @@ function createWarning(
           `${have} no effect on target ${String(target)}: only ${toTargetList(onlyOn).join(" or ")} uses ${them}`,
         ]
       : ["retired", `${are} retired, and ${have} no effect: ${retired.reason}`];
-  const want = `${them} removed${retired?.replacement === undefined ? "" : ` (replacement: ${retired.replacement})`}`;
-  return [{ severity: "warning", path, message: `${paths.join(", ")} ${predicate}`, want, rule }];
+  // Pulumi shows only the message of a warning.
+  const replacement = retired?.replacement === undefined ? "" : ` (replacement: ${retired.replacement})`;
+  return [
+    {
+      severity: "warning",
+      path,
+      message: `${paths.join(", ")} ${predicate}${replacement}`,
+      want: `${them} removed`,
+      rule,
+    },
+  ];
 }
