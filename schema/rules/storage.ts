@@ -1,5 +1,4 @@
 /** Validation rules for storage and resources. */
-import { engineOf } from "../concerns/consensus.ts";
 import { parseSize } from "../kit/size.ts";
 import { capRequestsToLimits } from "../resource-requests.ts";
 import { knownEngine, type SharedScope } from "./consensus.ts";
@@ -25,9 +24,8 @@ export const storageRules: readonly Rule<SharedScope>[] = [
     severity: "warning",
     description: "wal_dir applies only to etcd. SQLite keeps its log next to the database.",
     reads: ["storage.walDir", "consensus.engine", "consensus.mode", "members", "gateways"],
-    check: ({ storage: { walDir }, consensus, members, gateways }) => {
-      const engine = members === undefined ? consensus.engine : engineOf(consensus, members, gateways);
-      if (walDir === undefined || engine !== "embedded") return [];
+    check: (scope) => {
+      if (scope.storage.walDir === undefined || knownEngine(scope) !== "embedded") return [];
       const message = "wal_dir has no effect with the embedded engine: SQLite keeps its log next to the database";
       return [{ path: "storage.walDir", message, want: "no wal_dir, or engine: etcd" }];
     },

@@ -1,4 +1,4 @@
-/** Finds the tests that set each option, by the keys of their object literals, YAML and dotted paths. */
+/** Finds the tests that set each option, by the keys of their object literals and by dotted paths. */
 import { globSync, readFileSync } from "node:fs";
 import { dirname, join } from "node:path";
 import ts from "typescript";

@@ -121,7 +121,8 @@ export class BackupScheduler {
       const copying = (settings.copies ?? []).length === 0 ? undefined : await import("./copier.ts");
       const repository = await open(settings);
       const session = await BackupSession.open({
-        ...{ ...this.#options, repository },
+        ...this.#options,
+        repository,
         startCopiers: (writer) =>
           copying?.startCopiers({ ...this.#options, settings, primary: repository, writer }) ?? [],
       });
