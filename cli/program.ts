@@ -1,7 +1,7 @@
 /** The `quorumkit` commands, in the order in which a new user needs them. */
 import { styleText } from "node:util";
 import { Command, CommanderError, Option } from "commander";
-import { version } from "@quorumkit/components/internal/version.ts";
+import { version } from "@quorumkit/schema/internal/version.ts";
 import { addCompletionCommand } from "./completion.ts";
 import type { ComposeFileOptions } from "./compose-file.ts";
 import { docsPath } from "./docs.ts";

@@ -1,5 +1,6 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
+import { defaultImages } from "@quorumkit/schema/internal/concerns/default-images.ts";
 import {
   checkCapacity,
   checkCertificates,
@@ -99,6 +100,6 @@ test("requires only the kit's own images to be present", () => {
     checkImages(["prom/prometheus:v3"], 3).found,
     "2 of 3 present; will be pulled on start: prom/prometheus:v3",
   );
-  const own = checkImages(["quorumkit/node:0.1.0", "prom/prometheus:v3"], 3);
+  const own = checkImages([defaultImages.node, "prom/prometheus:v3"], 3);
   assert.deepEqual([own.state, own.fix], ["missing", "npx quorumkit images"]);
 });

@@ -1,5 +1,6 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
+import { defaultImages } from "@quorumkit/schema/internal/concerns/default-images.ts";
 import { readStack } from "../stack.ts";
 import { getRequirements } from "./requirements.ts";
 
@@ -46,7 +47,7 @@ test("nodes need their workload's engine only if they run it on this host", asyn
 test("containers need Docker, and remote nodes need no resources on this host", async () => {
   const compose = await needs("members: 3, target: { kind: compose }");
   assert.equal(compose.etcd, false);
-  assert.ok(compose.docker?.images.includes("quorumkit/node:0.1.0"));
+  assert.ok(compose.docker?.images.includes(defaultImages.node));
   assert.ok(compose.ports.some(({ option }) => option === "load_balancer.http_port"));
   const unit = await needs("target: { single_node: { run_on: systemd, systemd: { host: orders.example.com } } }");
   assert.deepEqual([unit.ssh, unit.ports, unit.resources], ["root@orders.example.com", [], undefined]);

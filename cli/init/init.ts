@@ -3,7 +3,7 @@ import { existsSync, mkdirSync, readFileSync, statSync, writeFileSync } from "no
 import { basename, dirname, isAbsolute, join, relative, resolve } from "node:path";
 import { isMap, shellQuote, type SystemName } from "@quorumkit/schema";
 import { readTextFile } from "@quorumkit/components/internal/plan/stack-file/project.ts";
-import { version } from "@quorumkit/components/internal/version.ts";
+import { version } from "@quorumkit/schema/internal/version.ts";
 import { parseJson } from "@quorumkit/schema/internal/kit/json.ts";
 import { docsPath } from "../docs.ts";
 import { block, type CliContext } from "../options.ts";

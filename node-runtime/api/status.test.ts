@@ -1,6 +1,7 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
 import { configChecksum } from "@quorumkit/schema";
+import { version } from "@quorumkit/schema/internal/version.ts";
 import { call, startTestNode, temporaryDirectory, testConfig } from "../node/testing/in-process-node.ts";
 
 test("readiness reports the node, its system and its config", async (t) => {
@@ -20,7 +21,7 @@ test("readiness reports the node, its system and its config", async (t) => {
     leader: "node-1",
     term: 1,
     config: { checksum: configChecksum(testConfig(node.dataDirectory)), generation: 1, last_reload: null },
-    version: "0.1.0",
+    version,
   });
 });
 

@@ -3,6 +3,7 @@ import { readFile, rm, writeFile } from "node:fs/promises";
 import { join } from "node:path";
 import { test, type TestContext } from "node:test";
 import { parse } from "yaml";
+import { version as releaseVersion } from "@quorumkit/schema/internal/version.ts";
 import { startTestNode, temporaryDirectory } from "../node/testing/in-process-node.ts";
 import { main } from "./main.ts";
 
@@ -30,7 +31,7 @@ async function files(t: TestContext, ...texts: string[]): Promise<string[]> {
 
 test("prints help and version to stdout with exit code 0", async () => {
   const version = await run("--version");
-  assert.deepEqual(version, { code: 0, out: "0.1.0", err: "" });
+  assert.deepEqual(version, { code: 0, out: releaseVersion, err: "" });
   const help = await run("--help");
   assert.equal(help.code, 0);
   for (const command of [

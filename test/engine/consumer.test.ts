@@ -4,6 +4,7 @@ import { chmod, mkdir, mkdtemp, readdir, readFile, realpath, rm, writeFile } fro
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { after, before, test } from "node:test";
+import { version as releaseVersion } from "@quorumkit/schema/internal/version.ts";
 import { run } from "../support/command.ts";
 import { createConsumerProject, createRepository, packKit, type ConsumerProject } from "../support/packed-kit.ts";
 import { freePorts } from "../support/ports.ts";
@@ -271,7 +272,7 @@ test("explains the fix if Node.js is too old or the Pulumi home is not writable"
     // A file in place of the folder blocks even root.
     const home = join(project.directory, "home");
     await mkdir(join(home, "plugins"), { recursive: true });
-    await writeFile(join(home, "plugins", "resource-quorumkit-v0.1.0"), "");
+    await writeFile(join(home, "plugins", `resource-quorumkit-v${releaseVersion}`), "");
     const refused = await preview(project, { PULUMI_HOME: home });
     assert.match(refused, /home\/plugins is not writable.*\(E[A-Z]+\).*add this line to Pulumi\.yaml: (plugins: .*\})/);
     const [, line = ""] = /Pulumi\.yaml: (plugins: .*\})/.exec(refused) ?? [];

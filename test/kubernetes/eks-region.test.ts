@@ -5,6 +5,7 @@ import { join } from "node:path";
 import { after, before, test } from "node:test";
 import { layer } from "@quorumkit/schema";
 import { parse, stringify } from "yaml";
+import { defaultImages } from "@quorumkit/schema/internal/concerns/default-images.ts";
 import { createStubAccount } from "../support/stand-ins/aws/account.ts";
 import { tryRun } from "../support/command.ts";
 import { startKubernetes, type Kubernetes } from "../support/kubernetes/cluster.ts";
@@ -57,11 +58,11 @@ before(async () => {
     ...eks,
     ...(index === 2 && { role: "witness", backups: {} }),
   }));
-  const preloaded = { image: "quorumkit/node:0.1.0", image_pull_policy: "Never", keep_data: false };
+  const preloaded = { image: defaultImages.node, image_pull_policy: "Never", keep_data: false };
   const changes = {
     regions: { list, dns: { create_zone: true } },
     target: { kubernetes: preloaded },
-    load_balancer: { image: "quorumkit/load-balancer:0.1.0" },
+    load_balancer: { image: defaultImages.loadBalancer },
   };
   await writeFile(file, stringify(layer(spec, changes)));
   for (const stack of ["prod-global", region]) await succeed(stack, "stack", "init");

@@ -2,6 +2,7 @@
 import assert from "node:assert/strict";
 import { readFile } from "node:fs/promises";
 import { after, test } from "node:test";
+import { defaultImages } from "@quorumkit/schema/internal/concerns/default-images.ts";
 import { findClusters } from "../../cli/recover/stack-state.ts";
 import { startKubernetes } from "../support/kubernetes/cluster.ts";
 import { createConsumerStack } from "../support/pulumi-project.ts";
@@ -23,7 +24,7 @@ import { KubernetesCluster, RandomToken } from "@quorumkit/components";
 const created = (name: string, value: string) => new RandomToken(name).id.apply(() => value);
 const config = JSON.parse(readFileSync(${JSON.stringify(kubernetes.kubeconfig)}, "utf8"));
 const kubeconfig = created("cluster", JSON.stringify({ ...config, extensions: [{ name: "the-kubeconfig-text", extension: {} }] }));
-const image = created(new pulumi.Config().get("push") ?? "first-push", "quorumkit/node:0.1.0");
+const image = created(new pulumi.Config().get("push") ?? "first-push", "${defaultImages.node}");
 
 export const address = new KubernetesCluster("orders", {
   name: "orders",
@@ -47,7 +48,7 @@ test("the first preview shows the objects, and the update deploys them", async (
   await kubernetes.kubectl("wait", ...pod, "--for=condition=Ready", "--timeout=1s");
   assert.equal(
     await kubernetes.kubectl("get", ...pod, "--output=jsonpath={.spec.containers[0].image}"),
-    "quorumkit/node:0.1.0",
+    defaultImages.node,
   );
   assert.doesNotMatch(stdout, /the-kubeconfig-text|deferred\.invalid/);
 });

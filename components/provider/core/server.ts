@@ -12,7 +12,7 @@ import pluginMessages from "@pulumi/pulumi/proto/plugin_pb.js";
 import providerGrpc from "@pulumi/pulumi/proto/provider_grpc_pb.js";
 import providerMessages from "@pulumi/pulumi/proto/provider_pb.js";
 import { canonicalJson } from "@quorumkit/schema";
-import { version } from "../../version.ts";
+import { version } from "@quorumkit/schema/internal/version.ts";
 import { connectEngine, type Log, InFlightCalls, waitForEngineExit } from "./lifetime.ts";
 import { type Context, type DiffResult, type Handler, type PropertyChange, rejectionNotePrefix } from "./handler.ts";
 import { createSecretRedactor, unknownValue, unwrap, wrap, type Unwrapped } from "./values.ts";

@@ -4,6 +4,7 @@ import { mkdirSync, mkdtempSync, readdirSync, rmSync, statSync, writeFileSync } 
 import { tmpdir, userInfo } from "node:os";
 import { dirname, join } from "node:path";
 import { after, test } from "node:test";
+import { version } from "@quorumkit/schema/internal/version.ts";
 import { installProvider, pulumiHomes, writeLauncher } from "./provider-plugin.ts";
 
 const folder = mkdtempSync(join(tmpdir(), "quorumkit-plugin-"));
@@ -33,7 +34,7 @@ test("the launcher starts the current project's provider, or else that of the la
   mkdirSync(join(project, "infra"));
 
   writeLauncher(folder, last);
-  const launcher = join(folder, "plugins", "resource-quorumkit-v0.1.0", program);
+  const launcher = join(folder, "plugins", `resource-quorumkit-v${version}`, program);
   const start = (cwd: string) => execFileSync(launcher, ["127.0.0.1:1"], { cwd, encoding: "utf8" });
   assert.equal(start(join(project, "infra")), "own 127.0.0.1:1\n");
   assert.equal(start(folder), "last 127.0.0.1:1\n");
@@ -47,5 +48,5 @@ test("the launcher starts the current project's provider, or else that of the la
 test("installs the provider in a new Pulumi home", () => {
   const home = join(folder, "new");
   assert.equal(installProvider(home), undefined);
-  assert.deepEqual(readdirSync(join(home, "plugins")), ["resource-quorumkit-v0.1.0"]);
+  assert.deepEqual(readdirSync(join(home, "plugins")), [`resource-quorumkit-v${version}`]);
 });

@@ -6,7 +6,7 @@ import { delimiter, dirname, join, relative } from "node:path";
 import * as pulumi from "@pulumi/pulumi";
 import { shellQuote } from "@quorumkit/schema";
 import { findProject, type Project } from "../../plan/stack-file/project.ts";
-import { version } from "../../version.ts";
+import { version } from "@quorumkit/schema/internal/version.ts";
 
 // Pulumi searches its plugin directory for providers, and this one is not published. A small shell script is therefore
 // installed there, which starts the provider of the package that installed it.

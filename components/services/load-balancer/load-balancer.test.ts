@@ -2,6 +2,7 @@ import assert from "node:assert/strict";
 import { test } from "node:test";
 import { readClusterSpec, systemNames, type ClusterSpec } from "@quorumkit/schema";
 import { parse } from "yaml";
+import { defaultImages } from "@quorumkit/schema/internal/concerns/default-images.ts";
 import { nginxConfig } from "./nginx-config.ts";
 import { planLoadBalancer, getRoleWeight } from "./load-balancer.ts";
 import type { BalancedNode } from "./topology.ts";
@@ -28,7 +29,7 @@ test("plans the load balancer service", () => {
   const service = planLoadBalancer(createSpec({ tls }), nodes, { publishAddress: "127.0.0.1" });
   assert.deepEqual(service.command, ["balance", "--config", "/etc/quorumkit/balancer.yaml"]);
   assert.deepEqual(service.user, { uid: 10_001, gid: 10_001 });
-  assert.deepEqual(service.image, { name: "quorumkit/load-balancer:0.1.0", option: "load_balancer.image" });
+  assert.deepEqual(service.image, { name: defaultImages.loadBalancer, option: "load_balancer.image" });
   assert.deepEqual(service.after, ["orders-1", "orders-2", "orders-3"]);
   assert.deepEqual(
     service.hostPaths,

@@ -8,7 +8,7 @@ import { join } from "node:path";
 import ts from "typescript";
 import { schemaFile } from "@quorumkit/components/internal/provider/core/server.ts";
 import { handlers } from "@quorumkit/components/internal/provider/registry.ts";
-import { version } from "@quorumkit/components/internal/version.ts";
+import { version } from "@quorumkit/schema/internal/version.ts";
 
 const components = join(import.meta.dirname, "..", "..", "..", "components");
 

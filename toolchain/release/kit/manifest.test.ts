@@ -3,7 +3,7 @@ import { spawnSync } from "node:child_process";
 import { readFileSync } from "node:fs";
 import { join } from "node:path";
 import { test } from "node:test";
-import { version } from "../../../components/version.ts";
+import { version } from "@quorumkit/schema/internal/version.ts";
 import { publishedManifest } from "./manifest.ts";
 import { libraries, root } from "./paths.ts";
 

@@ -1,2 +1,0 @@
-/** Version of the kit and its provider. */
-export const version = "0.1.0";
