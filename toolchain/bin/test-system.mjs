@@ -9,7 +9,7 @@ import { Problem } from "../installer/problem.mjs";
 import { capture } from "../installer/process.mjs";
 import { startProgress } from "../installer/terminal.mjs";
 import { listParts, findPart, findAffectedParts } from "../testing/parts.mjs";
-import { printTotals, runPhase } from "../testing/run-phase.mjs";
+import { formatTable, printTotals, runPhase } from "../testing/run-phase.mjs";
 
 const help = `npm run test:system [-- PART…|FILE…]: runs the system tests against real engines: all parts in sequence, the
 named parts, or single files. Each part installs or builds only the tools that it needs, and prints its duration and notes.
@@ -58,9 +58,19 @@ function selectParts(parts, names) {
   });
 }
 
+/** Returns TEST_SEED, or a random seed if it is unset or empty. */
+function chooseSeed() {
+  const seed = process.env.TEST_SEED || String(randomInt(2 ** 31));
+  if (/^-?\d{1,15}$/.test(seed)) return seed;
+  throw new Problem("Reading TEST_SEED", `${JSON.stringify(seed)} is not an integer of at most 15 digits`, [
+    "use the seed that an earlier run printed, or unset it",
+  ]);
+}
+
 const options = /** @type {const} */ ({ list: { type: "boolean" }, changed: { type: "boolean" } });
 
 await runCommand({ name: "npm run test:system", help, options, positionals: true }, async (values, requested) => {
+  const env = { TEST_SEED: chooseSeed() };
   const all = listParts(root);
   if (values.list) {
     for (const { name } of all) console.log(name);
@@ -70,12 +80,14 @@ await runCommand({ name: "npm run test:system", help, options, positionals: true
   const parts = named.length > 0 || values.changed ? selectParts(all, named) : all;
   if (parts.length === 0) console.log("no part is affected by the changes");
   await ensurePackages();
-  const env = { TEST_SEED: process.env.TEST_SEED ?? String(randomInt(2 ** 31)) };
   console.log(`TEST_SEED=${env.TEST_SEED}`);
   const progress = startProgress("running", process.stdout);
   const results = [];
-  for (const phase of parts)
-    results.push({ phase, outcome: await runPhase(phase, { progress, env, withNotes: true }) });
+  for (const phase of parts) {
+    const started = Date.now();
+    const outcome = await runPhase(phase, { progress, env, withNotes: true });
+    results.push({ phase, outcome, milliseconds: Date.now() - started });
+  }
   progress.clear();
-  return printTotals(results);
+  return printTotals(results, formatTable(results));
 });

@@ -89,12 +89,28 @@ function printFailure(phase, { title, text }) {
   console.log(`\n${style("red", `✗ ${phase}: ${title}`, process.stdout)}\n  ${text.trim().replaceAll("\n", "\n  ")}`);
 }
 
+/** @param {readonly { phase: Phase, outcome: Outcome, milliseconds: number }[]} results @returns {string} a row per part */
+export function formatTable(results) {
+  const rows = [
+    ["part", "passed", "failed", "time"],
+    ...results.map(({ phase, outcome, milliseconds }) =>
+      [phase.name, outcome.passed, outcome.failed, formatDuration(milliseconds)].map(String),
+    ),
+  ];
+  const align = (/** @type {string} */ cell, /** @type {number} */ column) => {
+    const width = Math.max(...rows.map((row) => row[column]?.length ?? 0));
+    return column === 0 ? cell.padEnd(width) : cell.padStart(width);
+  };
+  return rows.map((row) => row.map(align).join("  ")).join("\n");
+}
+
 /**
- * Prints all failures again, because they may have scrolled away, and then the totals.
- * @param {readonly { phase: Phase, outcome: Outcome }[]} results @returns {number} the exit code
+ * Prints all failures again, because they may have scrolled away, and then the table and the totals.
+ * @param {readonly { phase: Phase, outcome: Outcome }[]} results @param {string} [table] @returns {number} the exit code
  */
-export function printTotals(results) {
+export function printTotals(results, table) {
   for (const { phase, outcome } of results) for (const failure of outcome.failures) printFailure(phase.name, failure);
+  if (table) console.log(`\n${table}`);
   const sum = (/** @type {"passed" | "failed"} */ key) =>
     results.reduce((total, { outcome }) => total + outcome[key], 0);
   console.log(`\n${sum("passed")} passed, ${sum("failed")} failed`);

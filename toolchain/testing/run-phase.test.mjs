@@ -1,6 +1,6 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
-import { runWithRetry } from "./run-phase.mjs";
+import { formatTable, printTotals, runWithRetry } from "./run-phase.mjs";
 
 /** @typedef {import("./node-tests.mjs").Failure} Failure */
 
@@ -34,4 +34,23 @@ test("does not retry an invariant violation", async () => {
     await runAttempts(failing({ title: "up", text: "a write is lost", isFinal: true }), passing),
     [1, 1],
   );
+});
+
+test("the summary has the failures, then a row per part, and the totals last", (t) => {
+  const log = t.mock.method(console, "log", () => undefined);
+  const results = [
+    { phase: { name: "store" }, outcome: { ...passing, passed: 120 }, milliseconds: 754_000 },
+    { phase: { name: "load-balancer" }, outcome: failing({ title: "drains", text: "timed out" }), milliseconds: 1500 },
+  ];
+  assert.equal(printTotals(results, formatTable(results)), 1);
+  const output = log.mock.calls.map((call) => call.arguments[0]).join("\n");
+  assert.deepEqual(output.split("\n").slice(2), [
+    "  timed out",
+    "",
+    "part           passed  failed         time",
+    "store             120       0  12 min 34 s",
+    "load-balancer       0       1        1.5 s",
+    "",
+    "120 passed, 1 failed",
+  ]);
 });

@@ -1,0 +1,154 @@
+# Publishes a version: see "Releasing" in CONTRIBUTING.md. The jobs that build restore no cache, so no other run can affect them.
+name: Release
+
+on:
+  push:
+    tags: ["v[0-9]*"]
+
+permissions:
+  contents: read
+
+concurrency: release-${{ github.ref }}
+
+defaults:
+  run:
+    shell: bash # Sets pipefail.
+
+jobs:
+  check:
+    runs-on: ubuntu-24.04
+    timeout-minutes: 10
+    outputs:
+      registry: ${{ steps.check.outputs.registry }}
+    steps:
+      - uses: actions/checkout@3d3c42e5aac5ba805825da76410c181273ba90b1 # v7.0.1
+        with:
+          persist-credentials: false
+      - uses: actions/setup-node@820762786026740c76f36085b0efc47a31fe5020 # v7.0.0
+        with:
+          node-version: 24
+          package-manager-cache: false
+      - name: Check the tag
+        id: check
+        run: npm run --silent release -- check "$GITHUB_REF_NAME" | tee --append "$GITHUB_OUTPUT"
+
+  test:
+    needs: check
+    uses: ./.github/workflows/run-tests.yml
+
+  package:
+    needs: check
+    runs-on: ubuntu-24.04
+    timeout-minutes: 60
+    steps:
+      - uses: actions/checkout@3d3c42e5aac5ba805825da76410c181273ba90b1 # v7.0.1
+        with:
+          persist-credentials: false
+      - uses: actions/setup-node@820762786026740c76f36085b0efc47a31fe5020 # v7.0.0
+        with:
+          node-version: 24
+          package-manager-cache: false
+      - uses: actions/setup-go@b7ad1dad31e06c5925ef5d2fc7ad053ef454303e # v7.0.0
+        with:
+          go-version: "1.26"
+          cache: false
+      - run: npm ci
+      - run: npm run build
+      - run: npm run sdks
+      - run: npm run docs:build
+        env:
+          DOCS_REPOSITORY_URL: ${{ github.server_url }}/${{ github.repository }}/blob/${{ github.ref_name }}
+      - uses: actions/upload-artifact@bbbca2ddaa5d8feaa63e36b76fdaad77386f024f # v7.0.0
+        with:
+          name: package
+          path: |
+            dist/*.tgz
+            dist/sdks
+            dist/docs
+          include-hidden-files: true
+          if-no-files-found: error
+
+  # The images contain the build host's binaries, so each architecture needs its own runner.
+  images:
+    needs: [check, test, package]
+    strategy:
+      matrix:
+        include:
+          - { architecture: amd64, runner: ubuntu-24.04 }
+          - { architecture: arm64, runner: ubuntu-24.04-arm }
+    runs-on: ${{ matrix.runner }}
+    timeout-minutes: 60
+    permissions:
+      contents: read
+      packages: write # the images
+    env:
+      REGISTRY: ${{ needs.check.outputs.registry }}
+    steps:
+      - uses: actions/checkout@3d3c42e5aac5ba805825da76410c181273ba90b1 # v7.0.1
+        with:
+          persist-credentials: false
+      - uses: actions/setup-node@820762786026740c76f36085b0efc47a31fe5020 # v7.0.0
+        with:
+          node-version: 24
+          package-manager-cache: false
+      # Builds etcd and Weaviate if their releases cannot be downloaded.
+      - uses: actions/setup-go@b7ad1dad31e06c5925ef5d2fc7ad053ef454303e # v7.0.0
+        with:
+          go-version: "1.26"
+          cache: false
+      - run: npm ci
+      - name: Log in to the registry
+        run: docker login --username "$GITHUB_ACTOR" --password-stdin "${REGISTRY%%/*}" <<< "$TOKEN"
+        env:
+          TOKEN: ${{ github.token }}
+      - run: npm run images -- --push "$REGISTRY" --architecture "$ARCHITECTURE"
+        env:
+          ARCHITECTURE: ${{ matrix.architecture }}
+          # An attestation would turn the image into an index, which `docker manifest` cannot add to another one.
+          BUILDX_NO_DEFAULT_ATTESTATIONS: "1"
+      - name: Check that the images start
+        run: xargs --arg-file dist/images.txt -I IMAGE docker run --rm --network none IMAGE --version
+      - uses: actions/upload-artifact@bbbca2ddaa5d8feaa63e36b76fdaad77386f024f # v7.0.0
+        with:
+          name: images-${{ matrix.architecture }}
+          path: |
+            dist/images.txt
+            dist/*.cdx.json
+          if-no-files-found: error
+
+  # This job can write to the repository, so it installs no npm packages.
+  publish:
+    needs: [check, images]
+    runs-on: ubuntu-24.04
+    timeout-minutes: 20
+    permissions:
+      contents: write # the GitHub release
+      packages: write # the multi-arch manifests
+    env:
+      REGISTRY: ${{ needs.check.outputs.registry }}
+    steps:
+      - uses: actions/checkout@3d3c42e5aac5ba805825da76410c181273ba90b1 # v7.0.1
+        with:
+          persist-credentials: false
+      - uses: actions/setup-node@820762786026740c76f36085b0efc47a31fe5020 # v7.0.0
+        with:
+          node-version: 24
+          package-manager-cache: false
+      - uses: actions/download-artifact@3e5f45b2cfb9172054b4087a40e8e0b5a5461e7c # v8.0.1
+        with:
+          name: package
+          path: dist
+      - uses: actions/download-artifact@3e5f45b2cfb9172054b4087a40e8e0b5a5461e7c # v8.0.1
+        with:
+          pattern: images-*
+          path: dist
+      - name: Log in to the registry
+        run: docker login --username "$GITHUB_ACTOR" --password-stdin "${REGISTRY%%/*}" <<< "$TOKEN"
+        env:
+          TOKEN: ${{ github.token }}
+      - run: npm run release -- assemble "$REGISTRY"
+      - name: Create the GitHub release
+        run: gh release create "$GITHUB_REF_NAME" dist/release/* --verify-tag --generate-notes --prerelease="$PRERELEASE"
+        env:
+          GH_TOKEN: ${{ github.token }}
+          PRERELEASE: ${{ contains(github.ref_name, '-') }}
