@@ -12,7 +12,8 @@ etcd, and writes their SBOMs to dist/*.cdx.json (CycloneDX). It requires Linux, 
 
   --target NAME        build only this image: node or load-balancer
   --no-cache           do not use the Docker build cache
-  --push REGISTRY      push to REGISTRY/node and REGISTRY/load-balancer with Docker's credentials, and print the digests
+  --push REGISTRY      push to REGISTRY/node and REGISTRY/load-balancer with Docker's credentials, and write the
+                       references by digest to dist/images.txt
   --stack NAME         with --push: set the images in this stack's file; can be repeated
   --architecture NAME  of the hosts that will run the images: amd64 (the default with --push) or arm64
   --help               print this help

@@ -117,6 +117,11 @@ export const parts = {
     ownNetwork: true,
   },
   previews: { folders: ["cli/preview", "examples/pull-request"], needs: ["pulumi", "etcd", "actionlint"] },
+  release: {
+    folders: [".github", "toolchain/release/publish", "toolchain/bin/release.mjs"],
+    needs: ["actionlint"],
+    debian: ["shellcheck", "docker.io", "docker-registry"],
+  },
   watching: {
     folders: ["test/dashboards", "alerts", "dashboards", "schema/metrics", "schema/workloads"],
     needs: ["etcd"],

@@ -66,7 +66,9 @@ function readReference(folder, repository) {
   const lines = readFileSync(file, "utf8").split("\n");
   const reference = lines.find((line) => line.startsWith(`${repository}@`));
   if (reference !== undefined) return reference;
-  throw new Problem(step, `${file} lists no image in ${repository}`, ["name the registry that the images were pushed to"]);
+  throw new Problem(step, `${file} lists no image in ${repository}`, [
+    "name the registry that the images were pushed to",
+  ]);
 }
 
 /** Uses the format of `sha256sum --check`. @param {string} folder */

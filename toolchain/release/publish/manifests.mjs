@@ -8,14 +8,18 @@ import { capture } from "../../installer/process.mjs";
  * reference by digest for each architecture
  */
 
-/** @param {string[]} args */
-const dockerManifest = (...args) => capture("docker", ["manifest", ...args]);
+/** @param {string} command @param {string} reference @param {string[]} args */
+function dockerManifest(command, reference, ...args) {
+  // The Docker daemon allows plain HTTP on loopback by default, but this command does not.
+  const flags = /^(localhost|127\.0\.0\.1)[:/]/.test(reference) ? ["--insecure"] : [];
+  return capture("docker", ["manifest", command, ...flags, reference, ...args]);
+}
 
-/** @param {string[]} args @returns {Promise<string>} */
-async function dockerManifestOrThrow(...args) {
-  const { code, stdout, stderr } = await dockerManifest(...args);
+/** @param {string} command @param {string} reference @param {string[]} args @returns {Promise<string>} */
+async function dockerManifestOrThrow(command, reference, ...args) {
+  const { code, stdout, stderr } = await dockerManifest(command, reference, ...args);
   if (code === 0) return stdout;
-  throw new Problem(`docker manifest ${args.join(" ")}`, stderr.trim(), [
+  throw new Problem(`docker manifest ${command} ${reference}`, stderr.trim(), [
     "check that the registry is reachable and has the images, and that you are logged in: docker login",
   ]);
 }
@@ -23,7 +27,7 @@ async function dockerManifestOrThrow(...args) {
 /** @param {ManifestList} list @throws Problem if an image has the wrong architecture, or if the tag has different images */
 export async function checkManifestList({ tagged, images }) {
   for (const [expected, reference] of Object.entries(images)) {
-    const { Descriptor: descriptor } = JSON.parse(await dockerManifestOrThrow("inspect", "--verbose", reference));
+    const { Descriptor: descriptor } = JSON.parse(await dockerManifestOrThrow("inspect", reference, "--verbose"));
     if (descriptor?.platform?.architecture === expected) continue;
     throw new Problem(`Publishing ${tagged}`, `${reference} is not an image for ${expected}`, [
       `build it on an ${expected} host: npm run images -- --push REGISTRY --architecture ${expected}`,
@@ -52,6 +56,6 @@ export async function pushManifestList({ tagged, images }) {
     throw new Problem(`Publishing ${tagged}`, "docker manifest push reported no digest", []);
   } finally {
     // Docker would read its local copy instead of the registry in the next run.
-    await dockerManifest("rm", tagged);
+    await capture("docker", ["manifest", "rm", tagged]);
   }
 }
