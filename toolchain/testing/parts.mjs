@@ -52,6 +52,7 @@ export const parts = {
       "toolchain/release/native-addons.system.test.ts",
     ],
     needs: ["etcd"],
+    debian: ["gcc", "libc6-dev"],
   },
   "load-balancer": {
     folders: ["node-runtime/balancer", "components/services/load-balancer", "schema/workloads"],
