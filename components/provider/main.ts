@@ -1,6 +1,6 @@
 /**
  * Entry point of the `quorumkit` provider plugin: nodes as local processes, containers or systemd units, and their shared
- * resources.
+ * resources. It also creates the components for programs in other languages.
  */
 import { toStateOnlyHandlers, stateOnlyVariable } from "./core/state-only.ts";
 import { serve } from "./core/server.ts";

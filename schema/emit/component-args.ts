@@ -20,13 +20,7 @@ import { firstRelease } from "./json-schema.ts";
 
 /** Returns the content of `components/generated/args.ts`. */
 export function componentArgs(cluster: z.ZodObject): string {
-  // Options that determine the resources on every target must be known up front, so they and their sections are not
-  // `Input`s.
-  const plainRoots = new Set(
-    listOptions(cluster)
-      .filter(({ details }) => targetKinds.every((kind) => details.decides?.includes(kind)))
-      .map(({ path }) => path[0]),
-  );
+  const plainRoots = listPlainRoots(cluster);
   const sections = listSections(cluster);
   const interfaces = sections.map(({ path, schema, details }) => {
     const plain = path[0] !== undefined && plainRoots.has(path[0]);
@@ -44,14 +38,28 @@ export function componentArgs(cluster: z.ZodObject): string {
   ].join("");
 }
 
-function interfaceName(path: readonly string[]): string {
+/** Returns the top-level args that contain an option that determines the resources on every target. They are not `Input`s. */
+export function listPlainRoots(cluster: z.ZodObject): Set<string | undefined> {
+  return new Set(
+    listOptions(cluster)
+      .filter(({ details }) => targetKinds.every((kind) => details.decides?.includes(kind)))
+      .map(({ path }) => path[0]),
+  );
+}
+
+/** Names the type of a section or option after its path. */
+export function typeName(path: readonly string[]): string {
   const parts = path.filter((part) => part !== "[]" && part !== "*");
   const name = parts.map((part) => part.charAt(0).toUpperCase() + part.slice(1)).join("");
   const item = path.length !== parts.length ? "Item" : "";
-  return parts.length === 0 ? "ClusterArgs" : `${name}${item}Args`;
+  return parts.length === 0 ? "Cluster" : `${name}${item}`;
 }
 
-function isRequired(field: z.core.$ZodType): boolean {
+function interfaceName(path: readonly string[]): string {
+  return `${typeName(path)}Args`;
+}
+
+export function isRequired(field: z.core.$ZodType): boolean {
   return defaultOf(field) === undefined && !isOptional(field);
 }
 
@@ -91,11 +99,16 @@ function parenthesized(type: string): string {
 }
 
 function documentation(field: z.core.$ZodType): string {
-  const details = findDetails(field);
-  const section = sectionDetails.get(unwrap(field));
-  const described = details ?? section;
+  const described = findDetails(field) ?? sectionDetails.get(unwrap(field));
   if (described?.retired !== undefined) return `  /** @deprecated ${describeOption(described)} */\n`;
-  if (details === undefined) return "";
+  const description = describeArg(field);
+  return description === undefined ? "" : `  /** ${description.replaceAll("*/", "*\\/")} */\n`;
+}
+
+/** Describes an option with its default, range and apply mode. Returns undefined for a section. */
+export function describeArg(field: z.core.$ZodType): string | undefined {
+  const details = findDetails(field);
+  if (details === undefined) return undefined;
   const range = rangeOf(field);
   const value = defaultOf(field);
   const sentences = [
@@ -107,5 +120,5 @@ function documentation(field: z.core.$ZodType): string {
     details.decides?.length ? `Must not be an Output on: ${details.decides.join(", ")}.` : "",
     `Since ${details.since ?? firstRelease}.`,
   ].filter((fact) => fact !== "");
-  return `  /** ${describeOption(details).replaceAll("*/", "*\\/")} ${sentences.join(" ")} */\n`;
+  return `${describeOption(details)} ${sentences.join(" ")}`;
 }

@@ -12,6 +12,7 @@ import pluginMessages from "@pulumi/pulumi/proto/plugin_pb.js";
 import providerGrpc from "@pulumi/pulumi/proto/provider_grpc_pb.js";
 import providerMessages from "@pulumi/pulumi/proto/provider_pb.js";
 import { canonicalJson } from "@quorumkit/schema";
+import { ComponentHost } from "./component-host.ts";
 import { version } from "@quorumkit/schema/internal/version.ts";
 import { connectEngine, type Log, InFlightCalls, waitForEngineExit } from "./lifetime.ts";
 import { type Context, type DiffResult, type Handler, type PropertyChange, rejectionNotePrefix } from "./handler.ts";
@@ -30,11 +31,17 @@ export async function serve(handlers: ReadonlyMap<string, Handler>, args: readon
   const address = args.filter((arg, index) => !arg.startsWith("-") && args[index - 1] !== "--tracing")[0];
   const server = new grpc.Server({ "grpc.max_receive_message_length": 400 * 1024 * 1024 });
   const calls = new InFlightCalls();
-  server.addService(providerGrpc.ResourceProviderService, calls.track(createService(handlers, connectEngine(address))));
+  const components = new ComponentHost(address);
+  const service = {
+    ...createService(handlers, connectEngine(address)),
+    construct: unary(components.construct.bind(components)),
+  };
+  server.addService(providerGrpc.ResourceProviderService, calls.track(service));
   const port = await promisify(server.bindAsync.bind(server))("127.0.0.1:0", grpc.ServerCredentials.createInsecure());
   process.stdout.write(`${String(port)}\n`);
 
   const shutDown = () => {
+    components.stop();
     // Rejects new calls and lets in-flight calls respond.
     server.tryShutdown(() => {
       void calls.finished().then(() => process.exit());
@@ -70,6 +77,8 @@ export function createService(handlers: ReadonlyMap<string, Handler>, log: Log):
     handshake: unary(() => {
       const response = new providerMessages.ProviderHandshakeResponse();
       response.setAcceptSecrets(true);
+      // Applies only to the args of components, which then keep nested secrets, unknowns and dependencies in place.
+      response.setAcceptOutputs(true);
       return response;
     }),
     checkConfig: unary((request: InstanceType<typeof providerMessages.CheckRequest>) => {
@@ -84,6 +93,7 @@ export function createService(handlers: ReadonlyMap<string, Handler>, log: Log):
     configure: unary(() => {
       const response = new providerMessages.ConfigureResponse();
       response.setAcceptsecrets(true);
+      response.setAcceptoutputs(true);
       return response;
     }),
     getPluginInfo: unary(() => {

@@ -1,6 +1,6 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
-import { createSecretRedactor, unknownValue, unwrap, wrap } from "./values.ts";
+import { createSecretRedactor, signatureKey, toOutputValues, unknownValue, unwrap, wrap } from "./values.ts";
 
 test("unwraps wrapped values and lists the secret properties", () => {
   const values = wrap({ open: { a: 1 }, hidden: { token: "x" }, absent: undefined }, ["hidden"]);
@@ -36,4 +36,23 @@ test("redacts changed secrets from messages, including old, escaped and truncate
   assert.equal(redact('mv old-bucket away; "other…; "the \\"ne…'), 'mv [secret] away; "other…; [secret]');
   const open = (bucket: string) => unwrap({ config: { bucket } });
   assert.equal(createSecretRedactor(secret("hidden"), open("shown"))('"hidden" -> "shown"'), '[secret] -> "shown"');
+});
+
+test("only the secret, unknown and dependent values in a component's args become Outputs", () => {
+  const output = (fields: object) => ({ [signatureKey]: "d0e6a833031e9bbcd3f4e8bde6ca49a4", ...fields });
+  const dependent = output({ value: 8080, dependencies: ["urn"] });
+  assert.deepEqual(
+    toOutputValues({
+      members: output({ value: 3 }),
+      security: { ...wrap({ adminToken: "x" }, ["adminToken"]), keys: [output({ value: "y", secret: true })] },
+      api: { host: unknownValue, port: dependent, tls: output({}) },
+      merge: { removed: null, value: 1 },
+    }),
+    {
+      members: 3,
+      security: { adminToken: output({ value: "x", secret: true }), keys: [output({ value: "y", secret: true })] },
+      api: { host: output({}), port: dependent, tls: output({}) },
+      merge: { removed: null, value: 1 },
+    },
+  );
 });

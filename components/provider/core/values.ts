@@ -4,6 +4,7 @@ import type { Properties } from "./handler.ts";
 /** Marks wrapped values in Pulumi's wire format. */
 export const signatureKey = "4dabf18193072939515e22adb298388d";
 export const secretSignature = "1b47061264138c4ac30d75fd1eb44270";
+const outputSignature = "d0e6a833031e9bbcd3f4e8bde6ca49a4";
 
 /** The sentinel for a value that is unknown until the update. */
 export const unknownValue = "04da6b54-80e4-46f7-96ec-b56ff0331ba9";
@@ -50,6 +51,20 @@ export function wrap(properties: Properties, secrets: Iterable<string>): Record<
         names.has(name) ? { [signatureKey]: secretSignature, value: omitUndefined(value) } : omitUndefined(value),
       ]),
   );
+}
+
+/**
+ * Prepares a component's args for Pulumi's SDK: an Output for each value that is secret, unknown or has dependencies, and
+ * plain values for the rest. The SDK would turn a whole top-level arg into an Output if it contains a wrapped secret.
+ */
+export function toOutputValues(value: unknown): unknown {
+  if (value === unknownValue) return { [signatureKey]: outputSignature };
+  if (Array.isArray(value)) return value.map(toOutputValues);
+  if (typeof value !== "object" || value === null) return value;
+  const map = Object.fromEntries(Object.entries(value).map(([key, item]) => [key, toOutputValues(item)]));
+  if (map[signatureKey] === secretSignature) return { ...map, [signatureKey]: outputSignature, secret: true };
+  const isPlain = "value" in map && map["secret"] !== true && collectStrings(map["dependencies"]).length === 0;
+  return map[signatureKey] === outputSignature && isPlain ? map["value"] : map;
 }
 
 export function collectStrings(value: unknown): string[] {

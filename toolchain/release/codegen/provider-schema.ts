@@ -1,40 +1,34 @@
 /**
- * Generates the provider's Pulumi package schema, which `pulumi import` uses to generate code. Descriptions and output types
- * come from the sources of the resource classes. The handlers define which properties are secret or force a replacement. Run
- * by `npm run generate`.
+ * Generates the provider's Pulumi package schema, from which Pulumi generates SDKs and the code of `pulumi import`.
+ * Descriptions and output types come from the sources of the classes, and the components' args from the spec. The handlers
+ * define which properties are secret or force a replacement. Run by `npm run generate`.
  */
 import { globSync, readFileSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
 import ts from "typescript";
 import { schemaFile } from "@quorumkit/components/internal/provider/core/server.ts";
 import { handlers } from "@quorumkit/components/internal/provider/registry.ts";
+import { clusterSpecSchema } from "@quorumkit/schema";
+import {
+  type ObjectSpec,
+  packageTypes,
+  type PropertySpec,
+  type TypeSpec,
+} from "@quorumkit/schema/internal/emit/package-types.ts";
 import { version } from "@quorumkit/schema/internal/version.ts";
 
 const components = join(import.meta.dirname, "..", "..", "..", "components");
 
-interface TypeSpec {
-  type?: string;
-  $ref?: string;
-  items?: TypeSpec;
-  additionalProperties?: TypeSpec;
-}
-
-interface PropertySpec extends TypeSpec {
-  description?: string;
-  secret?: true;
-  willReplaceOnChanges?: true;
-}
-
-interface ObjectSpec {
-  type: "object";
-  description?: string;
-  properties: Record<string, PropertySpec>;
-  required: string[];
-}
+/** The files with the classes and the types that they reference. */
+const sources = [
+  ...["resources/host/*.ts", "resources/cluster-component.ts", "plan/service.ts", "plan/args/overrides.ts"],
+  ...["targets/*/{spec,single-node,*-cluster}.ts", "targets/kubernetes/plan.ts"],
+];
 
 interface ResourceSpec extends ObjectSpec {
   inputProperties: Record<string, PropertySpec>;
   requiredInputs: string[];
+  isComponent?: true;
 }
 
 type Declaration = ts.InterfaceDeclaration | ts.TypeAliasDeclaration;
@@ -65,6 +59,43 @@ class SchemaReader {
         return token === undefined ? [] : [[token, this.#resource(declaration, token)]];
       }),
     );
+  }
+
+  /** Returns the cluster components by type token. `spec` has the args that they share. */
+  components(spec: ObjectSpec): Record<string, ResourceSpec> {
+    const classes = this.#statements.filter((statement) => ts.isClassDeclaration(statement));
+    const base = classes.find(({ name }) => name?.text === "ClusterComponent");
+    return Object.fromEntries(
+      classes
+        .filter(({ heritageClauses }) => heritageClauses?.[0]?.types[0]?.getText() === "ClusterComponent")
+        .map((declaration) => [getComponentToken(declaration), this.#component(declaration, base, spec)]),
+    );
+  }
+
+  #component(declaration: ts.ClassDeclaration, base: ts.ClassDeclaration | undefined, spec: ObjectSpec): ResourceSpec {
+    const name = declaration.name?.text ?? "";
+    const members = [...declaration.members, ...(base?.members ?? [])]
+      .filter((member) => ts.isPropertyDeclaration(member))
+      .filter(({ type }) => type?.getText().startsWith("pulumi.Output<"));
+    const { properties } = this.#properties(members, name);
+    for (const property of Object.values(properties)) {
+      if (property.description?.includes(". Secret.")) property.secret = true;
+    }
+    const args = this.#declarations.get(`${name}Args`);
+    if (args === undefined || !ts.isInterfaceDeclaration(args)) throw new Error(`${name}Args is not an interface`);
+    const ownArgs = args.members
+      .filter(ts.isPropertySignature)
+      .filter((arg) => !(arg.name.getText() in spec.properties));
+    return {
+      // The rest of the comment is a TypeScript example.
+      description: readDescription(declaration).description?.split(" ```")[0],
+      isComponent: true,
+      type: "object",
+      properties,
+      required: members.filter(({ type }) => !type?.getText().includes("undefined")).map(({ name }) => name.getText()),
+      inputProperties: { ...spec.properties, ...this.#properties(ownArgs, name).properties },
+      requiredInputs: spec.required,
+    };
   }
 
   #resource(declaration: ts.ClassDeclaration, token: string): ResourceSpec {
@@ -143,7 +174,7 @@ class SchemaReader {
   #reference(node: ts.TypeReferenceNode, name: string): TypeSpec {
     const referred = node.typeName.getText();
     const value = node.typeArguments?.at(-1);
-    if (referred === "pulumi.Input" || referred === "pulumi.Output") return this.#type(value, name);
+    if (["pulumi.Input", "pulumi.Output", "Partial"].includes(referred)) return this.#type(value, name);
     if (referred === "Record") return { type: "object", additionalProperties: this.#type(value, name) };
     const declaration = this.#declarations.get(referred);
     if (declaration !== undefined && ts.isTypeAliasDeclaration(declaration))
@@ -167,10 +198,19 @@ function getTypeToken({ members }: ts.ClassDeclaration): string | undefined {
     : undefined;
 }
 
+/** A component's file has its token in the constant `type`. */
+function getComponentToken(declaration: ts.ClassDeclaration): string {
+  const token = /^const type = "(.+)";$/m.exec(declaration.getSourceFile().text)?.[1];
+  if (token === undefined) throw new Error(`${declaration.getSourceFile().fileName} declares no type token`);
+  return token;
+}
+
 function readDescription(node: ts.Node): { description?: string } {
   const [comment] = ts.getJSDocCommentsAndTags(node).filter(ts.isJSDoc);
   const text = ts.getTextOfJSDocComment(comment?.comment);
-  return text === undefined ? {} : { description: text.replaceAll(/\s+/g, " ") };
+  return text === undefined
+    ? {}
+    : { description: text.replaceAll(/\s+/g, " ").replaceAll(/\{@link (\S+?) ?\}/g, "`$1`") };
 }
 
 function markProperties(properties: Record<string, PropertySpec>, token: string): void {
@@ -187,20 +227,27 @@ function sortByKey<Value>(values: Readonly<Record<string, Value>>): Record<strin
 }
 
 export function generateProviderSchema(): string {
-  const reader = new SchemaReader(
-    globSync(["resources/host/*.ts", "plan/service.ts"], { cwd: components }).map((file) => join(components, file)),
-  );
-  const resources = reader.resources();
+  const reader = new SchemaReader(globSync(sources, { cwd: components }).map((file) => join(components, file)));
+  const { args, types } = packageTypes(clusterSpecSchema);
+  const resources = { ...reader.resources(), ...reader.components(args) };
+  const duplicate = Object.keys(types).find((token) => token in reader.types);
+  if (duplicate !== undefined) throw new Error(`an option and a resource both declare the type ${duplicate}`);
   const schema = {
     name: "quorumkit",
     version,
-    description: "Resources for deploying and operating quorumkit clusters",
+    description: "Components and resources for deploying and operating quorumkit clusters",
+    license: "Apache-2.0",
     // The classes are exported at the top level, regardless of the module in their tokens.
     meta: { moduleFormat: "^()" },
-    language: { nodejs: { packageName: "@quorumkit/components" } },
+    language: {
+      nodejs: { packageName: "@quorumkit/components" },
+      python: { respectSchemaVersion: true, pyproject: { enabled: true } },
+      // The module is not published, so a program names its folder in a `replace` directive.
+      go: { respectSchemaVersion: true, importBasePath: "example.com/pulumi-quorumkit/sdk/go/quorumkit" },
+    },
     // Sorted, so that moving a class to a different file does not change the output.
     resources: sortByKey(resources),
-    types: sortByKey(reader.types),
+    types: sortByKey({ ...reader.types, ...types }),
   };
   return `${JSON.stringify(schema, null, 2)}\n`;
 }

@@ -67,7 +67,7 @@ function compile(): void {
       ),
       typeRoots: [join(root, "node_modules", "@types")],
     },
-    files: entries.map((name) => join(root, name, "index.ts")),
+    files: [...entries.map((name) => join(root, name, "index.ts")), join(root, "components", "construct.ts")],
     include: [],
   };
   mkdirSync(kit, { recursive: true });

@@ -1,5 +1,5 @@
 /** Bundles the package's programs with their dependencies: the provider, the CLI and the policy pack. */
-import { chmodSync } from "node:fs";
+import { chmodSync, cpSync } from "node:fs";
 import { join, posix } from "node:path";
 import { build, type Plugin } from "esbuild";
 import { preserveImportMeta, bundlePreamble } from "../import-meta.ts";
@@ -18,6 +18,9 @@ export async function buildPrograms(): Promise<void> {
     copyToKit(files);
   }
   for (const file of ["cli/quorumkit.mjs", "policy/analyzer.mjs"]) chmodSync(join(kit, file), 0o755);
+  // Given a folder, `pulumi package add` and `pulumi install` look for this name, because they don't know the package's yet.
+  const launcher = join(kit, "components", "provider", "pulumi-resource-");
+  cpSync(`${launcher}quorumkit`, launcher);
 }
 
 async function bundleProgram(source: string): Promise<void> {
