@@ -1,8 +1,13 @@
 import assert from "node:assert/strict";
 import { once } from "node:events";
+import { readFile } from "node:fs/promises";
 import { createServer } from "node:http";
+import { createServer as createSecureServer } from "node:https";
 import type { AddressInfo } from "node:net";
 import { test } from "node:test";
+import { TestCa } from "../etcd/testing/managed-etcd.ts";
+import { testConfig } from "../node/testing/in-process-node.ts";
+import { createTestDirectory } from "./formation/testing/forming-node.ts";
 import { NodeApiClient } from "./node-api-client.ts";
 
 test("preserves the path prefix of a node's address", async (t) => {
@@ -19,4 +24,27 @@ test("preserves the path prefix of a node's address", async (t) => {
   const asker = NodeApiClient.forAddresses([host, `http://${host}/`, `http://${host}/orders/`]);
   for (const target of asker.targets) await asker.request(target, { path: "/api/v1/ready" });
   assert.deepEqual(paths, ["/api/v1/ready", "/api/v1/ready", "/orders/api/v1/ready"]);
+});
+
+test("trusts the local node's own certificate and the cluster's CA, and nothing else", async (t) => {
+  const directory = await createTestDirectory(t);
+  const ca = await TestCa.create(directory);
+  const [served, renewed] = [await ca.issue("served"), await ca.issue("renewed")];
+  const identity = { cert: await readFile(served.cert_file), key: await readFile(served.key_file) };
+  const server = createSecureServer(identity, (_, response) => response.end("{}"));
+  await once(server.listen(0, "127.0.0.1"), "listening");
+  t.after(() => {
+    server.close().closeAllConnections();
+  });
+  const { port } = server.address() as AddressInfo;
+  const request = async ({ cert_file, key_file }: typeof served, p2p = {}) => {
+    const api = { host: "127.0.0.1", tls_port: port, tls: { enabled: true, cert_file, key_file } };
+    const client = await NodeApiClient.forNode(testConfig(directory, { api, p2p }));
+    const outcome = await client.request(client.self, { path: "/api/v1/ready", timeoutMilliseconds: 60_000 });
+    await client.close();
+    return outcome.kind === "answer" ? "trusted" : outcome.detail;
+  };
+  assert.equal(await request(served), "trusted");
+  assert.match(await request(renewed), /unable to get local issuer certificate/);
+  assert.equal(await request(renewed, { tls: { ...renewed, enabled: true } }), "trusted");
 });

@@ -11,6 +11,7 @@ import { computeDigest, PeerSigner } from "./peer-auth/signer.ts";
 import { formatUrl } from "../etcd/plan.ts";
 import { appendPath, describeConnectionError, readLimited } from "../common/http-client-helpers.ts";
 import { planListeners } from "../http/listeners.ts";
+import { getLeafAndRoots } from "../tls/material.ts";
 
 export interface NodeTarget {
   /** Undefined if only an address was given. */
@@ -226,15 +227,22 @@ function getLocalUrl(config: NodeConfig): string {
   return formatUrl(plan?.kind === "https" ? "https" : "http", callable, plan?.port ?? config.api.port);
 }
 
-/** Trusts the node's certificate as well as its CA, because a self-signed certificate has no separate CA. */
-async function readLocalTls({ api }: NodeConfig): Promise<object> {
+/**
+ * Trusts the node's own certificate, because the config may not name its CA. Also trusts the configured CAs, because the node
+ * serves the previous certificate until it has reloaded a renewed one.
+ */
+async function readLocalTls({ api, p2p }: NodeConfig): Promise<object> {
   if (tlsPortOf(api) === undefined) return {};
   const { certFile, keyFile, caFile, verifyPeer } = api.tls;
   const read = (names: readonly (string | undefined)[]) =>
     Promise.all(names.filter((name) => name !== undefined).map((name) => readFile(name)));
   const [cert, key] = verifyPeer ? await read([certFile, keyFile]) : [];
   return {
-    ca: await read([caFile, certFile]),
+    ca: [
+      ...(await read([certFile])).flatMap(getLeafAndRoots),
+      ...(await read([caFile, p2p.tls.enabled ? p2p.tls.caFile : undefined])),
+    ],
+    allowPartialTrustChain: true,
     ...(cert === undefined ? {} : { cert, key }),
     checkServerIdentity: () => undefined,
   };

@@ -148,6 +148,12 @@ export function findIssuingCaFingerprint({ cert, ca }: Pick<CertificateMaterial,
   return undefined;
 }
 
+/** Returns the first certificate of a chain and its roots. Intermediate CAs may be public, and issue certificates to anyone. */
+export function getLeafAndRoots(chain: Buffer): string[] {
+  const [leaf, ...issuers] = parseChain("the certificate", chain);
+  return [leaf, ...issuers.filter((issuer) => isIssuer(issuer, issuer))].map(String);
+}
+
 /** Successive CAs may have the same name, so the signature must be verified too. */
 function isIssuer(issuer: X509Certificate, issued: X509Certificate): boolean {
   return issued.checkIssued(issuer) && issued.verify(issuer.publicKey);
