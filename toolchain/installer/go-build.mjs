@@ -1,4 +1,5 @@
 import { chmodSync, cpSync } from "node:fs";
+import os from "node:os";
 import { basename, dirname, join, resolve } from "node:path";
 import process from "node:process";
 import { fileURLToPath } from "node:url";
@@ -26,6 +27,7 @@ export function buildFlags(build) {
   const noDwarf = "-dwarf=false";
   return [
     ...["-trimpath", `-gcflags=all=${noDwarf}`],
+    ...(build.tags ? [`-tags=${build.tags.join(",")}`] : []),
     ...(build.unoptimized ?? []).map((packages) => `-gcflags=${packages}=-N -l ${noDwarf}`),
     ...["-ldflags", ldflags],
   ];
@@ -96,14 +98,20 @@ export async function goBuild(build, folder, onProgress) {
   const reportProgress = () => onProgress(compiled < total - 1 ? `${compiled} of ${total} packages` : "linking");
   reportProgress();
   const output = join(folder, executableName(build.binary));
-  const result = await capture("go", ["build", "-v", ...buildFlags(build), "-o", output, build.package], {
-    cwd,
-    env,
-    onLine: (line, stream) => {
-      if (stream !== "stderr" || !/^[\w./-]+$/.test(line)) return;
-      compiled++;
-      reportProgress();
+  // One single-threaded compiler per core needs an eighth less CPU time than compilers whose threads compete.
+  const parallelism = ["-p", String(os.availableParallelism?.() ?? os.cpus().length)];
+  const result = await capture(
+    "go",
+    ["build", "-v", ...parallelism, ...buildFlags(build), "-o", output, build.package],
+    {
+      cwd,
+      env: { ...env, GOMAXPROCS: "1" },
+      onLine: (line, stream) => {
+        if (stream !== "stderr" || !/^[\w./-]+$/.test(line)) return;
+        compiled++;
+        reportProgress();
+      },
     },
-  });
+  );
   if (result.code !== 0) throw new Error(`go build exited with code ${result.code}: ${errorLines(result.stderr)}`);
 }

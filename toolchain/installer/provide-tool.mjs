@@ -8,7 +8,7 @@ import { buildFlags, findGo, goBuild, sourceFolder } from "./go-build.mjs";
 import { findOnPath } from "./locate.mjs";
 import { Problem } from "./problem.mjs";
 import { capture } from "./process.mjs";
-import { logNote, withProgress } from "./terminal.mjs";
+import { logNote, logWarning, withProgress } from "./terminal.mjs";
 import { minimumGoVersion } from "./tools.mjs";
 
 /**
@@ -133,7 +133,10 @@ export async function ensureBuilt(tool, failures) {
     `${directory}.lock`,
     (pid) => logNote(`waiting for another run (process ${pid}), which is building ${tool.name}`),
     async () => {
-      if (!existsSync(directory)) await build(tool, directory);
+      if (existsSync(directory)) return;
+      // Without a failed attempt, the tool has no other source.
+      if (failures.length > 0) announceBuild(tool);
+      await build(tool, directory);
     },
   );
   return directory;
@@ -164,6 +167,12 @@ function buildDirectory(tool, goVersion) {
   ]);
   const key = contentKey(tool.builds.map(sourceFolder), [...builds, process.platform, process.arch]);
   return join(toolsDirectory(), `${tool.name}-${key}-${goVersion}`);
+}
+
+/** Tells the user how to avoid the wait before it begins. @param {Tool} tool */
+function announceBuild({ name, version, install, buildTime = "a few minutes" }) {
+  logWarning(`${name} ${version} must be compiled from source. This takes ${buildTime}, and the result is cached.`);
+  logWarning(`To avoid it, press Ctrl+C, install it yourself and run this again: ${install}`);
 }
 
 /** @param {Tool} tool @param {string} directory */

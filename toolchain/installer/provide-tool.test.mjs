@@ -4,8 +4,9 @@ import { dirname, join } from "node:path";
 import process from "node:process";
 import { test } from "node:test";
 import { toolsDirectory } from "./cache.mjs";
-import { ensureFromConda } from "./provide-tool.mjs";
-import { ensureTool } from "./provide-tool.mjs";
+import { ensureBuilt, ensureFromConda, ensureTool } from "./provide-tool.mjs";
+import { sendProgressTo } from "./terminal.mjs";
+import { pulumiTool } from "./tools.mjs";
 import { temporaryFolder } from "../testing/temporary.mjs";
 import { dockerCliTool, versitygwTool } from "../testing/tools.mjs";
 
@@ -21,6 +22,36 @@ function withMicromamba(context, script) {
   return { env, calls: () => readFileSync(join(home, "calls"), "utf8").trim().split("\n") };
 }
 
+/** @param {import("node:test").TestContext} context @param {string} name @param {string} value */
+function setVariable(context, name, value) {
+  const before = process.env[name];
+  process.env[name] = value;
+  context.after(() => {
+    if (before === undefined) delete process.env[name];
+    else process.env[name] = before;
+  });
+}
+
+test("announces a build before it begins, with the command that avoids it, and only once", async (context) => {
+  const home = temporaryFolder(context);
+  writeFileSync(join(home, "go"), '#!/bin/sh\n[ "$1" != env ] || echo go1.26.0\n', { mode: 0o755 });
+  setVariable(context, "PATH", home);
+  setVariable(context, "XDG_CACHE_HOME", home);
+  const lines = [];
+  sendProgressTo({ write: (text) => lines.push(text.trimEnd()) });
+  context.after(() => sendProgressTo(process.stderr));
+
+  const folder = await ensureBuilt(pulumiTool, ["download: unreachable"]);
+  assert.equal(lines[0], "download: unreachable");
+  assert.match(lines[1], /^pulumi [\d.]+ must be compiled from source\. This takes about \d+ minutes on 2 idle cores/);
+  assert.match(lines[2], /^To avoid it, .*: curl -fsSL https:\/\/get\.pulumi\.com \| sh/);
+  assert.match(lines[3], /^building pulumi with Go/);
+
+  lines.length = 0;
+  assert.equal(await ensureBuilt(pulumiTool, ["download: unreachable"]), folder);
+  assert.deepEqual(lines, []);
+});
+
 test("installs a conda-forge tool only once", async (context) => {
   const { env, calls } = withMicromamba(context, 'mkdir -p "$4/bin"; echo docker > "$4/bin/docker"');
   const { folder = "" } = await ensureFromConda(dockerCliTool, env);
@@ -33,12 +64,7 @@ test("installs a conda-forge tool only once", async (context) => {
 test("reuses an installed tool before trying a download", async (context) => {
   const { env } = withMicromamba(context, 'mkdir -p "$4/bin"');
   const { folder } = await ensureFromConda(dockerCliTool, env);
-  const before = process.env["XDG_CACHE_HOME"];
-  process.env["XDG_CACHE_HOME"] = env.XDG_CACHE_HOME;
-  context.after(() => {
-    if (before === undefined) delete process.env["XDG_CACHE_HOME"];
-    else process.env["XDG_CACHE_HOME"] = before;
-  });
+  setVariable(context, "XDG_CACHE_HOME", env.XDG_CACHE_HOME);
   let isAsked = false;
   const release = {
     archive: "docker-28.tgz",

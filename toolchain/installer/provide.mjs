@@ -63,7 +63,9 @@ async function ensureCli(rejected) {
   const found = await locatePulumi({ minimumVersion, onRejected: (message) => rejected.push(message) });
   if (found) {
     const source = `Pulumi ${found.version} ${found.where}: ${found.path}`;
-    const pluginFolders = hasLanguageHost(found.path) ? [] : [await ensureBuilt(pulumiTool, [])];
+    const pluginFolders = hasLanguageHost(found.path)
+      ? []
+      : [await ensureBuilt(pulumiTool, [`${found.path} has no Node.js language host`])];
     return { cli: found.path, version: found.version, source, pluginFolders };
   }
   const downloaded = await ensureDownloaded(pulumiTool, pulumiRelease(version, process.platform, process.arch));

@@ -18,6 +18,11 @@ export function logNote(message) {
   output.write(`${style("dim", message, output)}\n`);
 }
 
+/** Prints a highlighted note to the progress stream. @param {string} message */
+export function logWarning(message) {
+  output.write(`${style("yellow", message, output)}\n`);
+}
+
 /**
  * Colours the text if the stream is a terminal and NO_COLOR is not set.
  * @param {keyof typeof codes} name @param {string} text @param {{ isTTY?: boolean }} stream

@@ -4,12 +4,21 @@
  *
  * @typedef {{ module: string, path: string }} ModuleFile a file of a Go module
  * @typedef {{ binary: string, folder: string, package: string, ldflags?: string, fromModules?: ModuleFile[],
- * unoptimized?: string[] }} GoBuild `folder` is absolute or relative to `go/`;
+ * tags?: string[], unoptimized?: string[] }} GoBuild `folder` is absolute or relative to `go/`;
  * `fromModules` are copied next to the sources, which embed them;
  * `unoptimized` packages are compiled without optimization, to save build time
  * @typedef {{ name: string, version: string, builds: GoBuild[], install: string, condaPackages?: string[],
- * preferConda?: boolean }} Tool `condaPackages` are its packages on conda-forge; `preferConda` tries them before the official release
+ * preferConda?: boolean, buildTime?: string }} Tool `condaPackages` are its packages on conda-forge; `preferConda` tries them
+ * before the official release; `buildTime` is announced before a build
  */
+
+/** Pulumi spends its time in gRPC, Protocol Buffers and the standard library, so only those are worth optimizing. */
+const pulumiDependencies = [
+  "github.com/...",
+  "cloud.google.com/...",
+  "google.golang.org/api/...",
+  "go.opentelemetry.io/...",
+];
 
 /**
  * The Pulumi CLI and its Node.js language host. They share a folder, as in the official release, because the CLI warns if it
@@ -26,13 +35,18 @@ export const pulumiTool = {
       folder: "pulumi",
       package: "github.com/pulumi/pulumi/pkg/v3/cmd/pulumi",
       ldflags: "-X github.com/pulumi/pulumi/sdk/v3/go/common/version.Version=3.259.0",
+      // Omits Envoy's xDS, which only the gRPC client of Cloud Storage needs. Pulumi uses the HTTP client.
+      tags: ["disable_grpc_modules"],
+      unoptimized: pulumiDependencies,
     },
     {
       binary: "pulumi-language-nodejs",
       folder: "language-nodejs",
       package: "github.com/pulumi/pulumi/sdk/v3/nodejs/cmd/pulumi-language-nodejs",
+      unoptimized: pulumiDependencies,
     },
   ],
+  buildTime: "about 4 minutes on 2 idle cores",
   install: "curl -fsSL https://get.pulumi.com | sh -s -- --version 3.259.0",
 };
 
