@@ -1,5 +1,5 @@
 /** The `quorumkit` package as users get it, and user projects outside this repository. */
-import { cp, mkdir, mkdtemp, realpath, rm, writeFile } from "node:fs/promises";
+import { cp, mkdir, mkdtemp, readFile, realpath, rm, symlink, writeFile } from "node:fs/promises";
 import { tmpdir } from "node:os";
 import { delimiter, dirname, join } from "node:path";
 import { tryRun, run, type CommandResult } from "./command.ts";
@@ -75,6 +75,23 @@ export async function createConsumerProject(
     pulumi: (...args) => tryRun("pulumi", [...args, "--non-interactive", "--color", "never"], options),
     remove: () => rm(base, { recursive: true, force: true }),
   };
+}
+
+/**
+ * Unpacks the tarball into a project without a registry. It links only the dependencies that the package declares, so an
+ * undeclared import fails as it would for a user. Returns the package's folder.
+ */
+export async function installOffline(tarball: string, project: ConsumerProject): Promise<string> {
+  const modules = join(project.directory, "node_modules");
+  const folder = join(modules, "quorumkit");
+  await mkdir(folder, { recursive: true });
+  await run("tar", ["--extract", "--file", tarball, "--directory", folder, "--strip-components", "1"]);
+  const { dependencies } = JSON.parse(await readFile(join(folder, "package.json"), "utf8")) as { dependencies: object };
+  for (const name of [...Object.keys(dependencies), "@pulumi/pulumi"]) {
+    await mkdir(dirname(join(modules, name)), { recursive: true });
+    await symlink(join(root, "node_modules", name), join(modules, name));
+  }
+  return folder;
 }
 
 async function write(file: string, text: string): Promise<void> {

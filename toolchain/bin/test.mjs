@@ -10,7 +10,8 @@ import { runWithRetry } from "../testing/run-phase.mjs";
 import { listSteps } from "../testing/parts.mjs";
 
 const help = `npm test [-- STEP…]: installs missing tools, checks types, formatting, lint and unused code (knip), runs the unit
-tests, and bootstraps a cluster with a real \`pulumi up\` (smoke). Name steps to run only those.
+tests, and then the smoke tests: a real \`pulumi up\` bootstraps a cluster, and the built package deploys each of the four
+systems. Name steps to run only those.
 
   --help   print this help
 

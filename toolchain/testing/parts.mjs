@@ -206,8 +206,8 @@ export function findAffectedParts(changed) {
 }
 
 /**
- * Lists the steps of `npm test`. The lists in `beside` run in parallel, each in order. The smoke test runs last, because it
- * must not compete for the host.
+ * Lists the steps of `npm test`. The lists in `beside` run in parallel, each in order. The smoke tests run last, because
+ * they must not compete for the host.
  * @param {string} root @returns {{ beside: Phase[][], smoke: Phase }}
  */
 export function listSteps(root) {
@@ -221,6 +221,12 @@ export function listSteps(root) {
       ],
       [{ name: "unit", files: listTestFiles(root).unit, concurrency: 2, timeoutSeconds: 300, sharesProcesses: true }],
     ],
-    smoke: { name: "smoke", files: ["test/engine/smoke.test.ts"], needs: ["pulumi", "etcd"], timeoutSeconds: 600 },
+    smoke: {
+      name: "smoke",
+      files: ["test/engine/smoke.test.ts", "test/engine/package.test.ts"],
+      needs: ["pulumi", "etcd"],
+      concurrency: 2,
+      timeoutSeconds: 600,
+    },
   };
 }
