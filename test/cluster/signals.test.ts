@@ -43,10 +43,11 @@ test("SIGTERM: turns unready, finishes in-flight requests and exits with code 0"
   const node = await start(t, setup);
   const slow = request(`${setup.url}/api/v1/kv/slow`, {
     method: "PUT",
-    headers: { "content-type": "application/json", "content-length": "2" },
+    headers: { "content-type": "application/json", "content-length": "2", expect: "100-continue" },
   });
+  // The interim response proves that the node has the request before the signal arrives.
+  await once(slow, "continue");
   slow.write("1");
-  await fetchReadiness(setup.url);
   node.process.kill("SIGTERM");
   await node.logged("draining");
   assert.equal((await fetchReadiness(setup.url)).ready, false);

@@ -60,7 +60,12 @@ async function start(t: TestContext, withDirectories: boolean) {
     ];
     await writeMemberConfig(nodes, id, {
       fault_tolerance: { health_check_interval: "5s" },
-      inference: { backends, pulls: { registries: ["registry.ollama.ai", registry.host], insecure: true } },
+      inference: {
+        backends,
+        // The default scheduler avoids a backend that was slow once, so it might never try a given one.
+        scheduling: "round_robin",
+        pulls: { registries: ["registry.ollama.ai", registry.host], insecure: true },
+      },
     });
     nodes.launch(id);
   }
