@@ -11,11 +11,11 @@ await runMain(async () => {
   const options = JSON.parse(process.argv[2] ?? '{ "cache": true }') as ImagesOptions;
   const output = join(root, "dist");
   const buildAndRecord: typeof buildImages = async (request) => {
+    const result = await buildImages(request);
     const file = join(output, "images.txt");
     // The file must describe the same build as the SBOMs beside it.
-    rmSync(file, { force: true });
-    const result = await buildImages(request);
-    if (request.registry !== undefined) writeFileSync(file, `${Object.values(result.references).join("\n")}\n`);
+    if (request.registry === undefined) rmSync(file, { force: true });
+    else writeFileSync(file, `${Object.values(result.references).join("\n")}\n`);
     return result;
   };
   console.log(await runImages({ ...options, output }, root, buildAndRecord));
