@@ -15,7 +15,7 @@ export interface TypeSpec {
 }
 
 export interface PropertySpec extends TypeSpec {
-  description?: string;
+  description?: string | undefined;
   deprecationMessage?: string;
   secret?: true;
   willReplaceOnChanges?: true;
@@ -23,14 +23,14 @@ export interface PropertySpec extends TypeSpec {
 
 export interface ObjectSpec {
   type: "object";
-  description?: string;
+  description?: string | undefined;
   properties: Record<string, PropertySpec>;
   required: string[];
 }
 
 interface EnumSpec {
   type: "string";
-  enum: { value: string }[];
+  enum: { name?: string; value: string }[];
 }
 
 /**
@@ -82,7 +82,7 @@ export function packageTypes(cluster: z.ZodObject): { args: ObjectSpec; types: R
       return { type: "object", additionalProperties: toType(inner.def.valueType, [...path, "*"]) };
     if (inner instanceof z.ZodEnum) {
       const names = path.filter((part) => part !== "[]" && part !== "*");
-      return declare(names, { type: "string", enum: inner.options.map((value) => ({ value: String(value) })) });
+      return declare(names, { type: "string", enum: inner.options.map(String).map(toEnumValue) });
     }
     if (inner instanceof z.ZodLiteral) {
       const type = typeof inner.def.values[0];
@@ -98,6 +98,12 @@ export function packageTypes(cluster: z.ZodObject): { args: ObjectSpec; types: R
   }
 
   return { args: toObject(cluster, []), types };
+}
+
+/** Without a name, the Go constant for `local-cluster` would be `TargetKind_Local_Cluster`, and Python would have `TL_SV1_2`. */
+function toEnumValue(value: string): EnumSpec["enum"][number] {
+  const name = value.replace("TLSv1.", "Tls1").replaceAll(/[-_](.)/g, (_, letter: string) => letter.toUpperCase());
+  return name === value ? { value } : { name, value };
 }
 
 /** Go has no unions, so the branches become one object. The component checks which fields a branch needs. */
