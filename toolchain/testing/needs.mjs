@@ -4,6 +4,7 @@ import process from "node:process";
 import { pinnedPath, programVariables, toolEnvironment } from "../installer/environment.mjs";
 import { executableName } from "../installer/locate.mjs";
 import { ensureCfnLint, ensureOpenTofu } from "./aws.mjs";
+import { ensureLanguageHosts } from "./language-hosts.mjs";
 import { locateCompose, locateDockerCli } from "./locate.mjs";
 import { ensureBuilt, ensureTool } from "../installer/provide-tool.mjs";
 import { ensurePrograms, ensureTools } from "../installer/provide.mjs";
@@ -21,7 +22,7 @@ import {
 } from "./tools.mjs";
 import { ensureKubeconform, ensureKubernetes } from "./kubernetes.mjs";
 
-/** @typedef {"pulumi" | "docker" | "etcd" | "checker" | "compose" | "kubernetes" | "versitygw" | "jaeger" | "actionlint" | "oras" | "llama-server" | "conformance" | "opentofu" | "cfn-lint" | (string & {})} Need a tool, or the name of an engine */
+/** @typedef {"pulumi" | "docker" | "etcd" | "checker" | "compose" | "kubernetes" | "versitygw" | "jaeger" | "actionlint" | "oras" | "llama-server" | "conformance" | "opentofu" | "cfn-lint" | "language-hosts" | (string & {})} Need a tool, or the name of an engine */
 
 /**
  * Finds, downloads or builds the tools.
@@ -48,6 +49,7 @@ export async function ensureNeeds(needs) {
     : { ...baseEnv, PATH: pinnedPath(process.env) };
   // The tests locate these again, so they need no variables.
   if (needs.includes("kubernetes")) await Promise.all([await ensureKubernetes(), await ensureKubeconform()]);
+  if (needs.includes("language-hosts")) await ensureLanguageHosts();
   if (needs.includes("opentofu")) await ensureOpenTofu();
   if (needs.includes("cfn-lint")) await ensureCfnLint();
   return env;

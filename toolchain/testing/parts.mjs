@@ -110,6 +110,13 @@ export const parts = {
     needs: ["pulumi", "etcd", "ollama", "versitygw", "oras"],
     debian: ["curl", "iproute2"],
   },
+  languages: {
+    folders: [
+      ...["components/construct.ts", "components/provider/core", "components/generated", "schema/emit"],
+      ...["examples/yaml", "examples/python", "toolchain/release/sdks.ts", "toolchain/release/go"],
+    ],
+    needs: ["pulumi", "etcd", "language-hosts"],
+  },
   // The validators must not reach AWS.
   aws: {
     folders: ["components/aws", "stacks/prod.yaml", "examples/aws-production"],

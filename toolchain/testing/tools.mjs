@@ -60,6 +60,30 @@ export const importCodeTool = {
   install: "go build in toolchain/testing/go/import-code",
 };
 
+/**
+ * Run Pulumi programs in YAML and Python. The Python host is from the last SDK module that contains it, so it cannot generate
+ * SDKs.
+ * @type {Tool}
+ */
+export const languageHostsTool = {
+  name: "language-hosts",
+  version: "(YAML 1.36.0, Python 3.68.0)",
+  builds: [
+    {
+      binary: "pulumi-language-yaml",
+      folder: goModule("language-yaml"),
+      package: "github.com/pulumi/pulumi-yaml/cmd/pulumi-language-yaml",
+    },
+    {
+      binary: "pulumi-language-python",
+      // The module of the Node.js host contains this one too.
+      folder: "language-nodejs",
+      package: "github.com/pulumi/pulumi/sdk/v3/python/cmd/pulumi-language-python",
+    },
+  ],
+  install: "go build in toolchain/testing/go/language-yaml and toolchain/installer/go/language-nodejs",
+};
+
 /** The Kubernetes that tests start on this host. @type {Tool & { minorVersion: string }} */
 export const kubernetesTool = {
   name: "kubernetes",

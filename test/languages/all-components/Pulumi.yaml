@@ -1,0 +1,2 @@
+name: all-components
+runtime: python

@@ -1,0 +1,2 @@
+name: go-program
+runtime: go
