@@ -16,8 +16,11 @@ const eventsQuery = z.strictObject({
   before: wholeNumber(1, Number.MAX_SAFE_INTEGER).optional().describe("The next_before value of the previous page"),
 });
 
+/** An intersection would become an `allOf` of closed objects in the OpenAPI document, which no event satisfies. */
+const numberedEvent = z.union(clusterEvent.options.map((event: z.ZodObject) => event.extend({ sequence: z.int() })));
+
 const eventsResponse = z.object({
-  events: z.array(z.intersection(z.object({ sequence: z.int() }), clusterEvent)).describe("Newest first"),
+  events: z.array(numberedEvent).describe("Newest first"),
   next_before: z.int().nullable().describe("Pass as before to get the next page. Null on the last page"),
 });
 

@@ -1,12 +1,20 @@
 import assert from "node:assert/strict";
 import { readFile } from "node:fs/promises";
 import { test } from "node:test";
-import { startTestNode } from "../node/testing/in-process-node.ts";
+import type { SystemName } from "@quorumkit/schema";
+import { z } from "zod";
+import { call, startTestNode } from "../node/testing/in-process-node.ts";
 import { describedSystems, openApiFile, generateOpenApi } from "../../toolchain/release/codegen/write-openapi.ts";
+
+interface Body {
+  content?: Record<string, { schema: object }>;
+}
 
 interface Operation {
   summary?: string;
-  responses: Record<string, unknown>;
+  parameters?: { name: string; schema: object }[];
+  requestBody?: Body & { required: boolean };
+  responses: Record<string, Body>;
   security?: Record<string, string[]>[];
 }
 
@@ -14,18 +22,22 @@ interface OpenApi {
   paths: Record<string, Record<string, Operation>>;
 }
 
+/** Reads the checked-in document, which is faster than generating it. */
+async function readDocument(system: SystemName): Promise<OpenApi> {
+  return JSON.parse(await readFile(openApiFile(system), "utf8")) as OpenApi;
+}
+
 for (const system of describedSystems) {
   test(`the ${system} document in docs/ matches what its nodes serve`, async () => {
     const generated: unknown = JSON.parse(await generateOpenApi(system));
-    const checkedIn: unknown = JSON.parse(await readFile(openApiFile(system), "utf8"));
-    assert.deepEqual(checkedIn, generated, "run: node toolchain/release/codegen/write-openapi.ts");
+    assert.deepEqual(await readDocument(system), generated, "run: node toolchain/release/codegen/write-openapi.ts");
   });
 }
 
 test("every operation has a summary and describes its responses", async () => {
   const operations = [];
   for (const system of describedSystems) {
-    const { paths } = JSON.parse(await generateOpenApi(system)) as OpenApi;
+    const { paths } = await readDocument(system);
     for (const [path, methods] of Object.entries(paths)) {
       for (const [method, operation] of Object.entries(methods))
         operations.push({ name: `${method} ${path}`, operation });
@@ -47,7 +59,7 @@ for (const auth of [true, false]) {
     const node = await startTestNode(t, {
       security: { admin_token, auth: { enabled: auth, providers: [{ type: "api_key" }] } },
     });
-    const { paths } = JSON.parse(await generateOpenApi("coordinator")) as OpenApi;
+    const { paths } = await readDocument("coordinator");
     for (const [path, methods] of Object.entries(paths)) {
       for (const [method, { security }] of Object.entries(methods)) {
         assert.ok(security !== undefined, `${method} ${path} doesn't say what it takes`);
@@ -62,7 +74,7 @@ for (const auth of [true, false]) {
 }
 
 test("an operation lists the permission that its route requires", async () => {
-  const { paths } = JSON.parse(await generateOpenApi("ollamamax")) as OpenApi;
+  const { paths } = await readDocument("ollamamax");
   assert.deepEqual(paths["/api/generate"]?.["post"]?.security, [
     { bearer: ["data:inference"] },
     { apiKey: ["data:inference"] },
@@ -75,4 +87,65 @@ test("an operation lists the permission that its route requires", async () => {
   ]);
   assert.deepEqual(paths["/api/v1/cluster/join"]?.["post"]?.security, [{ node: [] }]);
   assert.deepEqual(paths["/api/v1/ready"]?.["get"]?.security, []);
+});
+
+async function readOperations(system: SystemName): Promise<(method: string, path: string) => Operation> {
+  const { paths } = await readDocument(system);
+  return (method, path) => paths[path]?.[method] ?? assert.fail(`${system} has no ${method} ${path}`);
+}
+
+function isValid(schema: object | undefined, value: unknown): boolean {
+  assert.ok(schema !== undefined);
+  return z.fromJSONSchema(schema as Parameters<typeof z.fromJSONSchema>[0]).safeParse(value).success;
+}
+
+test("an operation lists the errors of the request hooks and body parsers", async () => {
+  const find = await readOperations("coordinator");
+  const listStatuses = (method: string, path: string) => Object.keys(find(method, path).responses).join(" ");
+  assert.equal(listStatuses("get", "/api/v1/ready"), "200 503");
+  assert.equal(listStatuses("get", "/api/v1/tasks/stats"), "200 401 403 429 503 504");
+  assert.equal(listStatuses("post", "/api/v1/tasks/claim"), "200 400 401 403 413 415 429 503 504");
+});
+
+test("the events of a node match their documented schema", async (t) => {
+  const { body } = await call((await startTestNode(t)).url, "/api/v1/cluster/events");
+  assert.notDeepEqual(body["events"], []);
+  const { content } = (await readOperations("coordinator"))("get", "/api/v1/cluster/events").responses["200"] ?? {};
+  assert.doesNotMatch(JSON.stringify(content), /allOf/);
+  assert.ok(isValid(content?.["application/json"]?.schema, body));
+});
+
+test("a body is documented if a route takes one, and as required only if it is", async () => {
+  const [tasks, artifacts] = [await readOperations("coordinator"), await readOperations("maif")];
+  assert.equal(tasks("post", "/api/v1/tasks").requestBody?.required, true);
+  assert.equal(tasks("post", "/api/v1/tasks/{id}/cancel").requestBody?.required, false);
+  assert.equal(tasks("put", "/api/v1/kv/{key}").requestBody?.required, true);
+  assert.ok(artifacts("put", "/api/v1/artifacts/{name}").requestBody?.content?.["application/octet-stream"]);
+});
+
+test("parameters are documented with the limits that their routes enforce", async () => {
+  const find = await readOperations("maif");
+  for (const [path, name, valid, invalid] of [
+    ["/api/v1/kv", "limit", 1000, 1001],
+    ["/api/debug/profile/cpu", "seconds", 1, 0],
+    ["/api/v1/artifacts/{name}", "name", "team/model", "Team"],
+    ["/api/v1/artifacts/{name}", "tag", "v1.0", "-v1"],
+  ] as const) {
+    const { schema } = find("get", path).parameters?.find((parameter) => parameter.name === name) ?? {};
+    assert.deepEqual([isValid(schema, valid), isValid(schema, invalid)], [true, false], `${name} of ${path}`);
+  }
+});
+
+test("a model route documents its body, its stream and the error format of its API", async () => {
+  const find = await readOperations("ollamamax");
+  for (const [path, streamType, error] of [
+    ["/api/chat", "application/x-ndjson", "failed"],
+    ["/v1/chat/completions", "text/event-stream", { message: "failed", type: "server_error" }],
+  ] as const) {
+    const { requestBody, responses } = find("post", path);
+    const body = requestBody?.content?.["application/json"]?.schema;
+    assert.deepEqual([isValid(body, { model: "tiny", other: 1 }), isValid(body, {})], [true, false]);
+    assert.deepEqual(Object.keys(responses["200"]?.content ?? {}), ["application/json", streamType]);
+    assert.ok(isValid(responses["4XX"]?.content?.["application/json"]?.schema, { error }));
+  }
 });

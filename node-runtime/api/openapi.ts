@@ -1,12 +1,12 @@
 /** The OpenAPI document, generated from the schemas that validate requests. */
 import swagger from "@fastify/swagger";
-import type { FastifyInstance, RouteOptions } from "fastify";
+import type { FastifyInstance, FastifySchema, RouteOptions } from "fastify";
 import { jsonSchemaTransform, jsonSchemaTransformObject } from "fastify-type-provider-zod";
 import type { PeerAuthenticator } from "../cluster/peer-auth/peer-authenticator.ts";
 import { getRouteAccess } from "../http/access/guard.ts";
 import { getRequiredPermission } from "../http/access/permissions.ts";
 import type { AppDeps } from "./deps.ts";
-import { ApiProblem } from "../http/problem.ts";
+import { ApiProblem, problemResponses } from "../http/problem.ts";
 
 const openApiPath = "/api/v1/openapi.json";
 
@@ -38,6 +38,44 @@ function getSecurity({ url, method, config, preValidation }: RouteOptions, gate:
     ...(config?.peers === true ? [{ node: [] }] : []),
     ...(needed(false) === undefined ? [{}] : []),
   ];
+}
+
+/** Returns the error statuses that the request hooks, the body parsers and validation can cause on a route. */
+function listSharedErrors({ method, schema, config }: RouteOptions, security: Security): number[] {
+  const readsBody = ![method].flat().every((name) => name === "GET" || name === "HEAD");
+  const hasInput = readsBody || (schema?.params ?? schema?.querystring ?? schema?.headers) !== undefined;
+  return [
+    ...(hasInput ? [400] : []),
+    ...(security.length > 0 ? [401, 403] : []),
+    ...(readsBody ? [413, 415] : []),
+    ...(config?.always === true ? [] : [429, 503]),
+    ...(config?.always === true || config?.stream === true || config?.untimed === true ? [] : [504]),
+  ];
+}
+
+/** Adds to a route's schema what only the document needs. */
+function completeSchema(route: RouteOptions, schema: FastifySchema, security: Security): FastifySchema {
+  const documented = route.config?.documented;
+  const own = { ...(schema.response as object), ...(documented?.response as object) };
+  // A route with a range of statuses has its own error format.
+  const shared = "4xx" in own ? {} : problemResponses(...listSharedErrors(route, security));
+  return { ...schema, ...documented, security, response: { ...shared, ...own } };
+}
+
+interface RequestBody {
+  required: boolean;
+  content: Partial<Record<string, { schema: { anyOf?: { type?: string }[] } }>>;
+}
+
+/** The generator marks every body as required. Raw content may be empty, and Fastify validates a missing body as null. */
+function markOptionalBodies<Document extends object>(document: Document): Document {
+  const { paths } = document as { paths: Record<string, Record<string, { requestBody?: RequestBody }>> };
+  for (const { requestBody } of Object.values(paths).flatMap((methods) => Object.values(methods))) {
+    const json = requestBody?.content["application/json"];
+    const isOptional = json === undefined || json.schema.anyOf?.some(({ type }) => type === "null") === true;
+    if (requestBody !== undefined && isOptional) requestBody.required = false;
+  }
+  return document;
 }
 
 /** Must run before the routes that the document describes. */
@@ -86,10 +124,11 @@ export async function registerOpenApi(
       ],
     },
     transform: (document) => {
-      const { schema, url } = nameWildcard(jsonSchemaTransform(document));
-      return { schema: { ...schema, security: getSecurity(document.route, formation.gate) }, url };
+      const { route, schema = {} } = document;
+      const complete = completeSchema(route, schema, getSecurity(route, formation.gate));
+      return nameWildcard(jsonSchemaTransform({ ...document, schema: complete }));
     },
-    transformObject: jsonSchemaTransformObject,
+    transformObject: (document) => markOptionalBodies(jsonSchemaTransformObject(document)),
   });
   app.get(openApiPath, { schema: { hide: true } }, (_request, reply) => {
     if (!config.current.api.docs) throw new ApiProblem("not-found", "api.docs is disabled");

@@ -10,7 +10,8 @@ export const wholeNumber = (min: number, max: number) =>
     .string()
     .regex(/^\d{1,16}$/, "must be a whole number")
     .transform(Number)
-    .refine((value) => value >= min && value <= max, `must be between ${min} and ${max}`);
+    .refine((value) => value >= min && value <= max, `must be between ${min} and ${max}`)
+    .meta({ type: "integer", minimum: min, maximum: max, pattern: undefined });
 
 export const timestamp = z.iso.datetime();
 

@@ -128,6 +128,7 @@ const descriptions: Readonly<Record<number, string>> = {
   412: "Precondition failed",
   413: "The body is too large",
   415: "The content type is not supported",
+  416: "The range is outside the content",
   422: "The config is not valid",
   429: "Too many requests",
   501: "The node does not serve this workload",

@@ -1,8 +1,9 @@
 /** The route options and request properties that this API adds to Fastify. */
 import { randomUUID } from "node:crypto";
 import type { IncomingMessage } from "node:http";
-import type { FastifyBaseLogger, FastifyRequest as Request } from "fastify";
+import type { FastifyBaseLogger, FastifyRequest as Request, FastifySchema } from "fastify";
 import type { Bindings, ChildLoggerOptions } from "pino";
+import { z } from "zod";
 import type { Span } from "../common/spans.ts";
 import type { PrincipalLimits } from "./access/principal-limits.ts";
 import type { CredentialKind, QuotaKind } from "./access/keyring.ts";
@@ -50,6 +51,8 @@ declare module "fastify" {
     bodyLimitOption?: string;
     /** Body fields that the route receives as unparsed JSON text. */
     keepsText?: readonly string[];
+    /** Parts of the schema that only the OpenAPI document has, because the route parses or writes them itself. */
+    documented?: FastifySchema;
   }
   interface FastifyRequest {
     /** The name of the authenticated principal. Null if no credential was required. */
@@ -65,6 +68,12 @@ declare module "fastify" {
     span?: Span | undefined;
   }
 }
+
+/** For `config.documented` of a route whose body is arbitrary bytes. */
+export const rawBody: FastifySchema = {
+  consumes: ["application/octet-stream"],
+  body: z.string().meta({ format: "binary" }),
+};
 
 export const requestIdHeader = "x-request-id";
 

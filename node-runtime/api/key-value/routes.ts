@@ -39,7 +39,9 @@ const flag = z
   .transform((text) => text === "true");
 
 /** `/api/v1/kv/*key` */
-const keyParams = z.object({ "*": z.string().describe("The key. Slashes do not need to be escaped") });
+const keyParams = z.object({
+  "*": z.string().meta({ minLength: 1, description: "The key. Slashes do not need to be escaped" }),
+});
 
 type KeyRequest = Pick<FastifyRequest<{ Params: z.output<typeof keyParams> }>, "params" | "holderLimits">;
 
@@ -55,8 +57,9 @@ const listQuery = z.strictObject({
   prefix: z.string().default("").describe("Key prefix. Defaults to all keys"),
   limit: wholeNumber("Maximum number of entries per page, from 1 to 1000. Defaults to 100")
     .refine((limit) => limit >= 1 && limit <= 1000, "must be between 1 and 1000")
+    .meta({ type: "integer", minimum: 1, maximum: 1000, pattern: undefined })
     .default(100),
-  cursor: z.string().max(16_384).optional().describe("The next_cursor value of the previous page"),
+  cursor: z.string().optional().describe("The next_cursor value of the previous page"),
   keys_only: flag.describe("Omit the values"),
   consistency,
 });
@@ -148,7 +151,7 @@ function writeRoutes(parent: FastifyInstance, deps: AppDeps): void {
   app.put(
     "/api/v1/kv/*",
     {
-      config: { quota: "documents", bare: true },
+      config: { quota: "documents", bare: true, documented: { body: z.unknown().describe("Any JSON value") } },
       schema: {
         tags,
         summary: "Write a key",

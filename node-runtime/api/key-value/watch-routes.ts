@@ -24,10 +24,14 @@ const contentType = "text/event-stream; charset=utf-8";
 /** A client that reads nothing for this long is disconnected. */
 const stallTimeoutMs = 60_000;
 
+const serverSentEvent = z.object({ id: z.string().optional(), event: z.string(), data: z.string().describe("JSON") });
+const eventStream = { description: "Events", content: { "text/event-stream": { schema: serverSentEvent } } };
+
 const watchQuery = z.strictObject({
   prefix: z.string().default("").describe("Key prefix. Defaults to all keys"),
   from_revision: wholeNumber("First revision to stream. By default, only future changes are streamed")
     .refine((revision) => revision >= 1, "must be at least 1")
+    .meta({ pattern: "^[1-9]\\d{0,14}$" })
     .optional(),
 });
 
@@ -48,12 +52,9 @@ export function watchRoutes(parent: FastifyInstance, deps: AppDeps): void {
         description:
           "Streams server-sent events of type put, delete, progress, end and error. The event ID is the revision; send it as Last-Event-ID to resume after it. If the revision has been compacted, the response is 410 and the client must list again. If the client's access is revoked, the stream ends with an error event that gives the reason.",
         querystring: watchQuery,
-        response: {
-          200: { description: "Events", content: { "text/event-stream": { schema: z.string() } } },
-          ...problemResponses(400, 410, 503),
-        },
+        response: problemResponses(400, 410, 503),
       },
-      config: { stream: true, bare: true },
+      config: { stream: true, bare: true, documented: { response: { 200: eventStream } } },
     },
     async (request, reply) => {
       requireKeyAccess(request.holderLimits, request.query.prefix);

@@ -3,10 +3,10 @@ import { artifactProblem } from "../problems.ts";
 
 export type Algorithm = "sha256" | "sha512";
 
-const maxNameLength = 255;
-const componentPattern = /^[a-z0-9]+(?:(?:\.|__?|-+)[a-z0-9]+)*$/;
-const tagPattern = /^\w[\w.-]{0,127}$/;
-const digestPattern = /^(?:sha256:[0-9a-f]{64}|sha512:[0-9a-f]{128})$/;
+export const maxNameLength = 255;
+export const namePattern = /^[a-z0-9]+(?:(?:[./]|__?|-+)[a-z0-9]+)*$/;
+export const tagPattern = /^\w[\w.-]{0,127}$/;
+export const digestPattern = /^(?:sha256:[0-9a-f]{64}|sha512:[0-9a-f]{128})$/;
 
 export function quote(value: unknown): string {
   return JSON.stringify(value ?? null).slice(0, 300);
@@ -14,7 +14,7 @@ export function quote(value: unknown): string {
 
 /** @throws ApiProblem */
 export function parseName(name: string): string {
-  if (name.length <= maxNameLength && name.split("/").every((part) => componentPattern.test(part))) return name;
+  if (name.length <= maxNameLength && namePattern.test(name)) return name;
   const rule = `use up to ${maxNameLength} lowercase letters and digits, with single separators (/ . _ -) between them`;
   throw artifactProblem("invalid-name", `${quote(name)} is not a valid repository name: ${rule}`);
 }

@@ -18,9 +18,12 @@ import { base, digestField, nameField, nameParams, selectsOne, tagField, tags, v
 const selector = { tag: tagField.optional(), version: versionField.optional() };
 const oneSelector = "must not have both tag and version";
 
+const content = { "*/*": { schema: z.string().meta({ format: "binary" }) } };
 const fileResponses = {
-  200: { description: "The content; 206 for a Range", content: { "application/octet-stream": { schema: z.string() } } },
-  ...problemResponses(400, 403, 404, 409, 503),
+  200: { description: "The content, with the content type of its upload", content },
+  206: { description: "The part of the content that Range selects", content },
+  304: z.null().describe("Not modified"),
+  ...problemResponses(400, 403, 404, 409, 416, 503),
 };
 
 interface VersionFile {

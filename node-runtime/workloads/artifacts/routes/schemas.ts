@@ -1,19 +1,26 @@
 /** The fields and responses of `/api/v1/artifacts`. */
 import { z } from "zod";
-import { isDigest, isTag } from "../input/names.ts";
+import { digestPattern, maxNameLength, namePattern, tagPattern } from "../input/names.ts";
 import { keys, type ManifestRecord, readAll, type Reader, type VersionRecord } from "../layout.ts";
 
 export const base = "/api/v1/artifacts";
 export const tags = ["artifacts"];
 
-export const nameField = z.string().describe("The repository. Its slashes need no escaping");
+/** `authorize` validates it, with its own error code. */
+export const nameField = z
+  .string()
+  .meta({
+    pattern: namePattern.source,
+    maxLength: maxNameLength,
+    description: "The repository. Its slashes need no escaping",
+  });
 export const nameParams = z.object({ name: nameField });
 export const tagField = z
   .string()
-  .refine(isTag, "must be up to 128 letters, digits and _ . -, not starting with . or -");
+  .regex(tagPattern, "must be up to 128 letters, digits and _ . -, not starting with . or -");
 export const digestField = z
   .string()
-  .refine(isDigest, "must be sha256: and 64 lowercase hex digits, or sha512: and 128");
+  .regex(digestPattern, "must be sha256: and 64 lowercase hex digits, or sha512: and 128");
 export const versionField = z.coerce.number().int().min(1);
 export const limitField = z.coerce.number().int().min(1).max(1_000).default(100);
 export const cursorField = z.string().regex(/^[ -~]{0,255}$/, "must be up to 255 printable ASCII characters");

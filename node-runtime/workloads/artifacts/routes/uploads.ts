@@ -4,6 +4,7 @@ import type { FastifyInstance, FastifyReply, FastifyRequest } from "fastify";
 import type { ZodTypeProvider } from "fastify-type-provider-zod";
 import { z } from "zod";
 import { problemResponses } from "../../../http/problem.ts";
+import { rawBody } from "../../../http/request.ts";
 import type { BlobRef } from "../content.ts";
 import { imageManifestType, mediaTypePattern, parseManifest, titleAnnotation } from "../input/manifest.ts";
 import { algorithmOf } from "../input/names.ts";
@@ -19,7 +20,12 @@ const fileQuery = z.strictObject({
     .string()
     .max(255)
     .regex(/^(?!\.\.?$)[^\p{Cc}/\\]+$/u, "must be a file name without a directory")
-    .describe("Default: the last part of the repository name")
+    .meta({
+      description: "Default: the last part of the repository name",
+      // Many OpenAPI tools support neither lookaheads nor Unicode properties.
+      pattern: String.raw`^[^\x00-\x1f\x7f-\x9f/\\]+$`,
+      not: { enum: [".", ".."] },
+    })
     .optional(),
   digest: digestField.describe("The upload fails if the content has a different digest").optional(),
 });
@@ -27,7 +33,9 @@ const fileQuery = z.strictObject({
 const uploadParams = z.object({ name: nameField, id: z.string() });
 const uploadResponse = z.object({ id: z.string(), offset: z.int().describe("The number of bytes that are stored") });
 const versionResponses = { 201: versionResponse, ...problemResponses(400, 403, 412, 413, 503, 507) };
-const rawBody = "The body is the content, of any type.";
+const anyContent = "The body is the content, of any type.";
+
+const contentConfig = { ...transferConfig, documented: rawBody };
 
 const emptyConfig = Buffer.from("{}");
 const emptyDescriptor = {
@@ -44,9 +52,9 @@ export function uploadRoutes(parent: FastifyInstance, deps: RouteDeps): void {
   app.put(
     `${base}/:name`,
     {
-      config: transferConfig,
+      config: contentConfig,
       schema: {
-        ...{ tags, summary: "Upload a file as a new version", description: rawBody },
+        ...{ tags, summary: "Upload a file as a new version", description: anyContent },
         ...{ params: nameParams, querystring: fileQuery, headers: conditionHeaders, response: versionResponses },
       },
     },
@@ -100,9 +108,9 @@ export function uploadRoutes(parent: FastifyInstance, deps: RouteDeps): void {
   app.patch(
     url,
     {
-      config: transferConfig,
+      config: contentConfig,
       schema: {
-        ...{ tags, summary: "Append to an upload", description: rawBody, params: uploadParams },
+        ...{ tags, summary: "Append to an upload", description: anyContent, params: uploadParams },
         headers: z.looseObject({
           "upload-offset": z
             .string()
@@ -122,7 +130,7 @@ export function uploadRoutes(parent: FastifyInstance, deps: RouteDeps): void {
   app.put(
     url,
     {
-      config: transferConfig,
+      config: contentConfig,
       schema: {
         ...{ tags, summary: "Complete an upload as a new version", params: uploadParams },
         description: "Content-Type is that of the file. A body is appended first, and needs Upload-Offset.",

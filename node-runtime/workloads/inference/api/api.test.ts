@@ -1,6 +1,7 @@
 /** Tests both APIs as a client, with the same gateway and stub backends. */
 import assert from "node:assert/strict";
 import { test } from "node:test";
+import { request as undiciRequest } from "undici";
 import {
   backend,
   fakeCopy,
@@ -124,6 +125,9 @@ test("errors from the request hooks use the API's format too", async (t) => {
   const method = await fetch(`${gateway.url}/api/chat`);
   assert.equal(method.status, 405);
   assert.equal(method.headers.get("allow"), "POST");
+  const trace = await undiciRequest(`${gateway.url}/v1/embeddings`, { method: "TRACE" });
+  await trace.body.dump();
+  assert.deepEqual([trace.statusCode, trace.headers["allow"]], [405, "POST"]);
   const nowhere = await post(gateway, "/v1/nowhere", {});
   assert.equal(nowhere.status, 404);
   await openAiError(nowhere);

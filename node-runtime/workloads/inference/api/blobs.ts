@@ -1,20 +1,30 @@
 /** Blob uploads for new models, streamed to as many backends as a model has copies. */
 import { PassThrough, Transform, type Readable } from "node:stream";
 import type { FastifyInstance, FastifyReply, FastifyRequest } from "fastify";
+import { z } from "zod";
 import { allowSlowBody } from "../../../http/error-handlers.ts";
 import { ApiProblem } from "../../../http/problem.ts";
+import { rawBody } from "../../../http/request.ts";
 import { ollamaStyle } from "../proxy/style.ts";
 import type { Backend } from "../types.ts";
 import { hasBlob } from "./backend-calls.ts";
 import { acceptStreamBodies } from "./body.ts";
 import { requirePullsEnabled } from "./change-guards.ts";
 import { ChangeResponse } from "./change-response.ts";
+import { emptyResponse } from "./documentation.ts";
 import { sendChange } from "./send-change.ts";
 import type { InferenceApiDeps } from "./index.ts";
 import { backendsForUpload, requireSome } from "./targets.ts";
 import { routeOptions } from "./route-options.ts";
 
 const path = "/api/blobs/:digest";
+const digestPattern = /^sha256[:-][0-9a-f]{64}$/;
+
+const documented = {
+  params: z.object({ digest: z.string().regex(digestPattern) }),
+  ...rawBody,
+  response: { 200: emptyResponse("The blob already exists"), 201: emptyResponse("Created") },
+};
 
 /** Adds the routes. They need their own scope, because their bodies remain streams. */
 export function blobRoutes(app: FastifyInstance, deps: InferenceApiDeps): void {
@@ -28,7 +38,7 @@ export function blobRoutes(app: FastifyInstance, deps: InferenceApiDeps): void {
     path,
     // The normal body limit does not apply; storage.max_size does.
     {
-      ...routeOptions(ollamaStyle, "cluster:models", { summary: "Upload a blob", untimed: true }),
+      ...routeOptions(ollamaStyle, "cluster:models", { summary: "Upload a blob", untimed: true, documented }),
       bodyLimit: Number.MAX_SAFE_INTEGER,
     },
     (request, reply) => {
@@ -111,7 +121,7 @@ async function handleUpload(deps: InferenceApiDeps, request: FastifyRequest, res
 
 function parseDigest({ params }: FastifyRequest): string {
   const { digest } = params as { digest: string };
-  if (/^sha256[:-][0-9a-f]{64}$/.test(digest)) return digest;
+  if (digestPattern.test(digest)) return digest;
   throw new ApiProblem("invalid-request", "path digest: must be sha256:<64 hex digits>", {
     members: { field: "digest" },
   });

@@ -7,7 +7,7 @@ import { ApiProblem } from "../../../http/problem.ts";
 import { describeType, type Fields } from "./body.ts";
 
 /** The allowed type of a field. `null` counts as an absent field. */
-type FieldType =
+export type FieldType =
   | "string"
   | "boolean"
   | "number"
@@ -23,6 +23,9 @@ type FieldType =
   | "messages of parts";
 
 export type FieldTable = Readonly<Record<string, FieldType>>;
+
+/** Other characters are invalid in a name, and some of them compare equal to valid letters. */
+export const modelNamePattern = /^[\x21-\x7e]{1,512}$/;
 
 const typeChecks: Readonly<Record<FieldType, (value: unknown) => boolean>> = {
   string: (value) => typeof value === "string",

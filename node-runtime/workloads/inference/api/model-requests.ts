@@ -16,7 +16,7 @@ import { Relay } from "../proxy/relay.ts";
 import { ollamaStyle, openAiStyle, responsesStyle } from "../proxy/style.ts";
 import type { ModelRequest } from "../proxy/request.ts";
 import { type Fields, parseBody, requireBody } from "./body.ts";
-import { checkFields, invalidField, formatLoadOptions } from "./fields.ts";
+import { checkFields, invalidField, formatLoadOptions, modelNamePattern } from "./fields.ts";
 import { type ParsedForm, parseForm } from "./form.ts";
 import type { InferenceApiDeps } from "./index.ts";
 import { setMembers } from "./json-edit.ts";
@@ -161,8 +161,7 @@ function getPromptBytes(fields: Fields): number {
 export function requireModel(fields: Fields, field = "model"): string {
   const name = fields[field];
   if (typeof name !== "string" || name === "") throw invalidField(field, `${field} is required`);
-  // Other characters are invalid in a name, and some of them compare equal to valid letters.
-  if (!/^[\x21-\x7e]{1,512}$/.test(name)) {
+  if (!modelNamePattern.test(name)) {
     throw invalidField(field, "must be a model name: up to 512 printable ASCII characters without spaces");
   }
   return name;

@@ -1,5 +1,5 @@
 /** Options and error handling shared by the routes of all APIs. */
-import type { FastifyInstance, FastifyReply, FastifyRequest, HTTPMethods } from "fastify";
+import type { FastifyInstance, FastifyReply, FastifyRequest, FastifySchema, HTTPMethods } from "fastify";
 import { toProblem } from "../../../http/error-handlers.ts";
 import { ApiProblem } from "../../../http/problem.ts";
 import { requestIdHeader } from "../../../http/request.ts";
@@ -10,21 +10,32 @@ import { nearestModels, NoBackendError, SchedulingError, UnknownModelError } fro
 import type { Fleet } from "../types.ts";
 import type { InferenceApiDeps } from "./index.ts";
 import { handlePreflight, requireOrigin, setCorsHeaders } from "./cors.ts";
+import { describeErrors, describeResponse } from "./documentation.ts";
 import { inferenceProblem } from "../problems.ts";
 
 type ModelPermission = "data:inference" | "data:read" | "cluster:models";
 
-/** @param untimed whether the response may take as long as a model or a registry needs */
+interface RouteDescription {
+  summary: string;
+  description?: string;
+  /** Whether the response may take as long as a model or a registry needs. */
+  untimed?: boolean;
+  /** For the OpenAPI document. The default response is a JSON object. */
+  documented?: FastifySchema;
+}
+
 export function routeOptions(
   { name }: ApiStyle,
   permission: ModelPermission,
-  { summary, description, untimed = false }: { summary: string; description?: string; untimed?: boolean },
+  { summary, description, untimed = false, documented }: RouteDescription,
 ) {
+  const response = { ...(documented?.response ?? { 200: describeResponse() }), ...describeErrors(name) };
   return {
     schema: { tags: [name], summary, ...(description === undefined ? {} : { description }) },
     config: {
       access: "data" as const,
       permission,
+      documented: { ...documented, response },
       checksOrigin: true as const,
       bare: true,
       ...(untimed ? { untimed, waits: true } : {}),
@@ -73,7 +84,7 @@ function sendError(problem: ApiProblem, style: ApiStyle, request: FastifyRequest
   return reply.code(problem.statusCode).type("application/json; charset=utf-8").send(style.errorBody(problem));
 }
 
-const allMethods = ["GET", "POST", "PUT", "PATCH", "DELETE", "OPTIONS"] as const satisfies HTTPMethods[];
+const allMethods = ["GET", "POST", "PUT", "PATCH", "DELETE", "OPTIONS", "TRACE"] as const satisfies HTTPMethods[];
 
 /**
  * Handles browser preflights and a path's unsupported methods, which would otherwise get a problem document. Redirects the

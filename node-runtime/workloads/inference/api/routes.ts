@@ -1,10 +1,12 @@
 /** Registers Ollama's API, and under `/v1` OpenAI's and Anthropic's. Each has its own scope, for its own error format. */
-import type { FastifyInstance } from "fastify";
+import type { FastifyInstance, FastifySchema } from "fastify";
 import { ApiProblem } from "../../../http/problem.ts";
 import { responseHeaders } from "../proxy/response.ts";
 import { anthropicStyle, type ApiStyle, ollamaStyle, openAiStyle } from "../proxy/style.ts";
 import { blobRoutes } from "./blobs.ts";
 import { acceptRawBodies } from "./body.ts";
+import { describeBody, describeResponse, emptyResponse } from "./documentation.ts";
+import { type FieldTable, fieldTables } from "./fields.ts";
 import type { InferenceApiDeps } from "./index.ts";
 import { ModelChanges } from "./model-changes.ts";
 import { ollamaListRoutes, openAiListRoutes } from "./model-lists.ts";
@@ -13,6 +15,7 @@ import { modelRoutes } from "./model-routes.ts";
 import { registerOmittedRoutes } from "./omitted-routes.ts";
 import { registerApiHooks, handleOtherMethods, retryIfUnknown, routeOptions } from "./route-options.ts";
 
+const ndjson = "application/x-ndjson";
 const apiOwners = { ollama: "Ollama", openai: "OpenAI", anthropic: "Anthropic" } as const;
 
 function addModelRoutes(app: FastifyInstance, api: ApiStyle["name"], deps: InferenceApiDeps): void {
@@ -23,9 +26,14 @@ function addModelRoutes(app: FastifyInstance, api: ApiStyle["name"], deps: Infer
     const description =
       `The request and response have ${apiOwners[api]}'s format, as implemented by the model server.` +
       (streams === undefined ? "" : ` ${streaming} An interrupted stream ends with an error record.`);
+    const streamType = api === "ollama" ? ndjson : "text/event-stream";
+    const documented = {
+      body: describeBody(route.table, ["model"]),
+      response: { 200: describeResponse(streams === undefined ? undefined : streamType) },
+    };
     app.post(
       path,
-      routeOptions(style, "data:inference", { summary, description, untimed: true }),
+      routeOptions(style, "data:inference", { summary, description, untimed: true, documented }),
       modelHandler(deps, route),
     );
     handleOtherMethods(app, path, ["POST"]);
@@ -55,11 +63,19 @@ export function ollamaRoutes(deps: InferenceApiDeps) {
 
 function changeRoutes(app: FastifyInstance, deps: InferenceApiDeps): void {
   const changes = new ModelChanges(deps);
-  const options = (summary: string, description: string) =>
-    routeOptions(ollamaStyle, "cluster:models", { summary, description, untimed: true });
+  const options = (summary: string, description: string, documented: FastifySchema) =>
+    routeOptions(ollamaStyle, "cluster:models", { summary, description, untimed: true, documented });
+  // `model` is not marked as required, because older clients send `name` instead.
+  const withProgress = (table: FieldTable) => ({
+    body: describeBody(table, []),
+    response: { 200: describeResponse(ndjson) },
+  });
   app.post(
     "/api/show",
-    routeOptions(ollamaStyle, "data:read", { summary: "Describe a model" }),
+    routeOptions(ollamaStyle, "data:read", {
+      summary: "Describe a model",
+      documented: { body: describeBody(fieldTables.show, []) },
+    }),
     async (request, reply) => {
       const { backend, answer: response } = await retryIfUnknown(deps, () => changes.show(request));
       const origin = { backend, queueMilliseconds: 0, gatewayMilliseconds: 0 };
@@ -76,19 +92,25 @@ function changeRoutes(app: FastifyInstance, deps: InferenceApiDeps): void {
     options(
       "Pull a model",
       `Pulls the model to every model server that has it, or else to one, from which it is replicated. Progress is streamed. ${registries}`,
+      withProgress(fieldTables.pull),
     ),
     (request, reply) => {
       changes.pull(request, reply);
     },
   );
-  app.post("/api/push", options("Push a model", `Progress is streamed. ${registries}`), (request, reply) => {
-    changes.push(request, reply);
-  });
+  app.post(
+    "/api/push",
+    options("Push a model", `Progress is streamed. ${registries}`, withProgress(fieldTables.pull)),
+    (request, reply) => {
+      changes.push(request, reply);
+    },
+  );
   app.post(
     "/api/create",
     options(
       "Create a model",
       `Creates the model from an existing model or from uploaded blobs. Progress is streamed. ${registries}`,
+      withProgress(fieldTables.create),
     ),
     (request, reply) => {
       changes.create(request, reply);
@@ -96,14 +118,20 @@ function changeRoutes(app: FastifyInstance, deps: InferenceApiDeps): void {
   );
   app.post(
     "/api/copy",
-    options("Copy a model", "Copies the model on every model server that has it."),
+    options("Copy a model", "Copies the model on every model server that has it.", {
+      body: describeBody(fieldTables.copy, ["source", "destination"]),
+      response: { 200: emptyResponse("Copied") },
+    }),
     (request, reply) => {
       changes.copy(request, reply);
     },
   );
   app.delete(
     "/api/delete",
-    options("Delete a model", "Deletes the model from every model server that has it."),
+    options("Delete a model", "Deletes the model from every model server that has it.", {
+      body: describeBody(fieldTables.delete, []),
+      response: { 200: emptyResponse("Deleted") },
+    }),
     (request, reply) => {
       changes.delete(request, reply);
     },

@@ -34,7 +34,12 @@ export const documentId = text
   .refine((id) => Buffer.byteLength(id) <= 512, "must have at most 512 bytes")
   .refine((id) => !/\p{Cc}/u.test(id), "must not contain control characters")
   // Clients resolve these as path segments, so the document could not be read.
-  .refine((id) => id !== "." && id !== "..", 'must not be "." or ".."');
+  .refine((id) => id !== "." && id !== "..", 'must not be "." or ".."')
+  .meta({
+    description: "At most 512 bytes",
+    pattern: String.raw`^[^\x00-\x1f\x7f-\x9f]+$`,
+    not: { enum: [".", ".."] },
+  });
 
 /** These fields have parsers of their own, which are faster or locate faults more precisely. */
 export const vectorField = z.custom<unknown>().meta({ type: "array", items: { type: "number" } });

@@ -28,7 +28,10 @@ export interface VectorRouteDeps {
 
 export const tags = ["vectors"];
 
-export const flag = z.stringbool({ truthy: ["true"], falsy: ["false"] }).default(false);
+export const flag = z
+  .stringbool({ truthy: ["true"], falsy: ["false"] })
+  .meta({ type: "boolean" })
+  .default(false);
 
 export const collectionQuery = z.strictObject({ collection: collectionField });
 export const readQuery = collectionQuery.extend({ consistency: consistencyField });
