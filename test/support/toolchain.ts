@@ -10,6 +10,7 @@ export { root } from "../../toolchain/installer/environment.mjs";
 export { ensureEtcd, ensureTools } from "../../toolchain/installer/provide.mjs";
 export { ensureCfnLint, ensureOpenTofu } from "../../toolchain/testing/aws.mjs";
 export { providePython } from "../../toolchain/testing/python.mjs";
+export { ensureSchemathesis } from "../../toolchain/testing/schemathesis.mjs";
 export {
   ensureActionlint,
   ensureChecker,

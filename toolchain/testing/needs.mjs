@@ -9,6 +9,7 @@ import { locateCompose, locateDockerCli } from "./locate.mjs";
 import { ensureBuilt, ensureTool } from "../installer/provide-tool.mjs";
 import { ensurePrograms, ensureTools } from "../installer/provide.mjs";
 import { composeRelease } from "./releases.mjs";
+import { ensureSchemathesis } from "./schemathesis.mjs";
 import {
   actionlintTool,
   checkerTool,
@@ -22,7 +23,7 @@ import {
 } from "./tools.mjs";
 import { ensureKubeconform, ensureKubernetes } from "./kubernetes.mjs";
 
-/** @typedef {"pulumi" | "docker" | "etcd" | "checker" | "compose" | "kubernetes" | "versitygw" | "jaeger" | "actionlint" | "oras" | "llama-server" | "conformance" | "opentofu" | "cfn-lint" | "language-hosts" | (string & {})} Need a tool, or the name of an engine */
+/** @typedef {"pulumi" | "docker" | "etcd" | "checker" | "compose" | "kubernetes" | "versitygw" | "jaeger" | "actionlint" | "oras" | "llama-server" | "conformance" | "opentofu" | "cfn-lint" | "schemathesis" | "language-hosts" | (string & {})} Need a tool, or the name of an engine */
 
 /**
  * Finds, downloads or builds the tools.
@@ -52,6 +53,7 @@ export async function ensureNeeds(needs) {
   if (needs.includes("language-hosts")) await ensureLanguageHosts();
   if (needs.includes("opentofu")) await ensureOpenTofu();
   if (needs.includes("cfn-lint")) await ensureCfnLint();
+  if (needs.includes("schemathesis")) await ensureSchemathesis();
   return env;
 }
 

@@ -64,6 +64,13 @@ export const parts = {
     needs: ["pulumi", "etcd"],
     debian: ["nginx"],
   },
+  // Generated requests name arbitrary hosts, which a node must not be able to reach.
+  openapi: {
+    folders: ["docs/openapi.json", "docs/openapi-ollamamax.json", "docs/openapi-grape.json", "docs/openapi-maif.json"],
+    needs: ["schemathesis"],
+    debian: ["iproute2"],
+    ownNetwork: true,
+  },
   faults: {
     folders: ["node-runtime/store", "node-runtime/cluster", "node-runtime/etcd"],
     needs: ["etcd", "checker"],
