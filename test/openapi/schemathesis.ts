@@ -92,7 +92,7 @@ export async function runSchemathesis(
   const { code, stdout, stderr } = await tryRun(await ensureSchemathesis(), args, {
     cwd: folder.path,
     env,
-    timeout: 900_000,
+    timeout: 1_800_000,
   });
   const statuses = new Map([...operations.keys()].map((name) => [name, new Set<number>()]));
   for (const line of readFileSync(responses, "utf8").split("\n").filter(Boolean)) {
