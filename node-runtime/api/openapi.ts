@@ -54,9 +54,9 @@ function listSharedErrors({ method, schema, config }: RouteOptions, security: Se
 }
 
 /** Adds to a route's schema what only the document needs. */
-function completeSchema(route: RouteOptions, schema: FastifySchema, security: Security): FastifySchema {
-  const documented = route.config?.documented;
-  const own = { ...(schema.response as object), ...(documented?.response as object) };
+function completeSchema(route: RouteOptions, security: Security): FastifySchema {
+  const [schema, documented] = [route.schema, route.config?.documented];
+  const own = { ...(schema?.response as object), ...(documented?.response as object) };
   // A route with a range of statuses has its own error format.
   const shared = "4xx" in own ? {} : problemResponses(...listSharedErrors(route, security));
   return { ...schema, ...documented, security, response: { ...shared, ...own } };
@@ -124,9 +124,8 @@ export async function registerOpenApi(
       ],
     },
     transform: (document) => {
-      const { route, schema = {} } = document;
-      const complete = completeSchema(route, schema, getSecurity(route, formation.gate));
-      return nameWildcard(jsonSchemaTransform({ ...document, schema: complete }));
+      const schema = completeSchema(document.route, getSecurity(document.route, formation.gate));
+      return nameWildcard(jsonSchemaTransform({ ...document, schema }));
     },
     transformObject: (document) => markOptionalBodies(jsonSchemaTransformObject(document)),
   });
