@@ -115,6 +115,12 @@ test("the events of a node match their documented schema", async (t) => {
   assert.ok(isValid(content?.["application/json"]?.schema, body));
 });
 
+test("a list of keys without values matches its documented schema", async () => {
+  const { content } = (await readOperations("coordinator"))("get", "/api/v1/kv").responses["200"] ?? {};
+  const entries = [{ key: "a", create_revision: 1, mod_revision: 1, version: 1 }];
+  assert.ok(isValid(content?.["application/json"]?.schema, { entries, revision: 1, next_cursor: null }));
+});
+
 test("a body is documented if a route takes one, and as required only if it is", async () => {
   const [tasks, artifacts] = [await readOperations("coordinator"), await readOperations("maif")];
   assert.equal(tasks("post", "/api/v1/tasks").requestBody?.required, true);

@@ -75,7 +75,7 @@ const entryResponse = z.object({
 const writeResponse = z.object({ key: z.string(), mod_revision: z.int() });
 const deleteResponse = z.object({ key: z.string(), mod_revision: z.int(), deleted: z.literal(true) });
 const listResponse = z.object({
-  entries: z.array(entryResponse),
+  entries: z.array(entryResponse.extend({ value: z.unknown().optional().describe("Omitted with keys_only") })),
   revision: z.int(),
   next_cursor: z.string().nullable(),
 });
