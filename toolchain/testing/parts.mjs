@@ -117,14 +117,13 @@ export const parts = {
     needs: ["pulumi", "etcd", "ollama", "versitygw", "oras"],
     debian: ["curl", "iproute2"],
   },
-<<<<<<< Updated upstream
   languages: {
     folders: [
       ...["components/construct.ts", "components/provider/core", "components/generated", "schema/emit"],
       ...["examples/yaml", "examples/python", "toolchain/release/sdks.ts", "toolchain/release/go"],
     ],
     needs: ["pulumi", "etcd", "language-hosts"],
-=======
+  },
   // Builds an earlier release, so it needs the git history.
   upgrade: {
     folders: [
@@ -133,7 +132,6 @@ export const parts = {
       "node-runtime/backup/repository/record.ts",
     ],
     needs: ["pulumi", "etcd", "versitygw"],
->>>>>>> Stashed changes
   },
   // The validators must not reach AWS.
   aws: {
