@@ -121,6 +121,14 @@ describe("planReconcile", () => {
       ["write-config", "restart"],
       "the node is running a config that differs from the recorded one",
     ],
+    [
+      "the checksum of a different release",
+      config,
+      { ...observed(cold, config), runtime: "outdated" },
+      config,
+      ["restart"],
+      "the node is running a different release, so its config cannot be compared",
+    ],
     ["lost state", undefined, observed(config), config, [], undefined],
     [
       "lost state and a hot change",

@@ -96,11 +96,12 @@ export function planReconcile(
     };
   }
   if (known === undefined) {
-    return {
-      steps: [...write, "restart"],
-      changes,
-      drift: "the node is running a config that differs from the recorded one",
-    };
+    // A release with different options computes a different checksum for the same file.
+    const drift =
+      observed.runtime === "current"
+        ? "the node is running a config that differs from the recorded one"
+        : "the node is running a different release, so its config cannot be compared";
+    return { steps: [...write, "restart"], changes, drift };
   }
   const drift = known === recorded ? undefined : "the node is running a config that was changed outside Pulumi";
   const hot = changes.every(({ apply }) => apply === "hot") && observed.runtime === "current";
