@@ -243,7 +243,7 @@ test("the pod template changes with every option that requires a restart", () =>
     createSpec({ placement: { zones: ["a", "b", "c"] } }),
     createSpec({ placement: { labels: { disk: "nvme" } } }),
     createSpec({ resources: { limits: { memory: "16Gi" } } }),
-    createSpec({}, { image: "quorumkit/node:0.2.0" }),
+    createSpec({}, { image: "registry.example.com/node:other" }),
     createSpec({}, { stop_timeout: "3m" }),
   ];
   for (const spec of changed) assert.notDeepEqual(getTemplate(spec), before);
