@@ -24,7 +24,11 @@ const contentType = "text/event-stream; charset=utf-8";
 /** A client that reads nothing for this long is disconnected. */
 const stallTimeoutMs = 60_000;
 
-const serverSentEvent = z.object({ id: z.string().optional(), event: z.string(), data: z.string().describe("JSON") });
+const serverSentEvent: z.ZodType = z.object({
+  id: z.string().optional(),
+  event: z.string(),
+  data: z.string().describe("JSON"),
+});
 const eventStream = { description: "Events", content: { "text/event-stream": { schema: serverSentEvent } } };
 
 const watchQuery = z.strictObject({
@@ -52,9 +56,9 @@ export function watchRoutes(parent: FastifyInstance, deps: AppDeps): void {
         description:
           "Streams server-sent events of type put, delete, progress, end and error. The event ID is the revision; send it as Last-Event-ID to resume after it. If the revision has been compacted, the response is 410 and the client must list again. If the client's access is revoked, the stream ends with an error event that gives the reason.",
         querystring: watchQuery,
-        response: problemResponses(400, 410, 503),
+        response: { 200: eventStream, ...problemResponses(400, 410, 503) },
       },
-      config: { stream: true, bare: true, documented: { response: { 200: eventStream } } },
+      config: { stream: true, bare: true },
     },
     async (request, reply) => {
       requireKeyAccess(request.holderLimits, request.query.prefix);
