@@ -55,7 +55,9 @@ test("the package builds, and deploys each system from its bundle", async (t) =>
   assert.equal((await project.run("node", `${installed}/dist/kit/cli/quorumkit.mjs`, "--version")).trim(), version);
 
   await project.run("pulumi", "stack", "init", "test");
-  cleanup.defer(async () => void (await project.run("pulumi", "destroy", "--yes", "--skip-preview")));
+  cleanup.defer(async () => {
+    await project.run("pulumi", "destroy", "--yes", "--skip-preview");
+  });
   await project.run("pulumi", "up", "--yes", "--skip-preview");
   const output = await project.run("pulumi", "stack", "output", "addresses", "--json");
   const { coordinator, ollamamax, grape, maif } = JSON.parse(output) as Record<string, string>;
