@@ -7,13 +7,11 @@ export const base = "/api/v1/artifacts";
 export const tags = ["artifacts"];
 
 /** `authorize` validates it, with its own error code. */
-export const nameField = z
-  .string()
-  .meta({
-    pattern: namePattern.source,
-    maxLength: maxNameLength,
-    description: "The repository. Its slashes need no escaping",
-  });
+export const nameField = z.string().meta({
+  pattern: namePattern.source,
+  maxLength: maxNameLength,
+  description: "The repository. Its slashes need no escaping",
+});
 export const nameParams = z.object({ name: nameField });
 export const tagField = z
   .string()
