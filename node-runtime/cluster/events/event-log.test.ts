@@ -33,6 +33,15 @@ test("concurrent writers write each event once, with gapless sequence numbers", 
   assert.deepEqual(listed.map(({ event }) => event.id).sort(), [...ids].sort());
 });
 
+test("an id that occurs twice in one call is written once", async (t) => {
+  const log = new EventLog({ store: await openStore(t) });
+  assert.equal(await log.append([nodeUp("a"), nodeUp("b"), nodeUp("a")]), 2);
+  assert.deepEqual(
+    (await log.list({ limit: 100 })).map(({ event }) => event.id),
+    ["b", "a"],
+  );
+});
+
 test("retains only the latest events and their ids", async (t) => {
   const store = await openStore(t);
   const log = new EventLog({ store, limit: 5 });

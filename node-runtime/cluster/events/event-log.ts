@@ -104,7 +104,8 @@ export class EventLog {
 
   async #filterUnwritten(events: readonly ClusterEvent[]): Promise<ClusterEvent[]> {
     const marks = await Promise.all(events.map(({ id }) => this.#store.get(eventIdsPrefix + id)));
-    return events.filter((_event, index) => marks[index] === null);
+    const ids = events.map(({ id }) => id);
+    return events.filter(({ id }, index) => marks[index] === null && ids.indexOf(id) === index);
   }
 
   async #lastSequence(): Promise<number> {
