@@ -110,8 +110,10 @@ function fetchStatus(
     ...(key === undefined ? {} : { authorization: `Bearer ${key}` }),
     ...(body === "" ? {} : { "content-type": "application/json", "content-length": body.length }),
   };
+  // A profile records for 30 seconds by default.
+  const target = `${path.replaceAll(/\{\w+\}/g, "x")}${/\/debug\/(?:pprof|profile)\/./.test(path) ? "?seconds=1" : ""}`;
   return new Promise((resolve, reject) => {
-    const sent = request(`${url}${path.replaceAll(/\{\w+\}/g, "x")}`, { ...connection, method, headers, agent: false });
+    const sent = request(`${url}${target}`, { ...connection, method, headers, agent: false });
     sent.once("response", ({ statusCode = 0 }) => {
       // A watch never ends unless it is closed.
       sent.destroy();
