@@ -59,7 +59,13 @@ const listQuery = z.strictObject({
     .refine((limit) => limit >= 1 && limit <= 1000, "must be between 1 and 1000")
     .meta({ type: "integer", minimum: 1, maximum: 1000, pattern: undefined })
     .default(100),
-  cursor: z.string().optional().describe("The next_cursor value of the previous page"),
+  // The limit is not documented, because Node.js rejects a URL of that length with 431.
+  cursor: z
+    .string()
+    .max(16_384)
+    .meta({ maxLength: undefined })
+    .optional()
+    .describe("The next_cursor value of the previous page"),
   keys_only: flag.describe("Omit the values"),
   consistency,
 });
