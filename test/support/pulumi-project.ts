@@ -118,13 +118,17 @@ export async function createProject(): Promise<Project> {
       return (await Promise.all(files.map((file) => readFile(file, "utf8")))).join("\n");
     },
     remove: async () => {
-      const files = await readdir(state, { recursive: true }).catch(() => []);
-      for (const file of files.filter((path) => basename(path) === "node.yaml")) {
-        for (const identity of await findNodes(join(state, file))) await stop(identity);
-      }
+      for (const identity of await findNodesUnder(state)) await stop(identity);
       await rm(directory, { recursive: true, force: true });
     },
   };
+}
+
+/** Returns the running nodes whose config files are in a state directory. */
+export async function findNodesUnder(directory: string): Promise<ProcessIdentity[]> {
+  const files = await readdir(directory, { recursive: true }).catch(() => []);
+  const configFiles = files.filter((file) => basename(file) === "node.yaml");
+  return (await Promise.all(configFiles.map((file) => findNodes(join(directory, file))))).flat();
 }
 
 /** Tries SIGTERM first, because a killed node leaves its etcd running. */

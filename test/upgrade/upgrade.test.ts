@@ -1,15 +1,16 @@
 /** A running cluster moves from an earlier release to this checkout by the commands of docs/upgrading.md and docs/restore.md. */
 import assert from "node:assert/strict";
 import { createHash, randomBytes } from "node:crypto";
-import { copyFile, readdir, rm, writeFile } from "node:fs/promises";
+import { copyFile, rm, writeFile } from "node:fs/promises";
 import { basename, dirname, join } from "node:path";
 import { test } from "node:test";
 import { stringify } from "yaml";
-import { findNodes, signalProcess, waitForExit } from "../../components/provider/process/process-table.ts";
+import { signalProcess, waitForExit } from "../../components/provider/process/process-table.ts";
 import manifest from "../../package.json" with { type: "json" };
 import { readSteps } from "../support/markdown.ts";
 import { type ConsumerProject, createConsumerProject, packKit } from "../support/packed-kit.ts";
 import { freePortBlock } from "../support/ports.ts";
+import { findNodesUnder } from "../support/pulumi-project.ts";
 import { until } from "../support/until.ts";
 import { type S3Server, startS3Server } from "../support/versitygw.ts";
 import { ApiClient, assertNothingLost, Load, type Task } from "./clients.ts";
@@ -253,10 +254,7 @@ function stateDirectory({ env }: ConsumerProject): string {
 
 /** Stops the project's nodes, each of which stops its etcd. */
 async function stopNodes(project: ConsumerProject): Promise<void> {
-  const directory = stateDirectory(project);
-  const files = await readdir(directory, { recursive: true }).catch(() => []);
-  const configFiles = files.filter((file) => basename(file) === "node.yaml");
-  const nodes = (await Promise.all(configFiles.map((file) => findNodes(join(directory, file))))).flat();
+  const nodes = await findNodesUnder(stateDirectory(project));
   for (const node of nodes) await signalProcess(node, "SIGTERM");
   for (const node of nodes) assert.ok(await waitForExit(node, 120_000), `process ${node.pid} did not stop`);
 }
