@@ -2,19 +2,11 @@
 import assert from "node:assert/strict";
 import { spawn } from "node:child_process";
 import { once } from "node:events";
-import { readdir, readFile } from "node:fs/promises";
 import { join } from "node:path";
 import { after, before, test } from "node:test";
-import {
-  findNodes,
-  identify,
-  signalProcess,
-  waitForExit,
-  type ProcessIdentity,
-} from "../../components/provider/process/process-table.ts";
+import { findNodes, signalProcess, waitForExit } from "../../components/provider/process/process-table.ts";
 import { freePorts } from "../support/ports.ts";
-import { until } from "../support/until.ts";
-import { createProject, type Project } from "../support/pulumi-project.ts";
+import { createProject, findProvider, type Project } from "../support/pulumi-project.ts";
 
 const name = "killed";
 let project: Project;
@@ -36,7 +28,7 @@ after(() => project.remove());
 
 test("provider-left-behind: exits soon after Pulumi is killed during a preview", async () => {
   const preview = pulumi("preview");
-  const { engine, provider } = await findProvider();
+  const { engine, provider } = await findProvider(project);
   await signalProcess(engine, "SIGKILL");
   assert.notEqual((await preview).code, 0);
   assert.ok(await waitForExit(provider, 60_000));
@@ -47,7 +39,7 @@ test("provider-left-behind: exits if Pulumi's preview output has no reader", asy
   const env = { ...process.env, ...project.environment };
   const preview = spawn("pulumi", ["preview", "--diff", "--stack", name], { cwd: project.directory, env });
   const ended = once(preview, "exit");
-  const { provider } = await findProvider();
+  const { provider } = await findProvider(project);
   preview.stdout.destroy();
   assert.notEqual((await ended)[0], 0);
   assert.ok(await waitForExit(provider, 60_000));
@@ -58,7 +50,7 @@ test("finishes restarting a node if Pulumi is killed during the restart", async 
   assert.ok(before);
   await write("2Mi");
   const update = pulumi("up", "--yes", "--skip-preview");
-  const { engine, provider } = await findProvider();
+  const { engine, provider } = await findProvider(project);
   assert.ok(await waitForExit(before, 60_000));
   await signalProcess(engine, "SIGKILL");
   assert.notEqual((await update).code, 0);
@@ -75,19 +67,4 @@ function write(bodyLimit: string): Promise<void> {
 
 function pulumi(...args: string[]): ReturnType<Project["pulumi"]> {
   return project.pulumi(...args, "--stack", name);
-}
-
-/** Finds the project's quorumkit provider and the engine that started it. */
-function findProvider(): Promise<{ engine: ProcessIdentity; provider: ProcessIdentity }> {
-  return until("the provider runs", 30_000, async () => {
-    for (const pid of (await readdir("/proc")).filter((entry) => /^\d+$/.test(entry))) {
-      const read = (file: string) => readFile(`/proc/${pid}/${file}`, "utf8").catch(() => "");
-      if (!/provider\/main\.ts/.test(await read("cmdline"))) continue;
-      if (!(await read("environ")).includes(project.directory)) continue;
-      const parent = /^PPid:\s*(\d+)$/m.exec(await read("status"))?.[1];
-      const [engine, provider] = await Promise.all([identify(Number(parent)), identify(Number(pid))]);
-      if (engine !== undefined && provider !== undefined) return { engine, provider };
-    }
-    return undefined;
-  });
 }

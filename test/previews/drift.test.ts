@@ -8,6 +8,7 @@ import { after, before, test } from "node:test";
 import type { Drift, StackDrift } from "../../cli/preview/report.ts";
 import { findNodes, signalProcess, waitForExit } from "../../components/provider/process/process-table.ts";
 import { tryRun } from "../support/command.ts";
+import { findProvider } from "../support/pulumi-project.ts";
 import { until } from "../support/until.ts";
 import { PreviewedCluster, stack } from "./running-cluster.ts";
 
@@ -129,11 +130,14 @@ test("drift cannot be checked during an update; after a killed update, previews 
   });
   // Freeze the update during the check.
   update.kill("SIGSTOP");
+  const { provider } = await findProvider(cluster.project);
   const during = await runDriftJob();
   assert.deepEqual([during.code, during.stack?.differences], [4, []]);
   assert.match(during.stack?.reason ?? "", /an update is running or was killed/);
   update.kill("SIGKILL");
   await once(update, "close");
+  // The provider first finishes its restart, so it could otherwise start a node after the test has stopped them all.
+  assert.ok(await waitForExit(provider, 120_000));
   const { stacks } = await cluster.report("--stack", stack);
   const { verdict, reason = "" } = stacks[0] ?? {};
   assert.equal(verdict, "unknown");

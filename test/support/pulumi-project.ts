@@ -7,6 +7,7 @@ import { LocalWorkspace, type Stack } from "@pulumi/pulumi/automation/index.js";
 import { stringify } from "yaml";
 import {
   findNodes,
+  identify,
   type ProcessIdentity,
   signalProcess,
   waitForExit,
@@ -14,6 +15,7 @@ import {
 import type { Need } from "../../toolchain/installer/provide.mjs";
 import { runtimeDirectory } from "./runtime.ts";
 import { ensureTools, root } from "./toolchain.ts";
+import { until } from "./until.ts";
 
 /** Spec sections in file notation. */
 export type Changes = Readonly<Record<string, unknown>>;
@@ -129,6 +131,21 @@ export async function findNodesUnder(directory: string): Promise<ProcessIdentity
   const files = await readdir(directory, { recursive: true }).catch(() => []);
   const configFiles = files.filter((file) => basename(file) === "node.yaml");
   return (await Promise.all(configFiles.map((file) => findNodes(join(directory, file))))).flat();
+}
+
+/** Finds the project's quorumkit provider and the engine that started it. */
+export function findProvider(project: Project): Promise<{ engine: ProcessIdentity; provider: ProcessIdentity }> {
+  return until("the provider runs", 30_000, async () => {
+    for (const pid of (await readdir("/proc")).filter((entry) => /^\d+$/.test(entry))) {
+      const read = (file: string) => readFile(`/proc/${pid}/${file}`, "utf8").catch(() => "");
+      if (!/provider\/main\.ts/.test(await read("cmdline"))) continue;
+      if (!(await read("environ")).includes(project.directory)) continue;
+      const parent = /^PPid:\s*(\d+)$/m.exec(await read("status"))?.[1];
+      const [engine, provider] = await Promise.all([identify(Number(parent)), identify(Number(pid))]);
+      if (engine !== undefined && provider !== undefined) return { engine, provider };
+    }
+    return undefined;
+  });
 }
 
 /** Tries SIGTERM first, because a killed node leaves its etcd running. */
