@@ -12,8 +12,11 @@
  * before the official release; `buildTime` is announced before a build
  */
 
-/** Pulumi spends its time in gRPC, Protocol Buffers and the standard library, so only those are worth optimizing. */
-const pulumiDependencies = [
+/**
+ * Pulumi spends its time in gRPC, Protocol Buffers and the standard library, so only those are worth optimizing. Every build
+ * that links Pulumi uses this list, because Go reuses a compiled package only if its flags are the same.
+ */
+export const pulumiDependencies = [
   "github.com/...",
   "cloud.google.com/...",
   "google.golang.org/api/...",

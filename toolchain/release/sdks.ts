@@ -6,13 +6,21 @@ import process from "node:process";
 import { schemaFile } from "@quorumkit/components/internal/provider/core/server.ts";
 import { executableName } from "../installer/locate.mjs";
 import { ensureBuilt } from "../installer/provide-tool.mjs";
+import { pulumiDependencies } from "../installer/tools.mjs";
 import { root } from "./kit/paths.ts";
 
 /** `pulumi package gen-sdk` needs current language hosts, which cannot be built from a Go module proxy. */
 const generator = {
   name: "generate-sdks",
   version: "(Pulumi 3.259.0)",
-  builds: [{ binary: "generate-sdks", folder: join(import.meta.dirname, "go", "generate-sdks"), package: "." }],
+  builds: [
+    {
+      binary: "generate-sdks",
+      folder: join(import.meta.dirname, "go", "generate-sdks"),
+      package: ".",
+      unoptimized: pulumiDependencies,
+    },
+  ],
   install: "go build in toolchain/release/go/generate-sdks",
 };
 

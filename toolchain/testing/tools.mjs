@@ -1,5 +1,6 @@
 /** The pinned tools that only tests run. The modules under `go/` build them if no release can be downloaded. */
 import { fileURLToPath } from "node:url";
+import { pulumiDependencies } from "../installer/tools.mjs";
 
 /** @typedef {import("../installer/tools.mjs").Tool} Tool */
 
@@ -56,7 +57,14 @@ export const checkerTool = {
 export const importCodeTool = {
   name: "import-code",
   version: "(Pulumi 3.259.0)",
-  builds: [{ binary: "pulumi-language-nodejs", folder: goModule("import-code"), package: "." }],
+  builds: [
+    {
+      binary: "pulumi-language-nodejs",
+      folder: goModule("import-code"),
+      package: ".",
+      unoptimized: pulumiDependencies,
+    },
+  ],
   install: "go build in toolchain/testing/go/import-code",
 };
 
@@ -73,12 +81,14 @@ export const languageHostsTool = {
       binary: "pulumi-language-yaml",
       folder: goModule("language-yaml"),
       package: "github.com/pulumi/pulumi-yaml/cmd/pulumi-language-yaml",
+      unoptimized: pulumiDependencies,
     },
     {
       binary: "pulumi-language-python",
       // The module of the Node.js host contains this one too.
       folder: "language-nodejs",
       package: "github.com/pulumi/pulumi/sdk/v3/python/cmd/pulumi-language-python",
+      unoptimized: pulumiDependencies,
     },
   ],
   install: "go build in toolchain/testing/go/language-yaml and toolchain/installer/go/language-nodejs",
