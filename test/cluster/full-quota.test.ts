@@ -50,8 +50,11 @@ test("with a full quota, nodes serve reads, reject writes, restart, and accept w
     const there = (await nodes.request("node-1", `/api/v1/kv/${key}`)).status === 200;
     assert.ok(!there || outcome === "unknown", `${key} is there, and its write was called ${outcome}`);
   }
-  const full = await nodes.readiness("node-1", ({ reasons }) => /quota is exhausted/.test(reasons.join()));
-  assert.equal(full.status, 200);
+  // Each node polls its own member for the alarm, and reports rejected writes as `unknown` until it has seen it.
+  for (const id of nodes.others()) {
+    const full = await nodes.readiness(id, ({ reasons }) => /quota is exhausted/.test(reasons.join()));
+    assert.equal(full.status, 200);
+  }
 
   // A single write, then several concurrent ones.
   for (const concurrency of [1, 6]) {
