@@ -98,7 +98,12 @@ test("a single node with TLS and backups", async (t) => {
   });
 
   await t.test("fails if the backup storage is gone", async () => {
-    await rm(backups, { recursive: true, maxRetries: 5 });
+    // If the directory were only deleted, the node could recreate it with a new full backup before the check.
+    await until("a file has replaced the directory", 30_000, async () => {
+      await rm(backups, { recursive: true, force: true });
+      await writeFile(backups, "");
+      return true;
+    });
     const { code, problems, text } = await runDoctor(project, "dev");
     assert.ok(code === 1 && problems.includes("failed Backups"), text);
   });
