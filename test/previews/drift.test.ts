@@ -1,7 +1,5 @@
 /** Nightly drift detection: what counts as drift, which side is current, and what happens to the issue. */
 import assert from "node:assert/strict";
-import { spawn } from "node:child_process";
-import { once } from "node:events";
 import { readFile, writeFile } from "node:fs/promises";
 import { join } from "node:path";
 import { after, before, test } from "node:test";
@@ -119,23 +117,29 @@ test("a change applied from another branch is treated as current", async () => {
 
 test("drift cannot be checked during an update; after a killed update, previews report the lock and the node", async () => {
   await cluster.write({ consensus: { snapshot_threshold: 2_000 } });
-  const { directory, environment } = cluster.project;
-  const args = ["up", "--yes", "--skip-preview", "--stack", stack, "--non-interactive"];
-  // `pulumi` on PATH is a wrapper, and the signals below have to reach the CLI itself.
-  const cli = environment["QUORUMKIT_PULUMI"] ?? "pulumi";
-  const update = spawn(cli, args, { cwd: directory, env: { ...process.env, ...environment }, stdio: "ignore" });
-  const state = join(directory, "backend", ".pulumi", "stacks", "quorumkit", `${stack}.json`);
-  await until("a node is at it", 30_000, async () => {
-    return /"pending_operations": ?\[\s*\{/.test(await readFile(state, "utf8")) || undefined;
+  const update = cluster.up();
+  // `pulumi` on PATH is a wrapper, and the signals below have to reach the engine itself.
+  const { engine, provider } = await findProvider(cluster.project);
+  const state = join(cluster.project.directory, "backend", ".pulumi", "stacks", "quorumkit", `${stack}.json`);
+  const isUpdatingNode = async () => {
+    const { checkpoint } = JSON.parse(await readFile(state, "utf8")) as {
+      checkpoint: { latest: { pending_operations?: { resource: { type: string } }[] } };
+    };
+    return checkpoint.latest.pending_operations?.some(({ resource }) => resource.type.endsWith(":NodeProcess"));
+  };
+  await until("the engine is frozen while it updates a node", 30_000, async () => {
+    if (!(await isUpdatingNode())) return undefined;
+    await signalProcess(engine, "SIGSTOP");
+    // The operation may have finished before the signal.
+    if (await isUpdatingNode()) return true;
+    await signalProcess(engine, "SIGCONT");
+    return undefined;
   });
-  // Freeze the update during the check.
-  update.kill("SIGSTOP");
-  const { provider } = await findProvider(cluster.project);
   const during = await runDriftJob();
   assert.deepEqual([during.code, during.stack?.differences], [4, []]);
   assert.match(during.stack?.reason ?? "", /an update is running or was killed/);
-  update.kill("SIGKILL");
-  await once(update, "close");
+  await signalProcess(engine, "SIGKILL");
+  assert.notEqual((await update).code, 0);
   // The provider first finishes its restart, so it could otherwise start a node after the test has stopped them all.
   assert.ok(await waitForExit(provider, 120_000));
   const { stacks } = await cluster.report("--stack", stack);
