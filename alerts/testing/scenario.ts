@@ -46,6 +46,7 @@ const healthy: Readonly<Record<string, ValueGenerator>> = {
   build_info: always(1),
   request_total: rising(600),
   backup_covered_until_timestamp_seconds: rising(60),
+  backup_copy_covered_until_timestamp_seconds: rising(60),
   backup_drill_last_run_timestamp_seconds: rising(60),
   backup_drill_succeeded: always(1),
   "backup_size_bytes full": always(5_000_000),

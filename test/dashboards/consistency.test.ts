@@ -41,9 +41,11 @@ for (const system of systemNames) {
   });
 }
 
-/** Returns the alert names of a cluster with standbys. */
+/** Returns the alert names of a cluster with standbys and volume growth. */
 function getAlertNames(spec: ClusterSpec): Set<string> {
-  const rules = alertRules({ ...alertInputOf(spec), regions: { mode: "standby" } }).flatMap((group) => group.rules);
+  const volumeGrowth = spec.autoscaling.vertical.storage;
+  const groups = alertRules({ ...alertInputOf(spec), regions: { mode: "standby" }, volumeGrowth });
+  const rules = groups.flatMap((group) => group.rules);
   return new Set(rules.flatMap((rule) => ("alert" in rule ? [rule.alert] : [])));
 }
 

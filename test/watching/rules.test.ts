@@ -59,7 +59,8 @@ describe("promtool check rules accepts the rules", () => {
       // The generator also produces exclusive range bounds.
       .map((wire) => readClusterSpec(wire).value)
       .filter((spec) => spec !== undefined);
-    await check(fc.sample(specs, 60).map(alertInputOf));
+    // Generated strings are not PromQL. Custom rules have their own tests.
+    await check(fc.sample(specs, 60).map((spec) => ({ ...alertInputOf(spec), customRules: [] })));
   });
 });
 
