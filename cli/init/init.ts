@@ -20,7 +20,7 @@ export interface Manifest {
   [field: string]: unknown;
 }
 
-const devDependencies: Dependencies = { "@types/node": "^24.0.0", node: "^24.0.0", typescript: "^6.0.0" };
+const devDependencies: Dependencies = { "@types/node": "^24.0.0", node: "^24.22.1", typescript: "^6.0.0" };
 
 /** The project's dependencies. npm would confuse a project with a dependency of the same name. */
 const reservedNames = ["quorumkit", "typescript", "node"];

@@ -88,6 +88,16 @@ test("the package builds, and deploys each system from its bundle", async (t) =>
     });
   });
 
+  await t.test("Grape stores metadata keys with escaped characters unchanged", async () => {
+    // Node.js before 24.22.1 parses the second key as the first.
+    for (const key of ["\\", "\n"]) {
+      const metadata = { page: 1, [key]: 1 };
+      await post(`${grape}/api/v1/documents/batch`, { documents: [{ id: "escaped", vector: [1, 1], metadata }] });
+      const response = await fetch(`${grape}/api/v1/documents/escaped`);
+      assert.equal(await response.text(), JSON.stringify({ id: "escaped", content: null, metadata }));
+    }
+  });
+
   await t.test("MAIF returns the bytes that were pushed", async () => {
     await assertPulled(maif ?? "", [await pushFile(maif ?? "", "demo/hello", 1024)]);
   });
