@@ -15,10 +15,10 @@ import {
 const gibibyte = 1024 ** 3;
 
 test("reports a program as present, or as missing with a fix", () => {
-  assert.deepEqual(checkNodeVersion("24.1.0", "/bin/node"), {
+  assert.deepEqual(checkNodeVersion("24.24.0", "/bin/node"), {
     name: "Node.js 24",
     state: "ok",
-    found: "24.1.0, /bin/node",
+    found: "24.24.0, /bin/node",
   });
   assert.equal(checkNodeVersion("22.20.0", "/bin/node").fix, "npm install --save-dev node@24");
   assert.deepEqual(checkProgram("etcd 3.6", undefined, ["/bin/etcd is not used: it is 3.5.1, not 3.6"], "get it"), {
@@ -27,6 +27,12 @@ test("reports a program as present, or as missing with a fix", () => {
     found: "/bin/etcd is not used: it is 3.5.1, not 3.6",
     fix: "get it",
   });
+});
+
+test("warns about a Node.js that can corrupt JSON keys", () => {
+  const { state, found, fix } = checkNodeVersion("24.21.0", "/bin/node");
+  assert.deepEqual([state, fix], ["warning", "npm install --save-dev node@24"]);
+  assert.match(found, /^\/bin\/node: Node\.js 24\.21\.0 has a JSON\.parse bug .*fixed in 24\.22\.1/);
 });
 
 test("requires a passphrase only if the backend holds no keys", () => {

@@ -1,4 +1,5 @@
 /** Evaluates what the probes found on a host. Pure: all gathered data is passed in. */
+import { describeNodejsBug } from "@quorumkit/schema/internal/nodejs-version.ts";
 import { count } from "../options.ts";
 import type { RequiredPort } from "./requirements.ts";
 
@@ -24,8 +25,11 @@ const gibibyte = 1024 ** 3;
 /** Checks the Node.js that runs the kit's provider and its nodes. */
 export function checkNodeVersion(version: string, path: string): Finding {
   const name = "Node.js 24";
-  if (Number(version.split(".")[0]) >= 24) return { name, state: "ok", found: `${version}, ${path}` };
-  return { name, state: "missing", found: `${version} is too old`, fix: "npm install --save-dev node@24" };
+  const fix = "npm install --save-dev node@24";
+  if (!(Number(version.split(".")[0]) >= 24)) return { name, state: "missing", found: `${version} is too old`, fix };
+  const bug = describeNodejsBug(version);
+  if (bug !== undefined) return { name, state: "warning", found: `${path}: ${bug}`, fix };
+  return { name, state: "ok", found: `${version}, ${path}` };
 }
 
 /** Reports a program's location, or why the installed candidates were rejected. */

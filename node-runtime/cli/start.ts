@@ -1,6 +1,7 @@
 /** `start`: runs the node until it receives a stop signal. */
 import { flushCompileCache } from "node:module";
 import { resolve } from "node:path";
+import { describeNodejsBug } from "@quorumkit/schema/internal/nodejs-version.ts";
 import type { Logger } from "pino";
 import { describeError } from "../config/file.ts";
 import { type ConfigSource, loadConfig, toFileOrList } from "../config/load.ts";
@@ -47,6 +48,8 @@ export async function startCommand({ config, watch }: StartCommandOptions, outpu
       drainNoticeMilliseconds,
       stop: stop.signal,
       onAssembled: (live, log) => {
+        const bug = describeNodejsBug(process.versions.node);
+        if (bug !== undefined) log.warn(`${bug}; upgrade Node.js and restart the node`);
         process.on("SIGHUP", () => {
           // The log and /api/v1/ready report the outcome.
           void live.reload();
