@@ -165,7 +165,7 @@ export function clusterChangeRoutes(parent: FastifyInstance, deps: AppDeps): voi
         tags,
         summary: "Announce that this node is about to stop",
         description:
-          "Has no other effect. `quorumkit-node pre-stop` calls it, so that nodes that stop at the same time do not wait for each other.",
+          "Does not stop the node. `quorumkit-node pre-stop` calls it, so that nodes that stop at the same time do not wait for each other, and no credential rotation restarts an etcd meanwhile.",
         response: {
           200: z.object({ until: timestamp.describe("When the announcement expires unless it is renewed") }),
           ...problemResponses(401, 403, 503),

@@ -5,6 +5,7 @@ import { type DisruptionBudget, type DisruptionHold, evaluateQuorumSafety } from
 import type { EtcdMaintenance } from "../etcd-maintenance.ts";
 import type { Store } from "../../store/store.ts";
 import type { MemberStatusPoll } from "../membership/member-status-poll.ts";
+import { isStopping, type NodeEntry } from "../presence/node-table.ts";
 
 export interface RestartPermit {
   /** Transfers leadership first. Resolves when etcd responds again. */
@@ -18,6 +19,7 @@ interface RestartPermitOptions {
   store: Store;
   budget: DisruptionBudget;
   pollMembers: () => Promise<MemberStatusPoll>;
+  nodes: () => readonly NodeEntry[];
   stepDown: () => Promise<void>;
   care: Pick<EtcdMaintenance, "restartPlanned">;
   log: Pick<Logger, "warn">;
@@ -26,18 +28,21 @@ interface RestartPermitOptions {
 /** The hold expires after this time if its holder disappears. */
 const holdMilliseconds = 60_000;
 
+/** The cooldown lets load balancers route to this node again before the next one becomes unready. By default they need 1 s. */
+const restMilliseconds = 3_000;
+
 /** @returns the permit, or the reason to wait */
 export async function acquireRestartPermit(options: RestartPermitOptions): Promise<RestartPermit | string> {
-  const { nodeId, store, budget, pollMembers, stepDown, care, log } = options;
-  const blocker = findRestartBlocker(await pollMembers(), nodeId);
+  const { nodeId, store, budget, pollMembers, nodes, stepDown, care, log } = options;
+  const blocker = findRestartBlocker(await pollMembers(), nodes(), nodeId);
   if (blocker !== undefined) return blocker;
-  const acquired = await budget.acquire(store, { target: "etcd", holdMilliseconds, restMilliseconds: 0 });
+  const acquired = await budget.acquire(store, { target: "etcd", holdMilliseconds, restMilliseconds });
   if (!acquired.granted) return `waiting until ${acquired.holder?.node ?? "another node"} is back`;
   const { hold } = acquired;
   const release = (): Promise<void> => releaseHold(hold, log);
   try {
     // A member may have failed since the first check. From here on, no other node can start a disruption.
-    const lateBlocker = findRestartBlocker(await pollMembers(), nodeId);
+    const lateBlocker = findRestartBlocker(await pollMembers(), nodes(), nodeId);
     if (lateBlocker !== undefined) {
       await release();
       return lateBlocker;
@@ -65,9 +70,12 @@ async function releaseHold(hold: DisruptionHold, log: RestartPermitOptions["log"
     });
 }
 
-/** With one or two voters any restart loses quorum. They still need new credentials, so restart while all are healthy. */
-function findRestartBlocker(poll: MemberStatusPoll, nodeId: string): string | undefined {
+function findRestartBlocker(poll: MemberStatusPoll, nodes: readonly NodeEntry[], nodeId: string): string | undefined {
+  // Its etcd is still healthy, but it may already have decided that the quorum can do without it.
+  const stopping = nodes.find((node) => node.member?.learner === false && isStopping(node));
+  if (stopping !== undefined) return `waiting for ${stopping.nodeId}, which is about to stop`;
   const { voters, healthy } = poll.quorum;
+  // With one or two voters any restart loses quorum. They still need new credentials, so restart while all are healthy.
   if (voters <= 2) return healthy === voters ? undefined : `waiting until all ${voters} voters are healthy`;
   const decision = evaluateQuorumSafety(poll, nodeId);
   return decision.permitted ? undefined : decision.reason;

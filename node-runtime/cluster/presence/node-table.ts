@@ -63,6 +63,11 @@ export function buildNodeTable({ members, leaderId, presence, admitted, silent }
   ];
 }
 
+/** Whether the node has announced that it is about to stop, or is shutting down. */
+export function isStopping({ presence }: NodeEntry): boolean {
+  return presence?.stopping === true || presence?.leaving === true;
+}
+
 function getNonMemberStatus(record: PresenceRecord | null): NodeStatus {
   if (record === null) return "joining";
   if (record.member_id !== null) return "removed";

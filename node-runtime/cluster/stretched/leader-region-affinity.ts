@@ -1,7 +1,7 @@
 /** Keeps the leader in the configured region. A leader elsewhere transfers leadership once that region is stable. */
 import type { DisruptionRecord } from "../disruption-budget.ts";
 import type { MemberStatusPoll } from "../membership/member-status-poll.ts";
-import type { NodeEntry } from "../presence/node-table.ts";
+import { isStopping, type NodeEntry } from "../presence/node-table.ts";
 
 /** Longer than the gap between two members in a rolling update, so that a rollout keeps the leader that it chose. */
 export const stabilizationMilliseconds = 30_000;
@@ -74,8 +74,4 @@ export class LeaderRegionAffinity {
     );
     return candidates.find(({ nodeId }) => caughtUp.some(({ member }) => member.nodeId === nodeId))?.nodeId;
   }
-}
-
-function isStopping({ presence }: NodeEntry): boolean {
-  return presence?.stopping === true || presence?.leaving === true;
 }
