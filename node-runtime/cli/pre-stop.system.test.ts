@@ -1,4 +1,5 @@
 import assert from "node:assert/strict";
+import { writeFile } from "node:fs/promises";
 import { test } from "node:test";
 import { RunningCluster } from "../../test/support/running-cluster.ts";
 import { until } from "../../test/support/until.ts";
@@ -58,6 +59,21 @@ test("transfers leadership to the lowest ID, blocks while a member is down, and 
   const gone = preStop([file("node-3")]);
   assert.equal(await gone.code, 0);
   assert.match(gone.said.join("\n"), /^not waiting: cannot reach the node at .*connection refused/);
+});
+
+test("the hook of a pod transfers leadership even if an update has added options that are invalid for it", async (t) => {
+  const running = await RunningCluster.start(t, 3);
+  const leader = await running.leader();
+  const { file } = running.setup(leader);
+  const update = `${file}.update.yaml`;
+  await writeFile(update, "{ api: { from_a_later_release: 1 } }");
+  const strict = preStop([file, update]);
+  assert.notEqual(await strict.code, 0);
+  assert.match(strict.said.join("\n"), /api\.from_a_later_release/);
+  const hook = preStop([file, update], "5m", "--grace-period");
+  assert.equal(await hook.code, 0, hook.said.join("\n"));
+  assert.equal(hook.said[0], "ignoring invalid options: api.from_a_later_release");
+  assert.notEqual(await running.leader(), leader);
 });
 
 test("nodes that are all stopped together do not wait for each other", async (t) => {

@@ -4,6 +4,7 @@ import { engineOfNode, leastStopSeconds, type NodeConfig, parseDuration, stopPha
 import { z } from "zod";
 import { quorumSize } from "../cluster/membership/quorum.ts";
 import { checkConfig } from "../config/load.ts";
+import { readValidOptions } from "../config/valid-options.ts";
 import { getErrorDetail, NodeApiClient, type NodeApiRequest } from "../cluster/node-api-client.ts";
 import { requestLocalNode, type NodeResponse } from "../command/node-client.ts";
 import { compareNatural, CommandError, exitCode, type Output } from "../command/output.ts";
@@ -100,8 +101,11 @@ export async function preStopCommand(
   { config: files, timeout, gracePeriod }: PreStopOptions,
   output: Output,
 ): Promise<void> {
-  const { config } = await checkConfig({ file: files, environment: process.env });
-  if (gracePeriod === undefined) return waitUntilSafeToStop(config, timeout, output);
+  const source = { file: files, environment: process.env };
+  if (gracePeriod === undefined) return waitUntilSafeToStop((await checkConfig(source)).config, timeout, output);
+  // Kubernetes stops the pod at once if its hook fails.
+  const { config, ignored } = await readValidOptions(source);
+  if (ignored.length > 0) output.out(`ignoring invalid options: ${ignored.join(", ")}`);
   // Services keep routing requests here until the termination has propagated to every Kubernetes node.
   const propagated = delay(leastStopSeconds * 1_000);
   return waitUntilSafeToStop(config, computeHookTimeout(gracePeriod, config), output).finally(() => propagated);

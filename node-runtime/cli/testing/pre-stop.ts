@@ -1,7 +1,7 @@
 /** Runs a node's pre-stop hook in the test process. */
 import { main } from "../main.ts";
 
-export function preStop(files: readonly string[], timeout = "60s") {
+export function preStop(files: readonly string[], timeout = "60s", flag = "--timeout") {
   const said: string[] = [];
   let onOutput: (() => void) | undefined;
   const output = {
@@ -13,7 +13,7 @@ export function preStop(files: readonly string[], timeout = "60s") {
     err: (text: string) => said.push(text),
     style: (_format: unknown, text: string) => text,
   };
-  const code = main(["pre-stop", ...files.flatMap((file) => ["--config", file]), "--timeout", timeout], output);
+  const code = main(["pre-stop", ...files.flatMap((file) => ["--config", file]), flag, timeout], output);
   const saysNext = () =>
     new Promise<string>((resolve) => {
       onOutput = () => {
