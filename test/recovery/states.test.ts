@@ -29,7 +29,8 @@ test("a follower with a stalled disk is reported as a slow follower, is left unt
   const [segment = ""] = (await readdir(log)).filter((name) => name.endsWith(".wal"));
   const end = await slowSyncs(engine, stallMilliseconds, join(log, segment));
   t.after(end);
-  await running.writeMany(leader, "while-slow", 2_000);
+  // Only a lag of more than 100 log entries is reported, and concurrent writes would share entries.
+  for (let index = 0; index < 150; index += 1) await running.write(leader, `while-slow-${index}`, "1");
 
   const seen = await running.recover(slow);
   assert.ok(findingNames(seen).includes(`slow-follower ${slow}`), seen.stdout);
