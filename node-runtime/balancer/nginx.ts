@@ -3,20 +3,20 @@ import { type ChildProcess, spawn } from "node:child_process";
 import { once } from "node:events";
 import { rename, writeFile } from "node:fs/promises";
 import { join } from "node:path";
-import { createInterface } from "node:readline";
+import { createInterface, type Interface } from "node:readline";
 import type { Logger } from "pino";
 import { resolveListenHost } from "../common/networks.ts";
 import { describeError } from "../config/file.ts";
 
 interface ErrorRecord {
-  level: "info" | "warn" | "error" | "fatal";
+  level: "debug" | "warn" | "error" | "fatal";
   message: string;
 }
 
 const levels: Readonly<Record<string, ErrorRecord["level"]>> = {
-  debug: "info",
-  info: "info",
-  notice: "info",
+  debug: "debug",
+  info: "debug",
+  notice: "debug",
   warn: "warn",
   error: "error",
   crit: "error",
@@ -38,6 +38,31 @@ function withoutQueries(message: string): string {
 /** Adds IPv6 listeners to nginx.conf if this host is reachable only over IPv6. */
 export function addIpv6Listeners(main: string, wildcard = resolveListenHost("0.0.0.0")): string {
   return wildcard === "::" ? main.replaceAll(/listen 0\.0\.0\.0(:.*;)/g, "$& listen [::]$1") : main;
+}
+
+/** nginx reports that it has loaded a config only at level `notice`. */
+function enableNotices(main: string): string {
+  return main.replace(/^error_log stderr \w+;/m, "error_log stderr notice;");
+}
+
+/** Waits until nginx has loaded its config or has exited. Resolves with nginx's errors if it gave up on the config. */
+function waitForLoad(errorLog: Interface): Promise<string | undefined> {
+  return new Promise((resolve) => {
+    const errors = new Set<string>();
+    const finish = (error?: string): void => {
+      errorLog.off("line", onLine).off("close", finish);
+      resolve(error);
+    };
+    const onLine = (line: string): void => {
+      const { level, message } = parseErrorLine(line);
+      if (message === "start worker processes") finish();
+      if (level !== "fatal") return;
+      errors.add(message);
+      // nginx retries an address that is in use, and logs another error when it gives up.
+      if (!message.endsWith("in use)")) finish([...errors].join("\n"));
+    };
+    errorLog.on("line", onLine).once("close", finish);
+  });
 }
 
 export interface NginxFiles {
@@ -62,6 +87,8 @@ export class Nginx {
   readonly #log: Logger;
   #applied: NginxFiles | undefined;
   #child: ChildProcess | undefined;
+  /** Undefined once nginx has exited. */
+  #errorLog: Interface | undefined;
   #exit: Promise<string> | undefined;
 
   constructor(options: NginxOptions, log: Logger) {
@@ -81,9 +108,13 @@ export class Nginx {
   /** @throws NginxRefusedError */
   async start(files: NginxFiles): Promise<void> {
     await this.#install(files);
+    this.#applied = files;
     const child = this.#spawn([]);
     this.#child = child;
-    createInterface(child.stderr as NonNullable<typeof child.stderr>).on("line", (line) => {
+    const errorLog = createInterface(child.stderr as NonNullable<typeof child.stderr>);
+    this.#errorLog = errorLog;
+    errorLog.once("close", () => (this.#errorLog = undefined));
+    errorLog.on("line", (line) => {
       const { level, message } = parseErrorLine(line);
       this.#log[level]({ program: "nginx" }, message);
     });
@@ -93,7 +124,8 @@ export class Nginx {
         resolve(code === null ? `on ${signal ?? "a signal"}` : `with code ${code}`);
       });
     });
-    await once(child, "spawn");
+    // If this load fails, nginx exits, which `exited` reports.
+    await Promise.all([once(child, "spawn"), waitForLoad(errorLog)]);
   }
 
   /**
@@ -104,6 +136,10 @@ export class Nginx {
   async reload(files: NginxFiles): Promise<void> {
     await this.#install(files);
     this.#child?.kill("SIGHUP");
+    // `nginx -t` misses errors that depend on the running state, such as an address that is in use.
+    const error = this.#errorLog && (await waitForLoad(this.#errorLog));
+    if (error !== undefined) await this.#reject(error);
+    this.#applied = files;
   }
 
   /** Stops nginx after in-flight requests have finished, or after `limit` ms. */
@@ -117,20 +153,19 @@ export class Nginx {
 
   /** Writes and validates the files. If nginx rejects them, restores the previous ones. */
   async #install(files: NginxFiles): Promise<void> {
-    const before = this.#applied;
     await this.#write(files);
     const error = await this.#test();
-    if (error === undefined) {
-      this.#applied = files;
-      return;
-    }
-    if (before !== undefined) await this.#write(before);
+    if (error !== undefined) await this.#reject(error);
+  }
+
+  async #reject(error: string): Promise<never> {
+    if (this.#applied !== undefined) await this.#write(this.#applied);
     throw new NginxRefusedError(error);
   }
 
   async #write({ main, upstreams }: NginxFiles): Promise<void> {
     await this.#replace("upstreams.conf", upstreams);
-    await this.#replace("nginx.conf", main);
+    await this.#replace("nginx.conf", enableNotices(main));
   }
 
   async #replace(name: string, text: string): Promise<void> {

@@ -104,6 +104,24 @@ test("SIGHUP reloads changed files, and rejects a config that nginx rejects", as
   );
 });
 
+test("rejects a config that passes `nginx -t` but fails to load, and keeps updating the upstreams", async (t) => {
+  const { balanced, nodes, backends } = await start(t);
+  const path = join(balanced.directory, "nginx.conf");
+  const text = await readFile(path, "utf8");
+  await writeFile(path, text.replace("http {", `http { server { listen 127.0.0.1:${backends[0]?.port}; }`));
+  balanced.process.kill("SIGHUP");
+  const record = await waitForLog(balanced, ({ msg }) => String(msg).startsWith("config reload"));
+  assert.equal(record["msg"], "config reload rejected; keeping the previous config");
+  assert.match(String(record["reason"]), /bind\(\) to 127\.0\.0\.1:\d+ failed/);
+  assert.equal(await reloads(balanced, "refused"), 1);
+  for (const node of nodes) [node.leader, node.term] = ["node-2", 2];
+  await until("writes move", 10_000, async () =>
+    ((await (await fetch(balanced.url, { method: "PUT" })).json()) as { node: string }).node === "node-2"
+      ? true
+      : undefined,
+  );
+});
+
 test("SIGHUP applies a config with fewer nodes", async (t) => {
   const { balanced, backends } = await start(t);
   await balanced.write({ backends: backends.slice(0, 1), loadBalancer: calm });
