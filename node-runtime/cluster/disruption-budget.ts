@@ -27,7 +27,7 @@ interface AcquireRequest {
   readonly target: string;
   /** The hold expires after this time. */
   readonly holdMilliseconds: number;
-  /** Cooldown after the disruption. With 0, the next one may start immediately. */
+  /** Cooldown after the disruption. */
   readonly restMilliseconds: number;
 }
 
@@ -118,8 +118,6 @@ export class DisruptionHold {
    */
   async release(): Promise<void> {
     const { store, lease, record, revision, rest } = this.#options;
-    // Revoking the lease deletes the key.
-    if (rest === 0) return revokeLeaseIfExists(store, lease);
     const { id: restLease } = await store.grantLease(rest);
     const { succeeded } = await store.txn({
       compare: [{ key: disruptionKey, target: "modRevision", operator: "=", value: revision }],
