@@ -10,8 +10,9 @@ import { SpaceManager } from "./space.ts";
 
 /** Number of uncheckpointed WAL pages that triggers a checkpoint: 16 MiB of 4 KiB pages. */
 const checkpointPages = 4000;
+const [sqliteMajor = 0, sqliteMinor = 0] = (process.versions["sqlite"] ?? "").split(".").map(Number);
 /** SQLite before 3.51 (bundled with Node.js up to 24.13) treats NOOP as a real checkpoint. */
-const supportsNoopCheckpoint = "3.51".localeCompare(process.versions["sqlite"] ?? "", "en", { numeric: true }) <= 0;
+const supportsNoopCheckpoint = sqliteMajor > 3 || sqliteMinor >= 51;
 
 function toWorkerFailure(error: unknown): WorkerFailure {
   const cause = error instanceof BatchFailure ? error.cause : error;
