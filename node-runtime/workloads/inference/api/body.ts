@@ -1,5 +1,6 @@
 /** Receives request bodies as bytes, which go to the backend unchanged, and parses them once. */
 import type { IncomingMessage } from "node:http";
+import type { Readable } from "node:stream";
 import { zstdDecompressSync } from "node:zlib";
 import type { FastifyInstance, FastifyRequest } from "fastify";
 import { describeJsonFault } from "@quorumkit/schema";
@@ -30,7 +31,8 @@ export type Fields = Readonly<Record<string, unknown>>;
  */
 export function acceptRawBodies(app: FastifyInstance, limit: () => number, sweeper: TimeoutSweeper): void {
   app.removeAllContentTypeParsers();
-  app.addContentTypeParser("*", (request: FastifyRequest, payload: IncomingMessage, done) => {
+  // For a signed request from a peer, `payload` is a stream that hashes the body, not the request itself.
+  app.addContentTypeParser("*", (request: FastifyRequest, payload: Readable, done) => {
     const maxBytes = limit();
     const declared = Number(request.headers["content-length"] ?? maxBytes);
     let buffer: Buffer = noBytes;
@@ -38,7 +40,7 @@ export function acceptRawBodies(app: FastifyInstance, limit: () => number, sweep
     const begin = performance.now();
     const timed: TimedRequest = {
       checkTimeouts: (now) => {
-        allowSlowBody(payload);
+        allowSlowBody(request.raw);
         if (now - begin > bodyTimeoutMilliseconds) settle(tooSlow);
       },
     };

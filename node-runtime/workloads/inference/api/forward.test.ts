@@ -1,4 +1,6 @@
 import assert from "node:assert/strict";
+import { once } from "node:events";
+import { connect, createServer, type AddressInfo } from "node:net";
 import { test } from "node:test";
 import {
   backend,
@@ -135,4 +137,30 @@ test("forwards a large image unchanged and does not count it as text", async (t)
   const body = { model: "tiny", messages: [{ role: "user", content }], stream: true };
   assert.equal((await post(gateway, "/v1/chat/completions", body)).status, 200);
   assert.ok(server.seen[0]?.body === JSON.stringify({ ...body, stream_options: { include_usage: true } }));
+});
+
+test("accepts a forwarded body that is still arriving when timeouts are checked", async (t) => {
+  const server = await startStubBackend(t, json(done));
+  const owner = await startGateway(t, { joinToken, backends: [backend({ url: server.url })] });
+  const slowLink = createServer((client) => {
+    const node = connect(Number(new URL(owner.url).port), "127.0.0.1");
+    node.pipe(client);
+    t.after(() => {
+      for (const socket of [client, node]) socket.destroy();
+    });
+    client.on("data", (chunk: Buffer) => {
+      client.pause();
+      node.write(chunk.subarray(0, -1));
+      // Longer than the interval of the timeout checks.
+      setTimeout(() => {
+        node.write(chunk.subarray(-1));
+        client.resume();
+      }, 400);
+    });
+  });
+  await once(slowLink.listen(0, "127.0.0.1"), "listening");
+  t.after(() => slowLink.close());
+  const gateway = await gatewayTo(t, { ...owner, url: `http://127.0.0.1:${(slowLink.address() as AddressInfo).port}` });
+  assert.equal((await post(gateway, "/api/chat", chat)).status, 200);
+  assert.equal(server.seen[0]?.body, JSON.stringify(chat));
 });
