@@ -40,9 +40,11 @@ export function addIpv6Listeners(main: string, wildcard = resolveListenHost("0.0
   return wildcard === "::" ? main.replaceAll(/listen 0\.0\.0\.0(:.*;)/g, "$& listen [::]$1") : main;
 }
 
-/** nginx reports that it has loaded a config only at level `notice`. */
+/** nginx reports that it has loaded a config only at level `notice`. An edited nginx.conf may lack the generated directive. */
 function enableNotices(main: string): string {
-  return main.replace(/^error_log stderr \w+;/m, "error_log stderr notice;");
+  const generated = /^error_log stderr \w+;/m;
+  const directive = "error_log stderr notice;";
+  return generated.test(main) ? main.replace(generated, directive) : `${main}\n${directive}\n`;
 }
 
 /** Waits until nginx has loaded its config or has exited. Resolves with nginx's errors if it gave up on the config. */

@@ -122,6 +122,18 @@ test("rejects a config that passes `nginx -t` but fails to load, and keeps updat
   );
 });
 
+test("confirms the reload of a config that sends nginx's error log to a file", async (t) => {
+  const { balanced } = await start(t);
+  const path = join(balanced.directory, "nginx.conf");
+  const text = await readFile(path, "utf8");
+  const edited = text.replace(/^error_log stderr/m, "error_log error.log");
+  assert.notEqual(edited, text);
+  await writeFile(path, edited);
+  balanced.process.kill("SIGHUP");
+  const record = await waitForLog(balanced, ({ msg }) => String(msg).startsWith("config reload"));
+  assert.equal(record["msg"], "config reloaded");
+});
+
 test("SIGHUP applies a config with fewer nodes", async (t) => {
   const { balanced, backends } = await start(t);
   await balanced.write({ backends: backends.slice(0, 1), loadBalancer: calm });
