@@ -68,7 +68,10 @@ test("a member's crash, hang, corrupted WAL and corrupted database are detected 
     const acted = await running.recover("node-2", "--act");
     assert.deepEqual(findingNames(acted), ["log-corruption node-2"], acted.stdout);
     // The reason varies with the part of a record that lies at this offset: its frame, its fields or its padding.
-    assert.match(acted.findings[0]?.evidence[0] ?? "", /\.wal is corrupted at byte \d+: \w/);
+    assert.match(
+      acted.findings[0]?.evidence[0] ?? "",
+      /\.wal is corrupted at byte \d+: (?:checksum mismatch|a record (?:cannot be decoded|extends past the end|has invalid padding|is missing))/,
+    );
     assert.equal(acted.findings[0]?.done?.ok, true, acted.stdout + acted.stderr);
     await running.ready();
     await running.assertNoDataLoss();
