@@ -59,17 +59,17 @@ test("files survive the loss of a member, and the gateway caches them", async (t
   await assertCachedByGateway(stack, large);
   const uncached = await pushFile(address, "test/uncached");
 
-  // The leader received the uploads. Its volume binds it to the cordoned Kubernetes node, so it stays down.
+  // The leader received the uploads. Its pod could move to any Kubernetes node, so all of them are cordoned to keep it down.
   const leader = await stack.leader(address);
-  const host = (await stack.pods()).find(({ name }) => name === leader)?.machine ?? "";
-  await kubernetes.kubectl("cordon", host);
+  const allNodes = ["--selector", "kubernetes.io/os=linux"];
+  await kubernetes.kubectl("cordon", ...allNodes);
   await stack.kubectl("delete", "pod", leader, "--now");
   await timed(t, "read through the gateway", () => assertCachedByGateway(stack, uncached));
   const afterLoss = await timed(t, "push", () => pushFile(address, "test/after-loss"));
   await timed(t, "pulls", () => assertPulled(address, [large, uncached, afterLoss]));
   assert.equal((await stack.pods()).filter(({ ready }) => ready).length, 2);
 
-  await kubernetes.kubectl("uncordon", host);
+  await kubernetes.kubectl("uncordon", ...allNodes);
   await stack.allReady();
 });
 
