@@ -39,7 +39,8 @@ export function vectorAlerts({ node, recorded, metrics, input, window }: RuleCon
       expression: `max by (cluster) (${node(replicasDegraded)}) == 1`,
       for: "30m",
       summary: "Replicas of {{ $labels.cluster }} are degraded",
-      description: "A replica in Weaviate is down, is still being copied, or has not been repaired after a crash.",
+      description:
+        "A replica in Weaviate is down, is still being copied, or has not been repaired after a crash or a copy.",
     },
     "EmbeddingFailing/warning": {
       expression: `${embedded({ result: "error" })} / ${embedded({})} > 0.1`,

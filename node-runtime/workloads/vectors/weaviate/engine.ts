@@ -215,12 +215,14 @@ export class WeaviateEngine implements VectorEngine {
       const reason = `Weaviate has crashed on ${crashed.join(", ")}, and searches can miss documents until the leader has repaired it`;
       return { name, status: "degraded", reason };
     }
-    if (mirror.pendingMoves === 0) return { name, status: "healthy" };
-    return {
-      name,
-      status: "degraded",
-      reason: `${mirror.pendingMoves} replicas still have to be copied, moved or removed`,
-    };
+    if (mirror.pendingMoves > 0) {
+      const reason = `${mirror.pendingMoves} replicas still have to be copied, moved or removed`;
+      return { name, status: "degraded", reason };
+    }
+    const targets = pool.expected.filter((each) => each.unrepairedCopies !== undefined).map(({ nodeId }) => nodeId);
+    if (targets.length === 0) return { name, status: "healthy" };
+    const reason = `replicas were copied to ${targets.join(", ")}, and searches can miss documents until the leader has repaired them`;
+    return { name, status: "degraded", reason };
   }
 
   #findObstacle(): string | undefined {

@@ -1,7 +1,7 @@
 /** The work that one node does for the whole cluster: applying changes, offloading them, placing replicas, and repairs. */
 import { setTimeout as delay } from "node:timers/promises";
 import { Applier } from "./applier.ts";
-import { repairCrashed } from "./crash-repair.ts";
+import { repairIndexes } from "./index-repair.ts";
 import type { WeaviateDeps } from "./deps.ts";
 import type { ObjectStore } from "./object-store.ts";
 import { Offloader } from "./offloader.ts";
@@ -30,7 +30,11 @@ export async function lead(deps: LeaderDeps, stop: AbortSignal): Promise<void> {
     watchLeadership(),
     repeat("place Weaviate's replicas", () => topology.reconcile(), { log, signal }),
     // Each attempt reads all documents.
-    repeat("repair Weaviate after a crash", () => repairCrashed(deps, signal), { log, signal, maxBackoff: 600_000 }),
+    repeat("repair Weaviate's indexes", () => repairIndexes(deps, topology.isTransferring, signal), {
+      log,
+      signal,
+      maxBackoff: 600_000,
+    }),
   ];
   try {
     await Promise.race(tasks);

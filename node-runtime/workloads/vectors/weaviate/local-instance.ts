@@ -10,7 +10,7 @@ import { Loop } from "../../../common/loop.ts";
 import { EngineSupervisor, locateEngine } from "../../../process/engine-supervisor.ts";
 import { checkDisk } from "../capacity.ts";
 import { WeaviateClient } from "./client.ts";
-import { markCleanShutdown, recordCrashIfUnclean } from "./crash-repair.ts";
+import { markCleanShutdown, recordCrashIfUnclean } from "./index-repair.ts";
 import type { WeaviateDeps } from "./deps.ts";
 import { describeLaunch, type Launch } from "./environment.ts";
 import { type Instance, putInstance, secretKey } from "./records.ts";

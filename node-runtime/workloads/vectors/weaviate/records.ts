@@ -25,6 +25,8 @@ export interface Instance {
   readonly diskFull: boolean;
   /** The number of crashes since its last repair, if there were any. */
   readonly unrepairedCrashes?: number | undefined;
+  /** The number of replicas that were copied to it since its last repair, if there were any. */
+  readonly unrepairedCopies?: number | undefined;
 }
 
 /** How far the leader has got with the changes of documents. */

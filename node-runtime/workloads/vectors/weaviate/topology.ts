@@ -2,6 +2,7 @@
 import { setTimeout as delay } from "node:timers/promises";
 import { ApiProblem } from "../../../http/problem.ts";
 import { documentKey } from "../layout.ts";
+import { recordCopy } from "./index-repair.ts";
 import type { WeaviateDeps } from "./deps.ts";
 import { parseClassName, toClassName } from "./objects.ts";
 import { type Plan, planPlacement, type ShardReplicas, type Step } from "./placement.ts";
@@ -31,6 +32,8 @@ const maxTransfers = 8;
 const drainWaitMilliseconds = 10_000;
 
 export class Topology {
+  /** Whether replicas were being changed in the leader's last round. True before its first round. */
+  isTransferring = true;
   readonly #deps: WeaviateDeps;
   /** The leader's copy of the shards, by class. An entry is dropped while its replicas change. */
   readonly #shards = new Map<string, readonly ShardReplicas[]>();
@@ -109,6 +112,7 @@ export class Topology {
   reset(): void {
     this.#shards.clear();
     this.#settledInputs = "";
+    this.isTransferring = true;
   }
 
   async reconcile(): Promise<void> {
@@ -134,6 +138,7 @@ export class Topology {
     const isFree = ({ className, shard }: Step): boolean =>
       !running.some((each) => each.collection === className && each.shard === shard);
     const next = steps.filter(isFree);
+    this.isTransferring = running.length + next.length > 0;
     const pending = running.length + next.length + blocked.length;
     if (pending !== mirror.pendingMoves)
       await store.txn({ then: [{ operation: "put", key: pendingMovesKey, value: String(pending) }] });
@@ -144,7 +149,7 @@ export class Topology {
       if (isEmpty && (instance.state === "draining" || this.#isGone(instance))) await this.#remove(instance);
     }
     const isComplete = !hasUnused && classes.length === mirror.collectionsByUid.size;
-    if (isComplete && running.length + next.length === 0) this.#settledInputs = inputs;
+    if (isComplete && !this.isTransferring) this.#settledInputs = inputs;
   }
 
   #plan(shards: readonly ShardReplicas[], isReady = (instance: Instance): boolean => this.#isReady(instance)): Plan {
@@ -214,7 +219,7 @@ export class Topology {
 
   /** Deletes the finished transfers, and those that cannot finish. @returns `changed`: the classes that had any */
   async #listTransfers(): Promise<{ running: Transfer[]; changed: Set<string> }> {
-    const { pool } = this.#deps;
+    const { pool, mirror } = this.#deps;
     const all = (await this.#rest<Transfer[] | null>("GET", "replication/replicate/list")) ?? [];
     const running: Transfer[] = [];
     for (const transfer of all) {
@@ -224,6 +229,7 @@ export class Topology {
       else {
         pool.reportOutage();
         this.#shards.delete(transfer.collection);
+        await recordCopy(mirror, transfer.targetNode);
         await this.#rest("POST", "replication/replicate/force-delete", { id: transfer.id });
       }
     }

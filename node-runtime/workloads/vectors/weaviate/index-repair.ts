@@ -1,6 +1,8 @@
 /**
  * A crash can leave objects of any age out of an instance's graph, because Weaviate buffers the graph's log of one write until
  * the next. Weaviate does not detect that. So a member records each crash, and the leader then repairs all collections.
+ *
+ * A copied replica needs the same repair, because Weaviate copies objects that are newer than the copy of the graph.
  */
 import { existsSync } from "node:fs";
 import { rm, writeFile } from "node:fs/promises";
@@ -29,26 +31,41 @@ export async function recordCrashIfUnclean(mirror: Mirror, name: string, directo
   await syncDirectories([directory]);
 }
 
-/** Runs on the leader. One repair covers all crashed instances that are ready. @throws if documents are lost */
-export async function repairCrashed(
+/** Must precede the deletion of the transfer, so that the next leader finds one of the two. */
+export function recordCopy(mirror: Mirror, target: string): Promise<void> {
+  return mirror.updateInstance(target, ({ unrepairedCopies = 0 }) => ({ unrepairedCopies: unrepairedCopies + 1 }));
+}
+
+/**
+ * Runs on the leader. One repair covers all affected instances that are ready.
+ * @param isTransferring whether more copies will follow. They then share one repair.
+ * @throws if documents are lost
+ */
+export async function repairIndexes(
   { pool, mirror, log, reconciler }: WeaviateDeps & { reconciler: Reconciler },
+  isTransferring: boolean,
   signal: AbortSignal,
 ): Promise<void> {
-  const crashed = pool.expected.filter(
-    ({ name, unrepairedCrashes }) => unrepairedCrashes !== undefined && pool.readiness(name) === "ready",
+  const suspects = pool.expected.filter(
+    ({ name, unrepairedCrashes, unrepairedCopies }) =>
+      (unrepairedCrashes !== undefined || (unrepairedCopies !== undefined && !isTransferring)) &&
+      pool.readiness(name) === "ready",
   );
-  if (crashed.length === 0) return;
+  if (suspects.length === 0) return;
   const { outage } = pool;
   const result = await reconciler.repairAll(
-    crashed.flatMap(({ name }) => pool.clientOf(name) ?? []),
+    suspects.flatMap(({ name }) => pool.clientOf(name) ?? []),
     signal,
   );
   // The repair has skipped an instance that went down in the meantime.
   if (outage.aborted) return;
-  for (const { name, unrepairedCrashes } of crashed) {
+  for (const { name, unrepairedCrashes, unrepairedCopies } of suspects) {
     await mirror.updateInstance(name, (current) =>
-      current.unrepairedCrashes === unrepairedCrashes ? { unrepairedCrashes: undefined } : undefined,
+      current.unrepairedCrashes === unrepairedCrashes && current.unrepairedCopies === unrepairedCopies
+        ? { unrepairedCrashes: undefined, unrepairedCopies: undefined }
+        : undefined,
     );
   }
-  log.info({ ...result, members: crashed.map(({ nodeId }) => nodeId) }, "repaired Weaviate's indexes after a crash");
+  const cause = suspects.some((each) => each.unrepairedCrashes !== undefined) ? "a crash" : "a replica copy";
+  log.info({ ...result, members: suspects.map(({ nodeId }) => nodeId) }, `repaired Weaviate's indexes after ${cause}`);
 }
