@@ -39,7 +39,7 @@ export class Topology {
   readonly #shards = new Map<string, readonly ShardReplicas[]>();
   /** The classes that have a replica in a `MOVE` transfer. */
   #moving = new Set<string>();
-  /** The inputs of the last round that had nothing to do. */
+  /** The inputs of the last round, if it had nothing to do. */
   #settledInputs = "";
 
   constructor(deps: WeaviateDeps) {
@@ -123,6 +123,7 @@ export class Topology {
       ...[[...mirror.collectionsByUid.keys()], settings().weaviate, settings().search.ef],
     ]);
     if (inputs === this.#settledInputs) return;
+    this.#settledInputs = "";
     // A lost voter goes first, because it counts toward Weaviate's quorum.
     for (const instance of instances)
       if (this.#isGone(instance) && pool.readiness(instance.name) === "down") await this.#remove(instance);
