@@ -78,9 +78,9 @@ export class GrapeCluster {
     });
   }
 
-  /** Waits until all replicas are up, and those that have crashed are repaired. */
-  async untilRepaired(id: string): Promise<void> {
-    await until("the replicas are healthy", 60_000, async () => {
+  /** Waits until all replicas are up, and those that have crashed are repaired. The repair searches for every document. */
+  async untilRepaired(id: string, documents = 0): Promise<void> {
+    await until("the replicas are healthy", 60_000 + 20 * documents, async () => {
       const health = JSON.stringify((await this.running.request(id, "/api/v1/health/detailed")).body);
       assert.match(health, /"vector_replicas","status":"healthy"/);
       return true;

@@ -34,7 +34,7 @@ test("every acknowledged document is found by its own vector after 20 kills in t
   }
   const acknowledged = await writers.stop();
   await cluster.untilOffloaded("node-1");
-  await timed(t, "the automatic repair", () => cluster.untilRepaired("node-1"));
+  await timed(t, "the automatic repair", () => cluster.untilRepaired("node-1", acknowledged.length));
   t.diagnostic(`${acknowledged.length} documents acknowledged`);
   for (const id of ids) await assertFound(cluster.client(id), acknowledged);
 });
