@@ -81,8 +81,10 @@ test("a non-voting gateway serves with three members, survives the loss of the l
   // Without a quorum the gateway rejects writes, and it recovers automatically with the quorum.
   const [second = ""] = others;
   await running.kill(second);
-  const refused = await until503(running, gateway);
-  assert.equal(refused.code, "no-quorum");
+  // Until the last member notices that it has no leader, writes fail with `store-unavailable` instead.
+  await running.readiness(gateway, ({ reasons }) => reasons.join().includes("majority"));
+  const { status, code, outcome } = await running.expectError(gateway, "/api/v1/kv/none", { method: "PUT", body: 1 });
+  assert.deepEqual([status, code, outcome], [503, "no-quorum", "not-applied"]);
   running.launch(second);
   running.launch(leader);
   await running.ready();
@@ -96,8 +98,3 @@ test("a non-voting gateway serves with three members, survives the loss of the l
   });
   await running.waitForVoters(target, members);
 });
-
-async function until503(running: RunningCluster, id: string) {
-  await until(async () => (await running.request(id, "/api/v1/kv/none", { method: "PUT", body: 1 })).status === 503);
-  return running.expectError(id, "/api/v1/kv/none", { method: "PUT", body: 1 });
-}
