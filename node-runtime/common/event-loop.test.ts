@@ -12,3 +12,17 @@ test("detects a stall even if the sample is taken before the histogram records i
   monitor.stop();
   assert.deepEqual(monitor.delay, { meanMilliseconds: 5_480, maximumMilliseconds: 5_460 });
 });
+
+test("the recent delay ignores a single stall, and reports consecutive ones", (t) => {
+  let now = 0;
+  t.mock.method(performance, "now", () => now);
+  t.mock.timers.enable({ apis: ["setInterval"] });
+  const monitor = new EventLoopMonitor();
+  const delays = [3_020, 2_020, 20, 4_020].map((milliseconds) => {
+    now += milliseconds;
+    t.mock.timers.tick(1_000);
+    return monitor.recentDelayMilliseconds;
+  });
+  monitor.stop();
+  assert.deepEqual(delays, [0, 2_000, 0, 0]);
+});

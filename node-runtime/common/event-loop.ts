@@ -18,7 +18,8 @@ export class EventLoopMonitor {
   readonly #histogram = monitorEventLoopDelay({ resolution: resolutionMilliseconds });
   readonly #timer: NodeJS.Timeout;
   #latest: LoopDelay = { meanMilliseconds: 0, maximumMilliseconds: 0 };
-  #recentDelay = 0;
+  /** The mean delays of the last two samples. */
+  #recentDelays: [number, number] = [0, 0];
   #windowStartedAt = performance.now();
   #sampledAt = performance.now();
   /** The histogram's iteration count at the last sample. */
@@ -36,9 +37,9 @@ export class EventLoopMonitor {
     return this.#latest;
   }
 
-  /** The mean delay of the latest second. */
+  /** The lower mean delay of the last two samples. A single stall, such as loading a module, is over when it is measured. */
   get recentDelayMilliseconds(): number {
-    return this.#recentDelay;
+    return Math.min(...this.#recentDelays);
   }
 
   get stuck(): boolean {
@@ -53,7 +54,7 @@ export class EventLoopMonitor {
   #sample(): void {
     const now = performance.now();
     const iterations = this.#histogram.count;
-    this.#recentDelay = meanDelay(now - this.#sampledAt, iterations - this.#iterations);
+    this.#recentDelays = [this.#recentDelays[1], meanDelay(now - this.#sampledAt, iterations - this.#iterations)];
     [this.#sampledAt, this.#iterations] = [now, iterations];
     if (now - this.#windowStartedAt < windowMilliseconds - sampleMilliseconds / 2) return;
     this.#closeWindow(now - this.#windowStartedAt);
