@@ -49,8 +49,9 @@ test("a single node backs up to a bucket, and a separately stored key restores a
     [],
   );
   const node = await spawnNode(lost);
-  const { status } = await requestJson(`${lost.url}/api/v1/kv/kept`, { method: "PUT", body: { count: 7 } });
-  assert.ok(status < 300);
+  t.after(() => node.process.kill("SIGKILL"));
+  const written = await requestJson(`${lost.url}/api/v1/kv/kept`, { method: "PUT", body: { count: 7 } });
+  assert.equal(written.status, 200, JSON.stringify(written.body));
   const made = await runProcess("backup-data", "--config", lost.file, "--json");
   assert.equal(made.code, 0, made.errors);
   node.process.kill("SIGKILL");
