@@ -49,7 +49,6 @@ test("a single node backs up to a bucket, and a separately stored key restores a
     [],
   );
   const node = await spawnNode(lost);
-  t.after(() => node.process.kill("SIGKILL"));
   const written = await requestJson(`${lost.url}/api/v1/kv/kept`, { method: "PUT", body: { count: 7 } });
   assert.equal(written.status, 200, JSON.stringify(written.body));
   const made = await runProcess("backup-data", "--config", lost.file, "--json");

@@ -29,6 +29,32 @@ export interface NodeSetup {
   remove: () => Promise<void>;
 }
 
+/** The running nodes, with the directory of their setup. */
+const runningNodes = new Map<RunningNode, string>();
+
+/** Kills the nodes that a failed test left running, because they would keep the test process from exiting. */
+async function removeDirectory(directory: string): Promise<void> {
+  for (const [node, own] of runningNodes) if (own === directory) await killNode(node);
+  await rm(directory, { recursive: true, force: true });
+}
+
+/** Kills a node and its engines at once. */
+async function killNode(node: RunningNode): Promise<void> {
+  const { pid } = node.process;
+  if (pid !== undefined && node.process.exitCode === null && node.process.signalCode === null) {
+    const children = (await readFile(`/proc/${pid}/task/${pid}/children`, "utf8").catch(() => "")).split(" ");
+    node.process.kill("SIGKILL");
+    for (const child of children.filter(Boolean)) {
+      try {
+        process.kill(Number(child), "SIGKILL");
+      } catch {
+        // The etcd of a removed member exits on its own.
+      }
+    }
+  }
+  await node.ended;
+}
+
 /** Creates a node setup with free ports. */
 export async function createNodeSetup(more: Readonly<Record<string, unknown>> = {}): Promise<NodeSetup> {
   const directory = await mkdtemp(join(tmpdir(), "quorumkit-runtime-"));
@@ -49,7 +75,7 @@ export async function createNodeSetup(more: Readonly<Record<string, unknown>> = 
       };
       await writeFile(file, stringify(merged));
     },
-    remove: () => rm(directory, { recursive: true, force: true }),
+    remove: () => removeDirectory(directory),
   };
   await setup.write();
   return setup;
@@ -116,7 +142,7 @@ export function launch(
   const ended = once(child, "close").then(([code, signal]: unknown[]) =>
     typeof code === "number" ? code : String(signal),
   );
-  return {
+  const node: Omit<SpawnedNode, "readyAfter"> = {
     process: child,
     records,
     errors: () => errors,
@@ -136,6 +162,9 @@ export function launch(
         });
       }),
   };
+  runningNodes.set(node, setup.directory);
+  child.once("exit", () => runningNodes.delete(node));
+  return node;
 }
 
 export interface MemberSetup extends NodeSetup {
@@ -243,7 +272,7 @@ export async function createCluster(
       members.push(setup);
       return setup;
     },
-    remove: () => rm(directory, { recursive: true, force: true }),
+    remove: () => removeDirectory(directory),
   };
 }
 
@@ -382,20 +411,7 @@ export class RunningCluster {
 
   /** Simulates a host failure by killing the node and its etcd at once. */
   async kill(id: string): Promise<void> {
-    const node = this.#node(id);
-    const { pid } = node.process;
-    if (pid !== undefined && node.process.exitCode === null && node.process.signalCode === null) {
-      const children = (await readFile(`/proc/${pid}/task/${pid}/children`, "utf8").catch(() => "")).split(" ");
-      node.process.kill("SIGKILL");
-      for (const child of children.filter(Boolean)) {
-        try {
-          process.kill(Number(child), "SIGKILL");
-        } catch {
-          // The etcd of a removed member exits on its own.
-        }
-      }
-    }
-    await node.ended;
+    await killNode(this.#node(id));
     this.#nodes.delete(id);
   }
 
