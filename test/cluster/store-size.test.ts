@@ -5,6 +5,7 @@ import { join } from "node:path";
 import { test, type TestContext } from "node:test";
 import { setTimeout as delay } from "node:timers/promises";
 import { locateEtcd } from "../../node-runtime/etcd/binary.ts";
+import { freeze } from "../support/freeze.ts";
 import { requestJson } from "../support/json-request.ts";
 import { createNodeSetup, RunningCluster, spawnNode } from "../support/running-cluster.ts";
 import { folderFor } from "../support/temporary.ts";
@@ -79,7 +80,7 @@ async function startWithFrozenEtcd(t: TestContext, consensus: object) {
   await nodes.put("node-1", "large", large);
   await nodes.expectOk("node-1", "/api/v1/kv/large");
   const pid = Number(await readFile(`${binary}.pid`, "utf8"));
-  process.kill(pid, "SIGSTOP");
+  await freeze(pid);
   return { url: `${nodes.setup("node-1").url}/api/v1/kv/large`, resume: () => process.kill(pid, "SIGCONT") };
 }
 

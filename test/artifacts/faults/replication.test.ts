@@ -4,6 +4,7 @@ import { randomBytes } from "node:crypto";
 import { rm } from "node:fs/promises";
 import { join } from "node:path";
 import { test } from "node:test";
+import { freeze } from "../../support/freeze.ts";
 import { setDefaultCACertificates } from "node:tls";
 import { createTestCa, writeCertificate } from "../../support/certificates.ts";
 import { RunningCluster } from "../../support/running-cluster.ts";
@@ -119,7 +120,7 @@ test("three members", async (t) => {
 
   await t.test("a write that only one disk can take is not acknowledged", async () => {
     await cluster.ready();
-    for (const id of ["node-2", "node-3"]) cluster.process(id).kill("SIGSTOP");
+    for (const id of ["node-2", "node-3"]) await freeze(Number(cluster.process(id).pid));
     const reply = await one.send("PUT", "/api/v1/artifacts/minority", randomBytes(1_000)).finally(() => {
       for (const id of ["node-2", "node-3"]) cluster.process(id).kill("SIGCONT");
     });
