@@ -101,6 +101,11 @@ async function listRepositories(): Promise<string[]> {
   return ((await response.json()) as { repositories: string[] }).repositories;
 }
 
+/** Sorted, because Docker lists images that were created in the same second in random order. */
+async function listImageIds(): Promise<string[]> {
+  return (await docker.docker("image", "ls", "--all", "--quiet")).split("\n").toSorted();
+}
+
 async function readOutputs(): Promise<{ node: string; loadBalancer: string }> {
   return JSON.parse(await project.run("pulumi", "stack", "output", "--json")) as { node: string; loadBalancer: string };
 }
@@ -108,11 +113,11 @@ async function readOutputs(): Promise<{ node: string; loadBalancer: string }> {
 const readStackFile = () => readFileSync(join(project.directory, "Pulumi.prod.yaml"), "utf8");
 
 test("a preview of ClusterImages builds nothing, and rejects a malformed registry", async () => {
-  const existing = await docker.docker("image", "ls", "--all", "--quiet");
+  const existing = await listImageIds();
   const { code, text } = await pulumi(["preview"], "first");
   assert.equal(code, 0, text);
   assert.match(text, /PushedImages orders create/);
-  assert.equal(await docker.docker("image", "ls", "--all", "--quiet"), existing);
+  assert.deepEqual(await listImageIds(), existing);
   const malformed = await pulumi(["preview"], "first", { REGISTRY: `https://${host}` });
   assert.notEqual(malformed.code, 0);
   assert.match(malformed.text, /must have the form HOST\[:PORT\]\[\/PREFIX\]/);
