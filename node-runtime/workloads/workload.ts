@@ -3,6 +3,7 @@ import type { NodeConfig } from "@quorumkit/schema";
 import type { FastifyInstance, FastifyRequest } from "fastify";
 import type { Logger } from "pino";
 import type { HealthCheck } from "../common/health-check.ts";
+import type { Redundancy } from "../common/redundancy.ts";
 import type { PeerTls } from "../cluster/peer-auth/peer-tls.ts";
 import type { RequestParts } from "../cluster/peer-auth/signer.ts";
 import type { Quotas } from "../http/access/quotas.ts";
@@ -171,6 +172,8 @@ export interface Workload {
   readonly engines?: readonly SupervisedEngine[];
   /** The workload's part of `/api/v1/health/detailed`. */
   health(): Promise<HealthCheck[]>;
+  /** This member's share of the data. It is called often, so it returns the result of background checks. */
+  redundancy?(): Redundancy;
   /** Returns the current activity with snake_case keys, for the status page and `/api/health/operations`. */
   activity(): Promise<Record<string, unknown>>;
   /** For the shard routes under `/admin`, which respond with 501 without it. */
