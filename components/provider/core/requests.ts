@@ -25,18 +25,32 @@ export function send(url: string, options: RequestOptions, body?: string): Promi
  */
 export const nodeRequestOptions = { agent: false, rejectUnauthorized: false } as const;
 
-/** Polls until `isDone` or the timeout, and returns the last result. */
+/** Counters of completed work, by name. Negate a backlog, so that it rises too. */
+type ProgressCounters = Readonly<Record<string, number>>;
+
+/**
+ * Polls until `isDone` or the timeout, and returns the last result.
+ * @param progressOf restarts the timeout whenever a counter is new or exceeds its highest value so far. Work that is
+ * repeated, as in a crash loop, is therefore not progress.
+ */
 export async function poll<Result>(
   check: () => Promise<Result>,
   isDone: (seen: Result) => boolean,
   milliseconds: number,
   signal: AbortSignal,
+  progressOf: (seen: Result) => ProgressCounters = () => ({}),
 ): Promise<{ done: boolean; seen: Result }> {
-  const deadline = Date.now() + milliseconds;
+  let deadline = Date.now() + milliseconds;
+  const highest = new Map<string, number>();
   for (let pause = 25; ; pause = Math.min(pause * 1.5, 500)) {
     signal.throwIfAborted();
     const seen = await check();
     if (isDone(seen)) return { done: true, seen };
+    for (const [name, count] of Object.entries(progressOf(seen))) {
+      if (count <= (highest.get(name) ?? -Infinity)) continue;
+      highest.set(name, count);
+      deadline = Date.now() + milliseconds;
+    }
     if (Date.now() + pause >= deadline) return { done: false, seen };
     await delay(pause, undefined, { signal });
   }
