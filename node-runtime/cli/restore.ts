@@ -16,6 +16,7 @@ import { programName } from "./options.ts";
 import { CommandError, count, exitCode, type Output, printResult } from "../command/output.ts";
 import { workloadModules } from "../node/workloads.ts";
 import { claimPrefix } from "../workloads/tasks/layout.ts";
+import { useDeployedPrograms } from "../process/deployed-programs.ts";
 
 export async function withCommandErrors<Result>(work: () => Promise<Result>): Promise<Result> {
   try {
@@ -61,6 +62,7 @@ const probeTimeoutMilliseconds = 2_000;
 export async function restoreDataCommand(options: RestoreDataCommand, output: Output): Promise<void> {
   const { config: files, backupId, at, revision, timeline, copied, force } = options;
   const { config, joinToken } = await loadConfig({ file: files, environment: process.env });
+  await useDeployedPrograms(config.storage);
   let claimedTasks = 0;
   const report = await withCommandErrors(async () => {
     requireState(config);
@@ -169,6 +171,7 @@ const reportMilliseconds = 10_000;
 export async function drillCommand(options: DrillCommand, output: Output): Promise<void> {
   const { config: files, backupId, from, copied, dir } = options;
   const { config } = await loadConfig({ file: files, environment: process.env });
+  await useDeployedPrograms(config.storage);
   const running = await fetchBackupStatus(config);
   const coveredUntil = from === undefined ? running.coveredUntil : null;
   // The cluster stores the result as proof that its own data can be restored.

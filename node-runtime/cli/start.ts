@@ -12,6 +12,7 @@ import { guardEventLoop } from "../common/loop-guard.ts";
 import { StartError } from "../common/phases.ts";
 import { CommandError, exitCode, type Output, formatProblems } from "../command/output.ts";
 import { waitForStop } from "./stop.ts";
+import { useDeployedPrograms } from "../process/deployed-programs.ts";
 
 /** Gives a load balancer time to see the failing readiness probe before the listeners close. */
 const drainNoticeMilliseconds = 1_000;
@@ -29,6 +30,7 @@ export async function startCommand({ config, watch }: StartCommandOptions, outpu
   const environment = process.env;
   const source: ConfigSource = { file: files, environment };
   const first = await loadConfig(source);
+  await useDeployedPrograms(first.config.storage);
   const content = watch ? await fingerprintContents([...files, ...getReferencedFiles(first.config)]) : "";
   // Load again, so that a change between the first load and the start of the watch is not missed.
   const loaded = watch ? await loadConfig(source) : first;

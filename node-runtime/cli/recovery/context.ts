@@ -9,6 +9,7 @@ import type { ClusterFacts } from "../../fault-tolerance/reconciler/state/cluste
 import { NodeApiClient } from "../../cluster/node-api-client.ts";
 import { gatherCluster } from "../../fault-tolerance/reconciler/state/gather.ts";
 import { CommandError, exitCode, type Output } from "../../command/output.ts";
+import { useDeployedPrograms } from "../../process/deployed-programs.ts";
 
 export interface CommonOptions {
   config: readonly string[];
@@ -22,6 +23,7 @@ export async function withLocalNode<Value>(
   work: (node: LocalNode) => Promise<Value>,
 ): Promise<Value> {
   const { config } = await checkConfig({ file: files, environment: process.env });
+  await useDeployedPrograms(config.storage);
   const asker = await NodeApiClient.forCluster(config);
   const report = (text: string): void => {
     output.err(text);

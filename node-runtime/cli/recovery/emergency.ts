@@ -5,6 +5,7 @@ import { forceSingle } from "../../fault-tolerance/reconciler/actions/force-sing
 import {
   type LocalNode,
   moveDataAside,
+  requirePrograms,
   startLocal,
   stopLocal,
 } from "../../fault-tolerance/reconciler/actions/local-node.ts";
@@ -42,6 +43,7 @@ export async function restartCommand(options: RestartOptions, output: Output): P
   }
   await withLocalNode(options, output, async (node) => {
     const { id } = node.config.node;
+    if (options.stop !== true) await requirePrograms(node.config);
     const order = startOrder(node.config);
     const parts = options.stop === true ? "stops" : options.start === true ? "starts" : "restarts";
     const description = [
@@ -109,6 +111,7 @@ async function resolveSplitBrain(
     printResult(output, { ...document, changed: false }, text);
     return;
   }
+  await requirePrograms(node.config);
   const description = sides.clusters
     ? `${id} belongs to a different cluster than ${majority.join(", ")}. This stops it, moves its data aside (nothing is deleted), and rejoins it empty. Writes that only ${id} has remain in the old data.`
     : `${id} is partitioned from ${majority.join(", ")}. This restarts it, so that it rejoins with its data.`;
@@ -144,6 +147,7 @@ export async function forceSingleCommand(options: ForceSingleOptions, output: Ou
       return;
     }
     requireQuorumLost(facts, options, config.cluster.name);
+    if (options.start) await requirePrograms(config);
     const others = config.cluster.peers.filter(({ role }) => role === "member").map(({ id }) => id);
     const description = [
       `This makes ${config.node.id} the only member of cluster ${config.cluster.name} and removes ${others.join(", ")}.`,

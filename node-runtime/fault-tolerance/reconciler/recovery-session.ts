@@ -2,7 +2,14 @@
 import { setTimeout as delay } from "node:timers/promises";
 import { parseDuration } from "@quorumkit/schema";
 import { ActionError, requestAny, freeEngineSpace, moveLeadership } from "./actions/cluster-calls.ts";
-import { isSupervised, type LocalNode, replaceLocalData, startLocal, stopLocal } from "./actions/local-node.ts";
+import {
+  isSupervised,
+  type LocalNode,
+  replaceLocalData,
+  requirePrograms,
+  startLocal,
+  stopLocal,
+} from "./actions/local-node.ts";
 import { nameFinding } from "./diagnosis/conditions.ts";
 import { diagnose, type Diagnosis, type Finding, type DiagnosisHistory, emptyHistory } from "./diagnosis/diagnosis.ts";
 import { createRecoveryEvent, journalPath, readJournal, type RecoveryEvent, writeJournal } from "./journal.ts";
@@ -105,6 +112,7 @@ export class RecoverySession extends Reconciler<ClusterState, ActionStep> {
     const node = this.#options;
     switch (action.kind) {
       case "restart-node":
+        await requirePrograms(node.config);
         await stopLocal(node, true);
         return startLocal(node, "waiting");
       case "replace-data":

@@ -3,6 +3,7 @@ import { spawn } from "node:child_process";
 import { appendFile, mkdir, open, readdir, realpath, rename } from "node:fs/promises";
 import { dirname, join, resolve } from "node:path";
 import { engineOfNode, type NodeConfig, parseDuration } from "@quorumkit/schema";
+import { getWorkload } from "@quorumkit/schema/internal/workloads.ts";
 import { readLockHolder } from "../../../backup/restore/guard.ts";
 import { recoveryDirectory } from "../../../backup/settings.ts";
 import { formationPath, memberPath } from "../../../cluster/formation/records.ts";
@@ -11,7 +12,9 @@ import { identifyProcess, type ProcessIdentity, signalAndWait } from "../../../p
 import { renameLinkedDatabase } from "../../../store/embedded/location.ts";
 import { lockDirectory } from "../../../store/embedded/lock.ts";
 import type { NodeApiClient } from "../../../cluster/node-api-client.ts";
-import { removeNode, waitUntilReady } from "./cluster-calls.ts";
+import { ActionError, removeNode, waitUntilReady } from "./cluster-calls.ts";
+import { locateEtcd } from "../../../etcd/binary.ts";
+import { locateEngine } from "../../../process/engine-supervisor.ts";
 
 export interface LocalNode {
   config: NodeConfig;
@@ -42,6 +45,20 @@ export async function stopLocal(
   }
   report(`${config.node.id} did not exit in time and was killed`);
   return "killed";
+}
+
+/** Call it before stopping a node that must start again. @throws ActionError if its etcd or its engine is missing */
+export async function requirePrograms(config: NodeConfig): Promise<void> {
+  const { consensus, node, system } = config;
+  const { engine, clusterEngine } = getWorkload(system);
+  const managed = [engine, clusterEngine].find((each) => each?.settings(config).managed);
+  const runsEtcd = engineOfNode(config) === "etcd" && consensus.mode === "managed" && node.role === "member";
+  try {
+    if (runsEtcd) await locateEtcd(consensus.binary);
+    if (managed !== undefined) await locateEngine(managed, managed.settings(config).binary, process.env);
+  } catch (error) {
+    throw new ActionError(`${node.id} cannot be started: ${(error as Error).message}`, { cause: error });
+  }
 }
 
 /** Starts the node unless it is running, and waits for it. @throws ActionError */
@@ -91,6 +108,7 @@ export async function replaceLocalData(
 ): Promise<{ movedTo: string | undefined; state: "ready" | "waiting" | "stopped" }> {
   const { config, asker, report, now } = node;
   const { id } = config.node;
+  if (start) await requirePrograms(config);
   const wasMember = await removeNode(asker, id);
   report(
     wasMember
