@@ -49,17 +49,26 @@ export const nodeConfigModel: Model<NodeConfig> = {
 /** Reads a node config in file format (snake_case) on top of its system's defaults. Returns all problems. */
 export function readNodeConfig(input: unknown): Validation<NodeConfig> {
   return readWire(nodeConfigModel, input, (config) => {
-    const system = isMap(config) ? config["system"] : undefined;
-    const preset = isSystemName(system) ? { system, ...pickNodeOptions(systemPresets[system]) } : {};
-    const presets = fromArgs(nodeConfigSchema, preset) as Record<string, unknown>;
-    const parsed = parsePartially(nodeConfigModel, isMap(config) ? layer(presets, config) : config);
-    const derived = parsed === undefined ? {} : { resources: capRequestsToLimits(parsed.value.resources) };
-    return withInactiveWarnings(
-      nodeConfigSchema,
-      validateOver(nodeConfigModel, layer(presets, derived), config),
-      config,
-    );
+    return withInactiveWarnings(nodeConfigSchema, validateOver(nodeConfigModel, getDefaults(config), config), config);
   });
+}
+
+/**
+ * Reads a config in file format to compare it, not to run it. The rules do not apply, because it may lack its secrets or come
+ * from a different release. Invalid and unknown options are dropped.
+ */
+export function readNodeConfigLeniently(input: unknown): NodeConfig | undefined {
+  const config = fromArgs(nodeConfigSchema, input);
+  return isMap(config) ? parsePartially(nodeConfigModel, layer(getDefaults(config), config))?.value : undefined;
+}
+
+/** Returns the defaults that depend on a config's system and resource limits. */
+function getDefaults(config: unknown): Record<string, unknown> {
+  const system = isMap(config) ? config["system"] : undefined;
+  const preset = isSystemName(system) ? { system, ...pickNodeOptions(systemPresets[system]) } : {};
+  const presets = fromArgs(nodeConfigSchema, preset) as Record<string, unknown>;
+  const parsed = parsePartially(nodeConfigModel, isMap(config) ? layer(presets, config) : config);
+  return layer(presets, parsed === undefined ? {} : { resources: capRequestsToLimits(parsed.value.resources) });
 }
 
 /** Returns the part of a system preset that applies to a node config. */

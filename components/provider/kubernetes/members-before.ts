@@ -410,8 +410,10 @@ function rejectMoves(olds: Properties, news: Properties): CheckFailure[] {
     return [{ property: "namespace", reason }];
   }
   const [before, after] = [getRecordedConfig(olds), getRecordedConfig(news)];
+  // A config that is unknown in a preview is checked in the update.
   if (before === undefined || after === undefined) return [];
-  // Node addresses may change, because they follow the Service domain.
-  const moves = rejectMigrations(before, after).filter(({ path }) => path !== "node.address");
+  // A node's address may follow the Service domain, unless the members in other regions know it by that address.
+  const isLocal = olds["elsewhere"] === undefined;
+  const moves = rejectMigrations(before, after).filter(({ path }) => !isLocal || path !== "node.address");
   return moves.map(({ path, reason }) => ({ property: `config.${path}`, reason }));
 }

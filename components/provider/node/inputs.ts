@@ -1,9 +1,10 @@
 /** Parses and validates the inputs of resources that carry a node config. */
-import { type NodeConfig, readNodeConfig } from "@quorumkit/schema";
+import { listOptions, type NodeConfig, nodeConfigSchema, readNodeConfig, valueAt, wirePath } from "@quorumkit/schema";
+import { readNodeConfigLeniently } from "@quorumkit/schema/internal/node-config.ts";
 import { z } from "zod";
 import { joinSecrets } from "../../plan/secrets.ts";
 import type { CheckFailure, Properties } from "../core/handler.ts";
-import { checkInputs } from "../core/inputs.ts";
+import { checkInputs, readInputs } from "../core/inputs.ts";
 import { rejectMigrations } from "./reconcile-plan.ts";
 
 const wireMap = z.record(z.string(), z.unknown());
@@ -71,14 +72,29 @@ export function checkNode(
   return rejectMigrations(recorded, desired).map(({ path, reason }) => ({ property: `config.${path}`, reason }));
 }
 
-/** Returns the last update's config. Undefined if none is recorded or this release cannot read it. */
+/** Returns the last update's config. Undefined only if none is recorded. */
 export function getRecordedConfig(old: Properties | undefined): NodeConfig | undefined {
-  if (old === undefined || !hasConfig(old)) return undefined;
-  try {
-    return getNodeConfig(old);
-  } catch {
-    return undefined;
-  }
+  return old?.["config"] === undefined ? undefined : getComparableConfig(readInputs(configPropertiesSchema, old));
+}
+
+const migrateOptions = listOptions(nodeConfigSchema).filter(({ details }) => details.apply === "migrate");
+
+/**
+ * Reads a config that may lack its secrets or come from a different release. Throws if an option that locates the data is
+ * unreadable, because its default would hide a migration or name the wrong directory.
+ */
+export function getComparableConfig({ config, secretConfig }: ConfigProperties): NodeConfig {
+  const wire = joinSecrets({ config, secretConfig });
+  const parsed = readNodeConfigLeniently(wire);
+  const unreadable = migrateOptions.flatMap(({ path }) => {
+    const value = valueAt(wire, wirePath(path).split("."));
+    return value === undefined || value === valueAt(parsed, path) ? [] : [wirePath(path)];
+  });
+  if (parsed !== undefined && unreadable.length === 0) return parsed;
+  throw new Error(
+    `this release cannot read ${unreadable.join(", ") || "the options"} in the node's config, so it cannot tell where the data is. ` +
+      "Fix: use the quorumkit release that last updated the stack",
+  );
 }
 
 /** Rejects the adoption of a running node if the new resource's config would leave the node's data behind. */

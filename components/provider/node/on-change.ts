@@ -2,7 +2,7 @@
 import { type Change, listChanges, nodeConfigSchema, strongestApply } from "@quorumkit/schema";
 import type { Context, Handler, Properties, PropertyChange } from "../core/handler.ts";
 import { describeChangeEffect } from "./reconcile-plan.ts";
-import { getNodeConfig, hasConfig, getRecordedConfig } from "./inputs.ts";
+import { getComparableConfig, hasConfig, getRecordedConfig } from "./inputs.ts";
 
 /** The property exists only in the update that changes something, and is removed in the next. */
 export const onChangeProperty = "onChange";
@@ -18,7 +18,7 @@ export function completeOnChange(
   if (unknowns?.has("secretConfig") === true) return {};
   const recorded = getRecordedConfig(olds);
   if (recorded === undefined || !hasConfig(news)) return {};
-  const changes = listChanges(nodeConfigSchema, recorded, getNodeConfig(news));
+  const changes = listChanges(nodeConfigSchema, recorded, getComparableConfig(news));
   if (changes.length === 0) return {};
   const hot = strongestApply(changes) === "hot";
   return { [onChangeProperty]: Object.fromEntries(changes.map((change) => [change.path, effect(change, hot)])) };

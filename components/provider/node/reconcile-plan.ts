@@ -157,9 +157,13 @@ export function growsIntoCluster(before: NodeConfig, after: NodeConfig): boolean
 export function rejectMigrations(recorded: NodeConfig, desired: NodeConfig): { path: string; reason: string }[] {
   const engines = [engineOfNode(recorded), engineOfNode(desired)] as const;
   const grows = growsIntoCluster(recorded, desired);
+  // A cluster without regions can become a region in standby mode, and keeps its data.
+  const addsRegions = recorded.multiRegion === undefined && desired.multiRegion?.mode === "standby";
   // A node that grows has no etcd data yet.
+  const isAllowed = (path: string) =>
+    (grows && path.startsWith("consensus.")) || (addsRegions && path.startsWith("multi_region."));
   const changes = listChanges(nodeConfigSchema, recorded, desired).filter(
-    ({ apply, path }) => apply === "migrate" && !(grows && path.startsWith("consensus.")),
+    ({ apply, path }) => apply === "migrate" && !isAllowed(path),
   );
   // If the config does not set the engine, the number of nodes determines it.
   const isImplicitEngineChange = engines[0] !== engines[1] && changes.every(({ path }) => path !== "consensus.engine");
