@@ -27,8 +27,8 @@ export function requestJson(url: string, options: JsonRequestOptions = {}): Prom
   const { method = "GET", timeout = 10_000, agent = sharedAgent } = options;
   const text = options.body === undefined ? "" : JSON.stringify(options.body);
   const headers = {
-    ...options.headers,
     ...(text === "" ? {} : { "content-type": "application/json", "content-length": String(Buffer.byteLength(text)) }),
+    ...options.headers,
   };
   return new Promise((resolve, reject) => {
     const sent = request(url, { method, headers, agent }, (response) => {
@@ -37,7 +37,8 @@ export function requestJson(url: string, options: JsonRequestOptions = {}): Prom
       response.on("error", reject);
       response.on("end", () => {
         try {
-          const body: unknown = JSON.parse(Buffer.concat(chunks).toString());
+          const isEmpty = chunks.length === 0 && [201, 202, 204].includes(response.statusCode ?? 0);
+          const body: unknown = isEmpty ? null : JSON.parse(Buffer.concat(chunks).toString());
           resolve({ status: response.statusCode ?? 0, headers: response.headers, body });
         } catch (error) {
           reject(new Error(`${method} ${url}: ${response.statusCode ?? 0} without JSON`, { cause: error }));

@@ -1,4 +1,5 @@
 /** Reads the commands of a documentation page, so that tests run exactly what users copy. */
+import assert from "node:assert/strict";
 import { readFileSync } from "node:fs";
 import { join } from "node:path";
 import { root } from "./toolchain.ts";
@@ -38,6 +39,13 @@ export function readSteps(page: string): Step[] {
 /** Returns the content of each `sh` code block. @param page relative to the repository */
 export function readShellBlocks(page: string): string[] {
   return readSteps(page).map(({ commands }) => commands);
+}
+
+/** Returns the first `sh` block of a page in docs/ that contains a string. */
+export function findCommands(page: string, part: string): string {
+  const step = readSteps(`docs/${page}.md`).find(({ commands }) => commands.includes(part));
+  assert.ok(step, `docs/${page}.md has no commands with "${part}"`);
+  return step.commands;
 }
 
 /** Whether a page shows this whole output. Whitespace is ignored, and `...` on the page stands for any text. */

@@ -86,7 +86,10 @@ export async function installOffline(tarball: string, project: ConsumerProject):
   const folder = join(modules, "quorumkit");
   await mkdir(folder, { recursive: true });
   await run("tar", ["--extract", "--file", tarball, "--directory", folder, "--strip-components", "1"]);
-  const { dependencies } = JSON.parse(await readFile(join(folder, "package.json"), "utf8")) as { dependencies: object };
+  const manifest = await readFile(join(folder, "package.json"), "utf8");
+  const { dependencies, bin } = JSON.parse(manifest) as { dependencies: object; bin: Record<string, string> };
+  await mkdir(join(modules, ".bin"), { recursive: true });
+  for (const [name, file] of Object.entries(bin)) await symlink(join(folder, file), join(modules, ".bin", name));
   for (const name of [...Object.keys(dependencies), "@pulumi/pulumi"]) {
     await mkdir(dirname(join(modules, name)), { recursive: true });
     await symlink(join(root, "node_modules", name), join(modules, name));

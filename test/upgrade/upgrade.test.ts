@@ -7,7 +7,7 @@ import { test } from "node:test";
 import { stringify } from "yaml";
 import { signalProcess, waitForExit } from "../../components/provider/process/process-table.ts";
 import manifest from "../../package.json" with { type: "json" };
-import { readSteps } from "../support/markdown.ts";
+import { findCommands } from "../support/markdown.ts";
 import { type ConsumerProject, createConsumerProject, packKit } from "../support/packed-kit.ts";
 import { freePortBlock } from "../support/ports.ts";
 import { findNodesUnder } from "../support/pulumi-project.ts";
@@ -230,13 +230,6 @@ function createStackFile(port: number, s3: S3Server, apiKey: string): string {
     },
   };
   return stringify({ config: { "quorumkit:cluster": cluster } });
-}
-
-/** Returns the first `sh` block of a page in docs/ that contains a string. */
-function findCommands(page: string, part: string): string {
-  const step = readSteps(`docs/${page}.md`).find(({ commands }) => commands.includes(part));
-  assert.ok(step, `docs/${page}.md has no commands with "${part}"`);
-  return step.commands;
 }
 
 /** Removes the build's hash, as in `0.1.0+9c7888b0`. */
