@@ -55,6 +55,11 @@ async function readOrigin(store: IdentityStore): Promise<Origin> {
   return entry === null ? { ancestors: [], backup: null } : originSchema.parse(JSON.parse(entry.value));
 }
 
+/** A quorum recovery and a migration to etcd also start a timeline, but do not change this. */
+export async function isRestored(store: IdentityStore): Promise<boolean> {
+  return (await readOrigin(store)).backup !== null;
+}
+
 /** Returns the revision of the latest restore, or of another change of timeline; 0 if there was none. */
 export async function readOriginRevision(store: IdentityStore): Promise<number> {
   return (await store.get(originKey))?.modRevision ?? 0;

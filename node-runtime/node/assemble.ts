@@ -6,6 +6,7 @@ import type { Logger } from "pino";
 import { type AppDeps, type WorkloadSlot, getCluster } from "../api/deps.ts";
 import { NodeState } from "../api/node-state.ts";
 import { registerBackupGauges } from "../backup/gauges.ts";
+import { isRestored } from "../backup/identity.ts";
 import type { DrillResult } from "../backup/status.ts";
 import { BackupService } from "../backup/service.ts";
 import type { PeerCircuitBreakers } from "../cluster/circuit-breakers.ts";
@@ -187,6 +188,7 @@ export async function assemble(loaded: LoadedConfig, options: StartOptions): Pro
     },
     otherRegions: (signal) => regions?.downloads(signal) ?? [],
     restorePoints: () => backups.restorePoints(),
+    isRestored: () => isRestored(store),
     permits: (request, permission) => guard.permits(request, "data", permission),
     startup: { signal: stop, report: state.starting.bind(state) },
     now: () => now() - clockOffset(),

@@ -88,6 +88,8 @@ export interface WorkloadContext {
   otherRegions: (signal: AbortSignal) => readonly RegionDownload[];
   /** For garbage collection, which must keep the data that a restore needs. */
   restorePoints: () => Promise<RestorePoints>;
+  /** Whether the data comes from a backup or checkpoint. Its source may still run, and use the same external storage. */
+  isRestored: () => Promise<boolean>;
   /** Whether an admitted request also has this permission. */
   permits: (request: FastifyRequest, permission: string) => Promise<boolean>;
   /** For a start that may take long: `signal` aborts if the node stops, and `report` sets the readiness reason. */

@@ -89,6 +89,10 @@ export class Catalog {
     }
     // Checked twice, so that a rejected manifest is not stored.
     await Promise.all([this.check(name, condition), this.#requireAll(name, manifest.references)]);
+    await uploads.copyInherited(
+      name,
+      manifest.references.map((reference) => reference.digest),
+    );
     const blob = await uploads.uploadSmall(name, bytes, digest);
     const at = now();
     const stored = await locks.update(name, async (commit) => {

@@ -29,6 +29,7 @@ import { prepareReplica } from "./maintenance/standby.ts";
 import { Sweeper } from "./maintenance/sweeper.ts";
 import { createArtifactMetrics } from "./metrics.ts";
 import { Monitor } from "./monitor.ts";
+import { BucketOwnership } from "./ownership.ts";
 import { isAllowedHere } from "./placement.ts";
 import { ReadViews } from "./read-view.ts";
 import { artifactRoutes } from "./routes/index.ts";
@@ -72,7 +73,8 @@ export function createArtifactsWorkload(context: WorkloadContext, BucketClass: t
     readOverP2p: isGateway ? readOverP2p : undefined,
   });
 
-  const base = { ...context, settings, metrics, topology, directory, storage, replicas, blocks };
+  const ownership = new BucketOwnership({ ...context, bucket });
+  const base = { ...context, ownership, settings, metrics, topology, directory, storage, replicas, blocks };
   const [content, locks, links] = [new Content(blocks), new RepositoryLocks(store), new Links(base)];
   const uploads = new Uploads({ ...base, content, links, admission: new Admission(base) });
   const parts = { ...base, content, locks, links, uploads };
@@ -112,6 +114,10 @@ export function createArtifactsWorkload(context: WorkloadContext, BucketClass: t
       startLoop("checking the members", () => topology.refresh("stale"));
       startLoop("counting artifacts", () => monitor.refresh());
       startLoop("checking the bucket", () => monitor.checkBucket());
+      // Standby regions must receive a restored cluster's identity before a failover, even if it is idle.
+      startLoop("identifying the cluster", async () => {
+        if (bucket !== undefined && !context.outOfStep()) await ownership.ensureIdentity();
+      });
       startLoop("garbage collection", collectIfDue);
       startLoop("deleting blocks", (signal) => sweeper.run(signal));
       if (cache !== undefined) startLoop("maintaining the cache", (signal) => cache.maintain(signal));
@@ -140,7 +146,10 @@ export function createArtifactsWorkload(context: WorkloadContext, BucketClass: t
     rewriteUrl: escapeName,
     sharedBlockDirectory: files.root,
     managedFiles: createManagedFiles(context, storage),
-    beforeReplication: (batch) => prepareReplica(context, blocks, batch),
+    beforeReplication: async (batch) => {
+      await ownership.followPrimary();
+      return prepareReplica(context, blocks, batch);
+    },
     health: () => monitor.health(),
     activity: () => Promise.resolve(monitor.activity()),
     drain: async (nodeId) => {

@@ -127,6 +127,10 @@ export const keys = {
   garbage: (id = ""): Key<GarbageRecord> => `${content}garbage/${id}`,
   lock: (stripe: number): string => `${content}locks/${stripe}`,
   signingKey: `${content}signing-key` as Key<string>,
+  /** Identifies a restored cluster and its standby regions as a user of the bucket (`ownership.ts`). */
+  identity: `${content}identity` as Key<string>,
+  /** Not backed up: a restored cluster that lacks it still has the identity of its source. */
+  identified: `${local}identified` as Key<true>,
   /** In a standby region: a blob that the primary has released, and that local restore points may still need. */
   localGarbage: (id = ""): Key<GarbageRecord> => `${local}garbage/${id}`,
   sweep: (id = ""): Key<SweepRecord> => `${local}sweep/${id}`,

@@ -9,7 +9,7 @@ import { getPrefixEnd } from "../../store/keys.ts";
 import type { Operation } from "../../store/store.ts";
 import type { WorkloadContext } from "../workload.ts";
 import type { Admission } from "./admission.ts";
-import { classOf, createId, encodeBlockList, idPattern, listBlocks } from "./blocks/block.ts";
+import { classOf, encodeBlockList, idPattern, listBlocks } from "./blocks/block.ts";
 import type { Blocks } from "./blocks/blocks.ts";
 import { BlockWriter } from "./blocks/writer.ts";
 import { type BlobRef, type Content, readBlockList } from "./content.ts";
@@ -17,6 +17,7 @@ import { type Algorithm, algorithmOf } from "./input/names.ts";
 import { type BlobRecord, discardBlocks, keys, put, read, remove, unchanged, type UploadRecord } from "./layout.ts";
 import type { Links } from "./links.ts";
 import type { ArtifactMetrics } from "./metrics.ts";
+import type { BucketOwnership } from "./ownership.ts";
 import { acceptsClass, classOfRepository, placementDenied } from "./placement.ts";
 import { artifactProblem, hasCode } from "./problems.ts";
 import type { ArtifactSettings } from "./settings.ts";
@@ -28,6 +29,7 @@ interface UploadDeps extends Pick<WorkloadContext, "store" | "config" | "cluster
   readonly blocks: Blocks;
   readonly content: Content;
   readonly links: Links;
+  readonly ownership: BucketOwnership;
   readonly metrics: ArtifactMetrics;
 }
 
@@ -62,6 +64,8 @@ const maxBlocksPerList = 1_024;
 export class Uploads {
   readonly #deps: UploadDeps;
   readonly #hashes = new LRUCache<string, RunningHash>({ max: 10_000 });
+  /** By blob ID. A client that retries its push waits for the running copy. */
+  readonly #copies = new Map<string, Promise<unknown>>();
 
   constructor(deps: UploadDeps) {
     this.#deps = deps;
@@ -69,7 +73,7 @@ export class Uploads {
 
   /** @param length the size of the content, if it is known @throws ApiProblem */
   async create(repository: string, length = 0): Promise<Upload> {
-    const { store, config, admission, metrics, now } = this.#deps;
+    const { store, config, admission, ownership, metrics, now } = this.#deps;
     const dataClass = classOfRepository(config(), repository);
     if (!acceptsClass(this.#deps, dataClass)) {
       metrics.rejected.placement.inc();
@@ -77,7 +81,7 @@ export class Uploads {
     }
     admission.checkSize(length);
     (await this.#countIfFull(admission.reserve(length)))[Symbol.dispose]();
-    const [id, epoch] = [createId(dataClass), await ensureRandom(store, keys.epoch)];
+    const [id, epoch] = [await ownership.createId(dataClass), await ensureRandom(store, keys.epoch)];
     const { revision } = await store.txn({
       then: [put(keys.upload(id), { repository, epoch, size: 0, touchedAt: now() })],
     });
@@ -120,6 +124,34 @@ export class Uploads {
     const mounted =
       existing && (await this.#isIntact(existing.value)) ? await links.mount(repository, digest, dataClass) : undefined;
     return mounted ?? this.upload(repository, { chunks: [bytes], length: bytes.length }, digest);
+  }
+
+  /**
+   * Copies the blobs that another cluster may delete, including those that manifests among them refer to. Clients do not
+   * upload a blob that the repository already has.
+   */
+  async copyInherited(repository: string, digests: readonly string[]): Promise<void> {
+    const { store, content, ownership } = this.#deps;
+    if (await ownership.isOwner()) return;
+    const pending = new Set(digests);
+    for (const digest of pending) {
+      const [link, manifest] = await Promise.all([
+        read(store, keys.link(repository, digest)),
+        read(store, keys.manifest(repository, digest)),
+      ]);
+      for (const child of manifest?.value.references ?? []) pending.add(child);
+      const blob = link && (await read(store, keys.blob(digest, link.value.class)));
+      if (blob === undefined || (await ownership.owns(blob.value.id))) continue;
+      const { id, size } = blob.value;
+      if (!this.#copies.has(id)) {
+        const copy = this.upload(repository, { chunks: content.readStored(store, id, size), length: size }, digest);
+        this.#copies.set(
+          id,
+          copy.finally(() => this.#copies.delete(id)),
+        );
+      }
+      await this.#copies.get(id);
+    }
   }
 
   /**
@@ -270,9 +302,10 @@ export class Uploads {
     return `${algorithm}:${hash.digest("hex")}`;
   }
 
-  /** Whether an existing blob is as durable as a new upload would be. */
+  /** Whether an existing blob is as durable as a new upload would be. It is not if another cluster may delete it. */
   async #isIntact({ id, size }: BlobRecord): Promise<boolean> {
-    const { store, blocks } = this.#deps;
+    const { store, blocks, ownership } = this.#deps;
+    if (!(await ownership.owns(id))) return false;
     for (const block of listBlocks(id, await readBlockList(store, id, size))) {
       if (!(await blocks.storage.has(block, true))) return false;
     }

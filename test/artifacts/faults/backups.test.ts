@@ -86,6 +86,7 @@ test("an upload that is open at the restore point does not cost a newer backup i
     await node.start();
   };
   await restore(during);
+  await client.expect(200, "POST", "/api/v1/artifacts/-/ownership", { source_retired: true });
   await client.reject(404, "BLOB_UPLOAD_UNKNOWN", "GET", path);
   await until(
     "the upload is garbage",
@@ -142,9 +143,10 @@ test("with a bucket, blocks stay while a backup needs them, and a drill reads th
   // At a new location, the oldest backup is newer than the deletion.
   await setup.write({ backup: { ...backup, ...(await createBackupFolder(t)).config["backup"] } });
   await node.start();
+  await client.expect(200, "POST", "/api/v1/artifacts/-/ownership", { source_retired: true });
   await until(
     "no backup needs the blocks",
     30_000,
-    async () => (await listFiles(bucket.directory)).length === 0 || undefined,
+    async () => (await listFiles(bucket.directory)).every((path) => path.endsWith("/owner")) || undefined,
   );
 });

@@ -26,9 +26,12 @@ export interface BlockStorage {
 
 export const idPattern = /^[0-9a-f]{32}-(?:public|sensitive|compliance)$/;
 
-/** The class is part of the ID, so that a region can tell from a list of blocks whether it may store them. */
-export function createId(dataClass: DataClass): string {
-  return `${randomBytes(16).toString("hex")}-${dataClass}`;
+/**
+ * The class is part of the ID, so that a region can tell from a list of blocks whether it may store them.
+ * @param tag hex digits that identify the uploading cluster
+ */
+export function createId(dataClass: DataClass, tag = ""): string {
+  return `${randomBytes(16).toString("hex").slice(tag.length)}${tag}-${dataClass}`;
 }
 
 export function classOf(id: string): DataClass {

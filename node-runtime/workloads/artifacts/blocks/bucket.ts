@@ -2,7 +2,7 @@
 import { GetObjectCommand, HeadObjectCommand, PutObjectCommand } from "@aws-sdk/client-s3";
 import { ApiProblem } from "../../../http/problem.ts";
 import type { StoreOwner } from "../../../storage/object-store.ts";
-import { BucketClient } from "../../../storage/s3/client.ts";
+import { bodyWithMd5, BucketClient } from "../../../storage/s3/client.ts";
 import { isMissing } from "../../../storage/s3/errors.ts";
 import type { ArtifactMetrics } from "../metrics.ts";
 import { artifactProblem, contentLost, hasCode, storageUnavailable } from "../problems.ts";
@@ -26,6 +26,7 @@ const owner: StoreOwner = {
 
 /** The SDK does not retry once the body is streaming. */
 const readAttempts = 3;
+const ownerObject = "owner";
 
 export class Bucket implements BlockStorage {
   readonly #client: BucketClient;
@@ -99,6 +100,27 @@ export class Bucket implements BlockStorage {
         await this.#client.delete(Key.slice(this.#client.prefix.length));
       }
     });
+  }
+
+  /** Returns the identity of the last cluster that took ownership, if any has. */
+  readOwner(): Promise<string | undefined> {
+    return this.#client.run(`reading ${ownerObject}`, async () => {
+      try {
+        const { Body } = await this.#client.s3.send(new GetObjectCommand(this.#client.address(ownerObject)));
+        return (await Body?.transformToString()) ?? "";
+      } catch (error) {
+        if (isMissing(error)) return undefined;
+        throw error;
+      }
+    });
+  }
+
+  async writeOwner(identity: string): Promise<void> {
+    const command = new PutObjectCommand({
+      ...this.#client.address(ownerObject),
+      ...bodyWithMd5(Buffer.from(identity)),
+    });
+    await this.#client.run(`writing ${ownerObject}`, () => this.#client.s3.send(command));
   }
 
   /** @throws ApiProblem if the bucket cannot be listed */

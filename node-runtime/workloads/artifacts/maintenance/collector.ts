@@ -8,15 +8,20 @@ import { discardBlocks, type GarbageRecord, type Key, keys, type LinkRecord, put
 import { remove, scan, type Stored, unchanged } from "../layout.ts";
 import type { Links } from "../links.ts";
 import type { ArtifactMetrics } from "../metrics.ts";
+import type { BucketOwnership } from "../ownership.ts";
 import type { ArtifactSettings } from "../settings.ts";
 import { type Commit, ensureRandom, type RepositoryLocks } from "../transactions.ts";
 import type { Uploads } from "../uploads.ts";
 import { findUnreachable } from "./reachability.ts";
 
-interface CollectorDeps extends Pick<WorkloadContext, "store" | "rawStore" | "restorePoints" | "outOfStep" | "now"> {
+interface CollectorDeps extends Pick<
+  WorkloadContext,
+  "store" | "rawStore" | "restorePoints" | "outOfStep" | "log" | "now"
+> {
   readonly settings: () => ArtifactSettings;
   readonly locks: RepositoryLocks;
   readonly links: Links;
+  readonly ownership: BucketOwnership;
   readonly uploads: Uploads;
   readonly metrics: ArtifactMetrics;
 }
@@ -29,10 +34,14 @@ export interface CollectionReport {
   released_bytes: number;
   /** Deleted blobs that the grace period or a restore point still holds. */
   waiting_blobs: number;
+  /** Deleted blobs that only the bucket's owner may release. */
+  inherited_blobs: number;
 }
 
 /** A repository's lock is released after this many changes, so that pushes do not wait for long. */
 const changesPerLock = 200;
+const inheritedWarning =
+  "deleted blobs stay in the bucket because another cluster owns it; if this cluster has replaced that one, take ownership with POST /api/v1/artifacts/-/ownership";
 
 export class Collector {
   readonly #deps: CollectorDeps;
@@ -45,10 +54,15 @@ export class Collector {
   /** Safe to run on several nodes at once. @throws ApiProblem, StoreError */
   run(signal: AbortSignal): Promise<CollectionReport> {
     return this.#mutex.runExclusive(async () => {
-      const { store, rawStore, outOfStep, now } = this.#deps;
+      const { store, rawStore, outOfStep, log, now } = this.#deps;
       const report: CollectionReport = {
-        ...{ expired_uploads: 0, deleted_manifests: 0, unlinked_blobs: 0 },
-        ...{ released_blobs: 0, released_bytes: 0, waiting_blobs: 0 },
+        expired_uploads: 0,
+        deleted_manifests: 0,
+        unlinked_blobs: 0,
+        released_blobs: 0,
+        released_bytes: 0,
+        waiting_blobs: 0,
+        inherited_blobs: 0,
       };
       // A standby region follows the primary's decisions, and a skewed clock must not end grace periods.
       if (!outOfStep()) {
@@ -61,6 +75,7 @@ export class Collector {
       }
       await this.#release(keys.localGarbage(), rawStore, report, signal);
       await rawStore.txn({ then: [put(keys.collectedAt, now())] });
+      if (report.inherited_blobs > 0) log.warn({ blobs: report.inherited_blobs }, inheritedWarning);
       return report;
     });
   }
@@ -136,7 +151,7 @@ export class Collector {
     report: CollectionReport,
     signal: AbortSignal,
   ): Promise<void> {
-    const { rawStore, restorePoints, settings, metrics, now } = this.#deps;
+    const { rawStore, restorePoints, ownership, settings, metrics, now } = this.#deps;
     const { storage, collection } = settings();
     const { oldestBackup, newestBackup, oldestCheckpoint } = await restorePoints();
     // Backups have their own copy of files, but not of a bucket.
@@ -145,6 +160,10 @@ export class Collector {
       signal.throwIfAborted();
       if (revision > horizon || now() - value.deletedAt < collection.gracePeriod) {
         report.waiting_blobs += 1;
+        continue;
+      }
+      if (!(await ownership.owns(id))) {
+        report.inherited_blobs += 1;
         continue;
       }
       const isLocal = prefix === keys.localGarbage();

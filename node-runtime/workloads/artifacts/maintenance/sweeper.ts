@@ -4,12 +4,14 @@ import { type BlockStorage, isListed } from "../blocks/block.ts";
 import type { Topology } from "../blocks/topology.ts";
 import { keys, put, read, remove, scan, unchanged } from "../layout.ts";
 import type { ArtifactMetrics } from "../metrics.ts";
+import type { BucketOwnership } from "../ownership.ts";
 import type { ArtifactSettings } from "../settings.ts";
 import { transact } from "../transactions.ts";
 
 interface SweeperDeps extends Pick<WorkloadContext, "nodeId" | "rawStore" | "cluster"> {
   readonly settings: () => ArtifactSettings;
   readonly storage: BlockStorage;
+  readonly ownership: BucketOwnership;
   readonly topology: Topology;
   readonly metrics: ArtifactMetrics;
 }
@@ -51,11 +53,12 @@ export class Sweeper {
 
   /** @returns whether this was the second deletion */
   async #delete(id: string): Promise<boolean> {
-    const { rawStore, storage, metrics } = this.#deps;
+    const { rawStore, storage, ownership, metrics } = this.#deps;
     const first = this.#deletedAt.get(id);
     if (first !== undefined && performance.now() - first < lateWriteMilliseconds) return false;
     // After a failover, the new primary may still have a blob that this region had released.
     if (await isListed(rawStore, id)) return true;
+    if (!(await ownership.mayDelete(id))) return false;
     await storage.remove(id).catch((error: unknown) => {
       metrics.storageErrors.write.inc();
       throw error;

@@ -20,6 +20,7 @@ export function adminRoutes(parent: FastifyInstance, deps: RouteDeps): void {
     ...{ expired_uploads: z.int(), deleted_manifests: z.int(), unlinked_blobs: z.int() },
     ...{ released_blobs: z.int(), released_bytes: z.int() },
     waiting_blobs: z.int().describe("Deleted blobs that the grace period or a restore point still holds"),
+    inherited_blobs: z.int().describe("Deleted blobs that stay because this cluster does not own the bucket"),
   });
   app.post(
     `${base}/-/garbage-collection`,

@@ -13,6 +13,7 @@ import type { Collector } from "../maintenance/collector.ts";
 import type { Scrubber } from "../maintenance/scrubber.ts";
 import type { ArtifactMetrics } from "../metrics.ts";
 import type { Monitor } from "../monitor.ts";
+import type { BucketOwnership } from "../ownership.ts";
 import { artifactProblem } from "../problems.ts";
 import type { ReadViews } from "../read-view.ts";
 import type { ArtifactSettings } from "../settings.ts";
@@ -34,6 +35,7 @@ export interface RouteDeps extends Pick<
   readonly uploads: Uploads;
   readonly catalog: Catalog;
   readonly signer: UrlSigner;
+  readonly ownership: BucketOwnership;
   readonly collector: Collector;
   readonly scrubber: Scrubber | undefined;
   readonly stopping: AbortSignal;

@@ -4,12 +4,13 @@ import { adminRoutes } from "./admin.ts";
 import { acceptStreams, type RouteDeps } from "./common.ts";
 import { fileRoutes } from "./files.ts";
 import { nameRoutes } from "./names.ts";
+import { ownershipRoutes } from "./ownership.ts";
 import { registryRoutes } from "./registry.ts";
 import { uploadRoutes } from "./uploads.ts";
 
 /** Each list gets its own scope, with its own body parsers and error format. */
 const scopes = [
-  [acceptJsonFromCurl, nameRoutes, fileRoutes],
+  [acceptJsonFromCurl, nameRoutes, fileRoutes, ownershipRoutes],
   [acceptStreams, uploadRoutes, adminRoutes],
   [registryRoutes],
 ];
