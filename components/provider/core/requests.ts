@@ -2,6 +2,7 @@
 import { request as requestHttp, type RequestOptions } from "node:http";
 import { request as requestHttps } from "node:https";
 import { setTimeout as delay } from "node:timers/promises";
+import { type ProgressCounters, ProgressTracker } from "@quorumkit/schema/internal/kit/progress.ts";
 
 /** Sends a request and returns the response, regardless of its status. */
 export function send(url: string, options: RequestOptions, body?: string): Promise<{ status: number; text: string }> {
@@ -25,9 +26,6 @@ export function send(url: string, options: RequestOptions, body?: string): Promi
  */
 export const nodeRequestOptions = { agent: false, rejectUnauthorized: false } as const;
 
-/** Counters of completed work, by name. Negate a backlog, so that it rises too. */
-type ProgressCounters = Readonly<Record<string, number>>;
-
 /**
  * Polls until `isDone` or the timeout, and returns the last result.
  * @param progressOf restarts the timeout whenever a counter is new or exceeds its highest value so far. Work that is
@@ -41,16 +39,12 @@ export async function poll<Result>(
   progressOf: (seen: Result) => ProgressCounters = () => ({}),
 ): Promise<{ done: boolean; seen: Result }> {
   let deadline = Date.now() + milliseconds;
-  const highest = new Map<string, number>();
+  const tracker = new ProgressTracker();
   for (let pause = 25; ; pause = Math.min(pause * 1.5, 500)) {
     signal.throwIfAborted();
     const seen = await check();
     if (isDone(seen)) return { done: true, seen };
-    for (const [name, count] of Object.entries(progressOf(seen))) {
-      if (count <= (highest.get(name) ?? -Infinity)) continue;
-      highest.set(name, count);
-      deadline = Date.now() + milliseconds;
-    }
+    if (tracker.advance(progressOf(seen)).length > 0) deadline = Date.now() + milliseconds;
     if (Date.now() + pause >= deadline) return { done: false, seen };
     await delay(pause, undefined, { signal });
   }

@@ -1,0 +1,67 @@
+/** The progress counters of this process. The readiness probe reports them during startup, and commands print them. */
+import { readdir, stat } from "node:fs/promises";
+import { join } from "node:path";
+import { setImmediate } from "node:timers/promises";
+import { createProgressPrinter, type ProgressCounters } from "@quorumkit/schema/internal/kit/progress.ts";
+
+const counters = new Map<string, number>();
+const sampleMilliseconds = 500;
+
+export function readProgress(): ProgressCounters {
+  return Object.fromEntries(counters);
+}
+
+/** @param name follows the number in messages, and is public: `keys written` */
+export function setProgress(name: string, count: number): void {
+  if (count > 0) counters.set(name, count);
+}
+
+/** Returns a function that adds to a counter. Create one per attempt, so that endless retries do not count as progress. */
+export function createProgressCounter(name: string): (amount: number) => void {
+  let count = 0;
+  return (amount) => {
+    setProgress(name, (count += amount));
+  };
+}
+
+/** Counts the items of each page once it is processed. */
+export async function* countProgress<Page extends { length: number }>(
+  name: string,
+  pages: AsyncIterable<Page>,
+): AsyncGenerator<Page, void> {
+  const add = createProgressCounter(name);
+  for await (const page of pages) {
+    yield page;
+    add(page.length);
+    // SQLite is synchronous. Without this, probes would get no response and the watchdog would kill the process.
+    await setImmediate();
+  }
+}
+
+/** Calls `sample` regularly until the work has ended. A sample that fails shows no progress. */
+export async function sampleDuring<Result>(work: Promise<Result>, sample: () => unknown): Promise<Result> {
+  const timer = setInterval(() => {
+    Promise.resolve(sample()).catch(() => undefined);
+  }, sampleMilliseconds);
+  try {
+    return await work;
+  } finally {
+    clearInterval(timer);
+  }
+}
+
+/** Counts the bytes in a directory, for a program that fills it without reporting progress. */
+export function countGrowth<Result>(name: string, directory: string, work: Promise<Result>): Promise<Result> {
+  return sampleDuring(work, async () => {
+    let bytes = 0;
+    for (const file of await readdir(directory)) bytes += (await stat(join(directory, file))).size;
+    setProgress(name, bytes);
+  });
+}
+
+export function printProgress<Result>(print: (line: string) => void, work: Promise<Result>): Promise<Result> {
+  const printCounters = createProgressPrinter(print);
+  return sampleDuring(work, () => {
+    printCounters(readProgress());
+  });
+}
