@@ -174,6 +174,8 @@ export interface RestoreRequest {
   readonly backupId: string;
   /** Restore to this time instead. */
   readonly at?: Date | undefined;
+  /** If `at` cannot be resolved exactly, restore the last certain state before it. */
+  readonly roundDown?: boolean | undefined;
   /** Restore to this revision instead. */
   readonly revision?: number | undefined;
   /** Default: the newest timeline that reaches back to the target. */

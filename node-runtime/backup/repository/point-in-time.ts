@@ -40,8 +40,17 @@ interface Write {
   readonly byClient: boolean;
 }
 
-/** @throws BackupError backup-uncertain-time, backup-not-found, backup-gap, and errors from reading a delta */
-export async function revisionAt(chain: Chain, listing: TimelineListing, at: Date, sources: TimeSources): Promise<Cut> {
+/**
+ * @param roundDown omits the writes whose time is uncertain, instead of including or rejecting them
+ * @throws BackupError backup-uncertain-time, backup-not-found, backup-gap, and errors from reading a delta
+ */
+export async function revisionAt(
+  chain: Chain,
+  listing: TimelineListing,
+  at: Date,
+  sources: TimeSources,
+  roundDown = false,
+): Promise<Cut> {
   const { now, coverage } = sources;
   const target = at.getTime();
   const isLater = (time: number): boolean => time >= target && !isInFuture(time, now);
@@ -81,13 +90,22 @@ export async function revisionAt(chain: Chain, listing: TimelineListing, at: Dat
   const isOpen = ({ toRevision }: BackupRecord): boolean =>
     limit > committed.revision && toRevision > committed.revision;
   const misdated = chainUpTo(chain, limit).deltas.find((delta) => isOpen(delta) && !spanning.includes(delta));
-  if (misdated !== undefined)
-    throw wrongClockError(at, `${misdated.id} is dated in the future`, committed.revision, limit);
   const inFlight = writes.filter(
     ({ revision, byClient }) => byClient && revision > committed.revision && revision <= limit,
   );
-  if (inFlight.length === 0) return { revision: committed.revision, at: new Date(committed.at), warnings: [] };
-  return roundUp(inFlight, committed, at);
+  const certain = { revision: committed.revision, at: new Date(committed.at) };
+  if (misdated === undefined && inFlight.length === 0) return { ...certain, warnings: [] };
+  if (roundDown) {
+    const warning = `${iso(at)} is rounded down to ${iso(certain.at)} (revision ${certain.revision}); revisions up to ${limit} may have been acknowledged in between, and are not restored`;
+    return { ...certain, warnings: [warning] };
+  }
+  if (misdated === undefined) return roundUp(inFlight, committed, at);
+  const { code, message } = wrongClockError(at, `${misdated.id} is dated in the future`, committed.revision, limit);
+  throw new BackupError(code, `${message}. ${roundDownAdvice(committed.at)}`);
+}
+
+function roundDownAdvice(certainAt: number): string {
+  return `For the last certain state before that time (${iso(certainAt)}), set restore.round_down or pass --round-down`;
 }
 
 function getBarriers(backup: BackupRecord): Barrier[] {
@@ -128,7 +146,8 @@ function roundUp(inFlight: readonly Write[], committed: Pick<Write, "revision" |
     throw new BackupError(
       "backup-uncertain-time",
       `cannot restore to ${iso(at)}: revisions ${committed.revision + 1} to ${revision} were acknowledged at unknown times between ${iso(from)} and ${iso(to)}. ` +
-        `Choose a time outside that interval, or restore to a revision: ${committed.revision} has none of these writes, ${revision} has all`,
+        `Choose a time outside that interval, or restore to a revision: ${committed.revision} has none of these writes, ${revision} has all. ` +
+        roundDownAdvice(committed.at),
     );
   }
   const warning = `writes were in flight at ${iso(at)}, so the restore includes those recorded up to ${to - +at} ms later; revision ${committed.revision} is the state without them`;
