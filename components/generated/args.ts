@@ -941,6 +941,8 @@ export interface RestoreArgs {
   revision?: Input<number>;
   /** ID of the timeline to restore. Defaults to the newest timeline that reaches back to the restore target. Apply mode: hot. Since 0.1.0. */
   timeline?: Input<string>;
+  /** Allows a restore although the cluster's own backup locations have newer data. Set it to the ID of the newest backup, which the refusal names. It stops applying once there is a newer one. Apply mode: hot. Since 0.1.0. */
+  ignoreBackupsUpTo?: Input<string>;
   /** Password of the backups: the backupPassword output of the cluster that wrote them. If not set, this cluster's own backup password is used. Apply mode: hot. Secret. Since 0.1.0. */
   password?: Input<string>;
   /** Private age key of one of backup.storage.recovery_recipients, instead of the password. Apply mode: hot. Secret. Since 0.1.0. */

@@ -51,6 +51,18 @@ export const restore = section(
         example: "9f2c41d07a3b55e1",
       },
     ),
+    ignoreBackupsUpTo: option(
+      z
+        .string()
+        .regex(/^(?:full|delta)-\d{8}T\d{6}Z-\d+-[0-9a-f]{4}$/, "a backup ID")
+        .optional(),
+      {
+        description:
+          "Allows a restore although the cluster's own backup locations have newer data. Set it to the ID of the newest backup, which the refusal names. It stops applying once there is a newer one.",
+        apply: "hot",
+        example: "delta-20261121T085200Z-88310-9f2c",
+      },
+    ),
     password: option(z.string().min(1).optional(), {
       description:
         "Password of the backups: the backupPassword output of the cluster that wrote them. If not set, this cluster's own backup password is used.",

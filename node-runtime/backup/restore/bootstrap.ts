@@ -1,11 +1,11 @@
 /** The `restore` option: a cluster without data is bootstrapped from a backup. */
 import type { NodeConfig } from "@quorumkit/schema";
 import { BackupError } from "../errors.ts";
-import { addPassword, addPasswordToCopies, openRepository } from "../repository/open.ts";
+import { addPassword, addPasswordToCopies } from "../repository/open.ts";
 import { listCopies } from "../repository/location.ts";
 import { parseIdentity, readBackupPassword } from "../repository/password.ts";
-import { describeHistory, hasOwner, groupByTimeline } from "../repository/timelines.ts";
 import type { BackupRepository, RestorePoint, RestoreRequest } from "../types.ts";
+import { listOwnLocations, rejectNewerBackups } from "./newer-backups.ts";
 import { requireSameOwner, restoreData, type RestoreReport } from "./restore-data.ts";
 import { openSource, type RestoreSource, sourceSettings } from "./source.ts";
 
@@ -88,47 +88,16 @@ async function findPoint(
   const { at, revision, timeline, copied } = restore;
   const owner = { cluster: config.cluster.name, system: config.system };
   const request: RestoreRequest = { backupId: "latest", revision, timeline, copied, owner };
+  // Listed first, so that a backup that is written meanwhile does not count as missing from the source.
+  const { locations, warnings } = await listOwnLocations(config);
   const point = await repository.find(at === "latest" ? request : { ...request, at: new Date(at) });
   // A clone may have a different name.
   requireSameOwner(point, { ...owner, cluster: point.cluster }, false);
-  if (timeline === undefined) await rejectRepeatedRestore(config, restore, point);
-  return point;
-}
-
-/**
- * `restore` tends to stay in a spec. If the restored cluster later loses its disks, the same option must not silently
- * bring back the old state and hide everything that was written since.
- */
-async function rejectRepeatedRestore(config: NodeConfig, restore: RestoreOption, point: RestorePoint): Promise<void> {
-  const repository = await openOwnRepository(config, restore);
-  if (repository === undefined) return;
-  try {
-    const owner = { cluster: config.cluster.name, system: config.system };
-    const [newest] = groupByTimeline((await repository.list()).backups.filter((backup) => hasOwner(backup, owner)));
-    if (newest === undefined || !newest.ancestors.includes(point.full.timeline)) return;
-    throw new BackupError(
-      "backup-other-timeline",
-      `this cluster was already restored from timeline ${point.full.timeline} and has newer backups in timeline ${describeHistory(newest)}. ` +
-        `To restore those, set restore.from to ${repository.place} and restore.at to latest. ` +
-        `To go back to the older timeline again, set restore.timeline to ${point.full.timeline}`,
-    );
-  } finally {
-    await repository.close();
-  }
-}
-
-/** Opens the cluster's own backup location. Returns undefined if it is empty or no available password opens it. */
-async function openOwnRepository(config: NodeConfig, restore: RestoreOption): Promise<BackupRepository | undefined> {
-  if (!config.backup.enabled) return undefined;
-  for (const source of [getRestoreSecret(restore), {}]) {
-    try {
-      return await openRepository(await sourceSettings(config, source));
-    } catch (error) {
-      if (!(error instanceof BackupError) || error.code === "backup-storage-unavailable") throw error;
-      if (error.code === "backup-not-found") return undefined;
-    }
-  }
-  return undefined;
+  await rejectNewerBackups(
+    { config, restore, secret: getRestoreSecret(restore), source: repository.place, point },
+    locations,
+  );
+  return { ...point, warnings: [...point.warnings, ...warnings] };
 }
 
 /**
