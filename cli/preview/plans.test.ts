@@ -22,6 +22,14 @@ const cases: [string, string | undefined, string, Verdict, RegExp][] = [
   ["a comment", file(), `# Ours.\n${file()}`, "nothing", /^$/],
   ["a hot option", file(), file("monitoring: { log_level: debug }"), "hot", /reload monitoring\.log_level/],
   ["a rolling option", file(), file("consensus: { snapshot_threshold: 2000 }"), "rolls-nodes", /one at a time/],
+  [
+    "a shorter retention",
+    file(),
+    file("tasks: { retention: { finished_tasks: 1d } }"),
+    "deletes-data",
+    /^tasks\.retention\.finished_tasks is lowered/,
+  ],
+  ["a longer retention", file(), file("tasks: { retention: { finished_tasks: 9d } }"), "hot", /reload/],
   ["more members", file(), grown, "hot", /shop-4 and shop-5 join/],
   ["a single coordinator that grows", single("coordinator"), file(), "refused", /consensus\.engine/],
   [

@@ -9,6 +9,7 @@ import {
   readLocated,
   strongestApply,
 } from "@quorumkit/schema";
+import { listDataDeletions } from "@quorumkit/schema/internal/data-deletions.ts";
 import { formatPath } from "@quorumkit/schema/internal/kit/naming.ts";
 import type { PlannedNode } from "@quorumkit/components/internal/plan/plan.ts";
 import { describeChangeEffect, rejectMigrations } from "@quorumkit/components/internal/provider/node/reconcile-plan.ts";
@@ -115,10 +116,11 @@ function comparePlans(before: TargetPlan, after: TargetPlan): ClusterEvaluation 
     ...leaving.map(({ id, role }): NodeChange => ({ id, member: role === "member", fate: "leaves", options: [] })),
   ];
   const evaluation = evaluateClusters([{ name: after.name, nodes, kubernetes: to === "kubernetes" }]);
-  const rejections = after.nodes.flatMap((node, index) => {
+  const staying = after.nodes.flatMap((node, index) => {
     const old = before.nodes[index];
-    return old === undefined ? [] : rejectMigrations(old.config, node.config).map(({ path }) => path);
+    return old === undefined ? [] : [[old.config, node.config] as const];
   });
+  const rejections = staying.flatMap(([old, now]) => rejectMigrations(old, now).map(({ path }) => path));
   if (rejections.length > 0) {
     const reason = `${[...new Set(rejections)].join(", ")} cannot be changed in place, because the nodes' data depends on the old value.`;
     return only({ verdict: "refused", reason }, evaluation.options);
@@ -127,9 +129,17 @@ function comparePlans(before: TargetPlan, after: TargetPlan): ClusterEvaluation 
   const counts = nodes.some(({ fate }) => fate === "starts" || fate === "leaves") ? ["members", "gateways"] : [];
   const evaluatedOptions = [...counts, ...evaluation.options.map(({ option }) => option)];
   const others = changed.filter((path) => !evaluatedOptions.includes(path));
+  const deletions = staying
+    .flatMap(([old, now]) => listDataDeletions(old, now))
+    .map((reason): Finding => ({ verdict: "deletes-data", reason }));
   return {
     ...evaluation,
-    findings: [...evaluation.findings, ...findDataLoss(before, leaving, changed), ...unknownEffects(others)],
+    findings: [
+      ...deletions,
+      ...evaluation.findings,
+      ...findDataLoss(before, leaving, changed),
+      ...unknownEffects(others),
+    ],
   };
 }
 

@@ -160,7 +160,7 @@ export interface TargetKubernetesArgs {
   imagePullSecrets?: string[];
   /** Where Kubernetes runs, which selects the StorageClass and the kind of load balancer. `aws` is EKS with the AWS Load Balancer Controller, and `aws_auto_mode` is EKS Auto Mode. Defaults to the region's provider, and otherwise to `on_premises`. Apply mode: migrate. Must not be an Output on: kubernetes. Since 0.1.0. */
   cloud?: "aws" | "aws_auto_mode" | "gcp" | "azure" | "on_premises";
-  /** Whether the cloud's load balancer is reachable from the internet (`public`) or only from private networks (`private`). It requires `cloud`. Defaults to the region's exposure, and otherwise to `private`. Apply mode: migrate. Since 0.1.0. */
+  /** Whether the cloud's load balancer is reachable from the internet (`public`) or only from private networks (`private`). It requires `cloud`. Defaults to the region's exposure, and otherwise to `private`. Apply mode: rolling. Since 0.1.0. */
   exposure?: "public" | "private";
   /** StorageClass of the PersistentVolumeClaims (PVCs). Defaults to the class for `cloud`, and otherwise to the Kubernetes cluster's default class. Apply mode: migrate. Since 0.1.0. */
   storageClass?: string;
@@ -229,7 +229,7 @@ export interface TargetKubernetesSchedulingTolerationsItemArgs {
 
 /** The certificates for mTLS between nodes. */
 export interface TargetKubernetesCertificatesArgs {
-  /** Source of the certificates. `kit` uses quorumkit's own CA, whose key stays in the Pulumi state. `auto` uses cert-manager if it is installed and issuer is set, and otherwise `kit`. Default: "auto". Apply mode: migrate. Since 0.1.0. */
+  /** Source of the certificates. `kit` uses quorumkit's own CA, whose key stays in the Pulumi state. `auto` uses cert-manager if it is installed and issuer is set, and otherwise `kit`. Default: "auto". Apply mode: rolling. Since 0.1.0. */
   from?: "auto" | "kit" | "cert-manager";
   /** Name of an existing cert-manager issuer. It must issue from its own CA and provide ca.crt. Apply mode: rolling. Since 0.1.0. */
   issuer?: string;
@@ -796,7 +796,7 @@ export interface MonitoringArgs {
   logFile?: Input<string>;
   /** Size at which log_file is rotated. Default: "10Mi". Range: 64Ki to 10Gi. Apply mode: rolling. Since 0.1.0. */
   logMaxSize?: Input<string>;
-  /** Number of rotated log files to keep. Default: 10. Range: 0 to 1000. Unit: files. Apply mode: rolling. Since 0.1.0. */
+  /** Number of rotated log files to keep. Deletes data if lowered: the oldest log files. Default: 10. Range: 0 to 1000. Unit: files. Apply mode: rolling. Since 0.1.0. */
   logBackupCount?: Input<number>;
   /** Logs the Raft events of the node's managed etcd at level info: campaigns, votes, leader changes and membership changes. A single node with the embedded engine has none. Default: false. Apply mode: rolling. Since 0.1.0. */
   logRaftEvents?: Input<boolean>;
@@ -805,7 +805,7 @@ export interface MonitoringArgs {
   tracing?: Input<MonitoringTracingArgs>;
   /** How often Prometheus scrapes the metrics. Default: "15s". Range: 1s to 10m. Apply mode: hot. Since 0.1.0. */
   scrapeInterval?: Input<string>;
-  /** How long Prometheus retains metrics. Default: "30d". Range: 1h to 3650d. Apply mode: hot. Since 0.1.0. */
+  /** How long Prometheus retains metrics. Deletes data if lowered: older metrics. Default: "30d". Range: 1h to 3650d. Apply mode: hot. Since 0.1.0. */
   metricsRetention?: Input<string>;
   /** Loads the alert rules and runs Alertmanager on targets that have a Prometheus. Default: true. Apply mode: hot. Must not be an Output on: compose, kubernetes. Since 0.1.0. */
   alertingEnabled?: Input<boolean>;
@@ -833,7 +833,7 @@ export interface BackupArgs {
   enabled?: Input<boolean>;
   /** Cron schedule for full backups, in UTC. Default: "0 2 * * *". Apply mode: hot. Since 0.1.0. */
   schedule?: Input<string>;
-  /** Age at which a backup expires. The newest backup.keep.minimum full backups and the last verified one never expire. Time during which the cluster misses its schedule does not count. Default: "30d". Range: 1d to 3650d. Apply mode: hot. Since 0.1.0. */
+  /** Age at which a backup expires. The newest backup.keep.minimum full backups and the last verified one never expire. Time during which the cluster misses its schedule does not count. Deletes data if lowered: older backups. Default: "30d". Range: 1d to 3650d. Apply mode: hot. Since 0.1.0. */
   retention?: Input<string>;
   keep?: Input<BackupKeepArgs>;
   delta?: Input<BackupDeltaArgs>;
@@ -845,13 +845,13 @@ export interface BackupArgs {
 
 /** Which full backups to keep, among those newer than backup.retention. One backup can count as the daily, weekly and monthly backup at once. Periods are in UTC, and weeks start on Monday. */
 export interface BackupKeepArgs {
-  /** Number of newest full backups to keep regardless of their age. Defaults to 3. Range: 1 to 1000. Unit: backups. Apply mode: hot. Since 0.1.0. */
+  /** Number of newest full backups to keep regardless of their age. Defaults to 3. Deletes data if lowered: expired full backups. Range: 1 to 1000. Unit: backups. Apply mode: hot. Since 0.1.0. */
   minimum?: Input<number>;
-  /** Number of daily backups to keep (the newest of each day that has a backup). Default: 7. Range: 1 to 3650. Unit: backups. Apply mode: hot. Since 0.1.0. */
+  /** Number of daily backups to keep (the newest of each day that has a backup). Deletes data if lowered: older daily backups. Default: 7. Range: 1 to 3650. Unit: backups. Apply mode: hot. Since 0.1.0. */
   daily?: Input<number>;
-  /** Number of weekly backups to keep (the newest of each week that has a backup). Default: 4. Range: 0 to 520. Unit: backups. Apply mode: hot. Since 0.1.0. */
+  /** Number of weekly backups to keep (the newest of each week that has a backup). Deletes data if lowered: older weekly backups. Default: 4. Range: 0 to 520. Unit: backups. Apply mode: hot. Since 0.1.0. */
   weekly?: Input<number>;
-  /** Number of monthly backups to keep (the newest of each month that has a backup). Default: 1. Range: 0 to 120. Unit: backups. Apply mode: hot. Since 0.1.0. */
+  /** Number of monthly backups to keep (the newest of each month that has a backup). Deletes data if lowered: older monthly backups. Default: 1. Range: 0 to 120. Unit: backups. Apply mode: hot. Since 0.1.0. */
   monthly?: Input<number>;
 }
 
@@ -861,7 +861,7 @@ export interface BackupDeltaArgs {
   enabled?: Input<boolean>;
   /** Time between incremental backups. This is the recovery point objective (RPO) if the whole cluster is lost. Default: "1m". Range: 5s to 1h. Apply mode: hot. Since 0.1.0. */
   interval?: Input<string>;
-  /** How far back point-in-time recovery (PITR) can reach. All full backups in this window are kept too. Default: "7d". Range: 1h to 365d. Apply mode: hot. Since 0.1.0. */
+  /** How far back point-in-time recovery (PITR) can reach. All full backups in this window are kept too. Deletes data if lowered: older restore points. Default: "7d". Range: 1h to 365d. Apply mode: hot. Since 0.1.0. */
   retention?: Input<string>;
 }
 
@@ -961,7 +961,7 @@ export interface RecoveryArgs {
   enabled?: Input<boolean>;
   /** Time between recovery checkpoints. This is unrelated to fault_tolerance.checkpoint_interval. Default: "5m". Range: 10s to 24h. Apply mode: hot. Since 0.1.0. */
   checkpointInterval?: Input<string>;
-  /** Maximum number of checkpoints to keep. Default: 100. Range: 1 to 10000. Unit: checkpoints. Apply mode: hot. Since 0.1.0. */
+  /** Maximum number of checkpoints to keep. Deletes data if lowered: the oldest checkpoints. Default: 100. Range: 1 to 10000. Unit: checkpoints. Apply mode: hot. Since 0.1.0. */
   maxCheckpoints?: Input<number>;
   /** Directory for checkpoints and for the working files of a recovery. Defaults to `recovery` in the data directory. Apply mode: rolling. Since 0.1.0. */
   dir?: Input<string>;
@@ -1089,11 +1089,11 @@ export interface TasksRetryArgs {
 
 /** Retention of finished tasks and of the operations log. */
 export interface TasksRetentionArgs {
-  /** How long a completed, failed or cancelled task is kept. Default: "7d". Range: 1m to 365d. Apply mode: hot. Since 0.1.0. */
+  /** How long a completed, failed or cancelled task is kept. Deletes data if lowered: older finished tasks and their results. Default: "7d". Range: 1m to 365d. Apply mode: hot. Since 0.1.0. */
   finishedTasks?: Input<string>;
-  /** Maximum number of finished tasks to keep. The oldest are deleted first. Default: 100000. Range: 0 to 10000000. Unit: tasks. Apply mode: hot. Since 0.1.0. */
+  /** Maximum number of finished tasks to keep. The oldest are deleted first. Deletes data if lowered: the oldest finished tasks and their results. Default: 100000. Range: 0 to 10000000. Unit: tasks. Apply mode: hot. Since 0.1.0. */
   maxFinishedTasks?: Input<number>;
-  /** Maximum number of entries in the operations log. The oldest are deleted first. Default: 1000000. Range: 1000 to 100000000. Unit: operations. Apply mode: hot. Since 0.1.0. */
+  /** Maximum number of entries in the operations log. The oldest are deleted first. Deletes data if lowered: the oldest entries of the operations log. Default: 1000000. Range: 1000 to 100000000. Unit: operations. Apply mode: hot. Since 0.1.0. */
   maxOperations?: Input<number>;
 }
 
@@ -1272,7 +1272,7 @@ export interface VectorsArgs {
   maxCollections?: Input<number>;
   /** Compresses content of 1 KiB or more with zstd. A change applies to later writes. Default: true. Apply mode: hot. Since 0.1.0. */
   compression?: Input<boolean>;
-  /** Replicas of each shard in Weaviate, each on a different member. The default is 3, or the number of members if that is less. After a change, replicas are added or removed in the background. Range: 1 to 7. Unit: copies. Apply mode: hot. Since 0.1.0. */
+  /** Replicas of each shard in Weaviate, each on a different member. The default is 3, or the number of members if that is less. After a change, replicas are added or removed in the background. Deletes data if lowered: replicas of each shard. Range: 1 to 7. Unit: copies. Apply mode: hot. Since 0.1.0. */
   replicationFactor?: Input<number>;
   /** Default consistency of reads and searches. `quorum` and `all` see every acknowledged write. `one` uses the node's own data, which may be stale, and works without a quorum. Default: "quorum". Apply mode: hot. Since 0.1.0. */
   readConsistency?: Input<"one" | "quorum" | "all">;
@@ -1396,7 +1396,7 @@ export interface VectorsWeaviateArgs {
 export interface ArtifactsArgs {
   /** Accepted only for compatibility with MAIF. The actual role follows from `node.role`: every member accepts writes and stores copies, and a gateway is a cache node. Used only for validation. Apply mode: rolling. Since 0.1.0. */
   role?: Input<"primary" | "secondary" | "cache">;
-  /** Copies of each block on the backend `filesystem`, each on a different member. Default: 3, or the number of members if that is lower. Range: 1 to 20. Unit: copies. Apply mode: hot. Since 0.1.0. */
+  /** Copies of each block on the backend `filesystem`, each on a different member. Default: 3, or the number of members if that is lower. Deletes data if lowered: copies of each block. Range: 1 to 20. Unit: copies. Apply mode: hot. Since 0.1.0. */
   replicationFactor?: Input<number>;
   /** Copies that must be on disk before a write is acknowledged; `quorum` is a majority of them. Default: "quorum". Apply mode: hot. Since 0.1.0. */
   consistencyLevel?: Input<"one" | "quorum" | "all">;
@@ -1447,21 +1447,21 @@ export interface ArtifactsStorageS3Args {
 
 /** The default policy of repositories. It deletes untagged versions that exceed either limit. Without limits, nothing expires. */
 export interface ArtifactsRetentionArgs {
-  /** Number of newest versions to keep in each repository. Range: 1 to 1000000. Unit: versions. Apply mode: hot. Since 0.1.0. */
+  /** Number of newest versions to keep in each repository. Deletes data if lowered: older untagged versions. Range: 1 to 1000000. Unit: versions. Apply mode: hot. Since 0.1.0. */
   keepVersions?: Input<number>;
-  /** Age at which an untagged version is deleted. Range: 1s to 36500d. Apply mode: hot. Since 0.1.0. */
+  /** Age at which an untagged version is deleted. Deletes data if lowered: older untagged versions. Range: 1s to 36500d. Apply mode: hot. Since 0.1.0. */
   maxAge?: Input<string>;
 }
 
 /** Applies retention and deletes unreferenced blobs, while serving. */
 export interface ArtifactsGarbageCollectionArgs {
-  /** Enables garbage collection. Without it, nothing expires and no space is freed. Default: true. Apply mode: hot. Since 0.1.0. */
+  /** Enables garbage collection. Without it, nothing expires and no space is freed. Deletes data if enabled: expired versions and unreferenced blobs. Default: true. Apply mode: hot. Since 0.1.0. */
   enabled?: Input<boolean>;
   /** Time between two garbage collection runs. Default: "10m". Range: 1s to 7d. Apply mode: hot. Since 0.1.0. */
   interval?: Input<string>;
-  /** How long an unreferenced blob stays available after it was uploaded, mounted or checked with HEAD. It must exceed the slowest push. Default: "12h". Range: 1s to 30d. Apply mode: hot. Since 0.1.0. */
+  /** How long an unreferenced blob stays available after it was uploaded, mounted or checked with HEAD. It must exceed the slowest push. Deletes data if lowered: unreferenced blobs sooner. Default: "12h". Range: 1s to 30d. Apply mode: hot. Since 0.1.0. */
   gracePeriod?: Input<string>;
-  /** How long an upload may receive no data before it is discarded. Default: "24h". Range: 1s to 30d. Apply mode: hot. Since 0.1.0. */
+  /** How long an upload may receive no data before it is discarded. Deletes data if lowered: paused uploads sooner. Default: "24h". Range: 1s to 30d. Apply mode: hot. Since 0.1.0. */
   uploadTtl?: Input<string>;
 }
 

@@ -157,22 +157,26 @@ const keep = section(
       description: `Number of newest full backups to keep regardless of their age. Defaults to ${defaultMinimumBackups}.`,
       unit: "backups",
       apply: "hot",
+      deletesData: { when: "lowered", what: "expired full backups" },
       example: 5,
     }),
     daily: option(z.int().min(1).max(3_650).default(7), {
       description: "Number of daily backups to keep (the newest of each day that has a backup).",
       unit: "backups",
       apply: "hot",
+      deletesData: { when: "lowered", what: "older daily backups" },
     }),
     weekly: option(z.int().min(0).max(520).default(4), {
       description: "Number of weekly backups to keep (the newest of each week that has a backup).",
       unit: "backups",
       apply: "hot",
+      deletesData: { when: "lowered", what: "older weekly backups" },
     }),
     monthly: option(z.int().min(0).max(120).default(1), {
       description: "Number of monthly backups to keep (the newest of each month that has a backup).",
       unit: "backups",
       apply: "hot",
+      deletesData: { when: "lowered", what: "older monthly backups" },
     }),
   },
 );
@@ -196,6 +200,7 @@ const delta = section(
       description:
         "How far back point-in-time recovery (PITR) can reach. All full backups in this window are kept too.",
       apply: "hot",
+      deletesData: { when: "lowered", what: "older restore points" },
     }),
   },
 );
@@ -238,6 +243,7 @@ export const backup = section(
       description:
         "Age at which a backup expires. The newest backup.keep.minimum full backups and the last verified one never expire. Time during which the cluster misses its schedule does not count.",
       apply: "hot",
+      deletesData: { when: "lowered", what: "older backups" },
     }),
     keep: keep.prefault({}),
     delta: delta.prefault({}),
@@ -268,6 +274,7 @@ export const recovery = section(
       description: "Maximum number of checkpoints to keep.",
       unit: "checkpoints",
       apply: "hot",
+      deletesData: { when: "lowered", what: "the oldest checkpoints" },
     }),
     dir: option(absolutePath().optional(), {
       description:

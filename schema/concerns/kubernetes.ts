@@ -117,7 +117,7 @@ const certificates = section(
     from: option(z.enum(["auto", "kit", "cert-manager"]).default("auto"), {
       description:
         "Source of the certificates. `kit` uses quorumkit's own CA, whose key stays in the Pulumi state. `auto` uses cert-manager if it is installed and issuer is set, and otherwise `kit`.",
-      apply: "migrate",
+      apply: "rolling",
     }),
     issuer: option(objectName().optional(), {
       description: "Name of an existing cert-manager issuer. It must issue from its own CA and provide ca.crt.",
@@ -290,7 +290,7 @@ export const kubernetes = section(
     exposure: option(z.enum(["public", "private"]).optional(), {
       description:
         "Whether the cloud's load balancer is reachable from the internet (`public`) or only from private networks (`private`). It requires `cloud`. Defaults to the region's exposure, and otherwise to `private`.",
-      apply: "migrate",
+      apply: "rolling",
       example: "public",
     }),
     storageClass: option(objectName().optional(), {

@@ -48,6 +48,7 @@ export const monitoring = section(
       description: "Number of rotated log files to keep.",
       unit: "files",
       apply: "rolling",
+      deletesData: { when: "lowered", what: "the oldest log files" },
     }),
     logRaftEvents: option(z.boolean().default(false), {
       description:
@@ -66,6 +67,7 @@ export const monitoring = section(
     metricsRetention: option(duration({ min: "1h", max: "3650d" }).default("30d"), {
       description: "How long Prometheus retains metrics.",
       apply: "hot",
+      deletesData: { when: "lowered", what: "older metrics" },
     }),
     alertingEnabled: option(z.boolean().default(true), {
       description: "Loads the alert rules and runs Alertmanager on targets that have a Prometheus.",

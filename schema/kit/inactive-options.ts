@@ -19,17 +19,20 @@ import {
   unwrap,
 } from "./walk.ts";
 
-type Described = Restrictions & Pick<OptionDetails, "description" | "onlyChecked">;
+type Described = Restrictions & Pick<OptionDetails, "description" | "onlyChecked" | "deletesData">;
 
-/** Returns the description of an option or section with its status note, which `emphasize` may format. */
+/** Returns the description of an option or section with its status notes, which `emphasize` may format. */
 export function describeOption(
-  { description, retired, onlyOn, onlyChecked }: Described,
+  { description, retired, onlyOn, onlyChecked, deletesData }: Described,
   emphasize = (mark: string) => mark,
 ): string {
   if (retired !== undefined) return describeRetirement(retired);
-  if (onlyOn !== undefined)
-    return `${description} ${emphasize(`Only on target ${toTargetList(onlyOn).join(" or ")}.`)}`;
-  return onlyChecked === undefined ? description : `${description} ${emphasize("Used only for validation.")}`;
+  const notes = [
+    onlyOn && `Only on target ${toTargetList(onlyOn).join(" or ")}.`,
+    onlyOn === undefined && onlyChecked && "Used only for validation.",
+    deletesData && `Deletes data if ${deletesData.when}: ${deletesData.what}.`,
+  ];
+  return [description, ...notes.flatMap((note) => (note ? [emphasize(note)] : []))].join(" ");
 }
 
 function describeRetirement({ reason, replacement }: Retirement): string {

@@ -60,6 +60,11 @@ export interface OptionDetails extends Details {
   unit?: string;
   /** How a change is applied. */
   apply: Apply;
+  /**
+   * The change of value that deletes stored data, which previews report. `lowered` applies to a number or duration; one that
+   * is unset and has no implicit value is unlimited. `what` is a noun phrase, such as `older backups`.
+   */
+  deletesData?: { when: "lowered" | "enabled"; what: string };
   /** The value must never be displayed: logs, previews, the status page and errors print `(hidden)`. */
   secret?: boolean;
   /** The value is used only by validation rules. */

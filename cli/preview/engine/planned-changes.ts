@@ -4,6 +4,7 @@ import type { EngineEvent } from "@pulumi/pulumi/automation/index.js";
 import { rejectionNotePrefix } from "@quorumkit/components/internal/provider/core/handler.ts";
 import { pullNoteSuffix } from "@quorumkit/components/internal/provider/docker/docker-host.ts";
 import { unknownValue } from "@quorumkit/components/internal/provider/core/values.ts";
+import { dataDeletionPrefix } from "@quorumkit/components/internal/provider/node/on-change.ts";
 import { parseUrn, type StateResource } from "@quorumkit/toolchain/installer/deletion.mjs";
 import { evaluateClusters, formatList } from "../clusters.ts";
 import { unknownFindings, type Finding, type OptionChange, type StackPreview, summarize } from "../report.ts";
@@ -35,6 +36,7 @@ export function evaluateEvents(
       reason: `In the cluster's current state: ${reason.replace(/\.$/, "")}.`,
     })),
     ...unknownFindings(unknown.length === 0 ? [] : [describeUnknown(unknown)]),
+    ...notes.deletions.map((reason): Finding => ({ verdict: "deletes-data", reason })),
     ...nodes.findings,
     ...evaluateEffects(changing, explained),
     ...findLostProtection(steps),
@@ -73,9 +75,14 @@ export function collectNotes(events: readonly EngineEvent[]) {
     refusals: infos.flatMap(({ text }) =>
       text.startsWith(rejectionNotePrefix) ? [text.slice(rejectionNotePrefix.length)] : [],
     ),
+    deletions: own.flatMap(({ text }) =>
+      text.startsWith(dataDeletionPrefix) ? [text.slice(dataDeletionPrefix.length)] : [],
+    ),
     warnings: [
       ...new Set([
-        ...own.filter(({ severity }) => severity === "warning").map(({ text }) => text),
+        ...own
+          .filter(({ severity, text }) => severity === "warning" && !text.startsWith(dataDeletionPrefix))
+          .map(({ text }) => text),
         ...foreign.map(({ urn = "" }) => describeForeign(urn)),
       ]),
     ],

@@ -114,9 +114,7 @@ const check: PreviewHandler["check"] = (_context, olds, news) =>
   Promise.resolve(checkNode({ shape: inputSchema, identity: "path" }, olds, news));
 
 const complete: NonNullable<PreviewHandler["completeInputs"]> = (context, olds, news) =>
-  Promise.resolve(
-    completeOnChange(context, olds, news, (change, hot) => `${change.apply}, ${describeEffect(change, hot)}`),
-  );
+  completeOnChange(context, olds, news, (change, hot) => `${change.apply}, ${describeEffect(change, hot)}`);
 
 export const nodeConfigFile: Handler = {
   ...standard,

@@ -104,12 +104,10 @@ const check: PreviewHandler["check"] = (_context, olds, news) => {
 };
 
 const complete: NonNullable<PreviewHandler["completeInputs"]> = (context, olds, news) =>
-  Promise.resolve(
-    completeOnChange(context, olds, news, ({ apply }, hot) => {
-      if (hot) return "hot, reloaded without a restart";
-      return `${apply}, ${apply === "hot" ? "applied by the new pods" : "replaces the pods one at a time, the leader last"}`;
-    }),
-  );
+  completeOnChange(context, olds, news, ({ apply }, hot) => {
+    if (hot) return "hot, reloaded without a restart";
+    return `${apply}, ${apply === "hot" ? "applied by the new pods" : "replaces the pods one at a time, the leader last"}`;
+  });
 
 export function membersBefore({ connect, withNodes, api: createApi, now }: MembersBeforeDeps): Handler {
   const findPendingWork = async (inputs: Inputs, old: Properties, signal: AbortSignal): Promise<PendingWork> => {

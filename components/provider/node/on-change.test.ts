@@ -7,13 +7,27 @@ function node(options: Properties = {}): Properties {
   return { config: { system: "coordinator", node: { id: "a" }, ...options } };
 }
 
-function onChange(olds: Properties | undefined, news: Properties, unknowns: string[] = []): Properties {
-  return completeOnChange({ unknowns: new Set(unknowns) }, olds, news, ({ apply }, hot) => `${apply}, hot: ${hot}`);
+function onChange(
+  olds: Properties | undefined,
+  news: Properties,
+  unknowns: string[] = [],
+  logged: string[] = [],
+): Promise<Properties> {
+  const log = (severity: string, message: string) => {
+    logged.push(`${severity}: ${message}`);
+    return Promise.resolve();
+  };
+  return completeOnChange(
+    { unknowns: new Set(unknowns), log },
+    olds,
+    news,
+    ({ apply }, hot) => `${apply}, hot: ${hot}`,
+  );
 }
 
-test("lists each changed option with its effect, and adds it to the diff", () => {
+test("lists each changed option with its effect, and adds it to the diff", async () => {
   const news = node({ api: { port: 8090 }, monitoring: { log_level: "debug" } });
-  const computed = onChange(node(), news);
+  const computed = await onChange(node(), news);
   assert.deepEqual(computed, {
     onChange: { "api.port": "rolling, hot: false", "monitoring.log_level": "hot, hot: false" },
   });
@@ -23,9 +37,20 @@ test("lists each changed option with its effect, and adds it to the diff", () =>
   );
 });
 
-test("is absent for a new node, without changes, and while secrets are unknown", () => {
-  assert.deepEqual(onChange(undefined, node()), {});
-  assert.deepEqual(onChange(node(), node()), {});
-  assert.deepEqual(onChange(node(), node({ api: { port: 1 } }), ["secretConfig"]), {});
+test("is absent for a new node, without changes, and while secrets are unknown", async () => {
+  assert.deepEqual(await onChange(undefined, node()), {});
+  assert.deepEqual(await onChange(node(), node()), {});
+  assert.deepEqual(await onChange(node(), node({ api: { port: 1 } }), ["secretConfig"]), {});
   assert.deepEqual(listOnChange(node()), []);
+});
+
+test("warns about a change that deletes data while secrets are unknown, and about an unknown config", async () => {
+  const logged: string[] = [];
+  await onChange(node(), node({ backup: { retention: "10d" } }), ["secretConfig"], logged);
+  await onChange(node(), {}, ["config"], logged);
+  await onChange(undefined, {}, ["config"], logged);
+  assert.deepEqual(logged, [
+    "warning: this change deletes data: backup.retention is lowered, which deletes older backups.",
+    "warning: the node's options are known only during the update, which may reject them or delete data",
+  ]);
 });

@@ -1,5 +1,6 @@
 /** Exposes the effect of changed options as a resource property, so that it appears in every preview format. */
 import { type Change, listChanges, nodeConfigSchema, strongestApply } from "@quorumkit/schema";
+import { listDataDeletions } from "@quorumkit/schema/internal/data-deletions.ts";
 import type { Context, Handler, Properties, PropertyChange } from "../core/handler.ts";
 import { describeChangeEffect } from "./reconcile-plan.ts";
 import { getComparableConfig, hasConfig, getRecordedConfig } from "./inputs.ts";
@@ -7,18 +8,31 @@ import { getComparableConfig, hasConfig, getRecordedConfig } from "./inputs.ts";
 /** The property exists only in the update that changes something, and is removed in the next. */
 export const onChangeProperty = "onChange";
 
-/** Returns the effect of each changed option, by its config-file name. `effect` receives whether all changes are hot. */
-export function completeOnChange(
-  { unknowns }: Pick<Context, "unknowns">,
+/** Starts the warnings from which `quorumkit preview` derives the verdict `deletes-data`. */
+export const dataDeletionPrefix = "this change deletes data: ";
+
+/**
+ * Returns the effect of each changed option, by its config-file name, and warns about those that delete data. `effect`
+ * receives whether all changes are hot.
+ */
+export async function completeOnChange(
+  { unknowns, log }: Pick<Context, "unknowns" | "log">,
   olds: Properties | undefined,
   news: Properties,
   effect: (change: Change, hot: boolean) => string,
-): Properties {
+): Promise<Properties> {
+  const recorded = getRecordedConfig(olds);
+  if (recorded === undefined) return {};
+  if (!hasConfig(news)) {
+    if (unknowns?.has("config") === true)
+      await log("warning", "the node's options are known only during the update, which may reject them or delete data");
+    return {};
+  }
+  const desired = getComparableConfig(news);
+  for (const deletion of listDataDeletions(recorded, desired)) await log("warning", `${dataDeletionPrefix}${deletion}`);
   // Without its secrets, the config would appear to have lost options.
   if (unknowns?.has("secretConfig") === true) return {};
-  const recorded = getRecordedConfig(olds);
-  if (recorded === undefined || !hasConfig(news)) return {};
-  const changes = listChanges(nodeConfigSchema, recorded, getComparableConfig(news));
+  const changes = listChanges(nodeConfigSchema, recorded, desired);
   if (changes.length === 0) return {};
   const hot = strongestApply(changes) === "hot";
   return { [onChangeProperty]: Object.fromEntries(changes.map((change) => [change.path, effect(change, hot)])) };
@@ -26,9 +40,7 @@ export function completeOnChange(
 
 /** `completeOnChange` for a node that its own resource reloads or restarts. */
 export const completeNodeInputs: NonNullable<Handler["completeInputs"]> = (context, olds, news) =>
-  Promise.resolve(
-    completeOnChange(context, olds, news, (change, hot) => describeChangeEffect(change, hot ? "reload" : "restart")),
-  );
+  completeOnChange(context, olds, news, (change, hot) => describeChangeEffect(change, hot ? "reload" : "restart"));
 
 /**
  * Like `withOnChange`, for a node that its own resource starts, which a new runtime restarts. `getRuntimeOutputs` returns

@@ -166,6 +166,7 @@ const garbageCollection = section(
     enabled: option(z.boolean().default(true), {
       description: "Enables garbage collection. Without it, nothing expires and no space is freed.",
       apply: "hot",
+      deletesData: { when: "enabled", what: "expired versions and unreferenced blobs" },
     }),
     interval: option(duration({ min: "1s", max: "7d" }).default("10m"), {
       description: "Time between two garbage collection runs.",
@@ -175,10 +176,12 @@ const garbageCollection = section(
       description:
         "How long an unreferenced blob stays available after it was uploaded, mounted or checked with HEAD. It must exceed the slowest push.",
       apply: "hot",
+      deletesData: { when: "lowered", what: "unreferenced blobs sooner" },
     }),
     uploadTtl: option(duration({ min: "1s", max: "30d" }).default("24h"), {
       description: "How long an upload may receive no data before it is discarded.",
       apply: "hot",
+      deletesData: { when: "lowered", what: "paused uploads sooner" },
     }),
   },
 );
@@ -194,11 +197,13 @@ const retention = section(
       description: "Number of newest versions to keep in each repository.",
       unit: "versions",
       apply: "hot",
+      deletesData: { when: "lowered", what: "older untagged versions" },
       example: 10,
     }),
     maxAge: option(duration({ min: "1s", max: "36500d" }).optional(), {
       description: "Age at which an untagged version is deleted.",
       apply: "hot",
+      deletesData: { when: "lowered", what: "older untagged versions" },
       example: "90d",
     }),
   },
@@ -219,6 +224,7 @@ export const artifacts = section(
         "Copies of each block on the backend `filesystem`, each on a different member. Default: 3, or the number of members if that is lower.",
       unit: "copies",
       apply: "hot",
+      deletesData: { when: "lowered", what: "copies of each block" },
       env: ["MAIF_REPLICATION_FACTOR"],
       example: 3,
     }),

@@ -48,16 +48,19 @@ const retention = section(
     finishedTasks: option(duration({ min: "1m", max: "365d" }).default("7d"), {
       description: "How long a completed, failed or cancelled task is kept.",
       apply: "hot",
+      deletesData: { when: "lowered", what: "older finished tasks and their results" },
     }),
     maxFinishedTasks: option(z.int().min(0).max(10_000_000).default(100_000), {
       description: "Maximum number of finished tasks to keep. The oldest are deleted first.",
       unit: "tasks",
       apply: "hot",
+      deletesData: { when: "lowered", what: "the oldest finished tasks and their results" },
     }),
     maxOperations: option(z.int().min(1_000).max(100_000_000).default(1_000_000), {
       description: "Maximum number of entries in the operations log. The oldest are deleted first.",
       unit: "operations",
       apply: "hot",
+      deletesData: { when: "lowered", what: "the oldest entries of the operations log" },
     }),
   },
 );

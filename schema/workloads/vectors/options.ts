@@ -317,6 +317,7 @@ export const vectors = section(
         "Replicas of each shard in Weaviate, each on a different member. The default is 3, or the number of members if that is less. After a change, replicas are added or removed in the background.",
       unit: "copies",
       apply: "hot",
+      deletesData: { when: "lowered", what: "replicas of each shard" },
       example: 3,
     }),
     readConsistency: option(z.enum(["one", "quorum", "all"]).default("quorum"), {
