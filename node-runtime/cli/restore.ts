@@ -17,6 +17,7 @@ import { CommandError, count, exitCode, type Output, printResult } from "../comm
 import { workloadModules } from "../node/workloads.ts";
 import { claimPrefix } from "../workloads/tasks/layout.ts";
 import { useDeployedPrograms } from "../process/deployed-programs.ts";
+import { printProgress } from "../common/progress.ts";
 
 export async function withCommandErrors<Result>(work: () => Promise<Result>): Promise<Result> {
   try {
@@ -35,8 +36,11 @@ export async function openFlaggedSource(config: NodeConfig, flags: SourceFlags):
   return openSource(config, { from, region, versionsAt, identity });
 }
 
-/** Runs long work with a signal that aborts on SIGTERM or SIGINT, so that the work can clean up. */
-async function withAbortOnSignal<Result>(work: (signal: AbortSignal) => Promise<Result>): Promise<Result> {
+/** Runs long work with a signal that aborts on SIGTERM or SIGINT, so that the work can clean up. Prints its progress. */
+async function runLongOperation<Result>(
+  output: Output,
+  work: (signal: AbortSignal) => Promise<Result>,
+): Promise<Result> {
   const abort = new AbortController();
   const onSignal = (name: NodeJS.Signals): void => {
     abort.abort(new Error(`stopped by ${name}; nothing was changed`));
@@ -44,7 +48,7 @@ async function withAbortOnSignal<Result>(work: (signal: AbortSignal) => Promise<
   process.on("SIGTERM", onSignal);
   process.on("SIGINT", onSignal);
   try {
-    return await work(abort.signal);
+    return await printProgress(output.err, work(abort.signal));
   } finally {
     process.off("SIGTERM", onSignal);
     process.off("SIGINT", onSignal);
@@ -69,7 +73,7 @@ export async function restoreDataCommand(options: RestoreDataCommand, output: Ou
     await requireStopped(config);
     const repository = await openFlaggedSource(config, options);
     try {
-      return await withAbortOnSignal((signal) =>
+      return await runLongOperation(output, (signal) =>
         restoreData({
           ...{ config, repository, joinToken, backupId, at, revision, timeline, copied, force, signal },
           onProgress: output.err,
@@ -182,7 +186,7 @@ export async function drillCommand(options: DrillCommand, output: Output): Promi
           new BackupError("backup-other-timeline", `${running.conflict}. To drill those backups, add --no-report`),
         )
       : openFlaggedSource(config, options);
-  const report = await withAbortOnSignal((signal) =>
+  const report = await runLongOperation(output, (signal) =>
     runDrill({
       ...{ config, backupId, timeline, copied, coveredUntil, openRepository, signal },
       ...{ directory: dir, environment: process.env, onProgress: output.err },

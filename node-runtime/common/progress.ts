@@ -1,6 +1,6 @@
 /** The progress counters of this process. The readiness probe reports them during startup, and commands print them. */
 import { readdir, stat } from "node:fs/promises";
-import { join } from "node:path";
+import { basename, dirname, join } from "node:path";
 import { setImmediate } from "node:timers/promises";
 import { createProgressPrinter, type ProgressCounters } from "@quorumkit/schema/internal/kit/progress.ts";
 
@@ -50,11 +50,13 @@ export async function sampleDuring<Result>(work: Promise<Result>, sample: () => 
   }
 }
 
-/** Counts the bytes in a directory, for a program that fills it without reporting progress. */
-export function countGrowth<Result>(name: string, directory: string, work: Promise<Result>): Promise<Result> {
+/** Counts the bytes of the files whose paths start with `prefix`, for a program that writes them without reporting progress. */
+export function countGrowth<Result>(name: string, prefix: string, work: Promise<Result>): Promise<Result> {
+  const directory = dirname(prefix);
   return sampleDuring(work, async () => {
     let bytes = 0;
-    for (const file of await readdir(directory)) bytes += (await stat(join(directory, file))).size;
+    const files = (await readdir(directory)).filter((file) => file.startsWith(basename(prefix)));
+    for (const file of files) bytes += (await stat(join(directory, file))).size;
     setProgress(name, bytes);
   });
 }

@@ -126,7 +126,7 @@ test("reports to the running cluster, except for a scheduled drill, whose caller
   });
   assert.deepEqual([scheduled.succeeded, scheduled.reason], [true, null]);
   const late = await runScheduledDrill({ ...options, timeoutMilliseconds: 50, signal: new AbortController().signal });
-  assert.match(late.reason ?? "", /it took longer than backup\.drill\.timeout/);
+  assert.match(late.reason ?? "", /it made no progress within backup\.drill\.timeout/);
   assert.deepEqual(
     (await readdir(join(running.directory, "data", "recovery"))).filter((name) => name.startsWith("drill-")),
     [],
@@ -208,8 +208,13 @@ test("the throwaway node's config is valid for every system", (t) => {
 
 test("a scheduled drill fails after backup.drill.timeout", async (t) => {
   // The shortest timeout is a minute, so the test makes this one expire immediately.
-  const timeout = AbortSignal.timeout.bind(AbortSignal);
-  t.mock.method(AbortSignal, "timeout", (milliseconds: number) => timeout(milliseconds === 420_000 ? 0 : milliseconds));
+  const schedule = setTimeout;
+  t.mock.method(
+    globalThis,
+    "setTimeout",
+    (callback: (...args: unknown[]) => void, milliseconds: number, ...args: unknown[]) =>
+      schedule(callback, milliseconds === 420_000 ? 0 : milliseconds, ...args),
+  );
   let skipped = 0;
   const backup = { enabled: true, storage: { encryption: false }, drill: { schedule: "* * * * *", timeout: "7m" } };
   const options = { configFile: join(folderFor(t), "unread.yaml"), now: () => Date.now() + skipped };
@@ -221,5 +226,5 @@ test("a scheduled drill fails after backup.drill.timeout", async (t) => {
     };
     return latest.drill?.reason;
   });
-  assert.equal(reason, "it took longer than backup.drill.timeout (420 s)");
+  assert.equal(reason, "it made no progress within backup.drill.timeout (420 s)");
 });

@@ -18,6 +18,7 @@ import { BackupError } from "../errors.ts";
 import type { StateEntry } from "../types.ts";
 import type { BuildRequest } from "./build.ts";
 import { startPrivateEtcd } from "./private-etcd.ts";
+import { countGrowth } from "../../common/progress.ts";
 
 type Environment = Readonly<Record<string, string | undefined>>;
 
@@ -68,11 +69,12 @@ async function restoreSnapshot(request: SnapshotRestore): Promise<void> {
     ...(bumpRevision === undefined ? [] : ["--bump-revision", String(bumpRevision), "--mark-compacted"]),
   ];
   try {
-    await promisify(execFile)(etcdutl, args, {
+    const restoring = promisify(execFile)(etcdutl, args, {
       env: { PATH: process.env["PATH"] ?? "" },
       maxBuffer: outputBytes,
       ...(signal === undefined ? {} : { signal }),
     });
+    await countGrowth("snapshot bytes restored", join(dataDirectory, "member", "snap", "db"), restoring);
   } catch (error) {
     signal?.throwIfAborted();
     const { stderr = "", message } = error as { stderr?: string; message: string };

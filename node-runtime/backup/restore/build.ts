@@ -19,6 +19,7 @@ import { allEntries, type StateSummary, StateSummarizer, summarizeState } from "
 import type { RestoredState, StateEntry } from "../types.ts";
 import { buildEtcd, type EtcdBuildRequest } from "./build-etcd.ts";
 import { buildOffloaded } from "./build-offloaded.ts";
+import { countProgress } from "../../common/progress.ts";
 
 export interface BuildRequest {
   /** Ascending by key. Read once. */
@@ -58,7 +59,8 @@ async function buildEmbedded({ entries, directory, revisionBeyond, finish, signa
 }
 
 /** Builds the data for the engine that the config selects. */
-export function buildData(request: EtcdBuildRequest): Promise<void> {
+export function buildData(build: EtcdBuildRequest): Promise<void> {
+  const request = { ...build, entries: countProgress("keys written", build.entries) };
   const { config } = request;
   const { offload } = getWorkload(config.system).data;
   if (offload?.isEnabled(config) === true) return buildOffloaded(request, offload.prefix);
@@ -85,8 +87,6 @@ interface StateBuild {
   readonly walDirectory?: string | undefined;
   readonly revisionBeyond: number;
   readonly now: () => number;
-  /** Called with the number of keys written so far. */
-  readonly onKeys?: (keys: number) => void;
   /** Called when all keys are written, before they are read back. */
   readonly onVerify?: () => void;
   readonly signal?: AbortSignal | undefined;
@@ -105,7 +105,7 @@ export async function buildState(build: StateBuild): Promise<BuiltState> {
   const { state, config, directory, walDirectory, revisionBeyond, signal } = build;
   const { finish, result } = createVerifier(build);
   try {
-    const entries = withProgress(state.entries(), build.onKeys ?? (() => undefined), finish.source);
+    const entries = summarizing(state.entries(), finish.source);
     const request = { entries, directory, revisionBeyond, finish: finish.run, signal };
     await buildData({ ...request, config, walDirectory });
     return result();
@@ -126,7 +126,7 @@ function createVerifier({ state: { point }, config, now, onVerify }: StateBuild)
       run: async (store: Parameters<typeof recordRestore>[0]): Promise<void> => {
         onVerify?.();
         const expected = source.finish();
-        const found = await summarizeState(allEntries(store, expected.cuts));
+        const found = await summarizeState(countProgress("keys verified", allEntries(store, expected.cuts)));
         if (found.digest !== expected.digest) {
           throw new BackupError(
             "restore-mismatch",
@@ -157,15 +157,13 @@ function createVerifier({ state: { point }, config, now, onVerify }: StateBuild)
   };
 }
 
-async function* withProgress(
+async function* summarizing(
   pages: AsyncIterable<readonly StateEntry[]>,
-  onKeys: (keys: number) => void,
   source: StateSummarizer,
 ): AsyncGenerator<readonly StateEntry[], void> {
   for await (const page of pages) {
     source.add(page);
     yield page;
-    onKeys(source.keys);
   }
 }
 

@@ -22,6 +22,8 @@ import { freePorts } from "./private-etcd.ts";
 import { compareSamples, embeddedStateAt, etcdStateAt, KeySampler } from "./read-back.ts";
 import { findOwnPoint, describePoint, revisionBeyond } from "./restore-data.ts";
 import { lowerPriority, startThrowaway, throwawayConfig } from "./throwaway-node.ts";
+import { countProgress, sampleDuring, setProgress } from "../../common/progress.ts";
+import { parseProgress } from "@quorumkit/schema/internal/kit/progress.ts";
 
 interface DrillOptions {
   readonly config: NodeConfig;
@@ -160,13 +162,13 @@ class Drill {
     await writeFile(file, writeYaml(throwaway.wire), { mode: 0o600 });
     const node = await startThrowaway(file, environment);
     try {
-      await node.ready(signal);
+      const url = `http://127.0.0.1:${api}`;
+      await sampleDuring(node.ready(signal), () => copyProgress(url));
       this.#readyMilliseconds = performance.now() - this.#begin;
       onProgress("the node is ready; comparing its data with the backup");
-      const url = `http://127.0.0.1:${api}`;
       const pages =
         engine === "etcd" ? etcdStateAt(`http://127.0.0.1:${client}`, built) : embeddedStateAt(dataDir, built.revision);
-      const found = await summarizeState(pages);
+      const found = await summarizeState(countProgress("keys compared", pages));
       if (found.digest !== built.digest) throw mismatchError(point, built.keys, found.keys);
       await compareSamples(url, samples.taken, signal);
     } finally {
@@ -180,6 +182,12 @@ class Drill {
     });
     if (summary !== undefined) onProgress(summary);
   }
+}
+
+/** The throwaway node may have to rebuild an index before it is ready. */
+async function copyProgress(url: string): Promise<void> {
+  const response = await fetch(`${url}/api/v1/ready`, { signal: AbortSignal.timeout(2_000) });
+  for (const [name, count] of Object.entries(parseProgress(await response.json()))) setProgress(name, count);
 }
 
 function mismatchError(point: RestorePoint, expected: number, found: number): BackupError {

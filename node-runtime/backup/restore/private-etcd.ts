@@ -12,6 +12,7 @@ import { EtcdClient } from "../../store/etcd/client.ts";
 import { openEtcdStore } from "../../store/etcd/etcd-store.ts";
 import { startMemberMonitor } from "../../store/etcd/monitor.ts";
 import type { Store } from "../../store/store.ts";
+import { createProgressCounter } from "../../common/progress.ts";
 
 /** Returns loopback ports that were free a moment ago. */
 export async function freePorts(count: number): Promise<number[]> {
@@ -97,7 +98,11 @@ export function writeSnapshot(client: EtcdClient, path: string): Promise<void> {
 }
 
 async function* snapshotChunks(client: EtcdClient): AsyncGenerator<Buffer, void> {
-  for await (const { blob } of client.snapshot()) yield blob;
+  const onBytes = createProgressCounter("snapshot bytes saved");
+  for await (const { blob } of client.snapshot()) {
+    yield blob;
+    onBytes(blob.length);
+  }
 }
 
 /** The peer URL is unused, but etcd requires one. */

@@ -145,9 +145,6 @@ export async function restoreData(options: RestoreDataOptions): Promise<RestoreR
       ...{ config, now, signal, ...work },
       state: { point, entries: () => observePages(state.entries(), options.onPage) },
       revisionBeyond: revisionBeyond(listing, point),
-      onKeys: throttle((keys) => {
-        onProgress(`${keys} keys so far`);
-      }),
       onVerify: () => {
         onProgress("all keys are written; verifying them");
       },
@@ -214,15 +211,4 @@ async function cleanUpPreviousRestore(paths: DataPaths, onProgress: (text: strin
     await rm(path, { recursive: true, force: true });
     onProgress(`removed ${path}, which an interrupted restore left behind`);
   }
-}
-
-const progressMilliseconds = 2_000;
-
-function throttle(report: (keys: number) => void): (keys: number) => void {
-  let last = performance.now();
-  return (keys) => {
-    if (performance.now() - last < progressMilliseconds) return;
-    last = performance.now();
-    report(keys);
-  };
 }

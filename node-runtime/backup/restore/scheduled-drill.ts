@@ -13,6 +13,7 @@ const stopMilliseconds = 30_000;
 export interface ScheduledDrillOptions {
   readonly configFiles: readonly string[];
   readonly environment: NodeJS.ProcessEnv;
+  /** How long the drill may go without progress. */
   readonly timeoutMilliseconds: number;
   readonly log: Logger;
   readonly signal: AbortSignal;
@@ -30,15 +31,21 @@ export async function runScheduledDrill(options: ScheduledDrillOptions): Promise
     env: environment,
     stdio: ["ignore", "pipe", "pipe"],
   });
+  const stalled = new AbortController();
+  const timer = setTimeout(() => {
+    stalled.abort();
+  }, timeoutMilliseconds);
   let [out, errors] = ["", ""];
   child.stdout.setEncoding("utf8").on("data", (text: string) => {
     out += text;
   });
   child.stderr.setEncoding("utf8").on("data", (text: string) => {
+    // The command prints a line only if it has completed a step or a counter has risen.
+    timer.refresh();
     errors = (errors + text).slice(-16_000);
     for (const line of text.trim().split("\n")) log.debug({ component: "drill" }, line);
   });
-  const limit = AbortSignal.any([signal, AbortSignal.timeout(timeoutMilliseconds)]);
+  const limit = AbortSignal.any([signal, stalled.signal]);
   const kills: NodeJS.Timeout[] = [];
   const terminate = (): void => {
     child.kill("SIGTERM");
@@ -54,11 +61,12 @@ export async function runScheduledDrill(options: ScheduledDrillOptions): Promise
       resolve(undefined);
     });
   });
+  clearTimeout(timer);
   limit.removeEventListener("abort", terminate);
   for (const kill of kills) clearTimeout(kill);
   if (problem !== undefined) return failed(problem);
   if (signal.aborted) return failed("the node was stopped during the drill");
-  if (limit.aborted) return failed(`it took longer than backup.drill.timeout (${timeoutMilliseconds / 1000} s)`);
+  if (limit.aborted) return failed(`it made no progress within backup.drill.timeout (${timeoutMilliseconds / 1000} s)`);
   return parseResult(out) ?? failed(failureReason(errors, child));
 }
 

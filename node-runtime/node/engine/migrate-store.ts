@@ -21,6 +21,7 @@ import { getFormationView } from "../../cluster/formation/view.ts";
 import type { PeerClient } from "../../cluster/peer-auth/peer-client.ts";
 import { openEmbeddedStore } from "../../store/embedded/embedded-store.ts";
 import type { NodeComponents } from "../assemble.ts";
+import { countProgress } from "../../common/progress.ts";
 
 /** Leaves the data alone if it must not move. The start then rejects it as the data of another engine. */
 export async function migrateStore(
@@ -37,10 +38,8 @@ export async function migrateStore(
   for (const leftover of await findLeftovers(paths)) await rm(leftover, { recursive: true, force: true });
   const work = createWorkPaths(paths, "etcd");
   await mkdir(work.directory, { mode: 0o700 });
-  const onKeys = (keys: number): void => {
-    state.starting(`migrating the data from SQLite to the cluster: ${keys} keys so far`);
-  };
-  const keys = await copyState(config, work, onKeys, node.stop).catch(async (error: unknown) => {
+  state.starting("migrating the data from SQLite to the cluster");
+  const keys = await copyState(config, work, node.stop).catch(async (error: unknown) => {
     await discardWork(work);
     node.stop.throwIfAborted();
     throw error instanceof Error && error.name === "ForeignDataError" ? error : toRestoreError(error);
@@ -72,12 +71,7 @@ async function awaitEmptyPeers(
 }
 
 /** @returns the number of keys */
-async function copyState(
-  config: NodeConfig,
-  work: WorkPaths,
-  onKeys: (keys: number) => void,
-  signal: AbortSignal,
-): Promise<number> {
+async function copyState(config: NodeConfig, work: WorkPaths, signal: AbortSignal): Promise<number> {
   const directory = join(config.storage.dataDir, "store");
   const old = await openEmbeddedStore({ directory });
   try {
@@ -89,14 +83,13 @@ async function copyState(
       for await (const page of image.entries()) {
         source.add(page);
         yield page;
-        onKeys(source.keys);
       }
     }
     await buildData({
       ...{ ...work, config, signal, entries: entries(), revisionBeyond: image.revision + 1 },
       finish: async (store) => {
         const expected = source.finish();
-        const found = await summarizeState(allEntries(store, expected.cuts));
+        const found = await summarizeState(countProgress("keys verified", allEntries(store, expected.cuts)));
         if (found.digest !== expected.digest)
           throw new Error(`the copy does not match the original (it has ${found.keys} of ${expected.keys} keys)`);
         await branchTimeline(store, origin);

@@ -5,6 +5,7 @@ import { discardIfEmpty, willDiscard } from "../../backup/restore/empty-store.ts
 import { isSwitchPending, recoverPendingRestore } from "../../backup/restore/switch.ts";
 import { requireDatabaseIfKnown } from "../../store/embedded/location.ts";
 import type { NodeComponents } from "../assemble.ts";
+import { printProgress } from "../../common/progress.ts";
 
 /** Whether {@link prepareDataDirectory} is going to move the node's present data aside. */
 export async function willReplaceData(config: NodeConfig): Promise<boolean> {
@@ -35,7 +36,8 @@ export async function restoreAtStart(
   };
   onProgress(`opening ${restore.from}`);
   const { bootstrapFromBackup } = await import("../../backup/restore/bootstrap.ts");
-  const { point, built } = await bootstrapFromBackup(config.current, restore, { onProgress, now, signal: stop });
+  const restoring = bootstrapFromBackup(config.current, restore, { onProgress, now, signal: stop });
+  const { point, built } = await printProgress(onProgress, restoring);
   const { full, revision, at } = point;
   log.info({ backup: full.id, timeline: full.timeline, revision, at, keys: built.keys }, "restored from backup");
   state.starting("restored; opening the store");

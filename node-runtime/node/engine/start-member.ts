@@ -1,4 +1,5 @@
 /** Bootstraps, joins or resumes a member's cluster, and starts its etcd. */
+import { join } from "node:path";
 import { canMigrateStore } from "@quorumkit/schema/internal/workloads.ts";
 import { getLastMembershipTime } from "../../cluster/formation/records.ts";
 import { formCluster, markRemoved } from "../../cluster/formation/form-cluster.ts";
@@ -12,6 +13,7 @@ import type { ManagedEtcd } from "../../etcd/supervisor.ts";
 import type { MemberMonitor, MemberView } from "../../store/etcd/monitor.ts";
 import type { NodeComponents } from "../assemble.ts";
 import { restoreAtStart } from "./restore-at-start.ts";
+import { countGrowth } from "../../common/progress.ts";
 
 type OnWaiting = (reasons: readonly string[]) => void;
 
@@ -38,7 +40,12 @@ export async function startMember(
     const etcd = await startOnce(node, peers, onWaiting);
     try {
       if (!etcd.state.serving) onWaiting(["etcd is waiting for a majority of the members"]);
-      await etcd.whenServing(stop);
+      // A new member first receives a snapshot of all data.
+      await countGrowth(
+        "snapshot bytes received",
+        join(storage.dataDir, "etcd", "member", "snap", "tmp"),
+        etcd.whenServing(stop),
+      );
     } catch (error) {
       await etcd.stop();
       if (!(error instanceof EtcdError && error.code === "etcd-member-removed")) throw error;
