@@ -1,6 +1,7 @@
 /** What backups contain of the blocks, and how a drill verifies them. */
 import { join } from "node:path";
 import { formatSize } from "../../../common/format-size.ts";
+import { setProgress } from "../../../common/progress.ts";
 import { pagesWithPrefix } from "../../../store/pages.ts";
 import type { RestoredData } from "../../module.ts";
 import type { ManagedFile, ManagedFiles, WorkloadContext } from "../../workload.ts";
@@ -83,6 +84,7 @@ export async function verifyRestore({ config, dataDirectory, entries, signal }: 
           });
           blob.unverified -= block.size;
           bytes += block.size;
+          setProgress("bytes of blobs verified", bytes);
         }
       }
     }
