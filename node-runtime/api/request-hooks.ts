@@ -87,6 +87,7 @@ export function registerRequestHooks(app: FastifyInstance, deps: AppDeps): void 
   app.decorateRequest("credential", null);
   app.decorateRequest("refusal", null);
   app.decorateRequest("audited", false);
+  app.decorateRequest("deletion", null);
   app.decorateRequest("holderLimits", null);
   app.addHook("onClose", (_app, done) => {
     open.close();

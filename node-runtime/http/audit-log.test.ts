@@ -164,3 +164,26 @@ test("startup fails if the file cannot be opened", async (t) => {
     /phase security: security\.audit\.file: cannot open .*audit\.log: no such file/,
   );
 });
+
+test("names every successful deletion at any log level, even if there are many", async (t) => {
+  const { log, records } = recordingLog();
+  const { url } = await startTestNode(t, { security: credentials }, { log });
+  log.level = "warn";
+  const expected: string[] = [];
+  const send = (method: string, path: string, body?: object) =>
+    call(url, path, { method, ...(body && { body: JSON.stringify(body), headers: json }) });
+  for (let index = 0; index < 12; index += 1) {
+    const entry = `/api/v1/kv/order-${index}`;
+    await send("PUT", entry, {});
+    await send("DELETE", entry);
+    assert.equal((await send("DELETE", "/api/v1/kv/missing")).status, 404);
+    const { body } = await send("POST", "/api/v1/tasks", { type: "work" });
+    const cancel = `/api/v1/tasks/${(body as { id: string }).id}/cancel`;
+    await send("POST", cancel, {});
+    expected.push(entry, cancel);
+  }
+  assert.deepEqual(
+    records.filter((record) => record["audit"] === true).map((record) => record["path"]),
+    expected,
+  );
+});

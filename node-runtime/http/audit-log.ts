@@ -1,4 +1,4 @@
-/** The audit log: one line per mutating or rejected request. Frequent requests are aggregated into one line with a `count`. */
+/** The audit log: one line per mutating or rejected request. Frequent requests are aggregated, except for deletions. */
 import type { NodeConfig } from "@quorumkit/schema";
 import type { FastifyContextConfig, FastifyRequest } from "fastify";
 import type { Logger } from "pino";
@@ -16,6 +16,12 @@ function openFile(path: string): LineFile {
   } catch (error) {
     throw new Error(`security.audit.file: cannot open ${path}: ${describeError(error)}`, { cause: error });
   }
+}
+
+/** After a server error, a deletion may have been applied in full or in part, if the request was admitted. */
+function mayHaveDeleted({ method, deletion, holder }: FastifyRequest, status: number): boolean {
+  if (status >= 400 && status < 500) return false;
+  return deletion !== null || (method === "DELETE" && (status < 400 || holder !== null));
 }
 
 interface AuditOutcome {
@@ -116,14 +122,19 @@ export class AuditLog {
     const { method } = request;
     const limiter = this.#limiters[category];
     const key = `${holder ?? request.ip} ${method} ${route} ${outcome} ${status}`;
-    if (limiter.count(key)) return;
+    const isDeletion = category !== "request refused" && mayHaveDeleted(request, status);
+    if (!isDeletion && limiter.count(key)) return;
     this.#period ??= setTimeout(() => {
       this.#endPeriod();
     }, periodMilliseconds).unref();
-    const { credential, ip: from } = request;
+    const { credential, deletion, ip: from } = request;
     const record = { outcome, holder, credential, from, method, path: route, status };
-    if (!limiter.add(key, { ...record, from: holder === null ? from : null })) return;
-    this.#append(category, { ...record, path: request.url.split("?")[0] ?? "", request_id: request.id });
+    if (!isDeletion && !limiter.add(key, { ...record, from: holder === null ? from : null })) return;
+    const path = request.originalUrl.split("?")[0] ?? "";
+    // A higher log level must not hide a deletion.
+    const isHidden = isDeletion && !this.#log.isLevelEnabled("info") && this.#log.level !== "silent";
+    const log = isHidden ? this.#log.child({}, { level: "info" }) : this.#log;
+    this.#append(category, { ...record, path, ...(deletion && { deletion }), request_id: request.id }, log);
   }
 
   /** Writes the aggregated counts. */
@@ -136,10 +147,14 @@ export class AuditLog {
   }
 
   /** Never throws: a full disk must not stop an administrator from freeing space. */
-  #append(category: AuditCategory, record: AuditRecord & ({ request_id: string } | { count: number })): void {
+  #append(
+    category: AuditCategory,
+    record: AuditRecord & ({ request_id: string } | { count: number }),
+    log = this.#log,
+  ): void {
     if (this.#file === undefined) {
-      if (category === "request refused") this.#log.warn({ audit: true, ...record }, category);
-      else this.#log.info({ audit: true, ...record }, category);
+      if (category === "request refused") log.warn({ audit: true, ...record }, category);
+      else log.info({ audit: true, ...record }, category);
       return;
     }
     try {
@@ -150,7 +165,7 @@ export class AuditLog {
       // Log the error once, not per request. The records fall back to the main log.
       if (!this.#failing) this.#log.error({ reason: describeError(error) }, "cannot write the audit log");
       this.#failing = true;
-      this.#log.warn({ audit: true, ...record }, category);
+      log.warn({ audit: true, ...record }, category);
     }
   }
 }

@@ -62,6 +62,8 @@ declare module "fastify" {
     refusal: string | null;
     /** Whether the request is already in the audit log. */
     audited: boolean;
+    /** What the request deletes, for the audit log. A route sets it before deleting, unless DELETE and the path say it all. */
+    deletion: Readonly<Record<string, unknown>> | null;
     /** The principal's limits. Null if no credential was required. */
     holderLimits: PrincipalLimits | null;
     /** Undefined if tracing is off or the route is not traced. */

@@ -32,7 +32,10 @@ export function adminRoutes(parent: FastifyInstance, deps: RouteDeps): void {
         response: { 200: collection, ...problemResponses(401, 403, 503) },
       },
     },
-    () => collector.run(stopping),
+    async (request) => {
+      request.deletion = {};
+      return (request.deletion = { ...(await collector.run(stopping)) });
+    },
   );
   const scrub = z.object({
     ...{ blobs: z.int(), repaired: z.int() },

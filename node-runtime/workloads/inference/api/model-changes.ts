@@ -166,6 +166,7 @@ export class ModelChanges {
   delete(request: FastifyRequest, reply: FastifyReply): void {
     const { name, model, outgoing } = this.#parse(request, "/api/delete", fieldTables.delete, "DELETE");
     requireName("model", name);
+    request.deletion = { model: name };
     respond(request, reply, undefined, (response) =>
       deleteModel(this.#deps, { model, outgoing, response }, () => {
         rejectAlias(this.#deps.settings().aliases, "model", name);
