@@ -53,6 +53,7 @@ export async function prepareTasks(send: Send): Promise<Examples> {
       [`GET ${base}/{id}`]: { id: await submit("read") },
       [`DELETE ${base}/{id}`]: { id: await submit("canceled") },
       [`POST ${base}/{id}/cancel`]: { id: await submit("canceled"), body: { reason: "not needed" } },
+      [`POST ${base}/{id}/purge`]: { id: await submit("purged") },
       [`POST ${base}/{id}/retry`]: await fail(),
       [`POST ${base}/{id}/heartbeat`]: await claim(),
       [`POST ${base}/{id}/complete`]: await claim({ result: [1] }),

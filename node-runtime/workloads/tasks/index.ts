@@ -88,6 +88,7 @@ export function createTasksWorkload(
     ledgers,
     maintenance,
     operations,
+    trimmer,
     sweeper,
     settings,
     now,
@@ -97,7 +98,7 @@ export function createTasksWorkload(
   const routeDeps = { ...deps, health, activity };
   return {
     name: "tasks",
-    // Existing tasks grow by their results, and must finish before they can be deleted.
+    // Existing tasks grow by their results, so that workers can still finish them.
     quotaPrefixes: [taskPrefix],
     ...{ service, dispatcher, reader, ledgers, maintenance, operations, sweeper, uptime },
     start: async () => {

@@ -6,7 +6,7 @@ import { ApiProblem, problemResponses } from "../../http/problem.ts";
 import { sendJson } from "../../http/send-json.ts";
 import type { HealthCheck } from "../../common/health-check.ts";
 import type { MaintenanceState } from "./maintenance.ts";
-import type { OperationsQuery } from "./operations-log.ts";
+import { excessRecords, type OperationsQuery } from "./operations-log.ts";
 import { getAllowedTypes } from "./allowed-types.ts";
 import { getActor, claimResponse, pageQuery, reasonBody, type TaskRouteDeps, time } from "./route-common.ts";
 import { actions, operationBody, formatTime, taskStatuses } from "./task.ts";
@@ -117,6 +117,29 @@ export function operationRoutes(parent: FastifyInstance, base: string, deps: Tas
           ? page.operations
           : page.operations.filter(({ type }) => allowedTypes.includes(type ?? ""));
       return sendJson(reply, { operations: shown.map(operationBody), next_cursor: page.nextCursor });
+    },
+  );
+  app.delete(
+    `${base}/operations`,
+    {
+      config: { access: "admin", untimed: true },
+      schema: {
+        tags: ["operations"],
+        summary: "Trim the operations log",
+        description:
+          "Deletes the oldest entries to free space. If other nodes write meanwhile, more than `keep` can remain.",
+        querystring: z.strictObject({
+          keep: z
+            .string()
+            .regex(/^[0-9]{1,9}$/)
+            .describe("The maximum number of entries to keep"),
+        }),
+        response: { 200: z.object({ remaining: z.int() }), ...problemResponses(400, 401, 403, 503) },
+      },
+    },
+    async ({ query }) => {
+      while (await deps.trimmer.trim(Number(query.keep)));
+      return { remaining: excessRecords(await deps.ledgers.sum(), 0) };
     },
   );
   app.get(

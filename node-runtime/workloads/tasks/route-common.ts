@@ -6,7 +6,7 @@ import type { JsonText } from "../../common/json-text.ts";
 import type { ClaimDispatcher } from "./claim-dispatcher.ts";
 import type { LedgerReader } from "./ledger.ts";
 import type { MaintenanceMode } from "./maintenance.ts";
-import type { OperationsLog } from "./operations-log.ts";
+import type { LogTrimmer, OperationsLog } from "./operations-log.ts";
 import type { TaskSettings } from "./settings.ts";
 import type { TaskReader } from "./task-reader.ts";
 import type { TaskService } from "./task-service.ts";
@@ -19,6 +19,7 @@ export interface TaskRouteDeps {
   ledgers: LedgerReader;
   maintenance: MaintenanceMode;
   operations: OperationsLog;
+  trimmer: LogTrimmer;
   settings: () => TaskSettings;
   now: () => number;
   health: () => Promise<HealthCheck[]>;

@@ -179,8 +179,28 @@ export function taskRoutes(parent: FastifyInstance, base: string, deps: TaskRout
       },
     },
     async (request, reply) => {
+      request.deletion = { task: request.params.id };
       const located = await service.cancel(request.params.id, request.body?.reason, getActor(request));
       return sendJson(reply, taskBody(located, true));
+    },
+  );
+  app.post(
+    `${base}/:id/purge`,
+    {
+      config: { access: "admin" },
+      schema: {
+        tags,
+        summary: "Delete a task permanently",
+        description: "Frees the space and the idempotency key of a task in any status. Its worker gets 404.",
+        params: taskParams,
+        response: { 200: z.object({ id: z.string() }), ...problemResponses(400, 401, 403, 404, 409, 503) },
+      },
+    },
+    async (request) => {
+      const { id } = request.params;
+      request.deletion = { task: id };
+      await service.purge(id, getActor(request));
+      return { id };
     },
   );
   app.post(

@@ -226,6 +226,15 @@ export class TaskService {
     return this.#change(id, (located) => [transitions.cancel(located, reason, this.#deps.now()), actor]);
   }
 
+  /** Deletes a task in any status, without waiting for its retention period. */
+  async purge(id: string, actor: string): Promise<void> {
+    const { reader, writer } = this.#deps;
+    for (let attempt = 0; attempt < maxAttemptsOnConflict; attempt += 1) {
+      if (await writer.remove(await reader.get(id), actor)) return;
+    }
+    throw createConflictError(`task ${id}`);
+  }
+
   async #change(id: string, decide: (located: LocatedTask) => Decision): Promise<LocatedTask> {
     const { reader, writer } = this.#deps;
     for (let attempt = 0; attempt < maxAttemptsOnConflict; attempt += 1) {

@@ -50,7 +50,7 @@ export class TransitionWriter {
   }
 
   /**
-   * Deletes a finished task.
+   * Deletes a task.
    * @returns whether it still existed unchanged
    */
   async remove(before: LocatedTask, actor: string): Promise<boolean> {
