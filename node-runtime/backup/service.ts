@@ -13,6 +13,7 @@ import type { LocationSurvey } from "./repository/survey.ts";
 import { type BackupOperation, FailureTracker } from "./writer/failures.ts";
 import { BackupScheduler } from "./writer/scheduler.ts";
 import type { RunningBackup } from "./writer/session.ts";
+import { PasswordRotation } from "./password-rotation.ts";
 import { backupSettings } from "./settings.ts";
 import type { BackupListing, BackupRecord, BackupRepository, StateSource } from "./types.ts";
 
@@ -54,6 +55,7 @@ interface BackupOverview extends BackupListing {
 }
 
 export class BackupService {
+  readonly passwordRotation: PasswordRotation;
   readonly #options: BackupServiceOptions;
   readonly #failures: FailureTracker;
   readonly #enqueueEvent: Cluster["enqueueEvent"] = (event) => {
@@ -64,7 +66,8 @@ export class BackupService {
 
   constructor(options: BackupServiceOptions) {
     this.#options = options;
-    const { identity, count, log, now } = options;
+    const { identity, config, store, count, log, now } = options;
+    this.passwordRotation = new PasswordRotation({ config: () => config.current, store, log });
     this.#failures = new FailureTracker({
       ...{ nodeId: identity.nodeId, log, count, now },
       enqueueEvent: this.#enqueueEvent,
@@ -96,16 +99,9 @@ export class BackupService {
       recordDrill: (result) => this.recordDrill(result),
     });
     const checkpoints = new Checkpoints(common);
-    // Every node saves the password, because it may be the backup node by the time the password is rotated.
-    const savePassword = (): void => {
-      if (!config.current.backup.enabled) return;
-      backupSettings(config.current).catch((error: unknown) => {
-        log.warn({ err: error }, "cannot save the backup password");
-      });
-    };
-    savePassword();
+    this.passwordRotation.reload();
     const unsubscribe = config.subscribe(() => {
-      savePassword();
+      this.passwordRotation.reload();
       keeper.configChanged();
       checkpoints.configChanged();
     });

@@ -2,10 +2,8 @@
 import { join } from "node:path";
 import type { NodeConfig } from "@quorumkit/schema";
 import { getWorkload } from "@quorumkit/schema/internal/workloads.ts";
-import { z } from "zod";
-import { writeJsonDurably } from "../cluster/durable-file.ts";
-import { getCredentialPath, readStoredCredential } from "../cluster/credential-rotation/shared-secret.ts";
 import type { ManagedFiles } from "../workloads/workload.ts";
+import { recordPassword } from "./password-history.ts";
 import { readBackupPassword } from "./repository/password.ts";
 import { listCopies, storageDefaults, type RepositorySettings } from "./repository/location.ts";
 
@@ -13,8 +11,8 @@ import { listCopies, storageDefaults, type RepositorySettings } from "./reposito
 export async function backupSettings(config: NodeConfig, managed?: ManagedFiles): Promise<RepositorySettings> {
   const { storage } = config.backup;
   const password = await readBackupPassword(storage);
-  const formerPasswords = password === undefined ? [] : await recordPassword(config, password);
   const { dataDir: dataDirectory } = config.storage;
+  const history = password === undefined ? undefined : await recordPassword(dataDirectory, password);
   const names = getWorkload(config.system).data.datasets.flatMap(({ name, backup }) => (backup ? [name] : []));
   const datasets = { directory: dataDirectory, names, managed };
   return {
@@ -24,27 +22,10 @@ export async function backupSettings(config: NodeConfig, managed?: ManagedFiles)
     dataDirectory,
     datasets,
     password,
-    formerPasswords,
+    formerPasswords: history?.passwords.slice(1) ?? [],
+    isRotated: history?.rotation !== undefined,
     create: true,
   };
-}
-
-const passwords = z.object({ passwords: z.array(z.string()) });
-
-/** The password may be rotated several times before this node creates backups again. */
-const maxPasswords = 5;
-
-/**
- * Saves a backup password, which is needed once more to open the backups after a rotation.
- * @returns the previous passwords
- * @throws EtcdError if the data directory is not writable
- */
-async function recordPassword({ storage }: Pick<NodeConfig, "storage">, password: string): Promise<string[]> {
-  const path = getCredentialPath(storage.dataDir, "backup-passwords.json");
-  const known = (await readStoredCredential(path, passwords))?.passwords ?? [];
-  const former = known.filter((each) => each !== password).slice(0, maxPasswords - 1);
-  if (known[0] !== password) await writeJsonDurably(path, { passwords: [password, ...former] });
-  return former;
 }
 
 /** Returns the directory for checkpoints and the working files of a recovery. */

@@ -70,6 +70,10 @@ const backupStatusSchema = z.object({
   /** Number of stored backups: the last listing, adjusted for changes since. */
   stored: byKind.catch({ full: null, delta: null }),
   drill: drillResult.nullable().catch(null),
+  /** The ID of the password that each location is known to have. */
+  password_ids: z
+    .object({ storage: z.string().nullable(), copies: z.record(z.string(), z.string()) })
+    .catch({ storage: null, copies: {} }),
   /** It may include copies that have since been removed from the config. */
   copies: z.array(copyStatusSchema.extend({ name: z.string() })).catch([]),
 });
@@ -91,6 +95,7 @@ export const emptyBackupStatus: BackupStatus = {
   took_ms: { full: null, delta: null },
   stored: { full: null, delta: null },
   drill: null,
+  password_ids: { storage: null, copies: {} },
   copies: [],
 };
 
@@ -134,6 +139,14 @@ function parseStatus(entry: Pick<Entry, "value"> | null): BackupStatus | undefin
 export async function recordConflict(store: Pick<Store, "get" | "txn">, conflict: string | null): Promise<void> {
   if ((await readBackupStatus(store)).conflict === conflict) return;
   await updateBackupStatus(store, (before) => ({ ...before, conflict }));
+}
+
+/** Records that a copy, or else `backup.storage`, has the password with this ID. @throws StoreError */
+export async function recordPasswordId(store: Pick<Store, "get" | "txn">, id: string, copy?: string): Promise<void> {
+  await updateBackupStatus(store, ({ password_ids: ids, ...rest }) => ({
+    ...rest,
+    password_ids: copy === undefined ? { ...ids, storage: id } : { ...ids, copies: { ...ids.copies, [copy]: id } },
+  }));
 }
 
 /** Returns the status of each configured copy. */

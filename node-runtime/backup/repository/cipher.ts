@@ -31,12 +31,12 @@ const minWorkFactor = 1;
  * Uses the key as an age passphrase rather than an identity, to avoid Web Crypto's ECDH. After one ECDH operation in Node.js
  * 24.21, V8 permanently disables its promise fast path for the whole process (measured: an await takes 40% longer).
  */
-export function createCipher(key: string): Cipher {
+export function createCipher(key: string, ...olderKeys: readonly string[]): Cipher {
   const encrypter = new Encrypter();
   encrypter.setPassphrase(key);
   encrypter.setScryptWorkFactor(minWorkFactor);
   const decrypter = new Decrypter();
-  decrypter.addPassphrase(key);
+  for (const each of [key, ...olderKeys]) decrypter.addPassphrase(each);
   return {
     encrypt: (plain) => deferred(() => encrypter.encrypt(toStream(plain))),
     decrypt: (stored) => deferred(() => decrypter.decrypt(toStream(stored))),

@@ -30,13 +30,15 @@ const manifestEntry = z.object({
   name: z.string(),
   sizeBytes: z.int(),
   storedDigest: z.string(),
+  /** The size of the keyring when the object was encrypted. Default: 1. */
+  keyCount: z.int().optional(),
 });
 type StoredFile = z.infer<typeof manifestEntry>;
 type LocalFile = Pick<StoredFile, "path" | "version" | "bytes">;
 
 interface SnapshotRequest {
   readonly timeline: string;
-  /** Reads back the objects that are reused, and replaces those that are missing or corrupted. */
+  /** Reads back the objects that are reused, and replaces those that are missing, corrupted or have a revoked key. */
   readonly verify: boolean;
   readonly now: () => number;
 }
@@ -109,14 +111,14 @@ export class DatasetWriter {
     const isUnchanged =
       previous?.bytes === file.bytes &&
       (previous.version === file.version || previous.digest === (await digestFile(path)));
-    if (isUnchanged && (!request.verify || (await this.#isIntact(previous)))) return { ...previous, ...file };
+    if (isUnchanged && (!request.verify || (await this.#isReusable(previous)))) return { ...previous, ...file };
     const { managed } = this.#local;
     const content =
       managed === undefined ? readBlocks(path) : await managed.read(file).then((bytes) => bytes && [bytes]);
     if (content === undefined) return undefined;
     const hash = createHash("sha256");
     const blob = await this.#upload(hashing(content, hash), request);
-    return { ...file, digest: hash.digest("hex"), ...blob };
+    return { ...file, digest: hash.digest("hex"), ...blob, keyCount: this.#source.keyring?.length };
   }
 
   async #storeManifest(files: readonly StoredFile[], request: SnapshotRequest): Promise<StoredBlob> {
@@ -135,7 +137,8 @@ export class DatasetWriter {
     return { name, ...stored };
   }
 
-  async #isIntact(blob: StoredBlob): Promise<boolean> {
+  async #isReusable(blob: StoredFile): Promise<boolean> {
+    if ((blob.keyCount ?? 1) < (this.#source.keyring?.length ?? 1)) return false;
     return (await verifyStored(this.#source, blob.name, blob).then(() => true, ignoreUnreadable)) ?? false;
   }
 }

@@ -1,12 +1,12 @@
-/** Copies of the repository key, each encrypted for a recovery recipient whose private key is kept outside the cluster. */
+/** Copies of the keyring, each encrypted for a recovery recipient whose private key is kept outside the cluster. */
 import { BackupError } from "../errors.ts";
 import { readAll, singleChunk } from "./content.ts";
 import { runInWorker, isWrongKeyError } from "./password.ts";
 import type { ObjectStore } from "../../storage/object-store.ts";
+import { decodeKeyring, encodeKeyring, type Keyring, maxKeyringBytes } from "./keyring.ts";
 import type { Identity } from "./location.ts";
 
 const folder = "keys";
-const maxBytes = 64 * 1024;
 
 /**
  * Names a key copy after the end of the public key. The full public key is not stored, because an attacker with write access
@@ -17,25 +17,28 @@ function recipientSuffix(recipient: string): string {
 }
 
 /** Replaces the set of recipients that can open the repository. @throws BackupError */
-export async function writeKeyCopies(store: ObjectStore, key: string, recipients: readonly string[]): Promise<void> {
+export async function writeKeyCopies(
+  store: ObjectStore,
+  keyring: Keyring,
+  recipients: readonly string[],
+): Promise<void> {
   const wanted = new Map(recipients.map((recipient) => [`${folder}/${recipientSuffix(recipient)}`, recipient]));
   for (const [name, recipient] of wanted) {
-    const bytes = new TextEncoder().encode(`${key}\n`);
+    const bytes = encodeKeyring(keyring);
     await store.put(name, singleChunk(await runInWorker({ kind: "encrypt", to: { recipient }, bytes })));
   }
   for (const { name } of await store.list(folder)) if (!wanted.has(name)) await store.remove(name);
 }
 
 /** @throws BackupError backup-wrong-key if none of the private keys opens the repository */
-export async function readKeyCopy(store: ObjectStore, { file, keys }: Identity): Promise<string> {
+export async function readKeyCopy(store: ObjectStore, { file, keys }: Identity): Promise<Keyring> {
   let failure: BackupError | undefined;
   for (const { name } of await store.list(folder)) {
     try {
       const stored = await store.get(name);
       if (stored === undefined) continue;
-      const bytes = await readAll(stored, maxBytes);
-      const key = await runInWorker({ kind: "decrypt", by: { identities: keys }, bytes });
-      return new TextDecoder().decode(key).trim();
+      const bytes = await readAll(stored, maxKeyringBytes);
+      return decodeKeyring(await runInWorker({ kind: "decrypt", by: { identities: keys }, bytes }));
     } catch (error) {
       if (isWrongKeyError(error)) continue;
       // This may be the copy of a different recipient, so try the others first.

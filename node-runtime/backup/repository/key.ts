@@ -1,64 +1,66 @@
-/** The repository key. The object `key` holds it encrypted with the password; `passwords/` holds it for additional passwords. */
+/** Stores the keyring. The object `key` holds it encrypted with the password; `passwords/` holds it for additional passwords. */
 import { randomBytes } from "node:crypto";
 import { BackupError } from "../errors.ts";
 import { type Cipher, createCipher, generateKey } from "./cipher.ts";
 import { readAll, singleChunk } from "./content.ts";
 import { describeRecipients, writeKeyCopies } from "./key-copies.ts";
+import { decodeKeyring, encodeKeyring, isSameKeyring, type Keyring, maxKeyringBytes } from "./keyring.ts";
 import { runInWorker, isWrongKeyError } from "./password.ts";
 import type { ObjectStore } from "../../storage/object-store.ts";
 
 export const keyName = "key";
 const passwordsFolder = "passwords";
-const maxBytes = 64 * 1024;
 
 /** Returns undefined if there is no key. @throws BackupError backup-wrong-key, backup-damaged, object store errors */
 export async function readKey(store: ObjectStore, password: string): Promise<Cipher | undefined> {
-  const key = await readKeyText(store, password);
-  return key === undefined ? undefined : createCipher(key);
+  const found = await readKeyring(store, [password]);
+  return found && createCipher(...found.keyring);
+}
+
+/** One atomic write changes both the password and the keys, so a crash cannot separate them. @throws BackupError */
+export async function replaceKey(store: ObjectStore, keyring: Keyring, password: string): Promise<void> {
+  await store.put(keyName, singleChunk(await encryptKey(keyring, password)));
 }
 
 /**
- * Decrypts the key with a former password and re-encrypts it with only the new one. All backups stay readable.
- * @throws BackupError backup-wrong-key if no former password matches, backup-damaged, object store errors
+ * Gives the keyring to the recovery recipients, and removes the additional passwords from before the latest rotation. Every
+ * new writer calls it, which completes an interrupted rotation.
+ * @throws BackupError
  */
-export async function rekey(
-  store: ObjectStore,
-  password: string,
-  former: readonly string[],
-  readOnly: boolean,
-): Promise<string | undefined> {
-  for (const each of former) {
-    const key = await readKeyText(store, each).catch(ignoreWrongKey);
-    if (key === undefined) continue;
-    if (readOnly) return key;
-    await replaceKey(store, key, password);
-    break;
+export async function updateAccess(store: ObjectStore, keyring: Keyring, recipients: readonly string[]): Promise<void> {
+  await writeKeyCopies(store, keyring, recipients);
+  if (keyring.length === 1) return;
+  for (const { name } of await store.list(passwordsFolder)) {
+    const keyCount = Number(/\/(\d+)-/.exec(name)?.[1] ?? 1);
+    if (keyCount < keyring.length) await store.remove(name);
   }
-  // Always read it back: another node may have rekeyed too, and the stored key is authoritative.
-  return readKeyText(store, password);
-}
-
-/** Stores the key so that only this password opens it. @throws BackupError */
-export async function replaceKey(store: ObjectStore, key: string, password: string): Promise<void> {
-  await store.put(keyName, singleChunk(await encryptKey(key, password)));
-  for (const { name } of await store.list(passwordsFolder)) await store.remove(name);
 }
 
 function ignoreWrongKey(error: unknown): undefined {
   if (!(error instanceof BackupError && error.code === "backup-wrong-key")) throw error;
 }
 
-function encryptKey(key: string, passphrase: string): Promise<Uint8Array> {
-  return runInWorker({ kind: "encrypt", to: { passphrase }, bytes: new TextEncoder().encode(`${key}\n`) });
+function encryptKey(keyring: Keyring, passphrase: string): Promise<Uint8Array> {
+  return runInWorker({ kind: "encrypt", to: { passphrase }, bytes: encodeKeyring(keyring) });
 }
 
-/** Returns undefined if there is no key. @throws BackupError backup-wrong-key, backup-damaged, object store errors */
-export async function readKeyText(store: ObjectStore, passphrase: string): Promise<string | undefined> {
-  const key = await decryptKey(store, keyName, passphrase);
-  if (key !== null) return key;
-  for (const { name } of await store.list(passwordsFolder)) {
-    const additional = await decryptKey(store, name, passphrase);
-    if (typeof additional === "string") return additional;
+/**
+ * Returns the keyring and the first password that opens it, or undefined if there is no key.
+ * @throws BackupError backup-wrong-key, backup-damaged, object store errors
+ */
+export async function readKeyring(
+  store: ObjectStore,
+  passwords: readonly string[],
+): Promise<{ keyring: Keyring; password: string } | undefined> {
+  // Read once, because another node may rotate the password between two attempts.
+  const main = await readStoredKey(store);
+  if (main === undefined) return undefined;
+  for (const password of passwords) {
+    let keyring = await decryptKey(store, keyName, main, password);
+    for (const { name } of keyring === undefined ? await store.list(passwordsFolder) : []) {
+      keyring ??= await readStoredKey(store, name).then((bytes) => bytes && decryptKey(store, name, bytes, password));
+    }
+    if (keyring !== undefined) return { keyring, password };
   }
   const others = await describeRecipients(store);
   throw new BackupError(
@@ -67,51 +69,65 @@ export async function readKeyText(store: ObjectStore, passphrase: string): Promi
   );
 }
 
-/** Returns undefined if the object is missing, or null if the password is wrong. */
-async function decryptKey(store: ObjectStore, name: string, passphrase: string): Promise<string | null | undefined> {
+/** Returns the encrypted object, or undefined if it is missing. @throws BackupError */
+export async function readStoredKey(store: ObjectStore, name = keyName): Promise<Buffer | undefined> {
   const stored = await store.get(name);
   if (stored === undefined) return undefined;
-  const bytes = await readAll(stored, maxBytes).catch((error: unknown) => {
+  return readAll(stored, maxKeyringBytes).catch((error: unknown) => {
     throw error instanceof RangeError ? corruptKeyError(store, name, error) : error;
   });
+}
+
+/** Returns undefined if the password is wrong. */
+async function decryptKey(
+  store: ObjectStore,
+  name: string,
+  bytes: Uint8Array,
+  passphrase: string,
+): Promise<Keyring | undefined> {
   try {
-    return new TextDecoder().decode(await runInWorker({ kind: "decrypt", by: { passphrase }, bytes })).trim();
+    return decodeKeyring(await runInWorker({ kind: "decrypt", by: { passphrase }, bytes }));
   } catch (error) {
-    if (isWrongKeyError(error)) return null;
+    if (isWrongKeyError(error)) return undefined;
     throw corruptKeyError(store, name, error);
   }
 }
 
 /** Adds a password that opens the repository until the next password rotation. Idempotent. @throws BackupError */
-export async function storePassword(store: ObjectStore, key: string, password: string): Promise<void> {
-  if ((await readKeyText(store, password).catch(ignoreWrongKey)) === key) return;
-  await store.put(`${passwordsFolder}/${randomBytes(8).toString("hex")}`, singleChunk(await encryptKey(key, password)));
+export async function storePassword(store: ObjectStore, keyring: Keyring, password: string): Promise<void> {
+  if (isSameKeyring((await readKeyring(store, [password]).catch(ignoreWrongKey))?.keyring, keyring)) return;
+  const name = `${passwordsFolder}/${keyring.length}-${randomBytes(8).toString("hex")}`;
+  await store.put(name, singleChunk(await encryptKey(keyring, password)));
 }
 
 /** Stores the key again if the location was emptied, because later backups would be unreadable. @throws BackupError */
 export async function restoreKey(
   store: ObjectStore,
-  key: string,
+  keyring: Keyring,
   password: string,
   recipients: readonly string[],
 ): Promise<void> {
-  const stored = await store.get(keyName);
-  if (stored !== undefined) {
-    await readAll(stored, maxBytes);
-    return;
-  }
-  if ((await createKey(store, password, key)) !== key) {
+  if ((await readStoredKey(store)) !== undefined) return;
+  if (!isSameKeyring(await createKey(store, password, keyring), keyring)) {
     throw new BackupError("backup-wrong-key", `the object ${keyName} in ${store.description} has been replaced`);
   }
-  await writeKeyCopies(store, key, recipients);
+  await writeKeyCopies(store, keyring, recipients);
 }
 
 /** Creates the key. If another node has just created one, that key wins. @throws BackupError */
-export async function createKey(store: ObjectStore, password: string, proposed = generateKey()): Promise<string> {
+export async function createKey(
+  store: ObjectStore,
+  password: string,
+  proposed: Keyring = [generateKey()],
+): Promise<Keyring> {
   await store.putIfAbsent(keyName, await encryptKey(proposed, password));
-  // Always read it back, because the stored key is authoritative.
-  const key = await readKeyText(store, password);
-  if (key !== undefined) return key;
+  return readBackKey(store, password);
+}
+
+/** The stored key is authoritative, because another node may have written it too. @throws BackupError */
+export async function readBackKey(store: ObjectStore, password: string): Promise<Keyring> {
+  const found = await readKeyring(store, [password]);
+  if (found !== undefined) return found.keyring;
   throw new BackupError(
     "backup-storage-unavailable",
     `the encryption key that was just written to ${store.description} is missing: check that nothing else deletes files there`,

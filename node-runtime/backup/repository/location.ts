@@ -3,6 +3,7 @@ import type { NodeConfig } from "@quorumkit/schema";
 import type { ObjectStore, StoreOwner } from "../../storage/object-store.ts";
 import { BackupError } from "../errors.ts";
 import type { Cipher } from "./cipher.ts";
+import type { Keyring } from "./keyring.ts";
 import type { ManagedFiles } from "../../workloads/workload.ts";
 
 /** Configures an object store to throw BackupError, with advice that names the backup options. */
@@ -18,8 +19,8 @@ export const backupStoreOwner: StoreOwner = {
 export interface RepositoryContext {
   readonly place: ObjectStore;
   readonly cipher: Cipher;
-  /** The repository key behind `cipher`; undefined without encryption. */
-  readonly key?: string | undefined;
+  /** The keys behind `cipher`; undefined without encryption. */
+  readonly keyring?: Keyring | undefined;
   /** Stores the key again if the location has lost it. */
   readonly restoreKey?: (() => Promise<void>) | undefined;
   /** Local directory through which uploads are spooled; undefined if they go directly to the object store. */
@@ -79,6 +80,8 @@ export interface RepositorySettings {
   readonly identity?: Identity;
   /** Previous passwords. If one of them still opens the repository, the current password replaces it. */
   readonly formerPasswords?: readonly string[];
+  /** Whether the password must have a key of its own, even if it already opens the repository. */
+  readonly isRotated?: boolean;
   /** Creates the directory and the key if they are missing. If false, that case fails with backup-not-found. */
   readonly create: boolean;
   /** Opens a read-only view of a versioned bucket as it was at this time. Nothing is written, regardless of `create`. */

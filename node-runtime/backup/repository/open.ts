@@ -6,8 +6,18 @@ import { createCipher, isEncrypted, noCipher } from "./cipher.ts";
 import { readAll } from "./content.ts";
 import { deletionAdvice } from "./deletions.ts";
 import { FilesystemObjectStore } from "../../storage/filesystem-store.ts";
-import { createKey, keyName, readKeyText, rekey, restoreKey, storePassword } from "./key.ts";
-import { describeRecipients, readKeyCopy, writeKeyCopies } from "./key-copies.ts";
+import {
+  createKey,
+  keyName,
+  readBackKey,
+  readKeyring,
+  replaceKey,
+  restoreKey,
+  storePassword,
+  updateAccess,
+} from "./key.ts";
+import { describeRecipients, readKeyCopy } from "./key-copies.ts";
+import { type Keyring, rotateKeyring } from "./keyring.ts";
 import { TimeoutObjectStore } from "../../storage/timeout-store.ts";
 import type { ObjectStore } from "../../storage/object-store.ts";
 import { cleanPrefix, backupStoreOwner, type CopyLocation, type RepositorySettings } from "./location.ts";
@@ -32,14 +42,14 @@ export async function openRepository(settings: RepositorySettings): Promise<Back
   try {
     const existed = await store.prepare(create);
     if (!create) await requireBackups(store, existed, settings);
-    const key = storage.encryption ? await openKey(store, { ...settings, create }) : undefined;
-    const cipher = key === undefined ? noCipher : createCipher(key);
+    const keyring = storage.encryption ? await openKey(store, { ...settings, create }) : undefined;
+    const cipher = keyring === undefined ? noCipher : createCipher(...keyring);
     const spool = create ? await prepareSpool(store, settings) : undefined;
     const restore =
-      key === undefined || password === undefined
+      keyring === undefined || password === undefined
         ? undefined
-        : () => restoreKey(store, key, password, storage.recoveryRecipients ?? []);
-    const context = { place: store, cipher, key, spool, restoreKey: restore };
+        : () => restoreKey(store, keyring, password, storage.recoveryRecipients ?? []);
+    const context = { place: store, cipher, keyring, spool, restoreKey: restore };
     return new ObjectStoreRepository(context, Date.now, settings.datasets);
   } catch (error) {
     await store.close();
@@ -124,25 +134,27 @@ export async function openObjectStore(
   });
 }
 
-async function openKey(store: ObjectStore, settings: RepositorySettings): Promise<string> {
-  const { storage, password = "", formerPasswords = [], identity, create, versionsAt } = settings;
+async function openKey(store: ObjectStore, settings: RepositorySettings): Promise<Keyring> {
+  const { storage, password = "", formerPasswords = [], isRotated = false, identity, create } = settings;
   if (identity !== undefined) {
     const advice = (await describeRecipients(store)) === undefined ? await deletionAdvice(store) : undefined;
     if (advice === undefined) return readKeyCopy(store, identity);
     throw new BackupError("backup-damaged", `the recovery keys in ${store.description} are missing: ${advice}`);
   }
-  const key =
-    (await readKeyText(store, password).catch((error: unknown) => {
-      if (formerPasswords.length > 0 && error instanceof BackupError && error.code === "backup-wrong-key") {
-        return rekey(store, password, formerPasswords, versionsAt !== undefined);
-      }
-      throw error;
-    })) ?? (await initializeKey(store, password, settings));
-  if (create) await writeKeyCopies(store, key, storage.recoveryRecipients ?? []);
-  return key;
+  const found = await readKeyring(store, [password, ...formerPasswords]);
+  let keyring = found?.keyring ?? (await initializeKey(store, password, settings));
+  if (!create) return keyring;
+  const hasFormerPassword = found !== undefined && found.password !== password;
+  const wanted = hasFormerPassword || isRotated ? await rotateKeyring(keyring, password) : keyring;
+  if (hasFormerPassword || wanted !== keyring) {
+    await replaceKey(store, wanted, password);
+    keyring = await readBackKey(store, password);
+  }
+  await updateAccess(store, keyring, storage.recoveryRecipients ?? []);
+  return keyring;
 }
 
-async function initializeKey(store: ObjectStore, password: string, settings: RepositorySettings): Promise<string> {
+async function initializeKey(store: ObjectStore, password: string, settings: RepositorySettings): Promise<Keyring> {
   const newest = await newestRecord(store);
   // Creating a new key next to backups whose key was lost would hide the loss.
   if (newest?.encrypted === true) {
@@ -176,9 +188,13 @@ function tryEachCopy<Result>(
 }
 
 /** Backups are copied as they are stored, so a location that replaces a lost one needs the same key to continue its copies. */
-async function findKeyOfCopies(settings: RepositorySettings, password: string): Promise<string | undefined> {
-  const keys = await tryEachCopy(settings, (store) => readKeyText(store, password));
-  return keys.find((key) => key !== undefined);
+async function findKeyOfCopies(settings: RepositorySettings, password: string): Promise<Keyring | undefined> {
+  const passwords = [password, ...(settings.formerPasswords ?? [])];
+  const found = await tryEachCopy(settings, (store) => readKeyring(store, passwords));
+  // A copy may have missed a rotation.
+  const [newest] = found.filter((each) => each !== undefined).sort((a, b) => b.keyring.length - a.keyring.length);
+  if (newest === undefined || newest.password === password) return newest?.keyring;
+  return rotateKeyring(newest.keyring, password);
 }
 
 /** Adds a password to each copy that is reachable and that the password or identity in `settings` opens. */

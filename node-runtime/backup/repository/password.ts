@@ -2,6 +2,7 @@
 import { once } from "node:events";
 import { readFile } from "node:fs/promises";
 import { Worker } from "node:worker_threads";
+import { getPasswordId } from "@quorumkit/schema/internal/backup-password.ts";
 import { Mutex } from "../../common/mutex.ts";
 import { workerUrl } from "../../common/worker-url.ts";
 import { BackupError } from "../errors.ts";
@@ -72,15 +73,27 @@ export type KeyTask =
 export type KeyResponse = { bytes: Uint8Array } | { error: string };
 
 const workerFile = workerUrl("./passphrase-worker", import.meta.url);
-/** A worker takes 64 MiB, and all copies are opened at the same time. */
-const workers = new Mutex();
+/** scrypt takes 64 MiB, and all copies are opened at the same time. */
+export const scryptMutex = new Mutex();
+
+let identified: { password: string; cluster: string; id: string } | undefined;
+
+/** Returns the public ID of a password. The latest result is cached, because every config reload needs it. */
+export function identifyPassword(password: string, cluster: string): Promise<string> {
+  return scryptMutex.runExclusive(async () => {
+    if (identified?.password !== password || identified.cluster !== cluster) {
+      identified = { password, cluster, id: await getPasswordId(password, cluster) };
+    }
+    return identified.id;
+  });
+}
 
 /**
  * Encrypts or decrypts in a worker thread, because scrypt would block the event loop and key pair operations slow down all
  * promises (see cipher.ts). @throws Error from age
  */
 export function runInWorker(task: KeyTask): Promise<Uint8Array> {
-  return workers.runExclusive(() => runTask(task));
+  return scryptMutex.runExclusive(() => runTask(task));
 }
 
 async function runTask(task: KeyTask): Promise<Uint8Array> {

@@ -211,3 +211,28 @@ test("a link to the primary location is not accepted as a copy", async (t) => {
   assert.match(failure ?? "", /is the same location as backup\.storage/);
   assert.equal(covered, null);
 });
+
+test("a former leader does not bring the old key back to a copy", async (t) => {
+  const { open, openCopy } = await setUp(t);
+  const former = await open("primary", { password: "old" });
+  await former.full();
+  await former.update();
+  const current = await open("primary", { password: "new", formerPasswords: ["old"] });
+  const { id } = await current.full();
+  await current.update();
+  assert.match((await former.update()).failure ?? "", /has a different encryption key/);
+  assert.equal((await (await openCopy({ password: "new" })).find({ backupId: "latest" })).full.id, id);
+});
+
+test("a new primary location continues a copy that has missed a rotation", async (t) => {
+  const { open, openCopy } = await setUp(t);
+  const before = await open("lost", { password: "old" });
+  const first = await before.full();
+  await before.update();
+  const after = await open("replacement", { password: "new", formerPasswords: ["old"] });
+  const second = await after.full();
+  assert.equal((await after.update()).failure, null);
+  const copy = await openCopy({ password: "new" });
+  assert.deepEqual(idsOf(...(await copy.list()).backups), idsOf(first, second));
+  assert.deepEqual(copy.context.keyring?.slice(1), before.primary.context.keyring);
+});

@@ -8,18 +8,20 @@ import { TimeoutObjectStore } from "../../storage/timeout-store.ts";
 import type { Store } from "../../store/store.ts";
 import { BackupError } from "../errors.ts";
 import { chainEnd } from "../repository/chain.ts";
-import { readAll, singleChunk } from "../repository/content.ts";
+import { singleChunk } from "../repository/content.ts";
 import { copyBackups } from "../repository/copy.ts";
 import { ignoreUnreadable, removeUnusedFiles } from "../repository/datasets.ts";
-import { writeKeyCopies } from "../repository/key-copies.ts";
-import { createKey, keyName, readKeyText, replaceKey } from "../repository/key.ts";
+import { createKey, readBackKey, readKeyring, readStoredKey, replaceKey, updateAccess } from "../repository/key.ts";
+import { isSameKeyring } from "../repository/keyring.ts";
 import type { CopyLocation, RepositorySettings } from "../repository/location.ts";
 import { readCoverage } from "../repository/markers.ts";
 import { openObjectStore } from "../repository/open.ts";
+import { identifyPassword } from "../repository/password.ts";
+import { parseRecordId } from "../repository/record.ts";
 import { ObjectStoreRepository } from "../repository/repository.ts";
 import { expiredBackups, retentionPolicy } from "../repository/retention.ts";
 import { inTimelineOrder, isFull, isLegacy } from "../repository/timelines.ts";
-import { type CopyStatus, recordCopyStatus } from "../status.ts";
+import { type CopyStatus, recordCopyStatus, recordPasswordId } from "../status.ts";
 import type { BackupListing, BackupRecord, BackupRepository, BackupWriter } from "../types.ts";
 import { type Admission, admit, getLineage, timelineConflict } from "./admission.ts";
 import { Ownership } from "./ownership.ts";
@@ -38,7 +40,6 @@ export interface CopierOptions {
 const idleMilliseconds = 600_000;
 /** How often backups that were found corrupted are tried again. */
 const recheckMilliseconds = 3_600_000;
-const maxKeyBytes = 64 * 1024;
 
 export interface Copier {
   /** Renews the claim on the location. */
@@ -79,7 +80,7 @@ export class BackupCopy {
   #recheckedAt = 0;
   #repository: BackupRepository | undefined;
   /** The object `key` as it was when it was last verified. */
-  #storedKey: string | undefined;
+  #storedKey: Buffer | undefined;
   #needsCleanup = true;
   #isFailing = false;
 
@@ -158,7 +159,7 @@ export class BackupCopy {
     const isSameKey = listing.backups.length > 0 || (await repository.getOwner(this.#options.writer)) !== undefined;
     // The keys of a location that a different cluster owns must not change.
     if (isSameKey) await this.#claim(repository);
-    await this.#ensureKey(repository.context.place, isSameKey);
+    await this.#ensureKey(repository.context.place, isSameKey, listing);
     await this.#claim(repository);
   }
 
@@ -186,29 +187,33 @@ export class BackupCopy {
     throw new BackupError("backup-config", `${place.description} is the same location as backup.storage: ${advice}`);
   }
 
-  async #ensureKey(place: ObjectStore, isSameKey: boolean): Promise<void> {
-    const { settings, primary } = this.#options;
-    const [{ key }, { password }] = [primary.context, settings];
-    if (key === undefined || password === undefined) return;
-    const read = async (): Promise<string | undefined> => {
-      const stored = await place.get(keyName);
-      return stored && (await readAll(stored, maxKeyBytes)).toString("base64");
-    };
-    const before = await read();
-    if (before !== undefined && before === this.#storedKey) return;
-    const opening = before === undefined ? createKey(place, password, key) : readKeyText(place, password);
-    const found = await opening.catch((error: unknown) => {
+  /** Gives the copy the cluster's keyring and password, before any backup that needs them. */
+  async #ensureKey(place: ObjectStore, isSameKey: boolean, { problems }: BackupListing): Promise<void> {
+    const { settings, primary, store, writer } = this.#options;
+    const [{ keyring }, { password, formerPasswords = [] }] = [primary.context, settings];
+    if (keyring === undefined || password === undefined) return;
+    const before = await readStoredKey(place);
+    if (before !== undefined && this.#storedKey?.equals(before) === true) return;
+    const conflict = timelineConflict(place.description, "has a different encryption key", this.#location);
+    const opening =
+      before === undefined
+        ? createKey(place, password, keyring).then((created) => ({ keyring: created, password }))
+        : readKeyring(place, [password, ...formerPasswords]);
+    const found = await opening.catch((error: unknown): undefined => {
       if (!(error instanceof BackupError && error.code === "backup-wrong-key")) ignoreUnreadable(error);
+      // The unknown password may be a newer one, whose key the unreadable backups need.
+      else if (problems.some(({ id, code }) => code === "backup-damaged" && parseRecordId(id))) throw conflict;
     });
-    if (found !== key) {
-      if (!isSameKey || found !== undefined) {
-        throw timelineConflict(place.description, "has a different encryption key", this.#location);
-      }
+    if (found?.password !== password || !isSameKeyring(found.keyring, keyring)) {
+      const losesNoKey = found?.keyring.every((key) => keyring.includes(key)) ?? isSameKey;
+      if (!losesNoKey) throw conflict;
       // The password was rotated, or the object is corrupted.
-      await replaceKey(place, key, password);
+      await replaceKey(place, keyring, password);
+      await readBackKey(place, password);
     }
-    await writeKeyCopies(place, key, settings.storage.recoveryRecipients ?? []);
-    this.#storedKey = await read();
+    await updateAccess(place, keyring, settings.storage.recoveryRecipients ?? []);
+    await recordPasswordId(store, await identifyPassword(password, writer.cluster), this.#location.name);
+    this.#storedKey = await readStoredKey(place);
   }
 
   #getCorrupted(): Map<string, BackupError> {

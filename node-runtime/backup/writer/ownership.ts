@@ -54,15 +54,28 @@ export class Ownership {
 
   /** Claims the location for this cluster. @throws BackupError if a different cluster owns it */
   async claim(): Promise<void> {
-    const { store, repository, maker, optionsPath = "backup.storage" } = this.#options;
+    const { repository, maker } = this.#options;
     const now = maker.now();
     this.#claimedAt = now;
-    const { id, since } = await ensureTimeline(store, now);
-    const found = await repository.getOwner(maker);
-    if (found !== undefined && found.timeline !== id)
-      assertClaimExpired(found.at, since, now, repository.place, optionsPath);
-    await repository.markOwner({ cluster: maker.cluster, system: maker.system, timeline: id, at: new Date(now) });
+    const timeline = await requireClaimable(this.#options, now);
+    await repository.markOwner({ cluster: maker.cluster, system: maker.system, timeline, at: new Date(now) });
   }
+}
+
+/**
+ * Writes nothing to the location.
+ * @returns the cluster's timeline
+ * @throws BackupError if a different cluster owns the location
+ */
+export async function requireClaimable(
+  { store, repository, maker, optionsPath = "backup.storage" }: OwnershipOptions,
+  now = maker.now(),
+): Promise<string> {
+  const { id, since } = await ensureTimeline(store, now);
+  const found = await repository.getOwner(maker);
+  if (found !== undefined && found.timeline !== id)
+    assertClaimExpired(found.at, since, now, repository.place, optionsPath);
+  return id;
 }
 
 /** Throws unless the other cluster's claim predates this timeline and has expired. */

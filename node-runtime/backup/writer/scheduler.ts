@@ -5,10 +5,12 @@ import { Loop } from "../../common/loop.ts";
 import { BackupError, type BackupErrorCode, TimelineConflictError } from "../errors.ts";
 import { readCurrentStatus, recordConflict } from "../status.ts";
 import type { RepositorySettings } from "../repository/location.ts";
+import { identifyPassword } from "../repository/password.ts";
 import type { LocationSurvey } from "../repository/survey.ts";
 import type { BackupRepository } from "../types.ts";
 import { admit, timelineConflict } from "./admission.ts";
 import type { FailureTracker } from "./failures.ts";
+import { requireClaimable } from "./ownership.ts";
 import { BackupSession, type SessionOptions } from "./session.ts";
 
 interface SchedulerOptions extends Omit<SessionOptions, "repository" | "config" | "failures" | "log"> {
@@ -111,7 +113,7 @@ export class BackupScheduler {
   }
 
   async #open(settings: RepositorySettings): Promise<BackupSession> {
-    const { store, open, log } = this.#options;
+    const { store, maker, open, log } = this.#options;
     const report = (conflict: string | null): Promise<void> =>
       recordConflict(store, conflict).catch((error: unknown) => {
         log.warn({ err: error }, "the state of the backup location could not be recorded");
@@ -119,10 +121,12 @@ export class BackupScheduler {
     try {
       await this.#checkNewLocation(settings);
       const copying = (settings.copies ?? []).length === 0 ? undefined : await import("./copier.ts");
+      const passwordId = settings.password && (await identifyPassword(settings.password, maker.cluster));
       const repository = await open(settings);
       const session = await BackupSession.open({
         ...this.#options,
         repository,
+        passwordId,
         startCopiers: (writer) =>
           copying?.startCopiers({ ...this.#options, settings, primary: repository, writer }) ?? [],
       });
@@ -142,18 +146,21 @@ export class BackupScheduler {
     if (newest === undefined || record?.place === location) return;
     const cause = JSON.stringify([settings, fullBackups]);
     if (this.#conflict?.cause === cause) throw this.#conflict.error;
-    try {
-      const repository = await open({ ...settings, create: false }).catch((error: unknown) => {
-        if (!(error instanceof BackupError && foreignKeyCodes.includes(error.code))) throw error;
-        throw timelineConflict(
-          location,
-          `holds backups that this cluster's password does not decrypt (newest: ${newest})`,
-        );
-      });
-      await admit({ store, repository, maker }).finally(() => repository.close());
-    } catch (error) {
+    const remember = (error: unknown): never => {
       if (error instanceof TimelineConflictError) this.#conflict = { cause, error };
       throw error;
+    };
+    const repository = await open({ ...settings, create: false }).catch((error: unknown) => {
+      if (!(error instanceof BackupError && foreignKeyCodes.includes(error.code))) throw error;
+      const finding = `holds backups that this cluster's password does not decrypt (newest: ${newest})`;
+      return remember(timelineConflict(location, finding));
+    });
+    try {
+      await admit({ store, repository, maker }).catch(remember);
+      // A clone that rotates its password must not lock the original out of its backups.
+      await requireClaimable({ store, repository, maker });
+    } finally {
+      await repository.close();
     }
   }
 

@@ -5,7 +5,7 @@ import type { Logger } from "pino";
 import type { ClusterEvent } from "../../cluster/events/event.ts";
 import { isDue } from "../../common/schedule.ts";
 import type { Store } from "../../store/store.ts";
-import { readCurrentStatus, StatusWriter } from "../status.ts";
+import { readCurrentStatus, recordPasswordId, StatusWriter } from "../status.ts";
 import { chainEnd } from "../repository/chain.ts";
 import { expiredBackups, retentionPolicy, uncountedUntil, unreadableFullBackups } from "../repository/retention.ts";
 import { isFull } from "../repository/timelines.ts";
@@ -25,6 +25,8 @@ export interface SessionOptions extends DrillSchedulerOptions {
   store: Pick<Store, "get" | "range" | "txn">;
   /** Closed with the session. */
   repository: BackupRepository;
+  /** The ID of the password that the repository was opened with. */
+  passwordId?: string | undefined;
   /** Starts to copy the repository to `backup.copies`. */
   startCopiers?: (writer: BackupWriter) => readonly Copier[];
   enqueueEvent: (event: ClusterEvent) => void;
@@ -93,6 +95,7 @@ export class BackupSession {
    */
   static async open(options: SessionOptions): Promise<BackupSession> {
     try {
+      if (options.passwordId !== undefined) await recordPasswordId(options.store, options.passwordId);
       const admission = await admit(options);
       const ownership = new Ownership(options);
       await ownership.claim();
