@@ -66,7 +66,7 @@ const probeTimeoutMilliseconds = 2_000;
 export async function restoreDataCommand(options: RestoreDataCommand, output: Output): Promise<void> {
   const { config: files, backupId, at, revision, timeline, copied, force } = options;
   const { config, joinToken } = await loadConfig({ file: files, environment: process.env });
-  await useDeployedPrograms(config.storage);
+  await useDeployedPrograms(files);
   let claimedTasks = 0;
   const report = await withCommandErrors(async () => {
     requireState(config);
@@ -175,7 +175,7 @@ const reportMilliseconds = 10_000;
 export async function drillCommand(options: DrillCommand, output: Output): Promise<void> {
   const { config: files, backupId, from, copied, dir } = options;
   const { config } = await loadConfig({ file: files, environment: process.env });
-  await useDeployedPrograms(config.storage);
+  await useDeployedPrograms(files);
   const running = await fetchBackupStatus(config);
   const coveredUntil = from === undefined ? running.coveredUntil : null;
   // The cluster stores the result as proof that its own data can be restored.

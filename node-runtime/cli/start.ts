@@ -30,7 +30,7 @@ export async function startCommand({ config, watch }: StartCommandOptions, outpu
   const environment = process.env;
   const source: ConfigSource = { file: files, environment };
   const first = await loadConfig(source);
-  await useDeployedPrograms(first.config.storage);
+  await useDeployedPrograms(files);
   const content = watch ? await fingerprintContents([...files, ...getReferencedFiles(first.config)]) : "";
   // Load again, so that a change between the first load and the start of the watch is not missed.
   const loaded = watch ? await loadConfig(source) : first;

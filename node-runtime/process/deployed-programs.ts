@@ -1,22 +1,25 @@
 /** Lets commands in an operator's shell find the etcd and the engine that `pulumi up` started the node with. */
 import { lstat } from "node:fs/promises";
-import { join } from "node:path";
-import type { NodeConfig } from "@quorumkit/schema";
+import { dirname, join } from "node:path";
+import { isMap } from "@quorumkit/schema";
+import { parseJson } from "@quorumkit/schema/internal/kit/json.ts";
 import { enginePrograms, engineVariable } from "@quorumkit/schema/internal/workloads.ts";
 import { tryReadText } from "../common/files.ts";
 import { isExecutable } from "../common/programs.ts";
 
-/** Sets each unset variable, such as QUORUMKIT_ETCD, to the path that the provider recorded in the data directory. */
+/** Sets each unset variable, such as QUORUMKIT_ETCD, to the path that the provider recorded beside the config file. */
 export async function useDeployedPrograms(
-  { dataDir }: Pick<NodeConfig["storage"], "dataDir">,
+  [configFile]: readonly string[],
   environment: NodeJS.ProcessEnv = process.env,
 ): Promise<void> {
-  for (const program of [{ name: "etcd" }, ...enginePrograms]) {
-    const record = join(dataDir, `${program.name}-program`);
-    const file = await lstat(record).catch(() => undefined);
-    // Under sudo, a file of the node's user must not choose what root runs.
-    if (file === undefined || file.uid !== process.getuid?.()) continue;
-    const path = (await tryReadText(record))?.trim() ?? "";
-    if (await isExecutable(path)) environment[engineVariable(program)] ||= path;
+  if (configFile === undefined) return;
+  const file = join(dirname(configFile), "node.programs.json");
+  const stats = await lstat(file).catch(() => undefined);
+  // Another user's file must not choose what this user runs.
+  if (stats === undefined || stats.uid !== process.getuid?.()) return;
+  const recorded = parseJson((await tryReadText(file)) ?? "");
+  for (const variable of ["QUORUMKIT_ETCD", ...enginePrograms.map(engineVariable)]) {
+    const path = isMap(recorded) ? recorded[variable] : undefined;
+    if (typeof path === "string" && (await isExecutable(path))) environment[variable] ||= path;
   }
 }

@@ -1,13 +1,14 @@
 /** Missing tools are installed for a plain `pulumi up`: etcd by the provider, plugins by `quorumkit tools`. */
 import assert from "node:assert/strict";
 import { existsSync } from "node:fs";
-import { readFile } from "node:fs/promises";
+import { readFile, rm } from "node:fs/promises";
 import { join } from "node:path";
 import { after, before, test } from "node:test";
 import { createProject, type Project, pulumiEnvironment } from "../support/pulumi-project.ts";
-import { run } from "../support/command.ts";
+import { run, tryRun } from "../support/command.ts";
 import { freePorts } from "../support/ports.ts";
 import { ensureEtcd, root } from "../support/toolchain.ts";
+import { nodeCommand } from "../support/running-cluster.ts";
 
 const name = "bare";
 let etcd: string;
@@ -45,6 +46,17 @@ test("etcd is installed when a member starts, not during a preview", async () =>
   assert.equal(await readFile(record, "utf8"), `${etcd}\n`);
   const answer = await fetch(`http://127.0.0.1:${port}/api/v1/ready`);
   assert.equal(((await answer.json()) as { ready: boolean }).ready, true);
+});
+
+test("recover starts the member with that etcd, also after the loss of its data directory", async () => {
+  const home = project.nodeDirectory(name);
+  const args = [nodeCommand, "recover", "restart", "--config", join(home, "node.yaml"), "--yes"];
+  const env = { PATH: "" };
+  const refused = await tryRun(process.execPath, args, { env: { ...env, QUORUMKIT_ETCD: join(home, "missing") } });
+  assert.match(refused.stderr, /cannot be started: QUORUMKIT_ETCD/);
+  assert.match(await run(process.execPath, [...args, "--stop", "--json"], { env }), /"stopped": ?"stopped"/);
+  await rm(join(home, "data"), { recursive: true });
+  await run(process.execPath, [...args, "--start"], { env });
 });
 
 test("plugins are installed where every Pulumi finds them", async () => {

@@ -93,6 +93,7 @@ async function restore(job: ApplyContext, steps: readonly ReconcileStep[]): Prom
   await putFiles(job, observed.filesFound);
   if (observed.fileText === undefined) {
     await rm(inputs.configFile, { force: true });
+    await rm(getProcessFiles(inputs.configFile).programsFile, { force: true });
     return "Only the logs and the data directory were left behind.";
   }
   await writeFileAtomically(inputs.configFile, observed.fileText);

@@ -13,7 +13,7 @@ export const nodeProcessInputs = z.object({
   startTimeout: durationInput.default("60s"),
   stopTimeout: durationInput.default("30s"),
   /** Contents of the files next to the config (join token, certificates), by name. */
-  files: filesInput(["node.yaml", "node.log", "node.stderr"]),
+  files: filesInput(["node.yaml", "node.log", "node.stderr", "node.programs.json"]),
   keepData: z.boolean().default(true),
   /** Directory of @quorumkit/node-runtime. Located automatically if unset. */
   runtime: absolutePathInput.optional(),
@@ -38,5 +38,10 @@ export const nodeProcessOutputs = [
 
 export function getProcessFiles(configFile: string): ProcessFiles {
   const directory = dirname(configFile);
-  return { configFile, logFile: join(directory, "node.log"), errorFile: join(directory, "node.stderr") };
+  return {
+    configFile,
+    logFile: join(directory, "node.log"),
+    errorFile: join(directory, "node.stderr"),
+    programsFile: join(directory, "node.programs.json"),
+  };
 }

@@ -56,7 +56,6 @@ test("provides no etcd if the config or the environment specifies one", async ()
   const named = member("named", { binary: "/opt/etcd" });
   assert.deepEqual(await providePrograms(context, [named], providers, {}), {});
   assert.deepEqual(await providePrograms(context, [member("named")], providers, { QUORUMKIT_ETCD: "/opt/etcd" }), {});
-  assert.equal(await readFile(join(directory, "named", "etcd-program"), "utf8"), "/opt/etcd\n");
   assert.deepEqual(asked, []);
   assert.deepEqual(await providePrograms(context, [member("named"), named], providers, {}), {
     QUORUMKIT_ETCD: "/cache/etcd",
@@ -66,7 +65,6 @@ test("provides no etcd if the config or the environment specifies one", async ()
 test("provides a model server that the node manages", async () => {
   const node = config("models", { system: "ollamamax", inference: { model_server: { managed: true } } });
   assert.deepEqual(await providePrograms(context, [node], providers, {}), { QUORUMKIT_OLLAMA: "/cache/ollama" });
-  assert.equal(await readFile(join(directory, "models", "ollama-program"), "utf8"), "/cache/ollama\n");
   assert.deepEqual(await providePrograms(context, [node], { ...providers, engine: () => undefined }, {}), {});
 });
 

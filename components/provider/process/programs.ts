@@ -20,6 +20,9 @@ interface Providers {
   engine: (binary: string) => Promise<string> | undefined;
 }
 
+/** Records which etcd binary last used the data. */
+const recordName = "etcd-program";
+
 /** Serializes nodes, so that later ones reuse the first download and progress goes to the right log. */
 let queue: Promise<unknown> = Promise.resolve();
 
@@ -66,31 +69,27 @@ async function provide(
   env: NodeJS.ProcessEnv,
 ): Promise<Record<string, string>> {
   const needs = new Set(listEndpoints(config).map(({ purpose }) => purpose));
-  const { dataDir } = config.storage;
+  const { binary } = config.consensus;
   const programs: Record<string, string> = {};
-  // The record lets `quorumkit-node recover` start the node from a shell that lacks these variables.
-  const provideAndRecord = async (
-    name: string,
-    find: (before?: string) => Promise<string> | undefined,
-  ): Promise<void> => {
-    const variable = engineVariable({ name });
-    const record = join(dataDir, `${name}-program`);
-    // The node itself validates a binary that the user specifies.
-    const path = env[variable] || (await find((await readIfExists(record))?.trim()));
-    if (path === undefined) return;
-    if (!env[variable]) programs[variable] = path;
-    await mkdir(dataDir, { recursive: true, mode: 0o700 });
-    await writeFile(record, `${resolve(path)}\n`, { mode: 0o600 });
-  };
-  if (needs.has("consensus-client") && !config.consensus.binary) {
-    // If the current PATH has no etcd, the binary that last used the data is reused.
-    await provideAndRecord("etcd", (before) => providers.etcd({ tools: [], before }));
+  // The node itself validates a binary that the user specifies.
+  if (needs.has("consensus-client") && !binary && !env["QUORUMKIT_ETCD"]) {
+    programs["QUORUMKIT_ETCD"] = await resolveEtcd(config.storage.dataDir, providers);
   }
   const engine = findManagedEngine(config);
-  if (engine !== undefined && !engine.settings(config).binary) {
-    await provideAndRecord(engine.name, () => providers.engine(engine.binary));
+  if (engine !== undefined && !engine.settings(config).binary && !env[engineVariable(engine)]) {
+    const path = await providers.engine(engine.binary);
+    if (path !== undefined) programs[engineVariable(engine)] = path;
   }
   return programs;
+}
+
+/** If the current PATH has no etcd, reuses the binary that last used the data. */
+async function resolveEtcd(dataDirectory: string, { etcd }: Providers): Promise<string> {
+  const record = join(dataDirectory, recordName);
+  const program = await etcd({ tools: [], before: (await readIfExists(record))?.trim() });
+  await mkdir(dataDirectory, { recursive: true, mode: 0o700 });
+  await writeFile(record, `${program}\n`, { mode: 0o600 });
+  return program;
 }
 
 function cancelled(signal: AbortSignal): Promise<never> {

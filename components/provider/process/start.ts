@@ -7,7 +7,7 @@ import { configChecksum, type NodeConfig } from "@quorumkit/schema";
 import { enginePrograms, engineVariable } from "@quorumkit/schema/internal/workloads.ts";
 import { apiAddress, listEndpoints, type Endpoint } from "../../plan/endpoints.ts";
 import { findManagedEngine } from "../../plan/sidecar.ts";
-import { readIfExists } from "../core/files.ts";
+import { readIfExists, writeFileAtomically } from "../core/files.ts";
 import { fetchReadiness, type ReadyResponse } from "../node/ready.ts";
 import { requireFreePorts } from "../core/ports.ts";
 import { poll } from "../core/requests.ts";
@@ -20,6 +20,8 @@ export interface ProcessFiles {
   logFile: string;
   /** Standard error, truncated on every start. */
   errorFile: string;
+  /** The program paths of the last start, for `quorumkit-node recover`. It survives the loss of the data directory. */
+  programsFile: string;
 }
 
 /** Variables that a node inherits. Others could silently change its config. */
@@ -33,10 +35,10 @@ const inheritedVariables = [
   "SSL_CERT_FILE",
   "SSL_CERT_DIR",
   "NODE_EXTRA_CA_CERTS",
-  // Program paths do not affect the node's config.
-  "QUORUMKIT_ETCD",
-  ...enginePrograms.map(engineVariable),
 ];
+
+/** Program paths are inherited too. They do not affect the node's config. */
+const programVariables = ["QUORUMKIT_ETCD", ...enginePrograms.map(engineVariable)];
 
 interface StartRequest {
   runtime: Runtime;
@@ -110,6 +112,8 @@ export async function stopNode(identity: ProcessIdentity, timeout: number): Prom
 
 async function spawnDetached({ runtime, files, config, programs }: StartRequest): Promise<ChildProcess> {
   await mkdir(dirname(files.logFile), { recursive: true });
+  const paths = Object.fromEntries(programVariables.map((name) => [name, programs[name] ?? process.env[name]]));
+  await writeFileAtomically(files.programsFile, `${JSON.stringify(paths)}\n`);
   const log = await open(files.logFile, "a", 0o600);
   const errors = await open(files.errorFile, "w", 0o600);
   try {
@@ -119,7 +123,7 @@ async function spawnDetached({ runtime, files, config, programs }: StartRequest)
       stdio: ["ignore", log.fd, errors.fd],
       env: {
         ...Object.fromEntries(inheritedVariables.map((name) => [name, process.env[name]])),
-        ...programs,
+        ...paths,
       },
     });
   } finally {

@@ -23,7 +23,7 @@ export async function withLocalNode<Value>(
   work: (node: LocalNode) => Promise<Value>,
 ): Promise<Value> {
   const { config } = await checkConfig({ file: files, environment: process.env });
-  await useDeployedPrograms(config.storage);
+  await useDeployedPrograms(files);
   const asker = await NodeApiClient.forCluster(config);
   const report = (text: string): void => {
     output.err(text);
