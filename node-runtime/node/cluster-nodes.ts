@@ -11,6 +11,7 @@ export function describeNodes(config: NodeConfig, entries: readonly NodeEntry[])
     const listed = config.cluster.peers.find(({ id }) => id === nodeId);
     return {
       nodeId,
+      incarnation: member?.id,
       isMember: isExternal ? presence?.role === "member" : member !== null,
       isReachable: presence !== null && status !== "unreachable",
       apiUrl:

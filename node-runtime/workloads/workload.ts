@@ -1,9 +1,9 @@
 /** The interface between the node and a workload (tasks, inference, vectors, artifacts), which keeps the node generic. */
+import type { Redundancy } from "@quorumkit/schema/internal/redundancy.ts";
 import type { NodeConfig } from "@quorumkit/schema";
 import type { FastifyInstance, FastifyRequest } from "fastify";
 import type { Logger } from "pino";
 import type { HealthCheck } from "../common/health-check.ts";
-import type { Redundancy } from "../common/redundancy.ts";
 import type { PeerTls } from "../cluster/peer-auth/peer-tls.ts";
 import type { RequestParts } from "../cluster/peer-auth/signer.ts";
 import type { Quotas } from "../http/access/quotas.ts";
@@ -24,6 +24,8 @@ export interface PeerTransport {
 /** A node of the cluster, as this node sees it. */
 export interface ClusterNode {
   readonly nodeId: string;
+  /** Differs if the node has lost its data or was removed, and has joined again. Undefined without an etcd member. */
+  readonly incarnation?: string | undefined;
   /** False for a gateway. */
   readonly isMember: boolean;
   readonly isReachable: boolean;
@@ -174,7 +176,10 @@ export interface Workload {
   readonly engines?: readonly SupervisedEngine[];
   /** The workload's part of `/api/v1/health/detailed`. */
   health(): Promise<HealthCheck[]>;
-  /** This member's share of the data. It is called often, so it returns the result of background checks. */
+  /**
+   * This member's share of the data, unless all of it is in the store. It is called often, so it returns the result of
+   * background checks.
+   */
   redundancy?(): Redundancy;
   /** Returns the current activity with snake_case keys, for the status page and `/api/health/operations`. */
   activity(): Promise<Record<string, unknown>>;

@@ -151,6 +151,7 @@ export function createArtifactsWorkload(context: WorkloadContext, BucketClass: t
       return prepareReplica(context, blocks, batch);
     },
     health: () => monitor.health(),
+    redundancy: () => monitor.redundancy(),
     activity: () => Promise.resolve(monitor.activity()),
     drain: async (nodeId) => {
       if (bucket === undefined) await drainMember(base, nodeId);

@@ -98,6 +98,8 @@ export interface ScrubRecord {
 
 /** A member that is about to be removed. */
 export interface DrainRecord {
+  /** The node ID alone would also match the member that replaces it. */
+  readonly incarnation?: string | undefined;
   readonly since: number;
   readonly until: number;
 }

@@ -1,5 +1,6 @@
 /** The workload's gauges, health checks and activity. */
 import { isDeepStrictEqual } from "node:util";
+import type { Redundancy } from "@quorumkit/schema/internal/redundancy.ts";
 import { workloadMetrics } from "@quorumkit/schema";
 import type { HealthCheck } from "../../common/health-check.ts";
 import { oncePerScrape, type Unlabelled } from "../../metrics/metrics.ts";
@@ -114,18 +115,25 @@ export class Monitor {
 
   async health(): Promise<HealthCheck[]> {
     const { directory, scrubber } = this.#deps;
+    const { wanted, available } = this.#replicas;
+    const isFull = (await directory?.measure().catch(() => undefined))?.free === 0;
+    const { acceptsWrites, reason = isFull ? "the disk is full" : undefined } = this.redundancy();
+    const status = acceptsWrites ? (reason === undefined ? "healthy" : "degraded") : "unhealthy";
+    const details = { replicas_wanted: wanted, replicas_available: available, missing_blocks: scrubber?.missing ?? 0 };
+    return [{ name: "artifact_storage", status, ...(reason !== undefined && { reason }), details }];
+  }
+
+  redundancy(): Redundancy {
+    const { scrubber } = this.#deps;
     const { wanted, available, required } = this.#replicas;
     const missing = scrubber?.missing ?? 0;
-    const findings: [HealthCheck["status"], string | false | undefined][] = [
-      ["unhealthy", this.#bucketProblem],
-      ["unhealthy", available < required && `writes need ${required} members, and ${available} are reachable`],
-      ["degraded", missing > 0 && `${missing} blocks are missing or corrupted, and could not be repaired`],
-      ["degraded", available < wanted && `new blocks get only ${available} of ${wanted} copies`],
-      ["degraded", (await directory?.measure().catch(() => undefined))?.free === 0 && "the disk is full"],
-    ];
-    const details = { replicas_wanted: wanted, replicas_available: available, missing_blocks: missing };
-    const [status = "healthy", reason] = findings.find(([, found]) => typeof found === "string") ?? [];
-    return [{ name: "artifact_storage", status, ...(typeof reason === "string" && { reason }), details }];
+    const reason = [
+      this.#bucketProblem,
+      available < required && `writes need ${required} members, and ${available} are reachable`,
+      missing > 0 && `${missing} blocks are missing or corrupted, and could not be repaired`,
+      available < wanted && `new blocks get only ${available} of ${wanted} copies`,
+    ].find((finding) => typeof finding === "string");
+    return { missingCopies: 0, ...scrubber?.backlog, acceptsWrites: available >= required, reason };
   }
 
   activity(): Record<string, unknown> {

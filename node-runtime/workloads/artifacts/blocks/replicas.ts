@@ -102,7 +102,11 @@ export class Replicas implements BlockStorage {
     const { topology, peers } = this.#deps;
     const { factor, required } = topology;
     const isLagging = ({ nodeId }: ClusterNode): boolean => (this.#lagging.get(nodeId) ?? 0) > maxLaggingWrites;
-    const candidates = topology.candidates(block.id).filter((node) => !topology.isDraining(node.nodeId));
+    // A draining member's copy may count, as long as a member that stays has one too.
+    const [spare] = required > 1 ? topology.members.filter(({ nodeId }) => topology.isDraining(nodeId)) : [];
+    const candidates = topology
+      .candidates(block.id)
+      .filter(({ nodeId }) => !topology.isDraining(nodeId) || nodeId === spare?.nodeId);
     const [prompt, lagging] = [candidates.filter((node) => !isLagging(node)), candidates.filter(isLagging)];
     const pending = new Set<string>();
     const failures: unknown[] = [];

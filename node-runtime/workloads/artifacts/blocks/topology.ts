@@ -2,7 +2,7 @@
 import { hash } from "node:crypto";
 import type { Consistency } from "../../../store/store.ts";
 import type { ClusterNode, WorkloadContext } from "../../workload.ts";
-import { decode, type DrainRecord, keys } from "../layout.ts";
+import { decode, type DrainRecord, keys, remove, unchanged } from "../layout.ts";
 import type { ArtifactSettings } from "../settings.ts";
 
 type Context = Pick<WorkloadContext, "nodeId" | "cluster" | "config" | "rawStore" | "now">;
@@ -23,9 +23,9 @@ export class Topology {
 
   /** Notes which members are lost or draining. @throws StoreError */
   async refresh(consistency: Consistency): Promise<void> {
-    const { rawStore, now } = this.#context;
+    const { rawStore, cluster, now } = this.#context;
     const time = performance.now();
-    const unreachable = this.members.flatMap(({ nodeId, isReachable }) => (isReachable ? [] : [nodeId]));
+    const unreachable = this.members.flatMap((node) => (node.isReachable || this.isSelf(node) ? [] : [node.nodeId]));
     for (const id of this.#unreachableSince.keys()) if (!unreachable.includes(id)) this.#unreachableSince.delete(id);
     for (const id of unreachable) if (!this.#unreachableSince.has(id)) this.#unreachableSince.set(id, time);
     const { lostAfter } = this.#settings().failureDetection;
@@ -34,13 +34,18 @@ export class Topology {
     // An overlapping call may have read a newer state.
     if (revision < this.#revision) return;
     this.#revision = revision;
-    const records = new Map(entries.map((entry) => [entry.key, decode<DrainRecord>(entry).value]));
-    this.#draining = new Map(
-      this.members.flatMap(({ nodeId }) => {
-        const record = records.get(keys.draining(nodeId));
-        return record !== undefined && record.until > now() ? [[nodeId, record.since]] : [];
-      }),
-    );
+    const markers = new Map(entries.map((entry) => [entry.key, decode<DrainRecord>(entry)]));
+    const draining = new Map<string, number>();
+    for (const { nodeId, incarnation } of this.members) {
+      const record = markers.get(keys.draining(nodeId))?.value;
+      if (record === undefined || record.incarnation !== incarnation || record.until <= now()) continue;
+      draining.set(nodeId, record.since);
+      markers.delete(keys.draining(nodeId));
+    }
+    this.#draining = draining;
+    if (!cluster.isLeader()) return;
+    // The remaining markers belong to removals that have finished or were abandoned.
+    for (const [key, marker] of markers) await rawStore.txn({ compare: [unchanged(key, marker)], then: [remove(key)] });
   }
 
   get members(): ClusterNode[] {
@@ -75,12 +80,20 @@ export class Topology {
     return JSON.stringify([this.membership, this.factor, this.#settings().placement]);
   }
 
+  /** Changes whenever this member may get other blobs. If it owns all of them, that does not depend on the others. */
+  get share(): string {
+    const ownsAll = this.members.length <= this.factor;
+    return ownsAll ? JSON.stringify(this.#settings().placement) : this.signature;
+  }
+
+  /** Members that are down, draining or being replaced do not lower it. Only a change of the config does. */
   get factor(): number {
     const { replicationFactor } = this.#settings();
-    const limit = Math.max(1, this.members.length - this.#draining.size);
+    const { node, cluster, consensus } = this.#context.config();
     // With an external etcd, nothing lists the members that are down.
-    const isKnown = this.#context.config().consensus.mode !== "external";
-    return replicationFactor === undefined || isKnown ? Math.min(replicationFactor ?? 3, limit) : replicationFactor;
+    if (replicationFactor !== undefined && consensus.mode === "external") return replicationFactor;
+    const configured = [node, ...cluster.peers].filter(({ role }) => role === "member").length;
+    return Math.min(replicationFactor ?? 3, Math.max(1, configured, this.members.length));
   }
 
   /** Copies that must be on disk before a write is acknowledged. */
@@ -89,9 +102,10 @@ export class Topology {
     return { one: 1, quorum: Math.floor(factor / 2) + 1, all: factor }[this.#settings().consistencyLevel];
   }
 
-  /** The members that should store the blob. */
+  /** The members that should store the blob. A draining member stays one if no other can take its place. */
   owners(id: string): ClusterNode[] {
-    return rank(id, this.active).slice(0, this.factor);
+    const draining = this.members.filter(({ nodeId }) => this.#draining.has(nodeId));
+    return [...rank(id, this.active), ...rank(id, draining)].slice(0, this.factor);
   }
 
   /** All members in the order in which to try them: the reachable owners first. */

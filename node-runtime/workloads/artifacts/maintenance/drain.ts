@@ -19,7 +19,9 @@ export async function drainMember(
   nodeId: string,
 ): Promise<void> {
   const { members } = topology;
-  if (members.length < 2 || !members.some((member) => member.nodeId === nodeId)) return;
+  const member = members.find((each) => each.nodeId === nodeId);
+  if (members.length < 2 || member === undefined) return;
+  const { incarnation } = member;
   // The only copy of a block that an open request has written, and not listed yet, may be on this member.
   const hasEarlierUploads = async (revision = Infinity): Promise<boolean> => {
     if (topology.required > 1) return false;
@@ -34,17 +36,27 @@ export async function drainMember(
   const marker = await store.get(keys.draining(nodeId));
   const previous = marker && decode<DrainRecord>(marker).value;
   // Changing `since` makes all members check their blocks again.
-  const isCurrent = previous !== null && previous.until > now() && !(await hasEarlierUploads(marker?.createRevision));
+  const isCurrent =
+    previous !== null &&
+    previous.incarnation === incarnation &&
+    previous.until > now() &&
+    !(await hasEarlierUploads(marker?.createRevision));
   await store.txn({
-    then: [put(keys.draining(nodeId), { since: isCurrent ? previous.since : now(), until: now() + drainMilliseconds })],
+    then: [
+      put(keys.draining(nodeId), {
+        incarnation,
+        since: isCurrent ? previous.since : now(),
+        until: now() + drainMilliseconds,
+      }),
+    ],
   });
   await topology.refresh("linearizable");
   const { active, membership } = topology;
   const waiting: string[] = [];
-  for (const { nodeId: other } of active) {
-    if ((await read(store, keys.settled(other)))?.value !== membership) waiting.push(other);
+  for (const { nodeId: other, isReachable } of active) {
+    if (!isReachable || (await read(store, keys.settled(other)))?.value !== membership) waiting.push(other);
   }
-  if (waiting.length === 0 && active.length > 0) return;
-  const detail = `the blocks of ${nodeId} are being copied to ${waiting.join(", ")}; repeat the request until it succeeds`;
+  if (waiting.length === 0 && active.length > 0 && topology.isDraining(nodeId)) return;
+  const detail = `${waiting.join(", ")} must first confirm or copy the blocks of ${nodeId}; repeat the request until it succeeds`;
   throw new ApiProblem("member-draining", detail, { headers: { "retry-after": "2" } });
 }

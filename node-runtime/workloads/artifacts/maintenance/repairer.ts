@@ -17,6 +17,7 @@ export class Repairer {
   readonly #deps: RepairerDeps;
   /** By path, in the order of their last attempt. */
   readonly #missing = new Map<string, MissingBlock>();
+  #lost = 0;
   #published: string | undefined;
 
   constructor(deps: RepairerDeps) {
@@ -25,6 +26,11 @@ export class Repairer {
 
   get missing(): ReadonlyMap<string, MissingBlock> {
     return this.#missing;
+  }
+
+  /** How many of the missing blocks no member has. */
+  get lost(): number {
+    return this.#lost;
   }
 
   /** The blocks that have waited longest for another attempt. */
@@ -38,12 +44,20 @@ export class Repairer {
     const path = pathOf({ id, hash });
     const err = (error as Error).cause ?? error;
     if (this.#missing.size === 0) this.#deps.log.warn({ err, block: path }, "could not repair a block");
-    this.#missing.delete(path);
-    this.#missing.set(path, { id, hash, size, isLost: hasCode(error, "content-lost") });
+    // A member that is down now had no copy either.
+    const isStillLost = this.#missing.get(path)?.isLost === true && hasCode(error, "storage-unavailable");
+    this.#add({ id, hash, size, isLost: isStillLost || hasCode(error, "content-lost") });
   }
 
   forget(block: BlockRef): void {
+    if (this.#missing.get(pathOf(block))?.isLost === true) this.#lost -= 1;
     this.#missing.delete(pathOf(block));
+  }
+
+  #add(block: MissingBlock): void {
+    this.forget(block);
+    this.#missing.set(pathOf(block), block);
+    if (block.isLost) this.#lost += 1;
   }
 
   /** @returns whether the block was replaced @throws StoreError */
@@ -67,7 +81,7 @@ export class Repairer {
     const key = keys.missing(nodeId);
     if (this.#published === undefined) {
       const stored = (await read(rawStore, key))?.value ?? [];
-      for (const block of stored) this.#missing.set(pathOf(block), block);
+      for (const block of stored) this.#add(block);
       this.#published = JSON.stringify(stored);
     }
     const blocks = this.oldest;

@@ -1,11 +1,11 @@
 /** Keeps this member's disk in line with the store: it fetches the blocks that it should have, and drops the others. */
 import { setTimeout as delay } from "node:timers/promises";
+import type { Redundancy } from "@quorumkit/schema/internal/redundancy.ts";
 import { Mutex } from "../../../common/mutex.ts";
 import { getPrefixEnd } from "../../../store/keys.ts";
 import { pagesBetween } from "../../../store/pages.ts";
-import type { Entry } from "../../../store/store.ts";
 import type { WorkloadContext } from "../../workload.ts";
-import { type BlockRef, classOf, decodeBlockList, pathOf } from "../blocks/block.ts";
+import { type BlockRef, classOf, decodeBlockList, isLive, pathOf } from "../blocks/block.ts";
 import type { BlockDirectory } from "../blocks/directory.ts";
 import type { Peers } from "../blocks/peers.ts";
 import type { Replicas } from "../blocks/replicas.ts";
@@ -48,6 +48,13 @@ export class Scrubber {
   /** The value of `keys.settled`; null if it has been removed. */
   #reported: string | null | undefined;
   #record: ScrubRecord | undefined;
+  /** Whether new blocks are being watched. */
+  #isFollowing = false;
+  /** The `Topology.share` whose absent blocks have been counted. */
+  #counted: string | undefined;
+  /** Absent blocks that the full check and the watch have yet to fetch. */
+  readonly #pending = { check: 0, watch: 0 };
+  #progress = 0;
 
   constructor(deps: ScrubberDeps) {
     this.#deps = deps;
@@ -55,6 +62,19 @@ export class Scrubber {
 
   get missing(): number {
     return this.#deps.repairer.missing.size;
+  }
+
+  /** The blocks that this member lacks and can still get. */
+  get backlog(): Pick<Redundancy, "missingCopies" | "progress"> {
+    const { topology, repairer } = this.#deps;
+    const failed = repairer.missing.size - repairer.lost;
+    // A single member has no peer to catch up with.
+    if (topology.members.length === 1) return { missingCopies: failed };
+    const isKnown = this.#isFollowing && this.#counted === topology.share;
+    return {
+      missingCopies: isKnown ? this.#pending.check + this.#pending.watch + failed : null,
+      ...(this.#checked !== topology.signature && { progress: this.#progress }),
+    };
   }
 
   /** Milliseconds since the next scrub was due. */
@@ -68,36 +88,59 @@ export class Scrubber {
   /** Does whatever is due. @returns 0 if there is more to do @throws StoreError */
   async tick(signal: AbortSignal): Promise<0 | undefined> {
     const { nodeId, rawStore, topology, repairer, settings, now } = this.#deps;
-    await repairer.publish();
-    if (!settings().repair.enabled && !topology.isDraining()) return (this.#checked = undefined);
-    this.#record ??= (await read(rawStore, keys.scrub(nodeId)))?.value;
-    if (this.#record === undefined) await this.#save({ finishedAt: now() });
+    // A full store rejects these writes, which must not keep the member from catching up.
+    const published = repairer.publish().then(() => this.#reportSettled());
+    await published.catch(() => undefined);
+    if (!this.#isFollowing || (!settings().repair.enabled && topology.members.length < 2))
+      return published.then(() => undefined);
     // With few copies, a corrupted one must not count when a member leaves.
-    if (this.#checked !== topology.signature) await this.run(topology.isDraining() && topology.factor < 3, signal);
-    else if (this.overdue > 0) await this.#scrubSlice(signal);
+    const verify = topology.isDraining() && Math.min(topology.factor, topology.active.length) < 3;
+    if (this.#checked !== topology.signature || this.#counted !== topology.share) await this.run(verify, signal);
     if (this.missing > 0 && now() >= this.#retryAt) {
       await this.#check(repairer.oldest, true, signal);
       this.#retryAt = now() + settings().failureDetection.interval;
     }
-    const settled = this.missing === 0 && this.#checked === topology.signature ? topology.membership : null;
-    const key = keys.settled(nodeId);
+    await published;
+    await this.#reportSettled();
+    this.#record ??= (await read(rawStore, keys.scrub(nodeId)))?.value;
+    if (this.#record === undefined) await this.#save({ finishedAt: now() });
+    if (this.overdue > 0) await this.#scrubSlice(signal);
+    return this.overdue > 0 ? 0 : undefined;
+  }
+
+  /** Tells a drain whether this member has all of its blocks. The first call withdraws the report of an earlier process. */
+  async #reportSettled(): Promise<void> {
+    const { nodeId, rawStore, topology } = this.#deps;
+    const isSettled = this.backlog.missingCopies === 0 && this.#checked === topology.signature;
+    const [key, settled] = [keys.settled(nodeId), isSettled ? topology.membership : null];
     if (settled !== this.#reported) await rawStore.txn({ then: [settled === null ? remove(key) : put(key, settled)] });
     this.#reported = settled;
-    return this.overdue > 0 ? 0 : undefined;
   }
 
   /** Checks all blocks. @param verify whether to read them, or only check that they exist @throws StoreError */
   run(verify: boolean, signal: AbortSignal): Promise<ScrubReport> {
     return this.#mutex.runExclusive(async () => {
       const { topology, log, now } = this.#deps;
-      const { signature } = topology;
+      const { signature, share } = topology;
+      if (this.#counted !== share) {
+        let absent = 0;
+        for await (const { blocks } of this.#listFrom(keys.blockLists)) {
+          absent += await this.#countAbsent(blocks, signal);
+          this.#progress += blocks.length;
+        }
+        this.#pending.check = absent;
+        this.#counted = share;
+        // If this check is interrupted, the next tick must finish it.
+        this.#checked = undefined;
+      }
       const report: ScrubReport = { blobs: 0, repaired: 0, missing: 0, damaged: [] };
       let previous: string | undefined;
       for await (const { id, blocks } of this.#listFrom(keys.blockLists)) {
         if (id !== previous) report.blobs += 1;
         previous = id;
-        report.repaired += await this.#check(blocks, verify, signal);
+        report.repaired += await this.#check(blocks, verify, signal, "check");
       }
+      this.#pending.check = 0;
       this.#checked = signature;
       if (verify) await this.#save({ finishedAt: now() });
       Object.assign(report, { missing: this.missing, damaged: await this.#findDamagedBlobs() });
@@ -109,17 +152,38 @@ export class Scrubber {
 
   /** Checks each new list of blocks, until the signal aborts. @throws StoreError */
   async follow(signal: AbortSignal): Promise<void> {
-    const { rawStore, topology, settings } = this.#deps;
-    let isFirst = true;
-    for await (const { events } of rawStore.watch({ prefix: keys.blockLists, joined: true, signal })) {
-      // Whatever was written before the watch began needs a full check.
-      if (isFirst) await this.#mutex.runExclusive(() => Promise.resolve((this.#checked = undefined)));
-      isFirst = false;
-      const lists: Entry[] = events.flatMap((event) => (event.type === "put" ? [event.entry] : []));
-      if (lists.length === 0 || !settings().repair.enabled || topology.members.length < 2) continue;
-      await delay(settleMilliseconds, undefined, { signal });
-      for (const list of lists) await this.#check(decodeBlockList(list).blocks, false, signal);
+    const { rawStore, topology } = this.#deps;
+    try {
+      for await (const { events } of rawStore.watch({ prefix: keys.blockLists, joined: true, signal })) {
+        // Whatever was written before the watch began needs a full check.
+        if (!this.#isFollowing) await this.#mutex.runExclusive(() => Promise.resolve((this.#counted = undefined)));
+        this.#isFollowing = true;
+        if (topology.members.length < 2) continue;
+        const blocks = events.flatMap((event) => (event.type === "put" ? decodeBlockList(event.entry).blocks : []));
+        if (blocks.length === 0) continue;
+        await delay(settleMilliseconds, undefined, { signal });
+        this.#pending.watch = await this.#countAbsent(blocks, signal);
+        await this.#check(blocks, false, signal, "watch");
+        this.#pending.watch = 0;
+      }
+    } finally {
+      this.#isFollowing = false;
+      this.#pending.watch = 0;
     }
+  }
+
+  /** Omits the blocks that the repairer already counts. */
+  async #countAbsent(blocks: readonly BlockRef[], signal: AbortSignal): Promise<number> {
+    const { rawStore, directory, repairer, topology, config } = this.#deps;
+    let count = 0;
+    for (const [id, ofBlob] of Map.groupBy(blocks, (block) => block.id)) {
+      signal.throwIfAborted();
+      if (!topology.isOwner(id) || !isExpectedHere(config(), classOf(id))) continue;
+      const present = await directory.list(id);
+      const absent = ofBlob.filter((block) => !present.has(block.hash) && !repairer.missing.has(pathOf(block)));
+      if (absent.length > 0 && (await isLive(rawStore, id))) count += absent.length;
+    }
+    return count;
   }
 
   async #scrubSlice(signal: AbortSignal): Promise<void> {
@@ -143,8 +207,16 @@ export class Scrubber {
     this.#record = record;
   }
 
-  /** @returns the number of repaired blocks */
-  async #check(blocks: readonly BlockRef[], verify: boolean, signal: AbortSignal): Promise<number> {
+  /**
+   * @param backlog the count that includes these blocks
+   * @returns the number of repaired blocks
+   */
+  async #check(
+    blocks: readonly BlockRef[],
+    verify: boolean,
+    signal: AbortSignal,
+    backlog?: "check" | "watch",
+  ): Promise<number> {
     const { directory, replicas, repairer, topology, config } = this.#deps;
     let repaired = 0;
     for (const [id, ofBlob] of Map.groupBy(blocks, (block) => block.id)) {
@@ -152,12 +224,16 @@ export class Scrubber {
       const isOwner = topology.isOwner(id);
       for (const block of ofBlob) {
         signal.throwIfAborted();
+        if (backlog === "check") this.#progress += 1;
         const isPresent = present.has(block.hash);
         if (!isOwner || !isExpectedHere(config(), classOf(id))) {
           repairer.forget(block);
           if (isPresent && !isOwner) await this.#dropIfSurplus(block);
         } else if (!isPresent || (verify && !(await replicas.hasLocal(block)))) {
-          if (await repairer.repair(block, signal)) repaired += 1;
+          if (!(await repairer.repair(block, signal))) continue;
+          repaired += 1;
+          // The block may not have been counted, so only the end of the check proves that none is left.
+          if (backlog !== undefined && this.#pending[backlog] > 1) this.#pending[backlog] -= 1;
         } else if (verify) repairer.forget(block);
       }
     }
