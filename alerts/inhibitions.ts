@@ -46,7 +46,7 @@ const inhibitedByLostQuorum = [
 const conditions: readonly { condition: string; toldBy: readonly AlertName[] }[] = [
   // Without a quorum, few other conditions are detected, and none can be fixed before the quorum is back.
   {
-    condition: "quorum-lost|process-crash|network-partition|slow-follower|deadlock",
+    condition: "quorum-lost|process-crash|network-partition|slow-follower|deadlock|missing-copies",
     toldBy: ["QuorumLost", "NoLeader"],
   },
   { condition: "split-brain", toldBy: ["MultipleLeaders"] },

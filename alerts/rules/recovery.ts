@@ -14,7 +14,13 @@ const severe = [
 ] as const;
 
 /** Conditions that the cluster tolerates for a while. */
-const tolerable = ["process-crash", "network-partition", "resource-exhaustion", "slow-follower"] as const;
+const tolerable = [
+  "process-crash",
+  "network-partition",
+  "resource-exhaustion",
+  "missing-copies",
+  "slow-follower",
+] as const;
 
 /** These alerts are inhibited while a more specific alert is firing. */
 export function recoveryAlerts({ node, metrics }: RuleContext) {

@@ -1,6 +1,6 @@
 /** Evaluates the effect of a change on clusters. Pure, and independent of the source: Pulumi or stack files. */
+import { decideStop, type MemberView } from "@quorumkit/schema/internal/stop-rule.ts";
 import type { Apply } from "@quorumkit/schema";
-import { quorumSize } from "@quorumkit/components/internal/plan/clustered.ts";
 import { unknownFindings, type Finding, type OptionChange } from "./report.ts";
 
 export interface NodeOption extends Omit<OptionChange, "nodes"> {
@@ -116,7 +116,8 @@ function evaluateRestarts(
       reason: `${formatIds(voting)} is the only member, so the cluster is unavailable while it restarts. Cause: ${cause}.`,
     };
   }
-  if (voting.length > 0 && members.length - 1 < quorumSize(members.length)) {
+  const healthy = members.map(({ id }): MemberView => ({ id, voter: true, state: "ready" }));
+  if (voting.some(({ id }) => !decideStop(healthy, [id], "planned").allowed)) {
     return {
       verdict: "refused",
       reason: `The change requires a restart, but restarting one of ${members.length} members would lose the quorum. Cause: ${cause}.`,

@@ -65,7 +65,7 @@ test("a replacement needs all other members ready, and a quorum among them", () 
   assert.doesNotThrow(replacing([ready("a"), ready("b"), down("c")], "c"));
   assert.throws(replacing([ready("a"), ready("b"), down("c")], "a"), /these are not: c/);
   assert.throws(replacing([down("a"), down("b"), down("c")], "a"), /no quorum/);
-  assert.throws(replacing(healthy, "a", "b"), /would lose its quorum/);
+  assert.throws(replacing(healthy, "a", "b"), /1 of 3 members would be ready, but a quorum needs 2/);
   assert.throws(replacing(healthy, "a", "b", "c"), /At least one member/);
   assert.doesNotThrow(replacing([ready("a", "new", ["a"]), down("b"), down("c")], "b", "c"));
 

@@ -1,4 +1,5 @@
 /** Decides whether a recovery is safe, and which member it keeps. Pure. */
+import { decideStop, type MemberView } from "@quorumkit/schema/internal/stop-rule.ts";
 import { quorumSize } from "@quorumkit/components/internal/plan/clustered.ts";
 import { docsPath } from "../docs.ts";
 import type { MemberData, MemberStatus } from "./members.ts";
@@ -85,9 +86,15 @@ export function checkReplacement(members: readonly MemberStatus[], replaced: rea
       `The other members (${listIds(kept)}) belong to different clusters. Replace the whole smaller side of the split brain.`,
     );
   }
-  const keptVoters = kept.filter(({ id }) => view.voters.includes(id));
-  if (keptVoters.length < quorumSize(view.voters.length)) {
-    throw new RefusalError(`The cluster would lose its quorum: only ${listIds(kept)} would keep the data.`);
+  const views = view.voters.map((id): MemberView => {
+    const member = members.find((each) => each.id === id && each.view?.clusterId === view.clusterId);
+    return { id, voter: true, state: member === undefined ? "unready" : "ready", redundancy: member?.redundancy };
+  });
+  const decision = decideStop(views, replaced, "planned");
+  if (!decision.allowed) {
+    throw new RefusalError(
+      `Replacing ${replaced.join(", ")} is not safe now: ${decision.reason}. Nothing was changed.`,
+    );
   }
   const otherSide = members.filter((member) => member.view !== undefined && member.view.clusterId !== view.clusterId);
   if (otherSide.length >= kept.length) {

@@ -1,4 +1,5 @@
 /** Reads the status and the data of the members, and waits until the cluster is healthy. */
+import type { Redundancy } from "@quorumkit/schema/internal/redundancy.ts";
 import { z } from "zod";
 import {
   isReady,
@@ -21,6 +22,7 @@ export interface MemberStatus {
   state: "ready" | "not ready" | "down";
   /** Why the member is not ready. */
   reasons: readonly string[];
+  redundancy?: Redundancy | undefined;
   /** The cluster as a ready member sees it. */
   view?: { clusterId: string; leader: string | undefined; voters: readonly string[] };
 }
@@ -48,7 +50,7 @@ export function probeCluster({ deployed, platform, signal }: ClusterHandle): Pro
     const members = probes.map((probe): MemberStatus => {
       const { node, answer, view } = probe;
       const state = isReady(probe) ? "ready" : answer === undefined ? "down" : "not ready";
-      const status = { id: node.id, state, reasons: answer?.reasons ?? [] } as const;
+      const status = { id: node.id, state, reasons: answer?.reasons ?? [], redundancy: answer?.redundancy } as const;
       if (!isView(view)) return status;
       const voters = view.members.filter(({ voter }) => voter).map(({ id }) => id);
       return { ...status, view: { clusterId: view.clusterId, leader: view.leader, voters } };

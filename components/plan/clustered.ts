@@ -22,9 +22,7 @@ export const fileNames = {
   caFile: "ca.crt",
 } as const;
 
-export function quorumSize(members: number): number {
-  return Math.floor(members / 2) + 1;
-}
+export { quorumSize } from "@quorumkit/schema/internal/stop-rule.ts";
 
 /** Whether the nodes run etcd, and therefore share a join token and certificates. */
 export function isClustered(spec: ClusterSpec): boolean {

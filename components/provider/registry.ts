@@ -4,7 +4,7 @@ import { inspectMembers } from "./backup/member-storage.ts";
 import { readBackups } from "./backup/read-backups.ts";
 import { fixedOptions } from "./cloud/fixed-options.ts";
 import { clusterMembers } from "./cluster/cluster-members.ts";
-import { leaderApi, leaderLast, inspectNode } from "./cluster/leader-last.ts";
+import { leaderApi, leaderLast, inspectNode, type RolloutGates, withRolloutGate } from "./cluster/leader-last.ts";
 import { nodeApi } from "./cluster/node-api.ts";
 import { createNodeConfigFileHandler } from "./container/config-file.ts";
 import { nodeReady } from "./container/ready.ts";
@@ -30,11 +30,13 @@ import { nodeUnit } from "./unit/handler.ts";
 /** How long to wait for members to be ready before others are stopped. */
 const readyTimeoutMs = 10_000;
 
+const gates: RolloutGates = new Map();
+
 export const handlers: ReadonlyMap<string, Handler> = new Map([
   ["quorumkit:host:ClusterPlace", clusterPlace()],
   ["quorumkit:host:NodeProcess", nodeProcess()],
   ["quorumkit:host:NodeConfigFile", createNodeConfigFileHandler(engine)],
-  ["quorumkit:host:NodeReady", nodeReady],
+  ["quorumkit:host:NodeReady", withRolloutGate(nodeReady, gates)],
   ["quorumkit:host:NodeUnit", nodeUnit()],
   ["quorumkit:docker:DockerHost", dockerHost(engine, process.env)],
   ["quorumkit:docker:ServiceFiles", serviceFiles(signalled)],
@@ -45,7 +47,10 @@ export const handlers: ReadonlyMap<string, Handler> = new Map([
   ["quorumkit:backup:BootstrapCheck", bootstrapCheck({ inspectMembers, readBackups })],
   ["quorumkit:cloud:FixedOptions", fixedOptions],
   ["quorumkit:cluster:ClusterMembers", clusterMembers(nodeApi)],
-  ["quorumkit:cluster:LeaderLast", leaderLast({ connect: leaderApi, inspect: inspectNode, patience: readyTimeoutMs })],
+  [
+    "quorumkit:cluster:LeaderLast",
+    leaderLast({ connect: leaderApi, inspect: inspectNode, patience: readyTimeoutMs, gates }),
+  ],
   ["quorumkit:kubernetes:ClusterPreflight", preflight(connectKubernetes)],
   ["quorumkit:kubernetes:DriftRepair", driftRepair(connectKubernetes)],
   [

@@ -1,12 +1,22 @@
 /** Cluster and member status: `GET /api/v1/cluster/{status,leader,health,members}`. Served by every node. */
+import { toRedundancyReport } from "@quorumkit/schema/internal/redundancy.ts";
 import type { FastifyInstance } from "fastify";
 import type { ZodTypeProvider } from "fastify-type-provider-zod";
 import { z } from "zod";
+import { isLagging, redundancyCheck } from "../cluster/membership/member-views.ts";
 import { getMemberName } from "../cluster/membership/members.ts";
 import { computeFaultTolerance } from "../cluster/membership/quorum.ts";
 import { problemResponses } from "../http/problem.ts";
 import { type AppDeps, getCluster } from "./deps.ts";
-import { consensusRole, memberResponse, toMemberResponses, quorumResponse, timestamp } from "./shared.ts";
+import { worstStatus } from "./health-evaluation.ts";
+import {
+  consensusRole,
+  memberResponse,
+  toMemberResponses,
+  quorumResponse,
+  redundancyResponse,
+  timestamp,
+} from "./shared.ts";
 
 const statusResponse = z.object({
   cluster_id: z.string(),
@@ -58,6 +68,7 @@ const healthResponse = z.object({
       round_trip_ms: z.number().nullable(),
       complaints: z.array(z.string()).describe("Errors that etcd reports, such as alarms or a missing leader"),
       error: z.string().nullable(),
+      redundancy: redundancyResponse,
     }),
   ),
   checked_at: timestamp,
@@ -68,7 +79,12 @@ const membersResponse = z.object({
   leader: z.string().nullable(),
   term: z.int(),
   quorum: quorumResponse,
-  members: z.array(memberResponse),
+  members: z.array(
+    memberResponse.extend({
+      lagging: z.boolean().describe("True if it is far behind the leader's log"),
+      redundancy: redundancyResponse,
+    }),
+  ),
 });
 
 const tags = ["cluster"];
@@ -140,16 +156,19 @@ export function clusterRoutes(parent: FastifyInstance, deps: AppDeps): void {
     async () => {
       const cluster = getCluster(deps);
       const { quorum, reports, at } = await cluster.pollMembers();
-      const { status, reason } = cluster.quorumCheck();
+      const checks = [cluster.quorumCheck(), redundancyCheck(cluster.nodesWithRedundancy())];
       return {
-        status,
-        reason: reason ?? null,
+        status: worstStatus(checks),
+        reason: checks.flatMap(({ reason }) => reason ?? []).join("; ") || null,
         leader: cluster.raftStatus().leader,
         quorum,
-        members: reports.map(({ member, reachable, healthy, roundTripMilliseconds, complaints, error }) => ({
-          ...{ node_id: getMemberName(member), reachable, healthy, voter: !member.learner },
-          ...{ round_trip_ms: roundTripMilliseconds, complaints: [...complaints], error },
-        })),
+        members: reports.map(
+          ({ member, reachable, healthy, roundTripMilliseconds, complaints, error, redundancy }) => ({
+            ...{ node_id: getMemberName(member), reachable, healthy, voter: !member.learner },
+            ...{ round_trip_ms: roundTripMilliseconds, complaints: [...complaints], error },
+            redundancy: toRedundancyReport(redundancy),
+          }),
+        ),
         checked_at: at.toISOString(),
       };
     },
@@ -168,9 +187,12 @@ export function clusterRoutes(parent: FastifyInstance, deps: AppDeps): void {
       const cluster = getCluster(deps);
       const { quorum, reports } = await cluster.pollMembers();
       const { clusterId, leader, term } = cluster.raftStatus();
-      const members = toMemberResponses(
-        cluster,
-        reports.map(({ member }) => member),
+      const members = reports.flatMap((report) =>
+        toMemberResponses(cluster, [report.member]).map((member) => ({
+          ...member,
+          lagging: isLagging(report, reports),
+          redundancy: toRedundancyReport(report.redundancy),
+        })),
       );
       return { cluster_id: clusterId, leader, term, quorum, members };
     },

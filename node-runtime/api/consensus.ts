@@ -1,4 +1,6 @@
 /** Routes for the progress of each member: consensus state, replication lag and joins in progress. */
+import { hasAllCopies } from "@quorumkit/schema/internal/redundancy.ts";
+import { isLagging } from "../cluster/membership/member-views.ts";
 import type { FastifyInstance } from "fastify";
 import type { ZodTypeProvider } from "fastify-type-provider-zod";
 import { z } from "zod";
@@ -169,13 +171,10 @@ export function consensusRoutes(parent: FastifyInstance, deps: AppDeps): void {
   );
 }
 
-/** A follower in a busy cluster may lag by this many entries and still count as in sync. */
-const maxInFlightEntries = 1_000;
-
 function replicationState(report: MemberReport, poll: MemberStatusPoll) {
   if (!report.member.started) return "joining" as const;
   if (!report.reachable) return "unreachable" as const;
-  const behind = (computeRaftLag(poll, report.raftIndex) ?? 0) > maxInFlightEntries;
+  const behind = isLagging(report, poll.reports) || !hasAllCopies(report.redundancy);
   return behind || report.member.learner ? ("catching-up" as const) : ("in-sync" as const);
 }
 

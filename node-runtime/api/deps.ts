@@ -1,4 +1,5 @@
 /** The dependencies of the API. All are injected, so a test can build the app without a node. */
+import { type Redundancy, unknownRedundancy } from "@quorumkit/schema/internal/redundancy.ts";
 import type { Logger } from "pino";
 import type { ConfigFiles } from "../config/load.ts";
 import type { LiveConfig } from "../config/live-config.ts";
@@ -88,6 +89,12 @@ export function getClientStore({ regions, store }: Pick<AppDeps, "regions" | "st
   return regions?.store ?? store;
 }
 
+/** This node's own report. Undefined if all of the workload's data is in the store. */
+export function getRedundancy({ slot, state }: Pick<AppDeps, "slot" | "state">): Redundancy | undefined {
+  if (slot.workload.redundancy === undefined) return undefined;
+  return state.phase === "ready" ? slot.workload.redundancy() : unknownRedundancy;
+}
+
 const singleNodeClusters = new WeakMap<AppDeps["identity"], Cluster>();
 
 /** @throws ApiProblem `not-ready` if the node has not joined its cluster yet */
@@ -97,7 +104,8 @@ export function getCluster(deps: AppDeps): Cluster {
     if (current !== undefined) return current;
     throw new ApiProblem("not-ready", "the node has not joined its cluster yet", { headers: { "retry-after": "1" } });
   }
-  const cluster = singleNodeClusters.get(deps.identity) ?? new SingleNodeCluster(deps);
+  const cluster =
+    singleNodeClusters.get(deps.identity) ?? new SingleNodeCluster({ ...deps, redundancy: () => getRedundancy(deps) });
   singleNodeClusters.set(deps.identity, cluster);
   return cluster;
 }

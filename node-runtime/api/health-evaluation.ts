@@ -3,6 +3,7 @@ import { backupConflict } from "@quorumkit/schema";
 import { readBackupStatus } from "../backup/status.ts";
 import { clockCheck } from "../cluster/clock-skew.ts";
 import type { ClusterHandle } from "../cluster/cluster.ts";
+import { redundancyCheck } from "../cluster/membership/member-views.ts";
 import { type LiveConfig, getRedactedReloadError } from "../config/live-config.ts";
 import type { WorkloadSlot } from "./deps.ts";
 import { StoreClosedError } from "../store/errors.ts";
@@ -148,6 +149,8 @@ export async function runAllChecks(sources: HealthSources): Promise<HealthCheck[
   const quorum = sources.cluster?.current?.quorumCheck();
   if (quorum !== undefined) checks.push(quorum, checkClock(sources));
   if (sources.state.phase === "starting") return checks;
+  const nodes = sources.cluster?.current?.nodesWithRedundancy();
+  if (nodes !== undefined && slot.workload.redundancy !== undefined) checks.push(redundancyCheck(nodes));
   try {
     return [...checks, ...(await withTimeout(slot.workload.health(), checkTimeoutMs))];
   } catch (error) {

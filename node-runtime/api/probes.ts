@@ -1,11 +1,13 @@
 /** Startup, readiness and liveness probes for orchestrators and load balancers. They respond in every phase. */
+import { describeBacklog, hasAllCopies, toRedundancyReport } from "@quorumkit/schema/internal/redundancy.ts";
 import { engineOfNode } from "@quorumkit/schema";
 import type { FastifyInstance } from "fastify";
 import type { ZodTypeProvider } from "fastify-type-provider-zod";
 import { z } from "zod";
-import { type AppDeps, getCluster } from "./deps.ts";
+import { isLastResort } from "../cluster/membership/member-views.ts";
+import { type AppDeps, getCluster, getRedundancy } from "./deps.ts";
 import { evaluateReadiness, evaluateLiveness } from "./health-evaluation.ts";
-import { timestamp, uptimeSeconds } from "./shared.ts";
+import { redundancyResponse, timestamp, uptimeSeconds } from "./shared.ts";
 
 const startupResponse = z.object({ started: z.boolean(), phase: z.string(), reasons: z.array(z.string()) });
 
@@ -23,6 +25,7 @@ const readyResponse = z.object({
     .describe(
       "Credential rotations in progress, and what each is waiting for. The old credentials are accepted until they finish",
     ),
+  redundancy: redundancyResponse,
   leader: z.string().nullable().describe("The leader as seen by this node. Null if it knows of no leader"),
   term: z.int().describe("The leader's term. 0 until the node has joined its cluster"),
   config: z.object({
@@ -35,6 +38,13 @@ const readyResponse = z.object({
   }),
   started_at: timestamp,
   version: z.string(),
+});
+
+const readyQuery = z.object({
+  copies: z
+    .enum(["all"])
+    .optional()
+    .describe("Also respond with 503 while this member is missing copies, unless no other member can serve instead"),
 });
 
 export const healthResponse = z.object({
@@ -74,11 +84,19 @@ export function probeRoutes(parent: FastifyInstance, deps: AppDeps): void {
         summary: "Readiness probe",
         description:
           "Responds with 503 while the node is starting or draining, or if it cannot write but other nodes could. Available before the store is open.",
+        querystring: readyQuery,
         response: { 200: readyResponse, 503: readyResponse },
       },
     },
-    async (_request, reply) => {
-      const { ready, reasons } = await evaluateReadiness(deps);
+    async ({ query }, reply) => {
+      let { ready, reasons } = await evaluateReadiness(deps);
+      const own = getRedundancy(deps);
+      // This route is unauthenticated, and the reason may name a bucket or a collection.
+      const redundancy = own && { ...own, reason: undefined };
+      if (ready && query.copies === "all" && !hasAllCopies(redundancy)) {
+        ready = isLastResort(identity.nodeId, getCluster(deps).nodesWithRedundancy());
+        reasons = reasons.concat(describeBacklog(identity.nodeId, redundancy) ?? []);
+      }
       const { checksum, generation, lastReload: last } = deps.config;
       return reply
         .code(ready ? 200 : 503)
@@ -91,6 +109,7 @@ export function probeRoutes(parent: FastifyInstance, deps: AppDeps): void {
           reasons,
           waiting_for_members: state.waitingForMembers,
           handing_over: deps.keys.pendingRotations,
+          redundancy: toRedundancyReport(redundancy),
           ...getLeadership(deps),
           config: {
             checksum,

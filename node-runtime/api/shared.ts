@@ -1,4 +1,5 @@
 /** Schemas and helpers that several route files share. */
+import { redundancyReport } from "@quorumkit/schema/internal/redundancy.ts";
 import { z } from "zod";
 import type { Cluster } from "../cluster/cluster.ts";
 import { type Member, formatEtcdId } from "../cluster/membership/members.ts";
@@ -30,6 +31,10 @@ export const quorumResponse = z.object({
   needed: z.int(),
   spare: z.int().describe("Number of additional voters that can fail without loss of quorum"),
 });
+
+export const redundancyResponse = redundancyReport
+  .optional()
+  .describe("The member's share of the data outside the Raft log. Absent if the system has no such data");
 
 export const memberResponse = z.object({
   node_id: z.string().nullable().describe("Null for a member that has not started"),

@@ -39,7 +39,7 @@ test("transfers leadership to the lowest ID, blocks while a member is down, and 
   const held = preStop([file("node-1")]);
   assert.match(
     await held.saysNext(),
-    /^waiting: 1 of the 2 other voters are ready \(2 required\): node-3 is unreachable$/,
+    /^waiting: 1 of 3 members would be ready, but a quorum needs 2; not ready: node-3$/,
   );
   const given = preStop([file("node-1")], "2s");
   assert.equal(await given.code, 1, given.said.join("\n"));

@@ -91,7 +91,7 @@ test("waits while the others lack a quorum, and names the missing members", () =
     const members = voters(["orders-1", "ready"], ["orders-2", "ready"], ["orders-3", status]);
     assert.deepEqual(decidePreStop({ nodeId: "orders-2", leader: "orders-1", members }), {
       kind: "wait",
-      reason: `1 of the 2 other voters are ready (2 required): orders-3 is ${status}`,
+      reason: "1 of 3 members would be ready, but a quorum needs 2; not ready: orders-3",
     });
   }
   const unled = decidePreStop({ nodeId: "orders-2", leader: null, members: three });
@@ -131,4 +131,16 @@ test("does not wait if the only other voter is ready or there is none", () => {
   });
   const alone = voters(["orders-1", "ready"]);
   assert.equal(decidePreStop({ nodeId: "orders-1", leader: "orders-1", members: alone }).kind, "done");
+});
+
+test("waits while another member is missing copies", () => {
+  const members = three.map((member, index) => ({
+    ...member,
+    redundancy: { missingCopies: index === 2 ? 4 : 0, acceptsWrites: true },
+  }));
+  assert.deepEqual(decidePreStop({ nodeId: "orders-2", leader: "orders-1", members }), {
+    kind: "wait",
+    reason: "orders-3 is missing 4 copies",
+  });
+  assert.equal(decidePreStop({ nodeId: "orders-3", leader: "orders-1", members }).kind, "done");
 });

@@ -1,8 +1,9 @@
 /** `pre-stop`: runs before a node is stopped, for example as its container's preStop hook. */
 import { setTimeout as delay } from "node:timers/promises";
+import { parseRedundancy } from "@quorumkit/schema/internal/redundancy.ts";
+import { decideStop, type MemberView, quorumSize } from "@quorumkit/schema/internal/stop-rule.ts";
 import { engineOfNode, leastStopSeconds, type NodeConfig, parseDuration, stopPhasesSeconds } from "@quorumkit/schema";
 import { z } from "zod";
-import { quorumSize } from "../cluster/membership/quorum.ts";
 import { checkConfig } from "../config/load.ts";
 import { readValidOptions } from "../config/valid-options.ts";
 import { getErrorDetail, NodeApiClient, type NodeApiRequest } from "../cluster/node-api-client.ts";
@@ -10,7 +11,7 @@ import { requestLocalNode, type NodeResponse } from "../command/node-client.ts";
 import { compareNatural, CommandError, exitCode, type Output } from "../command/output.ts";
 
 /** A Raft member, as listed by the node's API. */
-export interface ListedMember {
+export interface ListedMember extends Pick<MemberView, "lagging" | "redundancy"> {
   /** Null for a member that has not started. */
   nodeId: string | null;
   voter: boolean;
@@ -35,7 +36,7 @@ export type PreStopStep =
   | { kind: "transfer"; to: string };
 
 /**
- * Decides whether a node can stop now. A voter waits until enough other voters are ready to form a quorum without it, and
+ * Decides whether a node can stop now. A voter waits until the cluster can do without it, and
  * transfers leadership to the ready voter with the lowest ID.
  */
 export function decidePreStop({ nodeId, leader, members }: PreStopView): PreStopStep {
@@ -47,9 +48,13 @@ export function decidePreStop({ nodeId, leader, members }: PreStopView): PreStop
   if (others.length === 0)
     return { kind: "done", reason: `${nodeId} is the only voter: there is no other member to wait for` };
   const ready = others.flatMap((other) => (other.status === "ready" && other.nodeId !== null ? [other.nodeId] : []));
-  // Two voters cannot tolerate a loss. Once the other voter is ready, waiting longer does not help.
-  const needed = Math.min(quorumSize(voters.length), others.length);
-  if (ready.length < needed) {
+  const views = members.map((member): MemberView => ({
+    ...member,
+    id: member.nodeId ?? "a member that has not started",
+    state: member.status === "ready" ? "ready" : "unready",
+  }));
+  const decision = decideStop(views, [nodeId], "unavoidable");
+  if (!decision.allowed) {
     const up = others.filter(({ status }) => status === "ready" || status === "not-ready");
     if (up.length + 1 < quorumSize(voters.length)) {
       return { kind: "done", reason: "the quorum is already lost: waiting would not help" };
@@ -57,11 +62,7 @@ export function decidePreStop({ nodeId, leader, members }: PreStopView): PreStop
     if (up.every(({ stopping }) => stopping)) {
       return { kind: "done", reason: "all running voters are about to stop: the whole cluster is shutting down" };
     }
-    const missing = others
-      .filter(({ status }) => status !== "ready")
-      .map((other) => `${other.nodeId ?? "a member that has not started"} is ${other.status}`);
-    const count = `${ready.length} of the ${others.length} other voters are ready (${needed} required)`;
-    return { kind: "wait", reason: `${count}: ${missing.sort(compareNatural).join(", ")}` };
+    return { kind: "wait", reason: decision.reason };
   }
   const [lowest] = ready.sort(compareNatural);
   if (leader === null) return { kind: "wait", reason: "no leader is known" };
@@ -89,7 +90,14 @@ const unreadyMilliseconds = 15_000;
 const membersResponse = z.object({
   leader: z.string().nullable(),
   members: z.array(
-    z.object({ node_id: z.string().nullable(), voter: z.boolean(), status: z.string(), stopping: z.boolean() }),
+    z.object({
+      node_id: z.string().nullable(),
+      voter: z.boolean(),
+      status: z.string(),
+      stopping: z.boolean(),
+      lagging: z.boolean().optional(),
+      redundancy: z.unknown().optional(),
+    }),
   ),
 });
 
@@ -207,7 +215,7 @@ class LocalNodeClient {
   async nextStep(): Promise<PreStopStep | undefined> {
     const { id: nodeId } = this.#config.node;
     const response = await this.#request({ path: "/api/v1/cluster/members", peers: true });
-    // There is no point in waiting if the node has exited or rejects the request.
+    // There is no point in waiting if the node has exited.
     if (typeof response === "string") {
       if (performance.now() >= this.#deadline) return undefined;
       return { kind: "done", reason: `not waiting: ${nodeId} is no longer responding` };
@@ -215,9 +223,13 @@ class LocalNodeClient {
     if (response.status === 503) return { kind: "wait", reason: getErrorDetail(response) };
     const read = membersResponse.safeParse(response.body);
     if (response.status !== 200 || !read.success) {
-      return { kind: "done", reason: `cannot get the member list from ${nodeId}: ${getErrorDetail(response)}` };
+      return { kind: "wait", reason: `cannot get the member list from ${nodeId}: ${getErrorDetail(response)}` };
     }
-    const members = read.data.members.map(({ node_id: nodeId, ...rest }) => ({ nodeId, ...rest }));
+    const members = read.data.members.map(({ node_id: nodeId, redundancy, ...rest }) => ({
+      nodeId,
+      ...rest,
+      ...parseRedundancy(redundancy),
+    }));
     return decidePreStop({ nodeId, leader: read.data.leader, members });
   }
 

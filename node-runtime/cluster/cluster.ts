@@ -5,7 +5,7 @@ import type { EventQuery } from "./events/event-log.ts";
 import type { IntegrityReport } from "./integrity.ts";
 import type { MembershipChanges } from "./membership/membership.ts";
 import type { MemberStatusPoll } from "./membership/member-status-poll.ts";
-import type { NodeEntry } from "./presence/node-table.ts";
+import type { NodeEntry, ReportingNode } from "./presence/node-table.ts";
 
 /** This node's Raft role and position. Served from memory. */
 export interface RaftStatus {
@@ -47,6 +47,8 @@ export interface Cluster {
   raftStatus(): RaftStatus;
   /** All nodes, this one first. */
   nodes(): readonly NodeEntry[];
+  /** Like `nodes`, with each member's redundancy. It calls the workload, so the workload must not call it. */
+  nodesWithRedundancy(): readonly ReportingNode[];
   /**
    * Queries the status of every member.
    * @throws ApiProblem `no-quorum` if the members are not known yet

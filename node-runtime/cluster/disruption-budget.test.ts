@@ -7,9 +7,7 @@ import fc from "fast-check";
 import { until } from "../../test/support/until.ts";
 import { openEmbeddedStore } from "../store/embedded/embedded-store.ts";
 import type { Store } from "../store/store.ts";
-import { type BudgetStore, DisruptionBudget, disruptionKey, evaluateQuorumSafety } from "./disruption-budget.ts";
-import { computeQuorum, votersAfter } from "./membership/quorum.ts";
-import type { MemberReport, MemberStatusPoll } from "./membership/member-status-poll.ts";
+import { type BudgetStore, DisruptionBudget, disruptionKey } from "./disruption-budget.ts";
 
 let store: Store;
 let directory: string;
@@ -121,34 +119,3 @@ function withLostResponses(real: Store): BudgetStore {
     },
   };
 }
-
-function createPoll(health: readonly boolean[]): Pick<MemberStatusPoll, "reports" | "quorum"> {
-  const reports = health.map((healthy, number) => ({
-    member: { id: String(number), nodeId: `node-${number}`, learner: false },
-    healthy,
-  })) as unknown as MemberReport[];
-  return { reports, quorum: computeQuorum(health.map((healthy, number) => ({ id: String(number), healthy }))) };
-}
-
-test("permits restarting one of three members if the other two are healthy, even if it is unhealthy", () => {
-  assert.deepEqual(evaluateQuorumSafety(createPoll([true, true, true]), "node-0"), { permitted: true });
-  assert.deepEqual(evaluateQuorumSafety(createPoll([false, true, true]), "node-0"), { permitted: true });
-  const denied = evaluateQuorumSafety(createPoll([true, false, true]), "node-0");
-  assert.deepEqual(denied, {
-    permitted: false,
-    reason: "without node-0, 1 of 3 voters would be healthy (node-1 unhealthy), and a quorum needs 2",
-  });
-  assert.equal(evaluateQuorumSafety(createPoll([true]), "node-0").permitted, false);
-  assert.equal(evaluateQuorumSafety(createPoll([true, false, false]), null).permitted, false);
-});
-
-test("every permitted disruption leaves a quorum", () => {
-  fc.assert(
-    fc.property(fc.array(fc.boolean(), { minLength: 1, maxLength: 9 }), fc.nat(), (health, place) => {
-      const target = place % health.length;
-      const permit = evaluateQuorumSafety(createPoll(health), `node-${target}`);
-      const down = health.map((healthy, number) => ({ id: String(number), healthy: healthy && number !== target }));
-      assert.equal(permit.permitted, computeQuorum(votersAfter(down, { kind: "remove", id: "none" })).ok);
-    }),
-  );
-});

@@ -6,8 +6,6 @@
 import { z } from "zod";
 import { LeaseNotFoundError } from "../store/errors.ts";
 import type { Entry, Store } from "../store/store.ts";
-import { getMemberName } from "./membership/members.ts";
-import type { MemberStatusPoll } from "./membership/member-status-poll.ts";
 
 export const disruptionKey = "fault-tolerance/disruption";
 
@@ -151,34 +149,4 @@ function parseDisruptionRecord(entry: Entry | null): DisruptionRecord | null {
     // Treat an unparsable record as held.
     return { state: "held", node: "unknown", target: "unknown", since: new Date(0).toISOString() };
   }
-}
-
-type QuorumDecision = { readonly permitted: true } | { readonly permitted: false; readonly reason: string };
-
-/**
- * Permits a disruption only if the other healthy voters form a quorum. Disrupting an already unhealthy member costs nothing
- * extra.
- * @param nodeId the node whose member is disrupted, or null if none is (as in a leadership transfer)
- */
-export function evaluateQuorumSafety(
-  poll: Pick<MemberStatusPoll, "reports" | "quorum">,
-  nodeId: string | null,
-): QuorumDecision {
-  const { needed, ok, healthy, voters } = poll.quorum;
-  if (nodeId === null) {
-    return ok
-      ? { permitted: true }
-      : { permitted: false, reason: `${healthy} of ${voters} voters are healthy, and a quorum needs ${needed}` };
-  }
-  const others = poll.reports.filter(
-    ({ member, healthy: isHealthy }) => !member.learner && member.nodeId !== nodeId && isHealthy,
-  );
-  if (others.length >= needed) return { permitted: true };
-  const missing = poll.reports.filter(({ member, healthy: isHealthy }) => !isHealthy && member.nodeId !== nodeId);
-  const unhealthySuffix =
-    missing.length === 0 ? "" : ` (${missing.map(({ member }) => getMemberName(member)).join(", ")} unhealthy)`;
-  return {
-    permitted: false,
-    reason: `without ${nodeId}, ${others.length} of ${voters} voters would be healthy${unhealthySuffix}, and a quorum needs ${needed}`,
-  };
 }

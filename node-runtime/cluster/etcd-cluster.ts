@@ -5,7 +5,7 @@ import type { EventQuery } from "./events/event-log.ts";
 import { computeClusterStats } from "./stats.ts";
 import { createNoLeaderError, formatEtcdId } from "./membership/members.ts";
 import type { MemberStatusPoll } from "./membership/member-status-poll.ts";
-import { buildNodeTable, type NodeEntry } from "./presence/node-table.ts";
+import { buildNodeTable, findRedundancy, type NodeEntry, type ReportingNode } from "./presence/node-table.ts";
 import { quorumCheck } from "./membership/quorum.ts";
 import { createClusterComponents, type ClusterComponents, type EtcdClusterOptions } from "./cluster-components.ts";
 
@@ -77,17 +77,23 @@ export class EtcdCluster implements Cluster {
     return entries.sort((left, right) => Number(right.nodeId === nodeId) - Number(left.nodeId === nodeId));
   }
 
+  nodesWithRedundancy(): readonly ReportingNode[] {
+    const own = this.#options.getPresence();
+    return this.nodes().map((entry) => ({ ...entry, ...findRedundancy(entry, own) }));
+  }
+
   /** The cached result of the latest poll, or undefined before the first. */
   get latestPoll(): MemberStatusPoll | undefined {
     return this.#components.rollCaller.latest;
   }
 
   async pollMembers(): Promise<MemberStatusPoll> {
-    try {
-      return await this.#components.rollCaller.poll();
-    } catch {
+    const poll = await this.#components.rollCaller.poll().catch(() => {
       throw createNoLeaderError("the members are not known yet");
-    }
+    });
+    const reported = new Map(this.nodesWithRedundancy().map(({ member, redundancy }) => [member?.id, redundancy]));
+    const reports = poll.reports.map((report) => ({ ...report, redundancy: reported.get(report.member.id) }));
+    return { ...poll, reports };
   }
 
   events(query: EventQuery): Promise<readonly NumberedEvent[]> {

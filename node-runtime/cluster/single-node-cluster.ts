@@ -2,6 +2,7 @@
  * A single node on the embedded engine, presented as a one-member cluster. It is always the leader and its membership is
  * fixed.
  */
+import type { Redundancy } from "@quorumkit/schema/internal/redundancy.ts";
 import { engineOfNode } from "@quorumkit/schema";
 import type { Logger } from "pino";
 import type { LiveConfig } from "../config/live-config.ts";
@@ -16,7 +17,7 @@ import type { Member } from "./membership/members.ts";
 import type { MembershipChanges } from "./membership/membership.ts";
 import type { MemberReport, MemberStatusPoll } from "./membership/member-status-poll.ts";
 import { createPresenceRecord } from "./presence/publisher.ts";
-import type { NodeEntry } from "./presence/node-table.ts";
+import type { NodeEntry, ReportingNode } from "./presence/node-table.ts";
 import { quorumCheck } from "./membership/quorum.ts";
 
 interface SingleNodeClusterOptions {
@@ -27,6 +28,7 @@ interface SingleNodeClusterOptions {
   store: Pick<Store, "status" | "checksum" | "get" | "range" | "txn">;
   log: Pick<Logger, "warn">;
   state: { readonly phase: string };
+  redundancy: () => Redundancy | undefined;
   now: () => number;
 }
 
@@ -73,6 +75,10 @@ export class SingleNodeCluster implements Cluster {
     return [{ nodeId, status, consensusRole: "leader", member: this.#member(), presence, admission: null }];
   }
 
+  nodesWithRedundancy(): readonly ReportingNode[] {
+    return this.nodes().map((entry) => ({ ...entry, redundancy: this.#options.redundancy() }));
+  }
+
   async pollMembers(): Promise<MemberStatusPoll> {
     const { identity, store, term, now } = this.#options;
     const report = toMemberReport(this.#member(), await store.status(), identity.version, term());
@@ -80,7 +86,7 @@ export class SingleNodeCluster implements Cluster {
     return {
       at: new Date(now()),
       clusterId: identity.cluster,
-      reports: [report],
+      reports: [{ ...report, redundancy: this.#options.redundancy() }],
       leaderId: singleNodeMemberId,
       term: term(),
       quorum: { voters: 1, healthy, needed: 1, ok: report.healthy, spare: 0 },

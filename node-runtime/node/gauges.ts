@@ -1,6 +1,7 @@
 /** Gauges that are read from the node on each scrape. */
 import { statfs } from "node:fs/promises";
 import { engineOfNode, nodeMetrics } from "@quorumkit/schema";
+import { getRedundancy } from "../api/deps.ts";
 import { evaluateReadiness } from "../api/health-evaluation.ts";
 import type { ClusterStats } from "../cluster/cluster.ts";
 import { computeSingleNodeStats, registerClusterGauges } from "../cluster/stats.ts";
@@ -26,6 +27,11 @@ export function registerNodeGauges(node: NodeComponents): void {
       ? computeSingleNodeStats({ leads: node.engine !== undefined, term: deps.term() })
       : cluster.current?.stats();
   registerClusterGauges(metrics, { nodeId, stats });
+  metrics.gauge(nodeMetrics.missingCopies, (gauge) => {
+    const { missingCopies = 0 } = getRedundancy(deps) ?? {};
+    if (missingCopies === null) gauge.remove();
+    else gauge.set(missingCopies);
+  });
   metrics.gauge(nodeMetrics.configGeneration, (gauge) => {
     gauge.set(config.generation);
   });

@@ -67,6 +67,10 @@ export const nodeMetrics = {
     "Fraction of storage.max_size used by live data; at 1, writes that add data are rejected; absent on etcd.",
   ),
   storeHealthy: gauge("store_healthy", "1 if the store accepts writes, otherwise 0."),
+  missingCopies: gauge(
+    "missing_copies",
+    "Copies of data outside the Raft log that this member should hold and does not; absent while it does not know.",
+  ),
   diskFree: gauge("db_disk_free_bytes", "Free space on the disk that holds the data directory."),
   diskTotal: gauge("db_disk_total_bytes", "Size of the disk that holds the data directory."),
   configGeneration: gauge(

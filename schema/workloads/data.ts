@@ -67,3 +67,8 @@ export interface WorkloadData {
 export function hasReplicatedData({ keyspaces, datasets }: WorkloadData): boolean {
   return [...keyspaces, ...datasets].some(({ replication }) => replication === "standby");
 }
+
+/** Whether members hold copies of data outside the Raft log. The workload must then implement `redundancy`. */
+export function hasMemberCopies({ offload, datasets }: WorkloadData): boolean {
+  return offload !== undefined || datasets.some((dataset) => "managed" in dataset);
+}

@@ -73,7 +73,7 @@ test("while a region is down, a rollout that would lose the quorum is rejected, 
   const output = await west.failingUp(memoryLimit("800Mi"));
   assert.match(
     output,
-    /restarting coordinator-us-west-1 would lose the cross-region quorum: 2 of 5 voting members would remain, but a quorum needs 3/,
+    /restarting coordinator-us-west-1 is not safe: 2 of 5 members would be ready, but a quorum needs 3/,
   );
   assert.equal((await (await createRegionClient(west))("/api/v1/kv/later", { value: "still" })).status, 200);
 });

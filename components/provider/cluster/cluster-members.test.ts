@@ -58,7 +58,7 @@ const api: NodeApi = {
     if (model.objection !== undefined) return Promise.reject(new Error(model.objection));
     model.removed.push([through.id, id]);
     model.voters = model.voters.filter((voter) => voter !== id);
-    return Promise.resolve();
+    return Promise.resolve(undefined);
   },
 };
 

@@ -7,7 +7,7 @@ import { parseDuration } from "@quorumkit/schema";
 import { z } from "zod";
 import type { DiffResult, Handler, Properties } from "../core/handler.ts";
 import { durationInput, createHandlerBase } from "../core/inputs.ts";
-import { listPendingRotations, isView, probeMembers, waitForCluster } from "./formation.ts";
+import { listBacklogs, listPendingRotations, isView, probeMembers, waitForCluster } from "./formation.ts";
 import { type ClusterNode, type ConnectNodes, type NodeApi, getRecordedToken } from "./node-api.ts";
 import { prepareRemovals, removeMembers } from "./remove-members.ts";
 
@@ -50,7 +50,11 @@ export function clusterMembers(connect: ConnectNodes<NodeApi>, timeoutMs = 10_00
       // Killed members are restarted by their own resources, which do not wait for each other.
       const statuses = await probeMembers(connect(inputs.cluster, inputs.joinToken), inputs.nodes, signal);
       const down = statuses.filter(({ answer }) => answer?.ready !== true).map(({ node }) => node.id);
-      const notes = [...down.map((id) => `waits for ${id}, which is not ready`), ...listPendingRotations(statuses)];
+      const notes = [
+        ...down.map((id) => `waits for ${id}, which is not ready`),
+        ...listBacklogs(statuses),
+        ...listPendingRotations(statuses),
+      ];
       // A restore or a quorum recovery gives the same nodes a new cluster ID.
       const ids = statuses.flatMap(({ view }) => (isView(view) ? [view.clusterId] : []));
       const newId = ids.find((id) => id !== old["clusterId"]);

@@ -1,5 +1,6 @@
 /** Waits until the nodes form one cluster. */
 import { setTimeout as delay } from "node:timers/promises";
+import { describeBacklog } from "@quorumkit/schema/internal/redundancy.ts";
 import { restoreFailure } from "@quorumkit/schema";
 import { type ReadyResponse, getReloadError } from "../node/ready.ts";
 import type { ClusterNode, ClusterView, NodeApi } from "./node-api.ts";
@@ -32,7 +33,16 @@ export function probeMembers(
 /** Returns one line per unmet condition; empty if the nodes form one cluster that accepts only the current keys. Pure. */
 export function listUnmetConditions(statuses: readonly MemberStatus[]): string[] {
   const lines = listClusterProblems(statuses);
-  return lines.length > 0 ? lines : listPendingRotations(statuses);
+  return lines.length > 0 ? lines : [...listBacklogs(statuses), ...listPendingRotations(statuses)];
+}
+
+/** Lists the members that are missing copies or do not accept writes. Pure. */
+export function listBacklogs(statuses: readonly MemberStatus[]): string[] {
+  return statuses.flatMap(({ node, answer: response, view }) => {
+    // Only the view has the reason, because the readiness probe is unauthenticated.
+    const listed = isView(view) ? view.members.find(({ id }) => id === node.id) : undefined;
+    return describeBacklog(node.id, listed?.redundancy ?? response?.redundancy) ?? [];
+  });
 }
 
 /** Lists the nodes that still accept the previous keys; the nodes complete the rotation themselves. Pure. */

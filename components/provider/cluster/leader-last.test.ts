@@ -6,7 +6,14 @@ import { beforeEach, describe, test } from "node:test";
 import { jwtVerify } from "jose";
 import type { Context, Properties } from "../core/handler.ts";
 import type { ReadyResponse } from "../node/ready.ts";
-import { leaderApi, type LeaderApi, leaderLast, type LeaderLastDeps } from "./leader-last.ts";
+import {
+  leaderApi,
+  type LeaderApi,
+  leaderLast,
+  type LeaderLastDeps,
+  type RolloutGates,
+  withRolloutGate,
+} from "./leader-last.ts";
 
 interface FakeCluster {
   ready: Set<string>;
@@ -145,6 +152,39 @@ describe("update", () => {
     assert.deepEqual(model.transfers, []);
   });
 
+  test("holds back the next container until the replaced one has its copies and the others are still ready", async () => {
+    const backlog: (number | null)[] = [];
+    const copying: LeaderApi = {
+      ...api,
+      ready: async (node, signal) => {
+        const [missingCopies = 0] = node.id === "n1" ? backlog.splice(0, 1) : [];
+        const response = await api.ready(node, signal);
+        return response && { ...response, redundancy: { missingCopies, acceptsWrites: true } };
+      },
+    };
+    const gates: RolloutGates = new Map();
+    await leaderLast({ ...deps, connect: () => copying, gates }).update(context, "orders", inputs(3, "a"), inputs(3));
+    const ready = withRolloutGate({ ...handler, update: () => Promise.resolve({ status: "ready" }) }, gates);
+    model.made.set("stack-n1", "b");
+    backlog.push(null, 20, 5);
+    await ready.update(context, "stack-n1", {}, {});
+    assert.deepEqual(backlog, []);
+
+    model.made.set("stack-n2", "b");
+    model.ready.delete("n1");
+    await assert.rejects(ready.update(context, "stack-n2", {}, {}), /cannot restart n3: .*not ready: n1/);
+  });
+
+  test("can be forced, and then names the risk", async (t) => {
+    process.env["QUORUMKIT_FORCE_RESTART"] = "true";
+    t.after(() => delete process.env["QUORUMKIT_FORCE_RESTART"]);
+    model.ready.delete("n2");
+    await update();
+    assert.deepEqual(lines, [
+      "warning: QUORUMKIT_FORCE_RESTART overrides this check: 1 of 3 members would be ready, but a quorum needs 2; not ready: n2",
+    ]);
+  });
+
   test("waits for a member that has just been started", async () => {
     let probes = 0;
     const starting: LeaderApi = {
@@ -223,7 +263,7 @@ describe("preview", () => {
   test("announces that the rollout will be rejected", async () => {
     model.ready.delete("n2");
     const { notes } = await diff(inputs(3, "a"), inputs(3));
-    assert.match(notes.join("\n"), /the update would currently be rejected: restarting a member would lose the quorum/);
+    assert.match(notes.join("\n"), /the update would currently be rejected: restarting a member is not safe/);
   });
 
   test("detects the pending restarts of an interrupted update", async () => {

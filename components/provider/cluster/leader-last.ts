@@ -22,7 +22,14 @@ import {
 } from "./node-api.ts";
 import { rejectClusterRename } from "./cluster-rename.ts";
 import { isStandalone } from "./formation.ts";
-import { describeRolloutAction, describeRollout, planRollout, prepareRollout, type RolloutRequest } from "./rollout.ts";
+import {
+  describeRolloutAction,
+  describeRollout,
+  planRollout,
+  prepareRollout,
+  requireSafeRollout,
+  type RolloutRequest,
+} from "./rollout.ts";
 
 /** The node API with leadership transfer. Tests replace it. */
 export interface LeaderApi extends NodeApi {
@@ -81,7 +88,14 @@ interface RunningNode {
   address?: string;
 }
 
+/**
+ * By container name: waits until the rest of the rollout is safe. Docker's provider replaces the containers, so the only place
+ * to hold back the next one is the readiness check of the previous one.
+ */
+export type RolloutGates = Map<string, (context: Context) => Promise<void>>;
+
 export interface LeaderLastDeps {
+  gates?: RolloutGates;
   connect: ConnectNodes<LeaderApi>;
   /** Returns undefined if the node does not exist. */
   inspect: (dockerHost: string | undefined, container: string) => Promise<RunningNode | undefined>;
@@ -103,7 +117,7 @@ export async function inspectNode(dockerHost: string | undefined, container: str
   return rolls === undefined ? undefined : { rolls };
 }
 
-export function leaderLast({ connect, inspect, patience }: LeaderLastDeps): Handler {
+export function leaderLast({ connect, inspect, patience, gates }: LeaderLastDeps): Handler {
   /** Uses the live state, not the recorded state: an update may have been interrupted. */
   const findPendingRestarts = async ({ dockerHost, nodes }: Inputs): Promise<PendingRestarts> => {
     const running = await Promise.all(nodes.map(({ container }) => inspect(dockerHost, container)));
@@ -119,7 +133,15 @@ export function leaderLast({ connect, inspect, patience }: LeaderLastDeps): Hand
     const rolling = await findPendingRestarts(inputs);
     if (rolling.size === 0 || inputs.nodes.length < 2) return;
     const api = connect(inputs.cluster, inputs.joinToken, getRecordedToken(old));
-    await prepareRollout(api, createRolloutRequest(inputs, old, rolling), { patience, log, signal });
+    const { kind } = await prepareRollout(api, createRolloutRequest(inputs, old, rolling), { patience, log, signal });
+    if (kind === "repair") return;
+    for (const { container } of inputs.nodes) {
+      gates?.set(container, async (context) => {
+        const rest = await findPendingRestarts(inputs);
+        if (rest.size > 0)
+          await requireSafeRollout(api, createRolloutRequest(inputs, old, rest), { ...context, patience });
+      });
+    }
   };
 
   return {
@@ -155,6 +177,18 @@ export function leaderLast({ connect, inspect, patience }: LeaderLastDeps): Hand
       const inputs = parseInputs(news);
       await prepare(inputs, old, context);
       return { ...inputs };
+    },
+  };
+}
+
+/** Makes the readiness check of a replaced container also wait at its gate. */
+export function withRolloutGate(ready: Handler, gates: RolloutGates): Handler {
+  return {
+    ...ready,
+    async update(context, id, old, news) {
+      const state = await ready.update(context, id, old, news);
+      if (state["status"] === "ready") await gates.get(id)?.(context);
+      return state;
     },
   };
 }

@@ -6,6 +6,7 @@ import type { AddressInfo } from "node:net";
 import { test } from "node:test";
 import { jwtVerify } from "jose";
 import { nodeApi, type ClusterNode } from "./node-api.ts";
+import { removeMembers } from "./remove-members.ts";
 
 const token = "t".repeat(48);
 const { signal } = new AbortController();
@@ -67,10 +68,15 @@ test("reports a rejection with the node's message", async () => {
 });
 
 test("repeats the removal while the member's data is moving", async () => {
-  const codes = ["member-draining", "not-a-member"];
+  const codes = ["member-draining", "not-ready", "not-a-member"];
   const response = { toJSON: () => ({ code: codes.shift() }) };
-  const requests = await withServer(409, response, (node) => nodeApi("orders", token).remove(node, "orders-3", signal));
-  assert.equal(requests.length, 2);
+  const requests = await withServer(409, response, (through) =>
+    removeMembers(nodeApi("orders", token), { through, ids: ["orders-3"] }, { signal, log: () => Promise.resolve() }),
+  );
+  assert.deepEqual(
+    requests.map(({ url }) => url.split("/").at(-1)),
+    ["remove-node", "members", "remove-node"],
+  );
 });
 
 test("treats an already removed member as success", async () => {

@@ -1,6 +1,6 @@
 /** The provider's client for the API of a cluster's nodes. */
 import { createHash, randomUUID } from "node:crypto";
-import { setTimeout as delay } from "node:timers/promises";
+import { parseRedundancy, type Redundancy } from "@quorumkit/schema/internal/redundancy.ts";
 import { SignJWT } from "jose";
 import { isMap } from "@quorumkit/schema";
 import { parseJson } from "@quorumkit/schema/internal/kit/json.ts";
@@ -109,6 +109,8 @@ export interface ClusterView {
     voter: boolean;
     /** The member does not respond to the queried node. */
     unreachable?: true;
+    lagging?: true;
+    redundancy?: Redundancy;
   }[];
 }
 
@@ -118,14 +120,12 @@ export interface NodeApi {
   ready: (node: ClusterNode, signal: AbortSignal) => Promise<ReadyResponse | undefined>;
   /** Returns the reason as a string if the node has no view of a cluster (yet). */
   view: (node: ClusterNode, signal: AbortSignal) => Promise<ClusterView | string>;
-  /** Removes a member via another member and returns when done. Throws with the node's error if it is rejected. */
-  remove: (via: ClusterNode, id: string, signal: AbortSignal) => Promise<void>;
+  /** Removes a member via another member, or returns what its drain waits for. Throws if the removal is rejected. */
+  remove: (via: ClusterNode, id: string, signal: AbortSignal) => Promise<string | undefined>;
 }
 
 /** A removal takes longer because it transfers leadership first. */
 const timeoutsMs = { question: 3_000, removal: 30_000 };
-
-const drainPollMs = 1_000;
 
 /** Connects to the nodes that share a join token. Nodes may still have `previousToken`. */
 export type ConnectNodes<Api> = (cluster: string, joinToken: string, previousToken?: string) => Api;
@@ -150,17 +150,13 @@ export const nodeApi: ConnectNodes<NodeApi> = (cluster, joinToken, previousToken
         path: "/api/v1/cluster/remove-node",
         body: JSON.stringify({ node_id: id }),
       } as const;
-      for (;;) {
-        const { status, body } = await sendSigned({ ...via, limit: timeoutsMs.removal }, request, signal);
-        const code = isMap(body) ? body["code"] : undefined;
-        // A member that is already removed counts as success.
-        if (status < 300 || code === "not-a-member") return;
-        if (code !== "member-draining") {
-          throw new Error(`${via.id} rejected the removal of ${id}: ${getErrorDetail(body) ?? `status ${status}`}`);
-        }
-        // There is no deadline, because the time that a member's data takes to move depends on its size.
-        await delay(drainPollMs, undefined, { signal });
-      }
+      const { status, body } = await sendSigned({ ...via, limit: timeoutsMs.removal }, request, signal);
+      const code = isMap(body) ? body["code"] : undefined;
+      // A member that is already removed counts as success.
+      if (status < 300 || code === "not-a-member") return undefined;
+      const detail = getErrorDetail(body) ?? `status ${status}`;
+      if (code === "member-draining") return detail.replace(/; repeat the request.*/, "");
+      throw new Error(`${via.id} rejected the removal of ${id}: ${detail}`);
     },
   };
 };
@@ -172,13 +168,19 @@ export function parseClusterView(body: unknown): ClusterView | undefined {
     clusterId: body["cluster_id"],
     leader: typeof body["leader"] === "string" ? body["leader"] : undefined,
     // A member that has not started yet may have no node id.
-    members: body["members"]
-      .filter(isMap)
-      .flatMap(({ node_id: id, voter, status }) =>
-        typeof id === "string"
-          ? [{ id, voter: voter === true, ...(status === "unreachable" ? { unreachable: true as const } : {}) }]
-          : [],
-      ),
+    members: body["members"].filter(isMap).flatMap(({ node_id: id, voter, status, lagging, redundancy }) =>
+      typeof id === "string"
+        ? [
+            {
+              id,
+              voter: voter === true,
+              ...(status === "unreachable" ? { unreachable: true as const } : {}),
+              ...(lagging === true && { lagging }),
+              ...parseRedundancy(redundancy),
+            },
+          ]
+        : [],
+    ),
   };
 }
 

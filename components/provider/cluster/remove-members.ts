@@ -1,9 +1,11 @@
 /** Removes members from their cluster before they are stopped. */
+import { catchUpStallMilliseconds, describeBacklog, measureCatchUp } from "@quorumkit/schema/internal/redundancy.ts";
 import { quorumSize } from "../../plan/clustered.ts";
 import type { Context } from "../core/handler.ts";
 import { poll } from "../core/requests.ts";
 import { isReady, isView, type MemberStatus } from "./formation.ts";
 import type { ClusterNode, NodeApi } from "./node-api.ts";
+import { createWaitLogger } from "./safe-stop.ts";
 
 export interface Voter {
   id: string;
@@ -109,7 +111,31 @@ export async function removeMembers(
   { log, signal }: Pick<Context, "log" | "signal">,
 ): Promise<void> {
   for (const id of ids) {
-    await api.remove(through, id, signal);
+    const logWait = createWaitLogger(log);
+    const attempt = async (): Promise<{ waiting?: string; progress: Record<string, number> }> => {
+      const detail = await api.remove(through, id, signal);
+      if (detail === undefined) return { progress: {} };
+      const view = await api.view(through, signal);
+      const members = isView(view) ? view.members : [];
+      const waiting = [detail, ...members.flatMap((each) => describeBacklog(each.id, each.redundancy) ?? [])].join(
+        "; ",
+      );
+      await logWait(waiting);
+      return { waiting, progress: { ...measureCatchUp(members), [detail]: 0 } };
+    };
+    const { seen } = await poll(
+      attempt,
+      ({ waiting }) => waiting === undefined,
+      catchUpStallMilliseconds,
+      signal,
+      ({ progress }) => progress,
+    );
+    if (seen.waiting !== undefined) {
+      throw new Error(
+        `cannot remove ${id}: its drain made no progress for ${catchUpStallMilliseconds / 1_000} s: ${seen.waiting}. ` +
+          "It is still a member. Fix: check the logs and the free disk space of the other members, then run pulumi up again.",
+      );
+    }
     await log("info", `removed member ${id}`);
   }
 }

@@ -47,8 +47,7 @@ for (const [text, leader, expected] of cases) {
 test("rejects a rollout if one restart would lose the quorum, and lists the unready members", () => {
   assert.deepEqual(chooseRolloutAction(members("rrR"), "n1"), {
     kind: "refuse",
-    reason:
-      "restarting a member would lose the quorum: 1 of 3 members would be ready, but a quorum needs 2; not ready: n3",
+    reason: "restarting a member is not safe: 1 of 3 members would be ready, but a quorum needs 2; not ready: n3",
   });
   assert.equal(chooseRolloutAction(members("rr"), "n1").kind, "refuse");
 });

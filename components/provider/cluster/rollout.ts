@@ -1,16 +1,23 @@
 /** The checks and the leadership transfer that precede a rolling restart. */
-import { quorumSize } from "../../plan/clustered.ts";
-import { type Context, rejectionNotePrefix } from "../core/handler.ts";
+import { describeBacklog } from "@quorumkit/schema/internal/redundancy.ts";
+import { decideStop, type MemberView, quorumSize, type StopDecision } from "@quorumkit/schema/internal/stop-rule.ts";
+import { rejectionNotePrefix } from "../core/handler.ts";
 import { poll } from "../core/requests.ts";
-import { isReady, isStandalone, isView, findAgreedLeader, probeMembers, type MemberStatus } from "./formation.ts";
+import { isReady, isStandalone, findAgreedLeader, probeMembers, type MemberStatus } from "./formation.ts";
 import type { LeaderApi } from "./leader-last.ts";
 import type { ClusterNode, NodeApi } from "./node-api.ts";
+import {
+  describeForcedRestart,
+  getRestartPolicy,
+  requireSafeRestart,
+  toMemberViews,
+  type WaitOptions,
+} from "./safe-stop.ts";
 
-export interface RolloutMember {
-  id: string;
+export type { WaitOptions };
+
+export interface RolloutMember extends Omit<MemberView, "state"> {
   ready: boolean;
-  /** Whether a ready member reports it as a voter; undefined if no member reports a view. */
-  voter: boolean | undefined;
   rolls: boolean;
   /** It still counts towards the quorum, but the same update removes it from the cluster. */
   leaving: boolean;
@@ -22,7 +29,8 @@ type RolloutAction =
   /** No member is ready: there is nothing to lose, and an update must be able to repair the cluster. */
   | { kind: "repair" }
   | { kind: "transfer"; to: string }
-  | { kind: "refuse"; reason: string };
+  /** `wait`: members are catching up. `force`: the operator has overridden the reason. */
+  | { kind: "refuse" | "wait" | "force"; reason: string };
 
 /** `members` is in restart order. `leader` is the current leader, or undefined if unknown. */
 export function chooseRolloutAction(members: readonly RolloutMember[], leader: string | undefined): RolloutAction {
@@ -31,41 +39,44 @@ export function chooseRolloutAction(members: readonly RolloutMember[], leader: s
   if (rolling.length === 0 || members.length < 2) return { kind: "nothing" };
   const ready = members.filter((member) => member.ready).length;
   if (ready === 0) return { kind: "repair" };
-  const needed = quorumSize(members.length);
-  const left = countMinReady(members);
-  if (left < needed) return { kind: "refuse", reason: describeQuorumLoss(members, left, needed) };
+  const decision = decideRestarts(members);
+  if (!decision.allowed) {
+    return {
+      kind: decision.catchingUp ? "wait" : "refuse",
+      reason: `restarting a member is not safe: ${decision.reason}`,
+    };
+  }
+  if (decision.risk !== undefined) return { kind: "force", reason: decision.risk };
   // Without a quorum there is no leader.
-  if (ready < needed) return { kind: "nothing" };
+  if (ready < quorumSize(members.length)) return { kind: "nothing" };
   const last = rolling.at(-1);
   if (leader === undefined || leader === last?.id || !rolling.some(({ id }) => id === leader)) {
     return { kind: "nothing" };
   }
-  const canLead = (member: RolloutMember) => member.ready && member.voter !== false && !member.leaving;
+  const canLead = (member: RolloutMember) => member.ready && member.voter && !member.leaving;
   // Prefer a member that does not restart, which saves an election; otherwise the one that restarts last.
   const target = members.find((member) => !member.rolls && canLead(member)) ?? rolling.findLast(canLead);
   return target === undefined || target.id === leader ? { kind: "nothing" } : { kind: "transfer", to: target.id };
 }
 
 /**
- * Returns the lowest number of ready members while a ready member is stopped. Each restart is awaited before the next, so an
- * unready member counts as ready once it has restarted. This allows a rollout to repair a cluster.
+ * Applies the stop rule to each restart in turn. Each is awaited before the next, so a member counts as healthy once it has
+ * restarted. This allows a rollout to repair a cluster.
  */
-function countMinReady(members: readonly RolloutMember[]): number {
-  const ready = new Set(members.filter((member) => member.ready).map(({ id }) => id));
-  let minReady = members.length;
-  for (const { id } of members.filter(({ rolls }) => rolls)) {
-    if (ready.has(id)) minReady = Math.min(minReady, ready.size - 1);
-    ready.add(id);
+function decideRestarts(members: readonly RolloutMember[]): StopDecision {
+  const views = members.map((member): MemberView => ({ ...member, state: member.ready ? "ready" : "down" }));
+  for (const [index, { id, rolls, redundancy }] of members.entries()) {
+    if (!rolls) continue;
+    const decision = decideStop(views, [id], getRestartPolicy(members.length));
+    if (!decision.allowed || decision.risk !== undefined) return decision;
+    views[index] = {
+      id,
+      voter: true,
+      state: "ready",
+      redundancy: redundancy && { missingCopies: 0, acceptsWrites: true },
+    };
   }
-  return minReady;
-}
-
-function describeQuorumLoss(members: readonly RolloutMember[], left: number, needed: number): string {
-  const missing = members.filter(({ ready }) => !ready).map(({ id }) => id);
-  return (
-    `restarting a member would lose the quorum: ${left} of ${members.length} members would be ready, but a quorum needs ${needed}` +
-    (missing.length === 0 ? "" : `; not ready: ${missing.join(", ")}`)
-  );
+  return { allowed: true };
 }
 
 /** Returns a preview line that lists the members to restart, in order. */
@@ -95,11 +106,6 @@ interface RolloutPlan {
   statuses: MemberStatus[];
 }
 
-export interface WaitOptions extends Pick<Context, "log" | "signal"> {
-  /** How long to wait for members to be ready and for a new leader, in milliseconds. */
-  patience: number;
-}
-
 /** Probes the members once and plans the rollout. */
 export async function planRollout(api: NodeApi, request: RolloutRequest, signal: AbortSignal): Promise<RolloutPlan> {
   const statuses = await probeMembers(api, request.nodes, signal);
@@ -112,45 +118,41 @@ export function evaluateRollout(
   { nodes, rolling, leaving = [], gone = [], unreadyFirst = false }: RolloutRequest,
 ): RolloutAction {
   if (statuses.some(isStandalone)) return { kind: "nothing" };
-  const views = statuses.map(({ view }) => view).filter((view) => isView(view));
-  const voters = new Set(views.flatMap((view) => view.members.filter(({ voter }) => voter).map(({ id }) => id)));
-  const members = statuses
-    .filter(({ node }) => !gone.includes(node.id))
-    .map((status): RolloutMember => ({
-      id: status.node.id,
-      ready: isReady(status),
-      voter: views.length === 0 ? undefined : voters.has(status.node.id),
-      rolls: rolling.includes(status.node.id),
-      leaving: leaving.includes(status.node.id),
-    }));
-  if (unreadyFirst) members.sort((a, b) => Number(a.ready) - Number(b.ready));
-  const unknownVoters = [...voters].filter((id) => !nodes.some((node) => node.id === id));
-  const all = [
+  const members = toMemberViews(statuses)
     // A planned node that is not a member yet has no vote to lose.
-    ...members.filter(({ voter }) => voter !== false),
-    // These members were added manually, so their addresses are unknown.
-    ...unknownVoters.map((id) => ({ id, ready: false, voter: true, rolls: false, leaving: true })),
-  ];
-  return chooseRolloutAction(all, findAgreedLeader(statuses));
+    .filter(({ id, voter }) => voter && !gone.includes(id))
+    .map((view): RolloutMember => {
+      // A member that was added manually has no known address.
+      const isPlanned = nodes.some(({ id }) => id === view.id);
+      const ready = isPlanned && view.state === "ready";
+      return { ...view, ready, rolls: rolling.includes(view.id), leaving: !isPlanned || leaving.includes(view.id) };
+    });
+  const rank = ({ id, ready, redundancy }: RolloutMember): number =>
+    ready ? (describeBacklog(id, redundancy) === undefined ? 2 : 1) : 0;
+  if (unreadyFirst) members.sort((a, b) => rank(a) - rank(b));
+  return chooseRolloutAction(members, findAgreedLeader(statuses));
 }
 
-/** Polls until recently started members are ready. Throws if the cluster cannot tolerate one of the restarts. */
-export async function requireSafeRollout(
-  api: NodeApi,
-  request: RolloutRequest,
-  { patience, signal }: WaitOptions,
-): Promise<RolloutPlan> {
-  const { seen: rolloutPlan } = await poll(
-    () => planRollout(api, request, signal),
-    ({ plan: { kind } }) => kind !== "refuse" && kind !== "repair",
-    patience,
-    signal,
-  );
-  if (rolloutPlan.plan.kind !== "refuse") return rolloutPlan;
-  throw new Error(
-    `cannot restart ${request.rolling.join(", ")}: ${rolloutPlan.plan.reason}. Nothing was changed. ` +
-      "Fix: revert the changed options and run pulumi up to start the members that are down, then apply the change again.",
-  );
+/** Polls until the members are ready and have caught up. Throws if the cluster cannot tolerate one of the restarts. */
+export function requireSafeRollout(api: NodeApi, request: RolloutRequest, options: WaitOptions): Promise<RolloutPlan> {
+  const { patience, signal } = options;
+  const check = async () => {
+    // During an election no member is ready, which must not be mistaken for a cluster that needs a repair.
+    const { seen } = await poll(
+      () => planRollout(api, request, signal),
+      ({ plan }) => plan.kind !== "repair",
+      patience,
+      signal,
+    );
+    return { ...seen, decision: toDecision(seen.plan), members: toMemberViews(seen.statuses) };
+  };
+  return requireSafeRestart(request.rolling, check, options);
+}
+
+function toDecision(plan: RolloutAction): StopDecision {
+  if (!("reason" in plan)) return { allowed: true };
+  const { kind, reason } = plan;
+  return kind === "force" ? { allowed: true, risk: reason } : { allowed: false, reason, catchingUp: kind === "wait" };
 }
 
 /** Carries out a plan by transferring leadership to a member that restarts last or not at all. */
@@ -176,13 +178,21 @@ export async function warnIfRepair({ kind }: RolloutAction, { log }: Pick<WaitOp
   );
 }
 
-export async function prepareRollout(api: LeaderApi, request: RolloutRequest, options: WaitOptions): Promise<void> {
-  await applyRolloutPlan(api, await requireSafeRollout(api, request, options), request, options);
+export async function prepareRollout(
+  api: LeaderApi,
+  request: RolloutRequest,
+  options: WaitOptions,
+): Promise<RolloutAction> {
+  const rolloutPlan = await requireSafeRollout(api, request, options);
+  await applyRolloutPlan(api, rolloutPlan, request, options);
+  return rolloutPlan.plan;
 }
 
 /** Returns preview lines for an action that has not been applied yet. */
 export function describeRolloutAction(plan: RolloutAction): string[] {
   if (plan.kind === "refuse") return [`${rejectionNotePrefix}${plan.reason}`];
+  if (plan.kind === "wait") return [`the update would currently wait, because ${plan.reason}`];
+  if (plan.kind === "force") return [describeForcedRestart(plan.reason)];
   return plan.kind === "repair" ? ["no member is ready: the members will be restarted anyway"] : [];
 }
 

@@ -101,7 +101,7 @@ test("neither starts nor continues a rollout if the other regions lack a quorum 
   pod({ revision: "r0", rolls: "old" });
   unreachableIds = ["orders-eu-1"];
   const reason =
-    /restarting orders-west-1 would lose the cross-region quorum: 1 of 3 voting members would remain, but a quorum needs 2; unreachable: orders-eu-1/;
+    /restarting orders-west-1 is not safe: 1 of 3 members would be ready, but a quorum needs 2; not ready: orders-eu-1/;
   await assert.rejects(before.create(context, { ...inputs, patience: "10ms" }), reason);
   await assert.rejects(ready.create(context, { ...inputs, readyTimeout: "100ms" }), reason);
   assert.deepEqual(kubernetes.removed, []);

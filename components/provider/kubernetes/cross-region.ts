@@ -1,7 +1,8 @@
-/** Members of a cluster that spans regions. An update neither creates nor waits for the members in other regions. Pure. */
+/** Members of a cluster that spans regions. An update neither creates nor waits for the members in other regions. */
+import { decideStop } from "@quorumkit/schema/internal/stop-rule.ts";
 import { z } from "zod";
-import { quorumSize } from "../../plan/clustered.ts";
 import { isReady, isView, type MemberStatus } from "../cluster/formation.ts";
+import { getRestartPolicy, toMemberViews } from "../cluster/safe-stop.ts";
 
 export const remoteMembersInput = z
   .array(z.object({ id: z.string().min(1), host: z.string().min(1), ports: z.array(z.int()) }))
@@ -35,12 +36,10 @@ export function findQuorumBlocker(status: MemberStatus, repaired: readonly strin
   const { node, view } = status;
   if (!isReady(status) || isWaitingForMembers(status)) return undefined;
   if (!isView(view)) return `${node.id} did not report the voting members: ${view ?? "it was not queried"}`;
-  const voters = view.members.filter(({ voter }) => voter);
-  const unreachableIds = voters
-    .filter(({ id, unreachable }) => unreachable === true && id !== node.id && !repaired.includes(id))
-    .map(({ id }) => id);
-  const [remaining, needed] = [voters.length - unreachableIds.length - 1, quorumSize(voters.length)];
-  if (remaining >= needed) return undefined;
-  const missing = unreachableIds.length === 0 ? "" : `; unreachable: ${unreachableIds.join(", ")}`;
-  return `restarting ${node.id} would lose the cross-region quorum: ${remaining} of ${voters.length} voting members would remain, but a quorum needs ${needed}${missing}`;
+  const members = toMemberViews([status]).map((each) =>
+    repaired.includes(each.id) ? { ...each, state: "ready" as const } : each,
+  );
+  const decision = decideStop(members, [node.id], getRestartPolicy(members.length));
+  // The rollout itself waits for members that are catching up.
+  return decision.allowed || decision.catchingUp ? undefined : `restarting ${node.id} is not safe: ${decision.reason}`;
 }

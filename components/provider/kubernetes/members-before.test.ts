@@ -33,7 +33,7 @@ const api: NodeApi = {
     actions.push(`${through.id} removes ${id}`);
     model.voters = model.voters.filter((voter) => voter !== id);
     if (model.leader === id) model.leader = model.voters.at(-1) ?? "";
-    return Promise.resolve();
+    return Promise.resolve(undefined);
   },
 };
 

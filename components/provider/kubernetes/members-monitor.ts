@@ -1,7 +1,10 @@
 /** Monitors the members of a cluster on Kubernetes while they converge to the planned state. */
+import { describeBacklog, hasAllCopies } from "@quorumkit/schema/internal/redundancy.ts";
+import { decideStop } from "@quorumkit/schema/internal/stop-rule.ts";
 import { restoreFailure } from "@quorumkit/schema";
 import { quorumSize } from "../../plan/clustered.ts";
 import {
+  listBacklogs,
   listFailedRestores,
   isReady,
   isStandalone,
@@ -12,6 +15,7 @@ import {
   type MemberStatus,
 } from "../cluster/formation.ts";
 import type { ClusterNode, NodeApi } from "../cluster/node-api.ts";
+import { forceHint, getRestartPolicy, toMemberViews } from "../cluster/safe-stop.ts";
 import { describeWaiting, type RemoteMembers, findQuorumBlocker, isWaitingForMembers } from "./cross-region.ts";
 import type { KubernetesClient } from "./connection.ts";
 import {
@@ -143,7 +147,7 @@ export class MembersMonitor {
       ...[...serious, ...unhealthy.filter((part) => !serious.includes(part))].map(line),
     ];
     const podsHealthy = lines.length === 0;
-    const unmetConditions = podsHealthy ? listUnmetConditions(statuses) : [];
+    const unmetConditions = podsHealthy ? listUnmetConditions(statuses) : listBacklogs(statuses.filter(isReady));
     const view = statuses[0]?.view;
     const current = status.observedGeneration >= metadata.generation;
     const running = current && pods.every((pod) => pod !== undefined && isUpToDate(pod, desired) && isNodeRunning(pod));
@@ -152,9 +156,7 @@ export class MembersMonitor {
         ? statuses.map((memberStatus) => describeWaiting(memberStatus, elsewhere))
         : [];
     const next = this.#findReplaceablePods(set, { pods, statuses, wanted: desired });
-    const quorumBlockers = statuses
-      .filter(({ node }) => elsewhere !== undefined && next.some((pod) => pod.metadata.name === node.id))
-      .flatMap((memberStatus) => findQuorumBlocker(memberStatus) ?? []);
+    const quorumBlockers = next.flatMap((pod) => this.#findStopBlocker(pod, statuses, pods) ?? []);
     const isHealthy = podsHealthy && unmetConditions.length === 0 && waiting.length === 0;
     return {
       clusterId: isHealthy ? (isView(view) ? view.clusterId : "") : undefined,
@@ -169,6 +171,25 @@ export class MembersMonitor {
       // A cross-region quorum tolerates the loss of an entire region.
       crowded: elsewhere === undefined ? findQuorumColocations(pods) : [],
     };
+  }
+
+  /** Says why a serving pod must not stop now. */
+  #findStopBlocker(
+    pod: Pod,
+    statuses: readonly MemberStatus[],
+    pods: readonly (Pod | undefined)[],
+  ): string | undefined {
+    // After a change of the API's port, the old pods serve without responding to this update.
+    const serving = statuses.filter((each, index) => this.#isServing(each, pods[index]));
+    const status = serving.find(({ node }) => node.id === pod.metadata.name);
+    if (status === undefined || isStandalone(status)) return undefined;
+    const remoteBlocker = this.#options.elsewhere === undefined ? undefined : findQuorumBlocker(status);
+    if (remoteBlocker !== undefined) return remoteBlocker;
+    const members = toMemberViews(statuses).map((view) =>
+      serving.some(({ node }) => node.id === view.id) ? { ...view, state: "ready" as const } : view,
+    );
+    const decision = decideStop(members, [status.node.id], getRestartPolicy(members.length));
+    return decision.allowed ? undefined : `restarting ${status.node.id} is not safe: ${decision.reason}\n${forceHint}`;
   }
 
   /** Returns the pods that can be deleted now, if the StatefulSet uses the OnDelete strategy. */
@@ -192,6 +213,7 @@ export class MembersMonitor {
         outdated: pod !== undefined && pod.metadata.deletionTimestamp === undefined && !isUpToDate(pod, desired),
         ready,
         up: ready || (pod !== undefined && isNodeRunning(pod) && !unreachable),
+        behind: describeBacklog(id, memberStatus.answer?.redundancy) !== undefined,
         failing: Date.now() - (this.#histories.get(id)?.lastReady ?? 0) >= this.#options.pace.failing,
       };
     });
@@ -202,7 +224,8 @@ export class MembersMonitor {
       ? members.filter(({ outdated }) => outdated).map(({ id }) => id)
       : selectPodsToReplace(members, findAgreedLeader(statuses));
     // A new pod must stay ready for minReadySeconds, so that one that crashes right after startup blocks the rollout.
-    const settled = grows || status.availableReplicas >= spec.replicas;
+    const copying = statuses.filter((each, index) => isCopying(each, pods[index])).length;
+    const settled = grows || status.availableReplicas + copying >= spec.replicas;
     const serving = members.filter(({ ready }) => ready).map(({ id }) => id);
     return pods
       .filter((pod) => pod !== undefined)
@@ -212,7 +235,7 @@ export class MembersMonitor {
   /** Kubernetes still reports a pod as ready for a few probes after the other regions are lost. */
   #isServing(memberStatus: MemberStatus, pod: Pod | undefined): boolean {
     const isIsolated = this.#options.elsewhere !== undefined && isWaitingForMembers(memberStatus);
-    return pod !== undefined && isPodReady(pod) && !isIsolated;
+    return pod !== undefined && (isPodReady(pod) || isCopying(memberStatus, pod)) && !isIsolated;
   }
 
   /** Kubernetes does not replace the pods of an unreachable node, because they might still be running. */
@@ -332,6 +355,12 @@ export class MembersMonitor {
       // A user who may not patch pods waits for the regular sync.
       .catch(() => undefined);
   }
+}
+
+/** Whether the pod is unready only because its member is missing copies. */
+function isCopying(status: MemberStatus, pod: Pod | undefined): boolean {
+  if (pod === undefined || isPodReady(pod) || !isNodeRunning(pod)) return false;
+  return isReady(status) && !hasAllCopies(status.answer?.redundancy);
 }
 
 function findQuorumColocations(pods: readonly (Pod | undefined)[]): string[] {

@@ -387,3 +387,21 @@ describe("preview", () => {
 test("the join token is secret", () => {
   assert.deepEqual(handler.secrets, ["joinToken"]);
 });
+
+for (const [redundancy, reason] of [
+  [{ missingCopies: 308, acceptsWrites: true }, "is missing 308 copies"],
+  [{ missingCopies: 0, acceptsWrites: false }, "does not accept writes"],
+] as const) {
+  test(`replaces no pod while the previous member ${reason}`, async (t) => {
+    const remove = t.mock.method(kubernetes, "remove");
+    statefulSet({ availableReplicas: 3 }, 2, "OnDelete");
+    for (const id of ["orders-1", "orders-2"]) pod(id, { revision: "r0" });
+    pod("orders-3", { ready: redundancy.missingCopies === 0, status: runningNode });
+    responses.set("orders-3", { redundancy });
+    await assert.rejects(
+      handler.update(context, "id", {}, inputs({ readyTimeout: "50ms" })),
+      new RegExp(`restarting orders-2 is not safe: orders-3 ${reason}`),
+    );
+    assert.equal(remove.mock.callCount(), 0);
+  });
+}

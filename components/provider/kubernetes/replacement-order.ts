@@ -2,7 +2,7 @@
  * Selects the member pods to replace next. Kubernetes would use only their ordinals, and could stop a healthy member while
  * another is down. Pure.
  */
-import { quorumSize } from "../../plan/clustered.ts";
+import { decideStop, type MemberView } from "@quorumkit/schema/internal/stop-rule.ts";
 
 export interface MemberPod {
   id: string;
@@ -13,6 +13,8 @@ export interface MemberPod {
   up: boolean;
   /** The pod has been unready for longer than a startup and an election take. */
   failing: boolean;
+  /** The node is ready, but is missing copies or does not accept writes. */
+  behind?: boolean;
 }
 
 /**
@@ -28,9 +30,16 @@ export function selectPodsToReplace(pods: readonly MemberPod[], leader: string |
   const down = unready.filter(({ up }) => isClusterDown || !up);
   if (down.length > 0) return down.map(({ id }) => id);
   const failing = unready.findLast((pod) => pod.failing);
-  const voting = pods.filter((pod) => pod !== failing && (pod.ready || (pod.up && pod.failing))).length;
-  if (failing !== undefined && voting >= quorumSize(pods.length)) return [failing.id];
+  const views = pods.map((pod): MemberView => ({
+    id: pod.id,
+    voter: true,
+    state: pod.ready || (pod.up && pod.failing) ? "ready" : "down",
+  }));
+  if (failing !== undefined && decideStop(views, [failing.id], "planned").allowed) return [failing.id];
   if (!pods.every(({ ready }) => ready)) return [];
+  // No other member may stop before this one has caught up, and the update may be what it needs for that.
+  const behind = outdated.find((pod) => pod.behind === true);
+  if (behind !== undefined) return [behind.id];
   return orderLeaderLast(
     outdated.map(({ id }) => id),
     leader,

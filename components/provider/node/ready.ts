@@ -1,4 +1,5 @@
 /** Queries a node's readiness and reloads its config. */
+import { parseRedundancy, type Redundancy } from "@quorumkit/schema/internal/redundancy.ts";
 import { configChecksum, isMap, type NodeConfig } from "@quorumkit/schema";
 
 import { poll, send, nodeRequestOptions } from "../core/requests.ts";
@@ -14,6 +15,7 @@ export interface ReadyResponse {
   handingOver?: string[];
   /** Set if the node uses the embedded store, and so cannot have other members. Earlier releases do not report it. */
   standalone?: true;
+  redundancy?: Redundancy;
   checksum: string;
   /** The number of applied reloads. */
   generation: number;
@@ -68,6 +70,7 @@ function parseReadyResponse(body: unknown): ReadyResponse | undefined {
     waitingForMembers: body["waiting_for_members"] === true,
     handingOver: Array.isArray(body["handing_over"]) ? body["handing_over"].map(toText) : [],
     ...(body["engine"] === "embedded" ? { standalone: true } : {}),
+    ...parseRedundancy(body["redundancy"]),
     checksum: toText(config["checksum"]),
     generation: typeof config["generation"] === "number" ? config["generation"] : 0,
     lastReload: isMap(reload)

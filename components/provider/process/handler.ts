@@ -196,7 +196,7 @@ async function reconcile(context: Context, inputs: NodeProcessInputs, old: Prope
     startsWith.filter((config) => config !== undefined),
   );
   if (steps.includes("restart") && observed.full?.ready === true && running !== undefined) {
-    await requireQuorumWithout(running, wanted, probeTimeouts.update, signal);
+    await requireQuorumWithout(running, wanted, { ...context, patience: probeTimeouts.update });
   }
   const identity = await applySteps({ inputs, wanted, runtime, observed, programs, signal }, steps);
   return toState(inputs, wanted, identity, runtime.version);

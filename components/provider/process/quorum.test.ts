@@ -48,16 +48,18 @@ test("computes the quorum size", () => {
   assert.deepEqual([1, 2, 3, 4, 5, 6, 7].map(quorumSize), [1, 2, 2, 3, 3, 4, 4]);
 });
 
+const options = { patience: 100, signal, log: () => Promise.resolve() };
+
 describe("allows a restart if the other members form a quorum", () => {
   for (const others of ["++", "++++", "+++-", "++.+", ""]) {
     test(`others: ${others || "none"}`, async () => {
       const config = await createMemberConfig(others);
-      await requireQuorumWithout(config, config, 100, signal);
+      await requireQuorumWithout(config, config, options);
     });
   }
 
   test("finds members that already restarted at their new address", async () => {
-    await requireQuorumWithout(await createMemberConfig(".+"), await createMemberConfig("+."), 100, signal);
+    await requireQuorumWithout(await createMemberConfig(".+"), await createMemberConfig("+."), options);
   });
 });
 
@@ -65,19 +67,19 @@ describe("otherwise rejects the restart with a reason", () => {
   const cases: [string, RegExp][] = [
     [
       "+.",
-      /^Error: cannot restart n1: 1 of 3 members would be ready, but a quorum needs 2\. Not ready: n3 \(does not respond\)\. Nothing was changed\. Fix: /,
+      /^Error: cannot restart n1: 1 of 3 members would be ready, but a quorum needs 2; not ready: n3 \(does not respond\)\. Nothing was changed\. Fix: /,
     ],
-    ["-+", /Not ready: n2 \(starting: store\)/],
-    ["+?", /Not ready: n3 \(does not respond\)/],
+    ["-+", /not ready: n2 \(starting: store\)/],
+    ["+?", /not ready: n3 \(does not respond\)/],
     [
       "+.-+",
-      /2 of 5 members would be ready, but a quorum needs 3\. Not ready: n3 \(does not respond\); n4 \(starting: store\)/,
+      /2 of 5 members would be ready, but a quorum needs 3; not ready: n3 \(does not respond\), n4 \(starting: store\)/,
     ],
   ];
   for (const [others, reason] of cases) {
     test(`others: ${others}`, async () => {
       const config = await createMemberConfig(others);
-      await assert.rejects(requireQuorumWithout(config, config, 100, signal), reason);
+      await assert.rejects(requireQuorumWithout(config, config, options), reason);
     });
   }
 });

@@ -1,53 +1,41 @@
-/** Checks that a cluster keeps its quorum while one member restarts. */
+/** Checks that a cluster keeps its quorum and its copies while one member restarts. */
 import { readFile, rename } from "node:fs/promises";
 import { join } from "node:path";
+import { decideStop, type MemberView } from "@quorumkit/schema/internal/stop-rule.ts";
 import type { NodeConfig } from "@quorumkit/schema";
-import { quorumSize } from "../../plan/clustered.ts";
 import { peerApiAddress } from "../../plan/endpoints.ts";
-import { poll } from "../core/requests.ts";
+import { getRestartPolicy, requireSafeRestart, type WaitOptions } from "../cluster/safe-stop.ts";
 import { fetchReadiness, type ReadyResponse } from "../node/ready.ts";
 
 /**
- * Waits until enough other members are ready to form a quorum without this one. Otherwise throws before changing anything,
+ * Waits until the cluster can do without this member. Otherwise throws before changing anything,
  * and lists the members that are not ready and why. `config` is the running config. Members that were already restarted for
  * this change may listen at their addresses in `wanted`.
  */
 export async function requireQuorumWithout(
   config: NodeConfig,
   wanted: NodeConfig,
-  timeout: number,
-  signal: AbortSignal,
+  options: WaitOptions,
 ): Promise<void> {
   const others = config.cluster.peers.filter(({ role }) => role === "member");
   if (config.node.role !== "member" || others.length === 0) return;
-  const needed = quorumSize(others.length + 1);
-  const deadline = Date.now() + timeout;
-  const responses = await Promise.all(
-    others.map(async (peer) => {
-      const later = wanted.cluster.peers.find(({ id }) => id === peer.id);
-      const addresses = [peerApiAddress(config, peer), ...(later === undefined ? [] : [peerApiAddress(wanted, later)])];
-      const probe = async () => {
-        const responses = await Promise.all(
-          [...new Set(addresses)].map((address) => fetchReadiness(address, 2_000, signal)),
-        );
-        return (
-          responses.find((answer) => answer?.nodeId === peer.id) ?? responses.find((answer) => answer !== undefined)
-        );
-      };
-      const { seen: answer } = await poll(probe, (now) => now?.ready === true, deadline - Date.now(), signal);
-      return { id: peer.id, answer: answer?.nodeId === peer.id ? answer : undefined };
-    }),
-  );
-  const ready = responses.filter(({ answer }) => answer?.ready === true).length;
-  if (ready >= needed) return;
-  const missing = responses
-    .filter(({ answer }) => answer?.ready !== true)
-    .map(({ id, answer }) => `${id} ${describeNotReady(answer)}`);
-  throw new Error(
-    `cannot restart ${config.node.id}: ${ready} of ${others.length + 1} members would be ready, but a quorum needs ${needed}. ` +
-      `Not ready: ${missing.join("; ")}. Nothing was changed. ` +
-      "Fix: revert the changed options and run pulumi up to start the members that are down, then apply the change again.",
-  );
+  const probe = async (peer: (typeof others)[number]): Promise<MemberView> => {
+    const later = wanted.cluster.peers.find(({ id }) => id === peer.id);
+    const addresses = [peerApiAddress(config, peer), ...(later === undefined ? [] : [peerApiAddress(wanted, later)])];
+    const responses = await Promise.all(
+      [...new Set(addresses)].map((address) => fetchReadiness(address, 2_000, options.signal)),
+    );
+    const response = responses.find((each) => each?.nodeId === peer.id);
+    return response?.ready === true
+      ? { id: peer.id, voter: true, state: "ready", redundancy: response.redundancy }
+      : { id: `${peer.id} ${describeNotReady(response)}`, voter: true, state: "unready" };
+  };
+  const { id } = config.node;
+  const check = async () => {
+    const members: MemberView[] = [{ id, voter: true, state: "ready" }, ...(await Promise.all(others.map(probe)))];
+    return { members, decision: decideStop(members, [id], getRestartPolicy(members.length)) };
+  };
+  await requireSafeRestart([id], check, options);
 }
 
 function describeNotReady(response: ReadyResponse | undefined): string {

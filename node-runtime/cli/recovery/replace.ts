@@ -1,10 +1,15 @@
 /** `recover corrupted` and `recover replace`: make a member rejoin without its data. */
-import { quorumSize } from "../../cluster/membership/quorum.ts";
-import { removeNode } from "../../fault-tolerance/reconciler/actions/cluster-calls.ts";
+import { decideStop, type StopDecision } from "@quorumkit/schema/internal/stop-rule.ts";
+import { removeNode } from "../../fault-tolerance/reconciler/actions/catch-up.ts";
 import { replaceLocalData, type LocalNode } from "../../fault-tolerance/reconciler/actions/local-node.ts";
 import { diagnose, emptyHistory } from "../../fault-tolerance/reconciler/diagnosis/diagnosis.ts";
 import { getRemainingVoters } from "../../fault-tolerance/reconciler/guards.ts";
-import { respondingNodes, getVoters, type ClusterFacts } from "../../fault-tolerance/reconciler/state/cluster-facts.ts";
+import {
+  respondingNodes,
+  getMemberViews,
+  getVoters,
+  type ClusterFacts,
+} from "../../fault-tolerance/reconciler/state/cluster-facts.ts";
 import { CommandError, exitCode, type Output, printResult } from "../../command/output.ts";
 import { type CommonOptions, confirm, pollUntil, requireCluster, requireNode, withLocalNode } from "./context.ts";
 
@@ -28,12 +33,22 @@ export async function replaceCommand(
     requireNode(config, options.node);
     requireCluster(config);
     const facts = await pollUntil(node, (current) => {
-      const { enough, couldBe } = evaluateRemainingVoters(options.node, current);
-      return enough || !couldBe;
+      // A running node may be ready soon: it has just started or is too busy to respond in time.
+      const running = current.nodes.filter(({ contact }) => contact.kind !== "silent" || contact.way === "hangs");
+      const couldBe = decideReplacement(
+        options.node,
+        current,
+        running.map(({ nodeId }) => nodeId),
+      );
+      return decideReplacement(options.node, current).allowed || !couldBe.allowed;
     });
     const problem = findProblem(why, options.node, facts);
     if (problem === undefined && !options.force) {
       const state = describeNodeState(options.node, facts);
+      const isRemote = options.node !== config.node.id;
+      if (isRemote && !respondingNodes(facts).some(({ nodeId }) => nodeId === options.node)) {
+        throw new CommandError(`${state}. To check its data, run this command on its host`, exitCode.failure);
+      }
       const text = `${state}: there is nothing to replace. Use --force to replace it anyway`;
       printResult(output, { ok: true, changed: false, node_id: options.node, detail: state }, text);
       return;
@@ -75,7 +90,7 @@ async function replaceRemote(
     `This removes ${options.node} from the cluster. Its data can only be moved aside on its own host.`,
   ].join("\n");
   await confirm(description, options, output);
-  const removed = await removeNode(node.asker, options.node);
+  const removed = await removeNode(node, options.node);
   const next = [
     `on the host of ${options.node}, run quorumkit-node recover corrupted --config node.yaml --node ${options.node} --yes (moves the old data aside and starts it empty)`,
     `if the host is lost, start a new one with the same node.id and address and an empty storage.data_dir; it joins automatically`,
@@ -93,7 +108,8 @@ function findProblem(why: "corrupted" | "failed", nodeId: string, facts: Cluster
   const { findings, pending } = diagnose(facts, emptyHistory);
   const data = ["database-corruption", "log-corruption", "state-divergence"];
   const found = [...findings, ...pending].find(
-    ({ condition, node }) => node === nodeId && (why === "failed" || data.includes(condition)),
+    ({ condition, node }) =>
+      node === nodeId && ((why === "failed" && condition !== "missing-copies") || data.includes(condition)),
   );
   if (found !== undefined) return found.evidence.join("\n");
   const { local } = facts;
@@ -112,29 +128,24 @@ function describeNodeState(nodeId: string, facts: ClusterFacts): string {
   return `${nodeId} is not ready: ${node.reasons.join("; ")}`;
 }
 
-/** Enough remaining voters must be healthy, because the discarded copy may be the only other one. */
-function evaluateRemainingVoters(nodeId: string, facts: ClusterFacts) {
-  const { healthy, unhealthy } = getRemainingVoters(facts, nodeId);
-  const others = [...healthy, ...unhealthy];
-  const voters = others.length + 1;
-  const needed = quorumSize(voters);
-  const suffice = (count: number) => count >= needed || (count === others.length && count > 0);
-  // A running node may be ready soon: it has just started or is too busy to respond in time.
-  const running = facts.nodes.filter(
-    ({ nodeId: id, contact }) => others.includes(id) && (contact.kind !== "silent" || contact.way === "hangs"),
+/** @param assumedHealthy the IDs of members that count as ready and complete, whatever they report */
+function decideReplacement(nodeId: string, facts: ClusterFacts, assumedHealthy: readonly string[] = []): StopDecision {
+  const members = getMemberViews(facts).map((view) =>
+    assumedHealthy.includes(view.id) ? { id: view.id, voter: view.voter, state: "ready" as const } : view,
   );
-  return { healthy, unhealthy, voters, needed, enough: suffice(healthy.length), couldBe: suffice(running.length) };
+  // The discarded copy may be the only other one, so the check also applies to a node that was already removed.
+  const views = members.map((view) => (view.id === nodeId && !view.voter ? { ...view, voter: true } : view));
+  return decideStop(views, [nodeId], getVoters(facts).some((id) => id !== nodeId) ? "unavoidable" : "planned");
 }
 
 /** @throws CommandError */
 function requireRemainingQuorum(nodeId: string, facts: ClusterFacts): void {
-  const { healthy, unhealthy, voters, needed, enough } = evaluateRemainingVoters(nodeId, facts);
-  if (enough) return;
-  const problems = unhealthy.map((id) => describeNodeState(id, facts));
-  throw new CommandError(
-    `cannot replace ${nodeId} now: without it, ${healthy.length} of ${voters} voters are healthy, and a quorum needs ${needed} ` +
-      `(${problems.join("; ")}). ` +
-      "Bring the other members back first. If they are permanently lost, use quorumkit-node recover force-single",
-    exitCode.failure,
-  );
+  const decision = decideReplacement(nodeId, facts);
+  if (decision.allowed) return;
+  const problems = getRemainingVoters(facts, nodeId).unhealthy.map((id) => describeNodeState(id, facts));
+  const advice =
+    problems.length === 0
+      ? ". Run this command again when the cluster is healthy"
+      : ` (${problems.join("; ")}). Bring the other members back first. If they are permanently lost, use quorumkit-node recover force-single`;
+  throw new CommandError(`cannot replace ${nodeId} now: without it, ${decision.reason}${advice}`, exitCode.failure);
 }

@@ -1,10 +1,12 @@
 /** Permission to restart the local etcd: one member at a time across the cluster, and only if the others form a quorum. */
+import { decideStop } from "@quorumkit/schema/internal/stop-rule.ts";
 import { ConstantBackoff, handleAll, retry } from "cockatiel";
 import type { Logger } from "pino";
-import { type DisruptionBudget, type DisruptionHold, evaluateQuorumSafety } from "../disruption-budget.ts";
+import type { DisruptionBudget, DisruptionHold } from "../disruption-budget.ts";
 import type { EtcdMaintenance } from "../etcd-maintenance.ts";
 import type { Store } from "../../store/store.ts";
 import type { MemberStatusPoll } from "../membership/member-status-poll.ts";
+import { toMemberViews } from "../membership/member-views.ts";
 import { isStopping, type NodeEntry } from "../presence/node-table.ts";
 
 export interface RestartPermit {
@@ -74,9 +76,6 @@ function findRestartBlocker(poll: MemberStatusPoll, nodes: readonly NodeEntry[],
   // Its etcd is still healthy, but it may already have decided that the quorum can do without it.
   const stopping = nodes.find((node) => node.member?.learner === false && isStopping(node));
   if (stopping !== undefined) return `waiting for ${stopping.nodeId}, which is about to stop`;
-  const { voters, healthy } = poll.quorum;
-  // With one or two voters any restart loses quorum. They still need new credentials, so restart while all are healthy.
-  if (voters <= 2) return healthy === voters ? undefined : `waiting until all ${voters} voters are healthy`;
-  const decision = evaluateQuorumSafety(poll, nodeId);
-  return decision.permitted ? undefined : decision.reason;
+  const decision = decideStop(toMemberViews(poll.reports), [nodeId], "unavoidable");
+  return decision.allowed ? undefined : `without ${nodeId}, ${decision.reason}`;
 }

@@ -1,4 +1,5 @@
 /** Polls the status of every member. */
+import type { Redundancy } from "@quorumkit/schema/internal/redundancy.ts";
 import { parseAlarm, hasAlarm } from "../../store/etcd/alarms.ts";
 import type { StatusResponse } from "../../store/etcd/generated/messages.ts";
 import type { MemberDirectory } from "./etcd-admin.ts";
@@ -24,6 +25,8 @@ export interface MemberReport {
   readonly roundTripMilliseconds: number | null;
   /** Why it did not respond. */
   readonly error: string | null;
+  /** Set by `Cluster.pollMembers`. */
+  readonly redundancy?: Redundancy | undefined;
 }
 
 export interface MemberStatusPoll {

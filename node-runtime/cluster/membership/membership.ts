@@ -66,11 +66,12 @@ export class MemberRemover {
       if (await admissions.withdraw(nodeId)) return { removed: null, members: list, warnings: [] };
       throw createNotAMemberError(nodeId, list.members.map(getMemberName));
     }
-    const warnings = await this.#prepareRemoval(member, force);
     const { alarms } = await client.alarms();
     const isCorrupted = alarms.some(
       ({ alarm, memberID }) => alarm === "CORRUPT" && (memberID === member.id || memberID === noMemberId),
     );
+    // A drain writes to the store, which the alarm prevents. The workload's files stay on the member's disk.
+    const warnings = await this.#prepareRemoval(member, force, !force && !isCorrupted);
     if (isCorrupted) return { ...(await this.#removeCorrupted(member)), warnings };
     // Withdraw first, because the removed member's node loses its store.
     await admissions.withdraw(nodeId);
@@ -96,7 +97,7 @@ export class MemberRemover {
    * Checks that a voter can be removed safely, and transfers leadership away from it.
    * @returns warnings
    */
-  async #prepareRemoval(member: Member, force: boolean): Promise<readonly string[]> {
+  async #prepareRemoval(member: Member, force: boolean, drains: boolean): Promise<readonly string[]> {
     if (member.learner) return [];
     const { rollCaller, leadership } = this.#options;
     const { reports, leaderId } = await rollCaller.pollFresh();
@@ -108,9 +109,10 @@ export class MemberRemover {
       evaluateMembershipChange(voters, change, force),
       `cannot remove ${getMemberName(member)}`,
     );
-    if (!force) await this.#options.drain?.(getMemberName(member));
+    if (drains) await this.#options.drain?.(getMemberName(member));
     if (leaderId === member.id) await leadership.transfer({ kind: "transfer" });
-    return warnings;
+    if (drains || this.#options.drain === undefined) return warnings;
+    return [...warnings, `${change.id} was not drained: keep its disk, which may have the only copies of some data`];
   }
 
   async #removeMember(member: Member): Promise<MemberList> {

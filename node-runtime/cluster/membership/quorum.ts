@@ -1,4 +1,5 @@
 /** Pure checks of whether a membership change preserves quorum, given the voters and their health. */
+import { quorumSize } from "@quorumkit/schema/internal/stop-rule.ts";
 import type { HealthCheck } from "../../common/health-check.ts";
 import { hasAlarm } from "../../store/etcd/alarms.ts";
 import type { RaftStatus } from "../cluster.ts";
@@ -28,9 +29,7 @@ export type QuorumVerdict =
       readonly detail: string;
     };
 
-export function quorumSize(voters: number): number {
-  return Math.floor(voters / 2) + 1;
-}
+export { quorumSize };
 
 /**
  * Returns how many voters must return to restore quorum, and the candidates. Without a leader no voter is healthy, but

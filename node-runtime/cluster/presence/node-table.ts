@@ -1,4 +1,5 @@
 /** Combines members, presence records and admissions into a list of all nodes with their status. Pure. */
+import { parseRedundancy, type Redundancy, unknownRedundancy } from "@quorumkit/schema/internal/redundancy.ts";
 import type { Member } from "../membership/members.ts";
 import type { MirrorChange } from "../prefix-mirror.ts";
 import type { AdmissionRecord, PresenceRecord } from "./records.ts";
@@ -18,6 +19,8 @@ export interface NodeEntry {
   readonly presence: PresenceRecord | null;
   readonly admission: AdmissionRecord | null;
 }
+
+export type ReportingNode = NodeEntry & { readonly redundancy?: Redundancy | undefined };
 
 export interface NodeTableSources {
   members: readonly Member[];
@@ -61,6 +64,23 @@ export function buildNodeTable({ members, leaderId, presence, admitted, silent }
       };
     }),
   ];
+}
+
+/**
+ * Returns a node's latest report of its copies.
+ * @param own this node's current record, which may be newer than the published one
+ */
+export function findRedundancy(
+  { nodeId, member, presence }: NodeEntry,
+  own: PresenceRecord,
+): { redundancy?: Redundancy } {
+  const record = nodeId === own.node_id ? own : presence;
+  // With an external etcd, the nodes that store data have no etcd member.
+  const storesData = member !== null || (record?.role === "member" && record.member_id === null);
+  if (own.redundancy === undefined || !storesData) return {};
+  // The record of a member that has lost its data remains until its lease expires.
+  const isCurrent = record !== null && (record === own || member === null || record.member_id === member.id);
+  return isCurrent ? parseRedundancy(record.redundancy) : { redundancy: unknownRedundancy };
 }
 
 /** Whether the node has announced that it is about to stop, or is shutting down. */

@@ -1,4 +1,5 @@
 /** Publishes this node's presence record under a lease, which expires automatically when the node goes down. */
+import { type Redundancy, toRedundancyReport } from "@quorumkit/schema/internal/redundancy.ts";
 import { type NodeConfig, tlsPortOf } from "@quorumkit/schema";
 import type { Logger } from "pino";
 import { Loop } from "../../common/loop.ts";
@@ -15,6 +16,9 @@ interface PresencePublisherOptions {
   /** How long other nodes consider this one up after its last heartbeat. Default 10 s. */
   ttlMilliseconds?: number;
 }
+
+/** Other nodes decide on the published redundancy whether they may stop, so it cannot wait for a regular heartbeat. */
+const redundancyMilliseconds = 500;
 
 export class PresencePublisher {
   readonly #options: PresencePublisherOptions;
@@ -70,12 +74,13 @@ export class PresencePublisher {
     const { store, nodeId, getPresence } = this.#options;
     const { id: lease, isNew } = await this.#lease.renew();
     if (isNew) this.#written = undefined;
-    const value = JSON.stringify(getPresence());
+    const presence = getPresence();
+    const value = JSON.stringify(presence);
     if (value !== this.#written) {
       await store.txn({ then: [{ operation: "put", key: nodesPrefix + nodeId, value, lease }] });
       this.#written = value;
     }
-    return this.#ttl / 3;
+    return Math.min(this.#ttl / 3, presence.redundancy === undefined ? Infinity : redundancyMilliseconds);
   }
 }
 
@@ -87,6 +92,7 @@ interface PresenceSources {
   /** The libp2p host, or null if it is disabled. */
   peer: { peerId: string; addresses: readonly string[] } | null;
   ready: boolean;
+  redundancy?: Redundancy | undefined;
   keys: NonNullable<PresenceRecord["keys"]>;
   /** Whether the node has been notified of an upcoming stop. */
   stopping: boolean;
@@ -98,6 +104,7 @@ export function createPresenceRecord({
   memberId,
   peer,
   ready,
+  redundancy,
   keys,
   stopping,
 }: PresenceSources): PresenceRecord {
@@ -118,6 +125,7 @@ export function createPresenceRecord({
     version: identity.version,
     started_at: identity.startedAt.toISOString(),
     ready,
+    ...(redundancy && { redundancy: toRedundancyReport(redundancy) }),
     keys,
     ...(stopping ? { stopping } : {}),
   };

@@ -1,4 +1,5 @@
 /** Schemas of the per-node JSON records in the store. */
+import { redundancyReport } from "@quorumkit/schema/internal/redundancy.ts";
 import { z } from "zod";
 import { parseJson } from "@quorumkit/schema/internal/kit/json.ts";
 
@@ -21,6 +22,7 @@ export const presenceRecord = z.object({
   version: z.string(),
   started_at: z.string(),
   ready: z.boolean(),
+  redundancy: redundancyReport.optional(),
   /** The credentials that it accepts and presents, by kind, as non-secret names. Earlier releases omit this. */
   keys: z.record(z.string(), z.object({ accepts: z.array(z.string()), shows: z.string() })).optional(),
   /** The node has been notified of an upcoming stop but has not begun to shut down. */

@@ -1,7 +1,8 @@
 /** The guards of the reconciler: retry limits, the quorum, and the cluster's disruption budget. */
+import { decideStop } from "@quorumkit/schema/internal/stop-rule.ts";
 import type { Logger } from "pino";
-import { type BudgetStore, type DisruptionBudget, evaluateQuorumSafety } from "../../cluster/disruption-budget.ts";
-import { quorumSize } from "../../cluster/membership/quorum.ts";
+import type { BudgetStore, DisruptionBudget } from "../../cluster/disruption-budget.ts";
+import { toMemberViews } from "../../cluster/membership/member-views.ts";
 import type { MemberStatusPoll } from "../../cluster/membership/member-status-poll.ts";
 import { RefusedError } from "./reconciler.ts";
 import { type ClusterFacts, healthyVoters, getVoters } from "./state/cluster-facts.ts";
@@ -34,15 +35,6 @@ interface RemainingVoters {
 export function getRemainingVoters(facts: ClusterFacts, nodeId: string): RemainingVoters {
   const healthy = healthyVoters(facts).filter((id) => id !== nodeId);
   return { healthy, unhealthy: getVoters(facts).filter((id) => id !== nodeId && !healthy.includes(id)) };
-}
-
-/** @returns why the remaining voters are not a quorum; undefined if they are */
-export function checkQuorum({ healthy, unhealthy }: RemainingVoters): string | undefined {
-  const voters = healthy.length + unhealthy.length + 1;
-  const needed = quorumSize(voters);
-  return healthy.length >= needed
-    ? undefined
-    : `${healthy.length} of ${voters} voters would be healthy, and a quorum requires ${needed}`;
 }
 
 export interface DisruptionGuardOptions {
@@ -116,6 +108,11 @@ function requireProblem(nodeId: string, { action }: Candidate, { reports }: Memb
 function requireQuorum(nodeId: string, { action, cause }: Candidate, poll: MemberStatusPoll): void {
   // A single voter could otherwise never be defragmented, and a nearly empty database takes only a short pause.
   if (cause === "hollow" && poll.quorum.voters === 1) return;
-  const permit = evaluateQuorumSafety(poll, getActionKind(action).costs === "member" ? nodeId : null);
-  if (!permit.permitted) throw new RefusedError("quorum", permit.reason);
+  const { ok, healthy, voters, needed } = poll.quorum;
+  if (getActionKind(action).costs === "member") {
+    const decision = decideStop(toMemberViews(poll.reports), [nodeId], "planned");
+    if (!decision.allowed) throw new RefusedError("quorum", `without ${nodeId}, ${decision.reason}`);
+  } else if (!ok) {
+    throw new RefusedError("quorum", `${healthy} of ${voters} voters are healthy, and a quorum needs ${needed}`);
+  }
 }

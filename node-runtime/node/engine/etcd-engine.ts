@@ -1,5 +1,6 @@
 /** The engine of a clustered node: a managed or external etcd, the store on top of it, and the cluster. */
 import { readFile } from "node:fs/promises";
+import { getRedundancy } from "../../api/deps.ts";
 import { type NodeConfig, parseDuration, parseSize } from "@quorumkit/schema";
 import type { Logger } from "pino";
 import { etcdSource } from "../../backup/writer/etcd-source.ts";
@@ -102,6 +103,7 @@ async function open(node: NodeComponents, cleanup: CleanupStack): Promise<Engine
         memberId: kind === "member" ? (monitor.current?.memberId ?? null) : null,
         peer: node.peer,
         ready: state.phase === "ready",
+        redundancy: getRedundancy(deps),
         keys: deps.keys.describe(),
         stopping: state.stopAnnounced(deps.now()),
       }),
@@ -119,7 +121,7 @@ async function open(node: NodeComponents, cleanup: CleanupStack): Promise<Engine
             retrier: deps.faultTolerance.retrier,
           }),
     beforeTransfer: stretched ? waitForWritesToQuiesce : undefined,
-    drain: async (nodeId) => deps.slot.workload.drain?.(nodeId),
+    drain: deps.slot.workload.drain?.bind(deps.slot.workload),
     now: deps.now,
   });
   cleanup.add(() => cluster.close());

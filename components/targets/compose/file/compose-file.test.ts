@@ -129,7 +129,7 @@ test("a wget health check bypasses any proxy that Docker passes to containers", 
 test("an update replaces one node at a time and waits until each is ready", () => {
   const up = "docker compose --file x.yaml up --detach --wait";
   const ready = (port: number) =>
-    `curl -fsSk -o /dev/null --retry 90 --retry-delay 1 --retry-all-errors http://127.0.0.1:${port}/api/v1/ready`;
+    `curl -fsSk -o /dev/null --retry 90 --retry-delay 1 --retry-all-errors 'http://127.0.0.1:${port}/api/v1/ready?copies=all'`;
   assert.deepEqual(updateCommands(fullPlan, "x.yaml"), [
     `${up} --no-deps orders-1 && ${ready(8080)}`,
     `${up} --no-deps orders-2 && ${ready(8081)}`,
@@ -143,7 +143,7 @@ test("an update replaces one node at a time and waits until each is ready", () =
     { name: "api-tls", port: 8443, publish },
   ];
   const [command] = updateCommands({ ...fullPlan, services: [{ ...first, ports }] }, "x.yaml");
-  assert.match(command ?? "", / https:\/\/\[::1\]:8443\/api\/v1\/ready$/);
+  assert.match(command ?? "", / 'https:\/\/\[::1\]:8443\/api\/v1\/ready\?copies=all'$/);
   assert.deepEqual(updateCommands({ ...fullPlan, services: [{ ...first, ports: [] }] }, "x.yaml"), [
     `${up} --no-deps orders-1`,
     up,

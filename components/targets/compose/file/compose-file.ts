@@ -98,8 +98,8 @@ function readyCommands(ports: PlannedService["ports"]): string[] {
   if (api?.publish === undefined) return [];
   const { address, port } = api.publish;
   const host = address.includes(":") ? `[${address}]` : address;
-  const url = `${api.name === "api-tls" ? "https" : "http"}://${host}:${port}/api/v1/ready`;
-  return [`curl -fsSk -o /dev/null --retry 90 --retry-delay 1 --retry-all-errors ${url}`];
+  const url = `${api.name === "api-tls" ? "https" : "http"}://${host}:${port}/api/v1/ready?copies=all`;
+  return [`curl -fsSk -o /dev/null --retry 90 --retry-delay 1 --retry-all-errors '${url}'`];
 }
 
 function headerComment({ cluster, services }: ServicePlan): string[] {

@@ -1,4 +1,6 @@
 /** The node's container in its pod. Pure. */
+import { getWorkload } from "@quorumkit/schema/internal/workloads.ts";
+import { hasMemberCopies } from "@quorumkit/schema/internal/workloads/data.ts";
 import type { types } from "@pulumi/kubernetes";
 import { type ClusterSpec, leastStopSeconds } from "@quorumkit/schema";
 import { isClustered } from "../../../plan/clustered.ts";
@@ -82,7 +84,8 @@ function probes(node: PlannedNode) {
     startupProbe: { ...alive, periodSeconds: 2, failureThreshold: 150 },
     livenessProbe: { ...alive, periodSeconds: 10, failureThreshold: 6 },
     readinessProbe: {
-      ...get("/api/v1/ready"),
+      // The disruption budget counts ready pods, so a member without its copies must not be one.
+      ...get(hasMemberCopies(getWorkload(node.config.system).data) ? "/api/v1/ready?copies=all" : "/api/v1/ready"),
       periodSeconds: 5,
       timeoutSeconds: 3,
       failureThreshold: 3,

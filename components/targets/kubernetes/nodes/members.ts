@@ -1,6 +1,9 @@
 /** The members' StatefulSet, Services and disruption budget. Pure. */
+import { decideStop, type MemberView } from "@quorumkit/schema/internal/stop-rule.ts";
+import { getWorkload } from "@quorumkit/schema/internal/workloads.ts";
+import { hasMemberCopies } from "@quorumkit/schema/internal/workloads/data.ts";
 import type { types } from "@pulumi/kubernetes";
-import { issuesNodeCertificates, quorumSize } from "../../../plan/clustered.ts";
+import { issuesNodeCertificates } from "../../../plan/clustered.ts";
 import { headlessName, objectName, selectorLabels } from "../../../plan/kubernetes-names.ts";
 import type { Endpoint } from "../../../plan/endpoints.ts";
 import { planVolumes } from "../../../plan/sidecar.ts";
@@ -95,8 +98,12 @@ export function planMembers(layout: Layout): PlannedObject[] {
  * quorum.
  */
 function minAvailableMembers(layout: Layout): number {
-  const { members } = layout.spec;
-  return getLocalVoters(layout).length > 0 ? members - 1 : quorumSize(members);
+  const { members, system } = layout.spec;
+  if (getLocalVoters(layout).length > 0) return members - 1;
+  const redundancy = hasMemberCopies(getWorkload(system).data) ? { missingCopies: 0, acceptsWrites: true } : undefined;
+  const ids = Array.from({ length: members }, (_, index) => String(index));
+  const views = ids.map((id): MemberView => ({ id, voter: true, state: "ready", redundancy }));
+  return ids.filter((_, available) => !decideStop(views, ids.slice(available), "planned").allowed).length;
 }
 
 /** StatefulSet settings that members and gateways share. */

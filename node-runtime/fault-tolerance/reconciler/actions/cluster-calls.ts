@@ -37,27 +37,13 @@ export async function requestAny(
     last = `${target.nodeId ?? target.url}: ${detail}`;
     // Every other node would give the same response.
     if (outcome.kind === "answer" && outcome.body["code"] === "not-a-member") throw new NotAMemberError(last);
+    if (outcome.kind === "answer" && outcome.body["code"] === "member-draining") throw new MemberDrainingError(detail);
   }
   throw new ActionError(last);
 }
 
-class NotAMemberError extends ActionError {}
-
-/**
- * Removes a node through another member, which rejects a removal that would lose the quorum. @returns whether the node was a
- * member @throws ActionError
- */
-export async function removeNode(asker: NodeApiClient, nodeId: string): Promise<boolean> {
-  const others = asker.targets.filter((target) => target.nodeId !== nodeId && !target.gateway);
-  try {
-    const request = { method: "POST", path: "/api/v1/cluster/remove-node", body: { node_id: nodeId } } as const;
-    await requestAny(asker, others, request);
-    return true;
-  } catch (error) {
-    if (error instanceof NotAMemberError) return false;
-    throw error;
-  }
-}
+export class NotAMemberError extends ActionError {}
+export class MemberDrainingError extends ActionError {}
 
 /** @throws ActionError */
 export async function moveLeadership(asker: NodeApiClient, to: string): Promise<void> {

@@ -12,7 +12,8 @@ import { identifyProcess, type ProcessIdentity, signalAndWait } from "../../../p
 import { renameLinkedDatabase } from "../../../store/embedded/location.ts";
 import { lockDirectory } from "../../../store/embedded/lock.ts";
 import type { NodeApiClient } from "../../../cluster/node-api-client.ts";
-import { ActionError, removeNode, waitUntilReady } from "./cluster-calls.ts";
+import { removeNode, waitForCopies } from "./catch-up.ts";
+import { ActionError, waitUntilReady } from "./cluster-calls.ts";
 import { locateEtcd } from "../../../etcd/binary.ts";
 import { locateEngine } from "../../../process/engine-supervisor.ts";
 
@@ -106,10 +107,10 @@ export async function replaceLocalData(
   node: LocalNode,
   { start = true }: { start?: boolean } = {},
 ): Promise<{ movedTo: string | undefined; state: "ready" | "waiting" | "stopped" }> {
-  const { config, asker, report, now } = node;
+  const { config, report, now } = node;
   const { id } = config.node;
   if (start) await requirePrograms(config);
-  const wasMember = await removeNode(asker, id);
+  const wasMember = await removeNode(node, id);
   report(
     wasMember
       ? `${id} was removed from the cluster by the other members`
@@ -120,6 +121,7 @@ export async function replaceLocalData(
   report(movedTo === undefined ? `${id} has no data to move aside` : `moved the data of ${id} to ${movedTo}`);
   if (!start) return { movedTo, state: "stopped" };
   const state = await startLocal(node);
+  await waitForCopies(node, id);
   report(`${id} has rejoined with the data of the other members`);
   return { movedTo, state };
 }

@@ -11,6 +11,7 @@ export const conditionNames = [
   "deadlock",
   "network-partition",
   "resource-exhaustion",
+  "missing-copies",
   "term-divergence",
   "slow-follower",
 ] as const;

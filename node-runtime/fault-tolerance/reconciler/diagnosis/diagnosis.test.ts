@@ -180,6 +180,15 @@ const cases: readonly [string, readonly string[], readonly ClusterFacts[]][] = [
     ],
   ],
   [
+    "a member that has not copied its share yet",
+    ["missing-copies node-3"],
+    [
+      clusterFacts(3, {
+        "node-3": { members: seeing(["node-3", { redundancy: { missingCopies: 9, acceptsWrites: true } }]) },
+      }),
+    ],
+  ],
+  [
     "a node that is being stopped",
     [],
     [

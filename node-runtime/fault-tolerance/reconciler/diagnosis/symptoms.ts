@@ -1,4 +1,5 @@
 /** Derives symptoms of corruption, resource exhaustion, divergence and lag. Pure. */
+import { describeRedundancyProblem } from "@quorumkit/schema/internal/redundancy.ts";
 import { quorumSize } from "../../../cluster/membership/quorum.ts";
 import { gracePeriods, type Symptom } from "./conditions.ts";
 import {
@@ -7,6 +8,7 @@ import {
   type ObservedMember,
   reachableMembers,
   type NodeFacts,
+  getMemberRedundancy,
   getVoters,
 } from "../state/cluster-facts.ts";
 
@@ -106,7 +108,15 @@ const minCatchUpRatio = 0.1;
 
 /** Detects diverged state, lagging followers, and members that have stopped applying entries. */
 export function stateSymptoms(facts: ClusterFacts, before?: ClusterFacts): Symptom[] {
-  return [...divergence(facts), ...alarmSymptoms(facts), ...lagging(facts, before)];
+  return [...divergence(facts), ...alarmSymptoms(facts), ...lagging(facts, before), ...missingCopies(facts)];
+}
+
+function missingCopies(facts: ClusterFacts): Symptom[] {
+  return reachableMembers(facts).flatMap(({ nodeId: node }): Symptom[] => {
+    const problem = describeRedundancyProblem(node, getMemberRedundancy(facts, node));
+    if (problem === undefined) return [];
+    return [{ condition: "missing-copies", node, confidence: 1, evidence: [problem], patience: gracePeriods.contact }];
+  });
 }
 
 function divergence(facts: ClusterFacts): Symptom[] {

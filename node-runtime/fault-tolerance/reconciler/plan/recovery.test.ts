@@ -65,7 +65,7 @@ test("does not stop a hung node whose vote the quorum needs", () => {
   const facts = clusterFacts(3, { ...gone, "node-1": { members }, "node-3": silent("hangs") }, onHost("node-3", 7));
   assert.match(
     planOne("deadlock", "node-3", facts).reason,
-    /without node-3, 1 of 3 voters would be healthy, and a quorum requires 2/,
+    /without node-3, 1 of 3 members would be ready, but a quorum needs 2/,
   );
   const enough = clusterFacts(3, { "node-3": silent("hangs") }, onHost("node-3", 7));
   assert.equal(planOne("deadlock", "node-3", enough).action?.kind, "restart-node");

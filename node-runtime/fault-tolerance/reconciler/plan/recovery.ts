@@ -1,10 +1,11 @@
 /** Plans the recovery steps for the findings, within the configured limits. Pure. */
+import { decideStop } from "@quorumkit/schema/internal/stop-rule.ts";
 import { type NodeConfig, parseDuration } from "@quorumkit/schema";
 import { computeQuorumShortfall } from "../../../cluster/membership/quorum.ts";
 import { nameFinding } from "../diagnosis/conditions.ts";
 import { severityRank, type Finding } from "../diagnosis/diagnosis.ts";
-import { checkQuorum, checkRetryLimits, getRemainingVoters } from "../guards.ts";
-import { respondingNodes, getVoters, type ClusterFacts } from "../state/cluster-facts.ts";
+import { checkRetryLimits, getRemainingVoters } from "../guards.ts";
+import { respondingNodes, getMemberViews, getVoters, type ClusterFacts } from "../state/cluster-facts.ts";
 
 export type RecoveryAction =
   /** Starts the local node, stopping it first if it hangs. */
@@ -88,6 +89,11 @@ function planStep(finding: Finding, inputs: PlanInputs): RecoveryStep {
       return skipIfOnlySlow(finding, inputs.facts) ?? restart(finding, inputs, "it is hung");
     case "slow-follower":
       return manualStep(finding, "it is catching up as fast as it can, and a restart would only delay it", slowGuide);
+    case "missing-copies":
+      return manualStep(finding, "members fetch missing copies automatically, and a restart would only delay that", [
+        "do not stop or replace another member until GET /api/v1/cluster/health reports healthy",
+        "if the number does not fall, check the member's log and its free disk space",
+      ]);
     case "database-corruption":
     case "log-corruption":
       return replaceData(finding, inputs);
@@ -195,15 +201,17 @@ function checkAttempts(
 
 /** Checks that the others have a quorum without this node. @returns why it must not be stopped */
 function checkRemovable(node: string, facts: ClusterFacts): string | undefined {
-  const voters = getVoters(facts);
-  if (!voters.includes(node) || voters.length === 1) return undefined;
   const remaining = getRemainingVoters(facts, node);
   // If no peer can reach its etcd, its vote is already lost.
-  const votes = respondingNodes(facts).some(
-    ({ nodeId, members }) => nodeId !== node && members.some((member) => member.nodeId === node && member.reachable),
+  const observed = respondingNodes(facts).flatMap(({ nodeId, members }) =>
+    members.filter((member) => nodeId !== node && member.nodeId === node),
   );
-  const problem = !votes && remaining.healthy.length > 0 ? undefined : checkQuorum(remaining);
-  return problem === undefined ? undefined : `without ${node}, ${problem}`;
+  const isDown = observed.length > 0 && !observed.some(({ reachable }) => reachable) && remaining.healthy.length > 0;
+  const members = getMemberViews(facts).map((view) =>
+    isDown && view.id === node ? { ...view, state: "down" as const } : view,
+  );
+  const decision = decideStop(members, [node], getVoters(facts).length === 1 ? "unavoidable" : "planned");
+  return decision.allowed ? undefined : `without ${node}, ${decision.reason}`;
 }
 
 function replaceData(finding: Finding, inputs: PlanInputs): RecoveryStep {

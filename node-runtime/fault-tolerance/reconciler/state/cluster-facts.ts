@@ -1,5 +1,8 @@
 /** The observed state of a cluster at one moment, before any diagnosis. Plain data. */
+import type { Redundancy } from "@quorumkit/schema/internal/redundancy.ts";
+import type { MemberView } from "@quorumkit/schema/internal/stop-rule.ts";
 import type { Cluster } from "../../../cluster/cluster.ts";
+import { isLagging } from "../../../cluster/membership/member-views.ts";
 import { getMemberName } from "../../../cluster/membership/members.ts";
 import { quorumSize, type Quorum } from "../../../cluster/membership/quorum.ts";
 import type { MemberStatusPoll } from "../../../cluster/membership/member-status-poll.ts";
@@ -28,6 +31,7 @@ export interface ObservedMember {
   readonly appliedIndex: number | null;
   /** The errors in its etcd status, such as alarms or a missing leader. */
   readonly complaints: readonly string[];
+  readonly redundancy?: Redundancy | undefined;
 }
 
 /** A node's self-reported state. Unreported fields are null. */
@@ -152,6 +156,25 @@ export function healthyVoters(facts: ClusterFacts): readonly string[] {
     .map(({ nodeId }) => nodeId);
 }
 
+/** Prefers the member's own report to what other nodes know of it. */
+export function getMemberRedundancy(facts: ClusterFacts, id: string): Redundancy | undefined {
+  const own = facts.nodes.find(({ nodeId }) => nodeId === id)?.members ?? [];
+  return [...own, ...reachableMembers(facts)].find(({ nodeId }) => nodeId === id)?.redundancy;
+}
+
+/** Returns the input of the stop rule. A configured member that has not joined lacks its copies too. */
+export function getMemberViews(facts: ClusterFacts): MemberView[] {
+  const [voters, healthy, reachable] = [getVoters(facts), healthyVoters(facts), reachableMembers(facts)];
+  const configured = facts.nodes.filter(({ gateway }) => !gateway).map(({ nodeId }) => nodeId);
+  return [...new Set([...voters, ...configured])].map((id) => ({
+    id,
+    voter: voters.includes(id),
+    state: healthy.includes(id) ? "ready" : "unready",
+    lagging: reachable.some((member) => member.nodeId === id && isLagging(member, reachable)),
+    redundancy: getMemberRedundancy(facts, id),
+  }));
+}
+
 interface LocalView {
   cluster: Pick<Cluster, "engine" | "raftStatus" | "nodes" | "integrity">;
   /** Undefined on the embedded engine. */
@@ -181,6 +204,7 @@ export function buildClusterFacts({ cluster, call, nodeId, at, quotaBytes }: Loc
         raftIndex: report.raftIndex,
         appliedIndex: report.appliedIndex,
         complaints: report.complaints,
+        redundancy: report.redundancy,
       };
     });
   const nodes = entries

@@ -1,4 +1,5 @@
 /** Gathers the facts about a whole cluster. */
+import { parseRedundancy } from "@quorumkit/schema/internal/redundancy.ts";
 import { engineOfNode, type NodeConfig, quotaOf } from "@quorumkit/schema";
 import { z } from "zod";
 import {
@@ -84,7 +85,12 @@ const consensusResponse = z.object({
 const membersResponse = z.object({
   cluster_id: z.string(),
   members: z.array(
-    z.object({ node_id: nullable(z.string()), voter: z.boolean(), stopping: z.boolean().default(false) }),
+    z.object({
+      node_id: nullable(z.string()),
+      voter: z.boolean(),
+      stopping: z.boolean().default(false),
+      redundancy: z.unknown().optional(),
+    }),
   ),
 });
 
@@ -186,6 +192,7 @@ function toObservedMembers(
     raftIndex: member.raft_index,
     appliedIndex: member.applied_index,
     complaints: member.complaints,
+    ...parseRedundancy(listed.get(member.node_id)?.redundancy),
   }));
 }
 
