@@ -17,12 +17,14 @@ export class TimeoutObjectStore implements ObjectStore {
   readonly description: string;
   readonly #store: ObjectStore;
   readonly #limit: number;
+  readonly #onRead: ((bytes: number) => void) | undefined;
   /** Buckets of different services can have the same description. */
   readonly #location: string;
   /** The last operation found the store unavailable. */
   #needsProbe = false;
 
-  constructor(store: ObjectStore, limitMilliseconds = idleMilliseconds) {
+  constructor(store: ObjectStore, limitMilliseconds = idleMilliseconds, onRead?: (bytes: number) => void) {
+    this.#onRead = onRead;
     this.owner = store.owner;
     this.description = store.description;
     this.#store = store;
@@ -73,6 +75,7 @@ export class TimeoutObjectStore implements ObjectStore {
       for (;;) {
         const next = await this.#withTimeout(`reading ${name}`, () => blocks.next());
         if (next.done === true) return;
+        this.#onRead?.(next.value.length);
         yield next.value;
       }
     } finally {

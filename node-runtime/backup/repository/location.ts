@@ -82,6 +82,8 @@ export interface RepositorySettings {
   readonly formerPasswords?: readonly string[];
   /** Whether the password must have a key of its own, even if it already opens the repository. */
   readonly isRotated?: boolean;
+  /** Called for every block that is read from the location. */
+  readonly onRead?: ((bytes: number) => void) | undefined;
   /** Creates the directory and the key if they are missing. If false, that case fails with backup-not-found. */
   readonly create: boolean;
   /** Opens a read-only view of a versioned bucket as it was at this time. Nothing is written, regardless of `create`. */

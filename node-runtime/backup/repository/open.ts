@@ -38,7 +38,7 @@ export async function openRepository(settings: RepositorySettings): Promise<Back
       "encrypted backups require a password: set backup.storage.password_file, or set backup.storage.encryption to false",
     );
   }
-  const store = new TimeoutObjectStore(await openObjectStore({ ...settings, create }));
+  const store = new TimeoutObjectStore(await openObjectStore({ ...settings, create }), undefined, settings.onRead);
   try {
     const existed = await store.prepare(create);
     if (!create) await requireBackups(store, existed, settings);

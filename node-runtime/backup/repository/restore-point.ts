@@ -58,7 +58,7 @@ async function findCut(
   if (at !== undefined || revision !== undefined) {
     const marker = await sources.readCoverage(chain.full.timeline);
     const timed = { ...sources, coverage: marker !== undefined && hasOwner(marker, chain.full) ? marker : undefined };
-    if (at !== undefined) return revisionAt(chain, listing, at, timed);
+    if (at !== undefined) return revisionAt(chain, listing, at, timed, request.roundDown);
     if (revision !== undefined) return cutAtRevision(chain, listing, revision, timed);
   }
   if (copied !== true) requireNoGap(chain, listing);
@@ -97,9 +97,9 @@ async function cutAtRevision(
 }
 
 /** Whether a full backup is old enough to be the base for the target. */
-function precedes(full: BackupRecord, { at, revision }: RestoreRequest): boolean {
+function precedes(full: BackupRecord, { at, revision, roundDown }: RestoreRequest): boolean {
   if (at === undefined) return revision === undefined || full.toRevision <= revision;
-  return full.toTime <= at && Number(full.recordedAt) <= Number(at) + resolutionMilliseconds;
+  return full.toTime <= at && Number(full.recordedAt) <= Number(at) + (roundDown === true ? 0 : resolutionMilliseconds);
 }
 
 /** Returns the newest full backup before the target, from the newest timeline that has one. */
