@@ -1495,7 +1495,7 @@ export interface ArtifactsFailureDetectionArgs {
 
 /** Each member scrubs its blocks, and replaces missing or corrupted ones with copies from other members. */
 export interface ArtifactsRepairArgs {
-  /** Enables scrubs and background repair. Blocks are verified on every read regardless. Default: true. Apply mode: hot. Since 0.1.0. */
+  /** Enables periodic scrubs. Regardless of it, every read verifies its blocks, and members fetch the blocks that they lack. Default: true. Apply mode: hot. Since 0.1.0. */
   enabled?: Input<boolean>;
   /** How often each member reads and verifies all of its blocks. Default: "24h". Range: 1m to 30d. Apply mode: hot. Since 0.1.0. */
   interval?: Input<string>;

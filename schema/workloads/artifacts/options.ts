@@ -150,7 +150,8 @@ const repair = section(
   },
   {
     enabled: option(z.boolean().default(true), {
-      description: "Enables scrubs and background repair. Blocks are verified on every read regardless.",
+      description:
+        "Enables periodic scrubs. Regardless of it, every read verifies its blocks, and members fetch the blocks that they lack.",
       apply: "hot",
     }),
     interval: option(duration({ min: "1m", max: "30d" }).default("24h"), {
