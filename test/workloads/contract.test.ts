@@ -10,7 +10,7 @@ import { createBackupFolder, expectRestore, runProcess } from "../backups/restor
 import { requestJson } from "../support/json-request.ts";
 import { createNodeSetup, type NodeSetup, type SpawnedNode, spawnNode } from "../support/running-cluster.ts";
 import { until } from "../support/until.ts";
-import { type Client, type Item, items, type WorkloadFixture } from "./fixture.ts";
+import { type Client, importFixture, type Item, items, type WorkloadFixture } from "./fixture.ts";
 
 const token = "the-admin-token-of-the-contract-tests";
 
@@ -168,8 +168,7 @@ function defineContract(workload: WorkloadDefinition, fixture: WorkloadFixture):
 }
 
 for (const workload of workloads) {
-  const path = `../../node-runtime/workloads/${workload.name}/testing/contract.ts`;
-  const { fixture } = (await import(path)) as { fixture: WorkloadFixture };
+  const fixture = await importFixture(workload.name);
   describe(`workload ${workload.name}`, () => {
     defineContract(workload, fixture);
   });

@@ -90,6 +90,18 @@ export const parts = {
     debian: ["nginx"],
   },
   workloads: { folders: ["node-runtime/workloads", "schema/workloads"] },
+  procedures: {
+    folders: ["docs/runbooks/procedures", "test/workloads/fixture.ts"],
+    needs: ["pulumi", "etcd", "weaviate"],
+    debian: ["iproute2"],
+    ownNetwork: true,
+  },
+  sequences: {
+    folders: ["test/procedures/sequences"],
+    needs: ["pulumi", "etcd", "weaviate"],
+    debian: ["iproute2"],
+    ownNetwork: true,
+  },
   inference: {
     folders: ["test/support/mock-ollama", "test/support/ollama", "node-runtime/workloads/inference"],
     needs: ["etcd", "ollama", "llama-server"],

@@ -24,4 +24,19 @@ export const fixture: WorkloadFixture = {
     return client(`/api/v1/inference/backends/${id}/drain`, { method: "POST" });
   },
   exists: async (client, item) => (await findBackend(client, item)).draining,
+  // The gateway stores nothing per request, so a record is a key that the client writes after a completion.
+  load: {
+    write: async (client, id) => {
+      const completion = await client("/api/generate", {
+        method: "POST",
+        body: { model: "tiny", prompt: id, stream: false },
+      });
+      return completion.status === 200 ? client(`/api/v1/kv/${id}`, { method: "PUT", body: id }) : completion;
+    },
+    exists: async (client, id) => {
+      const { status, body } = await client(`/api/v1/kv/${id}`);
+      assert.ok([200, 404].includes(status), JSON.stringify(body));
+      return (body as { value?: unknown }).value === id;
+    },
+  },
 };

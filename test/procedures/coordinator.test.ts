@@ -1,0 +1,3 @@
+import { defineProcedureTests } from "./suite.ts";
+
+defineProcedureTests("coordinator");

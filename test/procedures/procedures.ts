@@ -1,0 +1,122 @@
+/** The documented procedures of one cluster. None of them waits for anything after its last command. */
+import assert from "node:assert/strict";
+import { findCommands } from "../support/markdown.ts";
+import type { Random } from "../support/random.ts";
+import { until } from "../support/until.ts";
+import { connect, destroyDisks, listProcesses, type Member } from "./cluster.ts";
+import { type Deployment, saveBackupPassword } from "./deployment.ts";
+import { fillStore } from "./full-store.ts";
+import { Stack } from "./stack.ts";
+
+export interface Procedure {
+  name: string;
+  /** The number of members that it starts with. */
+  members: number;
+  /** Returns the member that is most likely to have the only copy of something afterwards. */
+  run: (deployment: Deployment, random: Random) => Promise<Member>;
+}
+
+export const procedures: readonly Procedure[] = [
+  { name: "replace a member twice", members: 3, run: replaceTwice },
+  { name: "rolling update", members: 3, run: rollOut },
+  { name: "add members", members: 3, run: ({ stack }) => scale(stack, 5) },
+  { name: "remove members", members: 5, run: ({ stack }) => scale(stack, 3) },
+  { name: "rotate keys", members: 3, run: rotateKeys },
+  { name: "clone", members: 3, run: clone },
+  { name: "restore after a total loss", members: 3, run: restoreAfterTotalLoss },
+  { name: "recover a lost quorum", members: 3, run: recoverQuorum },
+  { name: "restore in place", members: 3, run: restoreInPlace },
+  { name: "fill the store", members: 3, run: fillStore },
+];
+
+async function replaceTwice({ stack }: Deployment, random: Random): Promise<Member> {
+  const kept = random.pick(stack.members);
+  for (const member of stack.others(kept)) {
+    await destroyDisks([member]);
+    await stack.replace(member);
+  }
+  return kept;
+}
+
+/** A `rolling` option, which each update sets to a new value. */
+let snapshotThreshold = 1_000;
+
+async function rollOut({ stack }: Deployment): Promise<Member> {
+  const listPids = () => Promise.all(stack.members.map(async (member) => (await listProcesses(member))[0]?.pid));
+  const before = await listPids();
+  await stack.up({ consensus: { snapshot_threshold: (snapshotThreshold += 1) } });
+  assert.ok(
+    (await listPids()).every((pid) => !before.includes(pid)),
+    "every member has restarted",
+  );
+  return stack.findLeader();
+}
+
+async function scale(stack: Stack, members: number): Promise<Member> {
+  await stack.up({ members });
+  return stack.findLeader();
+}
+
+async function rotateKeys({ stack }: Deployment): Promise<Member> {
+  const oldToken = await stack.project.run("pulumi", "stack", "output", "adminToken", "--show-secrets");
+  await stack.shell(findCommands("key-rotation", "replace-keys"));
+  await saveBackupPassword(stack);
+  const headers = { authorization: `Bearer ${oldToken.trim()}` };
+  for (const member of stack.members) {
+    assert.equal((await connect(member)("/api/v1/cluster/status", { headers })).status, 401);
+  }
+  return stack.findLeader();
+}
+
+/** As in docs/restore.md, the clone is a single node. */
+async function clone({ stack, load }: Deployment): Promise<Member> {
+  const backedUp = load.count;
+  const from = await stack.waitForBackup();
+  await using cloned = await Stack.init(stack.project, "clone", stack.workload, 1);
+  await cloned.edit({ restore: { from } });
+  await cloned.shell(findCommands("restore", "pulumi up --stack clone"));
+  await load.verify(cloned.members.map(connect), backedUp);
+  await cloned.shell("pulumi destroy --stack clone --yes\npulumi stack rm clone --yes\npulumi stack select prod");
+  return stack.findLeader();
+}
+
+/** Destroys all disks and restores them. Only the writes after the last backup may be lost. */
+async function loseAllData({ stack, load }: Deployment, restore: (from: string) => Promise<void>): Promise<Member> {
+  const backedUp = load.count;
+  const from = await stack.waitForBackup();
+  await destroyDisks(stack.members);
+  load.allowLoss(backedUp);
+  await restore(from);
+  return stack.first;
+}
+
+function restoreAfterTotalLoss(deployment: Deployment): Promise<Member> {
+  const { stack } = deployment;
+  return loseAllData(deployment, async (from) => {
+    // The Pulumi state has survived, so the page says to skip two commands and to add --refresh.
+    const [, setSource = "", , up = ""] = findCommands("restore", "pulumi stack init prod").split("\n");
+    await stack.shell(`${setSource.replace(/s3:\S+/, from)}\n${up} --refresh`);
+    await stack.edit({ restore: undefined });
+  });
+}
+
+function restoreInPlace(deployment: Deployment): Promise<Member> {
+  const commands = findCommands("restore", "quorumkit-node recover restart").replace(/ --at \S+/, "");
+  return loseAllData(deployment, () => deployment.stack.shell(commands));
+}
+
+/** Only the writes that the survivor did not have yet may be lost. A healthy cluster has all copies of the earlier ones. */
+async function recoverQuorum({ stack, load }: Deployment, random: Random): Promise<Member> {
+  const survivor = random.pick(stack.members);
+  const replicated = load.count;
+  await stack.waitUntilHealthy();
+  await until(
+    "the survivor has served a linearizable read",
+    60_000,
+    async () => (await connect(survivor)("/api/v1/kv?limit=1")).status === 200 || undefined,
+  );
+  await destroyDisks(stack.others(survivor));
+  load.allowLoss(replicated);
+  await stack.followRunbook("quorum-lost", [survivor, ...stack.others(survivor)]);
+  return survivor;
+}

@@ -1,0 +1,28 @@
+/** An operator's Pulumi project with the packed package, in which the documented commands run. */
+import { delimiter, join } from "node:path";
+import { type ConsumerProject, createConsumerProject, installOffline, packKit } from "../support/packed-kit.ts";
+
+const files = {
+  "package.json": JSON.stringify({ name: "orders", type: "module" }),
+  "Pulumi.yaml": "name: orders\nmain: index.ts\nruntime: { name: nodejs, options: { typescript: false } }\n",
+  "index.ts": `
+import { loadStack, LocalCluster } from "quorumkit";
+
+export const { address, adminToken, backupPassword } = new LocalCluster("cluster", loadStack());
+`,
+};
+
+let tarball = process.env["TEST_PACKAGE"];
+
+export async function createOperatorProject(cleanup: AsyncDisposableStack): Promise<ConsumerProject> {
+  tarball ??= await packKit();
+  const project = cleanup.adopt(await createConsumerProject(files), ({ remove }) => remove());
+  await installOffline(tarball, project);
+  Object.assign(project.env, {
+    PATH: [join(project.directory, "node_modules", ".bin"), project.env["PATH"]].join(delimiter),
+    AWS_EC2_METADATA_DISABLED: "true",
+    PULUMI_SKIP_CONFIRMATIONS: "true",
+    npm_config_offline: "true",
+  });
+  return project;
+}

@@ -1,0 +1,3 @@
+import { defineSequenceTests } from "./suite.ts";
+
+defineSequenceTests("maif");
