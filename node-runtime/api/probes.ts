@@ -26,6 +26,12 @@ const readyResponse = z.object({
       "Credential rotations in progress, and what each is waiting for. The old credentials are accepted until they finish",
     ),
   redundancy: redundancyResponse,
+  backup_password_id: z
+    .string()
+    .optional()
+    .describe(
+      "A short scrypt hash that changes when the node loads a new backup password. Absent if it has loaded none",
+    ),
   leader: z.string().nullable().describe("The leader as seen by this node. Null if it knows of no leader"),
   term: z.int().describe("The leader's term. 0 until the node has joined its cluster"),
   config: z.object({
@@ -98,6 +104,8 @@ export function probeRoutes(parent: FastifyInstance, deps: AppDeps): void {
         reasons = reasons.concat(describeBacklog(identity.nodeId, redundancy) ?? []);
       }
       const { checksum, generation, lastReload: last } = deps.config;
+      // After the config, so that a reload is never reported without the rotation that it has started.
+      const { passwordId, pending } = await deps.backups.passwordRotation.status();
       return reply
         .code(ready ? 200 : 503)
         .header("cache-control", "no-store")
@@ -108,7 +116,8 @@ export function probeRoutes(parent: FastifyInstance, deps: AppDeps): void {
           engine: engineOfNode(deps.config.current),
           reasons,
           waiting_for_members: state.waitingForMembers,
-          handing_over: deps.keys.pendingRotations,
+          handing_over: [...deps.keys.pendingRotations, ...pending],
+          backup_password_id: passwordId,
           redundancy: toRedundancyReport(redundancy),
           ...getLeadership(deps),
           config: {

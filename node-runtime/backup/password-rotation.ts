@@ -15,14 +15,14 @@ interface RotationOptions {
 
 interface LoadedPassword {
   readonly password: string;
-  /** Null until it has been computed. */
-  id: string | null;
+  /** Undefined until it has been computed. */
+  id?: string;
   isRotating: boolean;
 }
 
 export interface RotationStatus {
-  /** Null if backups are not encrypted, and just after the password was loaded. */
-  readonly passwordId: string | null;
+  /** Undefined if backups are not encrypted, and just after the password was loaded. */
+  readonly passwordId: string | undefined;
   /** What the rotation waits for. The lines are public, so they name no path, bucket or error. */
   readonly pending: string[];
 }
@@ -56,7 +56,7 @@ export class PasswordRotation {
   /** Reflects every earlier call of {@link reload}. An unknown state counts as pending. Never throws. */
   async status(): Promise<RotationStatus> {
     const pending = await withTimeout(this.#listPending(), timeoutMilliseconds).catch(() => ["its state is unknown"]);
-    return { passwordId: this.#loaded?.id ?? null, pending: pending.map((line) => `backup password: ${line}`) };
+    return { passwordId: this.#loaded?.id, pending: pending.map((line) => `backup password: ${line}`) };
   }
 
   async #load(): Promise<LoadedPassword | undefined> {
@@ -68,7 +68,7 @@ export class PasswordRotation {
     if (passwords.length > 1 && rotation === undefined && this.#loaded === undefined) {
       log.warn("an earlier release rotated the backup password without revoking the old one: rotate it again");
     }
-    const loaded: LoadedPassword = { password, id: null, isRotating: rotation === "pending" };
+    const loaded: LoadedPassword = { password, isRotating: rotation === "pending" };
     identifyPassword(password, cluster.name).then(
       (id) => (loaded.id = id),
       (error: unknown) => {
@@ -99,8 +99,8 @@ export class PasswordRotation {
 function listOutdatedLocations(
   { password_ids: stored }: BackupStatus,
   { copies = [] }: NodeConfig["backup"],
-  id: string | null,
+  id: string | undefined,
 ): string[] {
-  if (id === null || stored.storage !== id) return ["backup.storage"];
+  if (id === undefined || stored.storage !== id) return ["backup.storage"];
   return copies.filter(({ name }) => stored.copies[name] !== id).map(({ name }) => `the copy ${name}`);
 }

@@ -1,6 +1,7 @@
 /** `quorumkit:host:NodeReady`: waits until a containerized node is ready, and detects when it no longer is. */
 import { parseDuration } from "@quorumkit/schema";
 import { z } from "zod";
+import { listOwnRotations, waitForOwnRotations } from "../backup/password-rotation.ts";
 import type { DiffResult, Handler, Properties } from "../core/handler.ts";
 import { durationInput, createHandlerBase } from "../core/inputs.ts";
 import { poll } from "../core/requests.ts";
@@ -73,11 +74,15 @@ export const nodeReady: Handler = {
   byState,
   outputs: ["status"],
 
-  async diff(_context, _id, old, news): Promise<DiffResult> {
+  async diff({ urn }, _id, old, news): Promise<DiffResult> {
     const inputs = parseInputs(news);
     const changes = diffInputs(old, inputs);
     const response = await fetchReadiness(inputs.address, 2_000);
-    if (changes.length > 0 || isReadyAsPlanned(inputs, response)) return { changes, notes: [] };
+    if (changes.length > 0) return { changes, notes: [] };
+    if (isReadyAsPlanned(inputs, response)) {
+      const notes = listOwnRotations(urn, response);
+      return { changes: notes.length === 0 ? [] : [{ path: "status", kind: "update", input: false }], notes };
+    }
     const reason = describeResponse(inputs, response);
     return {
       changes: [{ path: "status", kind: "update", input: false }],
@@ -101,8 +106,11 @@ export const nodeReady: Handler = {
     };
   },
 
-  update({ signal }, _id, _old, news) {
-    return waitUntilReady(parseInputs(news), signal);
+  async update(context, _id, _old, news) {
+    const inputs = parseInputs(news);
+    const state = await waitUntilReady(inputs, context.signal);
+    await waitForOwnRotations(context, () => fetchReadiness(inputs.address, 2_000), inputs.startTimeout);
+    return state;
   },
 };
 

@@ -94,6 +94,12 @@ export class ForeignClusterError extends Error {
   override readonly name = "ForeignClusterError";
 }
 
+interface PollOptions {
+  nudge: boolean;
+  /** The password that the members must have loaded. A changed Secret reaches pods late, and changes no config checksum. */
+  backupPasswordId?: string | undefined;
+}
+
 interface PodHistory {
   uid: string;
   restarts: number;
@@ -113,7 +119,7 @@ export class MembersMonitor {
   }
 
   /** Polls once. With `nudge`, triggers kubelets to sync changed ConfigMaps into pods immediately. */
-  async poll(signal: AbortSignal, { nudge }: { nudge: boolean }): Promise<MembersReport> {
+  async poll(signal: AbortSignal, { nudge, backupPasswordId }: PollOptions): Promise<MembersReport> {
     const { kubernetes, namespace, nodes, api, rolls, elsewhere } = this.#options;
     const set = await this.#requireStatefulSet(signal);
     const { metadata, status } = set;
@@ -122,6 +128,9 @@ export class MembersMonitor {
       probeMembers(api, nodes, signal, nodes.length > 1 || elsewhere !== undefined),
     ]);
     const desired = { revision: status.updateRevision, rolls };
+    const withOldPassword = statuses.filter(
+      (each) => backupPasswordId !== undefined && isReady(each) && each.answer?.backupPasswordId !== backupPasswordId,
+    );
     const parts = await Promise.all(
       statuses.map(async (memberStatus, index) => {
         const pod = pods[index];
@@ -132,7 +141,9 @@ export class MembersMonitor {
           trouble.hope = "waits";
         if (trouble !== undefined && listFailedRestores([memberStatus]).length > 0) trouble.hope = "stuck";
         const text = trouble === undefined ? undefined : await this.#explain(memberStatus, trouble, signal);
-        if (nudge && pod !== undefined && isUpToDate(pod, desired))
+        const isStale =
+          memberStatus.answer?.checksum !== memberStatus.node.checksum || withOldPassword.includes(memberStatus);
+        if (nudge && isStale && pod !== undefined && isUpToDate(pod, desired))
           await this.#triggerConfigSync(memberStatus, history, signal);
         return { id: memberStatus.node.id, trouble, text, hopeless: this.#isUnrecoverable(history, trouble) };
       }),
@@ -148,6 +159,7 @@ export class MembersMonitor {
     ];
     const podsHealthy = lines.length === 0;
     const unmetConditions = podsHealthy ? listUnmetConditions(statuses) : listBacklogs(statuses.filter(isReady));
+    unmetConditions.push(...withOldPassword.map(({ node }) => `${node.id} has not loaded the new backup password yet`));
     const view = statuses[0]?.view;
     const current = status.observedGeneration >= metadata.generation;
     const running = current && pods.every((pod) => pod !== undefined && isUpToDate(pod, desired) && isNodeRunning(pod));
@@ -347,7 +359,7 @@ export class MembersMonitor {
     // A member whose restore has failed waits for a corrected config.
     const reloads =
       isReady(memberStatus) || response?.reasons.some((reason) => reason.startsWith(restoreFailure)) === true;
-    if (!reloads || response?.checksum === node.checksum || Date.now() - history.nudgedAt < pace.nudge) return;
+    if (!reloads || Date.now() - history.nudgedAt < pace.nudge) return;
     history.nudgedAt = Date.now();
     const annotations = { [nudgeAnnotation]: new Date().toISOString() };
     await kubernetes

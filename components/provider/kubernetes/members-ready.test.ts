@@ -1,5 +1,6 @@
 import assert from "node:assert/strict";
 import { beforeEach, describe, test } from "node:test";
+import { getPasswordId } from "@quorumkit/schema/internal/backup-password.ts";
 import type { NodeApi } from "../cluster/node-api.ts";
 import type { Properties } from "../core/handler.ts";
 import type { ReadyResponse } from "../node/ready.ts";
@@ -127,6 +128,18 @@ describe("waits", () => {
       wait,
       /^Error: the members of orders did not form a healthy cluster within 50ms \(target\.kubernetes\.start_timeout\):\norders-2: not ready: the store is not open\nFix: /,
     );
+  });
+
+  test("until every member has loaded a new backup password, and every location has it", async () => {
+    const news = inputs({ backupPassword: "new", readyTimeout: "40ms" });
+    const update = () => handler.update(context, "id", { backupPassword: "old" }, news);
+    const backupPasswordId = await getPasswordId("new", "orders");
+    for (const id of ids) responses.set(id, { backupPasswordId: id === "orders-2" ? "00000000" : backupPasswordId });
+    await assert.rejects(update(), /:\norders-2 has not loaded the new backup password yet\nFix/);
+    responses.set("orders-2", { backupPasswordId, handingOver: ["backup password: waiting for the copy offsite"] });
+    await assert.rejects(update(), /the copy offsite/);
+    responses.set("orders-2", { backupPasswordId });
+    await update();
   });
 
   test("for a config, after triggering the kubelet to sync it", async () => {
@@ -384,8 +397,8 @@ describe("preview", () => {
   });
 });
 
-test("the join token is secret", () => {
-  assert.deepEqual(handler.secrets, ["joinToken"]);
+test("the join token and the backup password are secret", () => {
+  assert.deepEqual(handler.secrets, ["joinToken", "backupPassword"]);
 });
 
 for (const [redundancy, reason] of [

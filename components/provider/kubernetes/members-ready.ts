@@ -5,6 +5,7 @@
  */
 import { setTimeout as delay } from "node:timers/promises";
 import { parseDuration } from "@quorumkit/schema";
+import { getPasswordId } from "@quorumkit/schema/internal/backup-password.ts";
 import { z } from "zod";
 import type { NodeApi } from "../cluster/node-api.ts";
 import type { Context, DiffResult, Handler, Properties } from "../core/handler.ts";
@@ -40,6 +41,8 @@ const inputSchema = z.object({
   grownSize: z.string().optional(),
   /** Signs requests to the nodes; it is never sent. */
   joinToken: z.string().min(1),
+  /** If it changes, every member must load it. It is never sent. */
+  backupPassword: z.string().optional(),
   /** Applies to each replaced member, and to the cluster as a whole. */
   readyTimeout: durationInput.default("5m"),
 });
@@ -98,7 +101,7 @@ export function membersReady({ connect, withNodes, api, pace }: MembersReadyDeps
     if (warning !== undefined) await log("warning", warning);
   };
 
-  const waitUntilReady = (inputs: Inputs, context: Context): Promise<Properties> =>
+  const waitUntilReady = (inputs: Inputs, context: Context, backupPasswordId?: string): Promise<Properties> =>
     withMonitor(inputs, async (monitor, kubernetes) => {
       const { log, signal } = context;
       const volumes = withGrownSize(inputs);
@@ -111,7 +114,7 @@ export function membersReady({ connect, withNodes, api, pace }: MembersReadyDeps
       let lastBusy = Date.now();
       for (;;) {
         signal.throwIfAborted();
-        const report = await monitor.poll(signal, { nudge: true });
+        const report = await monitor.poll(signal, { nudge: true, backupPasswordId });
         const lines = report.clusterId === undefined ? report.lines : await expandVolumes(kubernetes, volumes, signal);
         if (report.clusterId !== undefined && lines.length === 0) {
           await finish(kubernetes, inputs, report, context);
@@ -149,7 +152,7 @@ export function membersReady({ connect, withNodes, api, pace }: MembersReadyDeps
       ...byState,
       completeInputs: (context, olds, news) => Promise.resolve(keepGrownSize(context, olds, news)),
     },
-    secrets: ["joinToken"],
+    secrets: ["joinToken", "backupPassword"],
     outputs: ["clusterId"],
 
     async check({ signal }, _olds, news) {
@@ -219,8 +222,11 @@ export function membersReady({ connect, withNodes, api, pace }: MembersReadyDeps
       return { id: `${inputs.namespace}/${inputs.statefulSet}`, state: await waitUntilReady(inputs, context) };
     },
 
-    update(context, _id, _old, news) {
-      return waitUntilReady(parseInputs(news), context);
+    async update(context, _id, old, news) {
+      const inputs = parseInputs(news);
+      const { backupPassword: password, cluster } = inputs;
+      const isRotated = password !== undefined && (old["backupPassword"] ?? password) !== password;
+      return waitUntilReady(inputs, context, isRotated ? await getPasswordId(password, cluster) : undefined);
     },
   };
 }

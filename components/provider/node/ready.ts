@@ -13,6 +13,8 @@ export interface ReadyResponse {
   waitingForMembers: boolean;
   /** One line per key that is being rotated. Earlier releases omit it. */
   handingOver?: string[];
+  /** Identifies the backup password that the node has loaded. Earlier releases omit it. */
+  backupPasswordId?: string;
   /** Set if the node uses the embedded store, and so cannot have other members. Earlier releases do not report it. */
   standalone?: true;
   redundancy?: Redundancy;
@@ -69,6 +71,7 @@ function parseReadyResponse(body: unknown): ReadyResponse | undefined {
     reasons: Array.isArray(body["reasons"]) ? body["reasons"].map(toText) : [],
     waitingForMembers: body["waiting_for_members"] === true,
     handingOver: Array.isArray(body["handing_over"]) ? body["handing_over"].map(toText) : [],
+    ...(typeof body["backup_password_id"] === "string" ? { backupPasswordId: body["backup_password_id"] } : {}),
     ...(body["engine"] === "embedded" ? { standalone: true } : {}),
     ...parseRedundancy(body["redundancy"]),
     checksum: toText(config["checksum"]),

@@ -4,6 +4,7 @@ import { homedir } from "node:os";
 import { dirname, isAbsolute, join, relative } from "node:path";
 import { configChecksum, parseDuration, type NodeConfig } from "@quorumkit/schema";
 import { apiAddress } from "../../plan/endpoints.ts";
+import { waitForOwnRotations } from "../backup/password-rotation.ts";
 import type { Context, DiffResult, ReadResult, Handler, PreviewHandler, Properties } from "../core/handler.ts";
 import { claimDirectory, ownerFile, ownsDirectory, readOwner, releaseDirectory } from "../core/ownership.ts";
 import { readIfExists, writeFileAtomically } from "../core/files.ts";
@@ -13,6 +14,7 @@ import { checkNode, getNodeConfig, getRecordedConfig } from "../node/inputs.ts";
 import { toConfigParts, getRecordedFileNames, writeFiles } from "../node/config-file.ts";
 import { planReconcile, describeReconcilePlan, getOutdatedOutput } from "../node/reconcile-plan.ts";
 import { completeNodeInputs, listOnChange, withRuntimeDiff } from "../node/on-change.ts";
+import { fetchReadiness } from "../node/ready.ts";
 import { applySteps } from "./apply.ts";
 import {
   claimNode,
@@ -114,7 +116,10 @@ export function nodeProcess(): Handler {
 
     async update(context, id, old, news) {
       const { urn } = context;
-      const state = await reconcile(context, parseInputs(news), old);
+      const inputs = parseInputs(news);
+      const state = await reconcile(context, inputs, old);
+      const address = apiAddress(getNodeConfig(inputs));
+      await waitForOwnRotations(context, () => fetchReadiness(address, probeTimeouts.update), inputs.startTimeout);
       const owned = old["owner"] !== undefined && (await ownsDirectory(dirname(id), old["owner"]));
       return { ...state, owner: owned ? old["owner"] : await claimDirectory(dirname(id), urn) };
     },

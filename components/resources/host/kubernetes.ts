@@ -258,6 +258,8 @@ interface KubernetesMembersReadyArgs {
   growth?: pulumi.Input<KubernetesVolumeGrowth | undefined>;
   /** The shared join token. It signs requests to the nodes and is never sent. */
   joinToken: pulumi.Input<string>;
+  /** The generated backup password. If it changes, every member must load it. Default: not checked. */
+  backupPassword?: pulumi.Input<string | undefined>;
   /** Timeout for each replaced member, and for the cluster as a whole. Default: `5m`. */
   readyTimeout?: pulumi.Input<string>;
 }
@@ -279,7 +281,10 @@ export class KubernetesMembersReady extends KitResource {
   declare readonly clusterId: pulumi.Output<string>;
 
   constructor(name: string, args: KubernetesMembersReadyArgs, opts?: pulumi.CustomResourceOptions) {
-    super(KubernetesMembersReady.__pulumiType, name, { clusterId: undefined, ...args }, opts, ["joinToken"]);
+    super(KubernetesMembersReady.__pulumiType, name, { clusterId: undefined, ...args }, opts, [
+      "joinToken",
+      "backupPassword",
+    ]);
   }
 }
 

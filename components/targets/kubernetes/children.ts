@@ -7,7 +7,13 @@ import { managedRollout, getNamespace, objectName } from "../../plan/kubernetes-
 import { deriveCaKey, type SharedToken, deriveSharedToken } from "../../plan/regions/keys.ts";
 import type { RegionPart } from "../../plan/regions/parts.ts";
 import { type BackupsParent, checkBootstrap } from "../../resources/bootstrap-check.ts";
-import { createToken, issueCertificates, override, type Parent } from "../../resources/children.ts";
+import {
+  createToken,
+  generatedBackupPassword,
+  issueCertificates,
+  override,
+  type Parent,
+} from "../../resources/children.ts";
 import type { ClusterCertificates, RandomToken } from "../../resources/host/keys.ts";
 import {
   KubernetesAddress,
@@ -265,6 +271,7 @@ function createPart(
     ...members,
     rolls: rolloutChecksum,
     ...(part?.multiRegion?.mode === "standby" ? { standby: true } : {}),
+    backupPassword: pulumi.secret(generatedBackupPassword(plan, backupPassword)),
     volumes: plan.apply(getMemberVolumes),
     ...(getVolumeGrowth(shape) && { growth: plan.apply(getVolumeGrowth) }),
     statefulSetUid: (objects["nodes"] as kubernetes.apps.v1.StatefulSet).metadata.uid,
