@@ -60,6 +60,12 @@ const copyResponse = z.object({
   failure: z.string().nullable().describe("Why the latest attempt to update the copy failed. Null if it succeeded"),
 });
 
+const inProgressResponse = backupResponse.pick({ id: true, kind: true }).extend({
+  since: timestamp,
+  files: z.int().describe("Number of the datasets' files that are stored so far"),
+  total_files: z.int(),
+});
+
 export const backupsResponse = z.object({
   place: z.string().describe("Backup location: a directory or s3://bucket/prefix"),
   encrypted: z.boolean(),
@@ -74,6 +80,10 @@ export const backupsResponse = z.object({
     .object({ since: timestamp, entries: z.int().describe("Number of keys read so far") })
     .nullable()
     .describe("The full backup in progress. Null if none is running"),
+  in_progress: z
+    .array(inProgressResponse)
+    .optional()
+    .describe("The full and incremental backups that are being written"),
   failure: z.string().nullable().describe("Why full backups are failing. Null if they are not"),
   copies: z.array(copyResponse).optional().describe("The state of each of backup.copies"),
 });
@@ -94,9 +104,10 @@ const backupsQuery = z.object({
 /** Prevents a request from being forwarded endlessly while the leader changes. */
 const createQuery = z.object({ passed_on: forwardedQuery });
 
-/** Timeouts for requests that are forwarded to the node that writes the backups. */
+/** Timeout for a listing that is forwarded to the node that writes the backups. */
 const listTimeoutMilliseconds = 60_000;
-const backupTimeoutMilliseconds = 6 * 3_600_000;
+/** The longest that a timer allows. A backup has no deadline: it fails if its storage makes no progress. */
+export const backupTimeoutMilliseconds = 2 ** 31 - 1;
 
 const tags = ["backups"];
 const path = "/api/v1/backups";
@@ -143,6 +154,11 @@ export function backupRoutes(parent: FastifyInstance, deps: AppDeps): void {
         next_at: local.nextAt?.toISOString() ?? null,
         running:
           local.running === null ? null : { since: local.running.since.toISOString(), entries: local.running.entries },
+        in_progress: local.inProgress.map(({ since, totalFiles, ...rest }) => ({
+          ...rest,
+          since: since.toISOString(),
+          total_files: totalFiles,
+        })),
         failure: deps.backups.failure ?? null,
         copies: getCopyStatuses(local.latest, deps.config.current.backup.copies),
       };

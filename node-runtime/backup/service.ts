@@ -13,9 +13,10 @@ import type { LocationSurvey } from "./repository/survey.ts";
 import { type BackupOperation, FailureTracker } from "./writer/failures.ts";
 import { BackupScheduler } from "./writer/scheduler.ts";
 import type { RunningBackup } from "./writer/session.ts";
+import { describeBackupLag } from "./lag.ts";
 import { PasswordRotation } from "./password-rotation.ts";
 import { backupSettings } from "./settings.ts";
-import type { BackupListing, BackupRecord, BackupRepository, StateSource } from "./types.ts";
+import type { BackupInProgress, BackupListing, BackupRecord, BackupRepository, StateSource } from "./types.ts";
 
 /**
  * Returns the node that creates backups: the leader or, with an external etcd (whose leader is not a node), the live member
@@ -52,6 +53,7 @@ interface BackupOverview extends BackupListing {
   /** When the next full backup is due. */
   readonly nextAt: Date | null;
   readonly running: RunningBackup | null;
+  readonly inProgress: readonly BackupInProgress[];
 }
 
 export class BackupService {
@@ -61,6 +63,7 @@ export class BackupService {
   readonly #enqueueEvent: Cluster["enqueueEvent"] = (event) => {
     this.#options.cluster().enqueueEvent(event);
   };
+  #enabledAt: number | undefined;
   #peers: Promise<PeerClient | undefined> | undefined;
   #open: { keeper: BackupScheduler; checkpoints: Checkpoints; unsubscribe: () => void } | undefined;
 
@@ -99,9 +102,13 @@ export class BackupService {
       recordDrill: (result) => this.recordDrill(result),
     });
     const checkpoints = new Checkpoints(common);
-    this.passwordRotation.reload();
-    const unsubscribe = config.subscribe(() => {
+    const applyConfig = (): void => {
+      this.#enabledAt = config.current.backup.enabled ? (this.#enabledAt ?? now()) : undefined;
       this.passwordRotation.reload();
+    };
+    applyConfig();
+    const unsubscribe = config.subscribe(() => {
+      applyConfig();
       keeper.configChanged();
       checkpoints.configChanged();
     });
@@ -139,6 +146,14 @@ export class BackupService {
     };
   }
 
+  /** Returns the reason if the newest restore point is too old. */
+  describeLag({ covered_until: coveredUntil }: BackupStatus): string | undefined {
+    const { config, now } = this.#options;
+    const enabledAt = this.#enabledAt;
+    if (enabledAt === undefined) return undefined;
+    return describeBackupLag(config.current.backup, coveredUntil, { enabledAt, now: now() });
+  }
+
   /** Why full backups are currently failing; undefined if they are not. */
   get failure(): string | undefined {
     return this.#failures.getReason("full");
@@ -172,6 +187,7 @@ export class BackupService {
       latest,
       nextAt: getNextRunTime(backup.schedule, new Date(now())),
       running: session.running,
+      inProgress: session.inProgress,
     };
   }
 

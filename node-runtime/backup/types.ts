@@ -208,14 +208,19 @@ export interface BackupRepository {
   list(): Promise<BackupListing>;
   /** @throws BackupError if, for example, the backup does not exist, none covers the time, or the changes have a gap */
   find(request: RestoreRequest): Promise<RestorePoint>;
-  /** @throws BackupError */
-  open(point: RestorePoint): Promise<RestoredState>;
+  /**
+   * @param scratchDirectory takes the changes that do not fit into memory; the caller removes it after a failure
+   * @throws BackupError, errors of the file system
+   */
+  open(point: RestorePoint, scratchDirectory?: string): Promise<RestoredState>;
   /** Writes and verifies the datasets of a restore point in new directories. @throws BackupError, errors of the file system */
   restoreDatasets(point: RestorePoint, locate: (dataset: string) => string, signal?: AbortSignal): Promise<void>;
   /** Removes the files of the writer's timeline and its ancestors that no backup needs any more. @throws BackupError */
   removeUnusedFiles(writer: BackupWriter): Promise<void>;
   /** Removes backups, including those listed as problems. Missing backups are ignored. @throws BackupError */
   remove(ids: readonly string[]): Promise<void>;
+  /** The backups that this instance is writing. {@link list} omits them. */
+  readonly inProgress: readonly BackupInProgress[];
   /** Display name of the location, without secrets: `/mnt/backups/orders`, `s3://bucket/orders`. */
   readonly place: string;
   /** The object store and the key, for copying objects as they are stored. */
@@ -240,6 +245,13 @@ export interface DeltaContent extends Pick<BackupRecord, "parent" | "fromTime" |
   readonly toRevision: number;
   /** Consecutive batches in revision order. Their buffers are reused once they are stored. */
   readonly changes: readonly EncodedChanges[];
+}
+
+export interface BackupInProgress extends Pick<BackupRecord, "id" | "kind"> {
+  readonly since: Date;
+  /** How many of the datasets' files are stored. */
+  readonly files: number;
+  readonly totalFiles: number;
 }
 
 export interface BackupListing {

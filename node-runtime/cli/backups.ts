@@ -3,7 +3,7 @@ import { setTimeout as delay } from "node:timers/promises";
 import type { NodeConfig } from "@quorumkit/schema";
 import type { z } from "zod";
 import { formatSize } from "../common/format-size.ts";
-import { backupResponse, backupsResponse } from "../api/backups.ts";
+import { backupResponse, backupsResponse, backupTimeoutMilliseconds } from "../api/backups.ts";
 import { isInFuture } from "../backup/repository/timelines.ts";
 import { Loop } from "../common/loop.ts";
 import { loadNodeConfig, readFromNode } from "../command/node-client.ts";
@@ -12,7 +12,6 @@ import { CommandError, count, formatTable, type Output, printResult } from "../c
 export type ListedBackup = z.output<typeof backupResponse>;
 export type BackupList = z.output<typeof backupsResponse>;
 
-const backupTimeoutMilliseconds = 6 * 3_600_000;
 const listTimeoutMilliseconds = 60_000;
 /** Maximum number of backups per response. */
 const maxListed = 400;
@@ -77,6 +76,9 @@ export function isConflict({ document }: CommandError): boolean {
 function describeBackups(list: BackupList, now: number, output: Pick<Output, "style">): string {
   return [
     ...describeStored(list, now, output),
+    ...(list.in_progress ?? []).map(
+      (backup) => `running: ${backup.id}, started ${describeAge(new Date(backup.since), now)}${describeFiles(backup)}`,
+    ),
     ...(list.failure === null ? [] : [output.style("red", `backups are failing: ${list.failure}`)]),
     formatSummary(list, now),
     ...(list.copies ?? []).map(({ name, place, covered_until: covered, failure }) => {
@@ -85,6 +87,11 @@ function describeBackups(list: BackupList, now: number, output: Pick<Output, "st
       return failure === null ? line : output.style("red", `${line}; failing: ${failure}`);
     }),
   ].join("\n");
+}
+
+function describeFiles(backup: { files: number; total_files: number } | undefined): string {
+  if (backup === undefined || backup.total_files === 0) return "";
+  return `; ${backup.files} of ${count(backup.total_files, "file")} stored`;
 }
 
 /** Formats the information that is available from the storage alone. */
@@ -210,8 +217,9 @@ function showProgress(fetchBackups: () => Promise<BackupList>, output: Output): 
         hasWaited = true;
         return 1_000;
       }
-      const { running, made_by: writerId } = await fetchBackups();
-      const text = running === null ? "" : `${writerId} has read ${count(running.entries, "key")}`;
+      const { running, in_progress: inProgress, made_by: writerId } = await fetchBackups();
+      const files = describeFiles(inProgress?.find(({ kind }) => kind === "full"));
+      const text = running === null ? "" : `${writerId} has read ${count(running.entries, "key")}${files}`;
       if (text !== "" && text !== lastMessage) output.err(text);
       lastMessage = text;
       return 1_000;

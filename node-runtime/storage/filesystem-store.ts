@@ -52,6 +52,8 @@ type SpaceGuard = (directory: string) => { take(bytes: number): Promise<void> };
 export class FilesystemObjectStore implements ObjectStore {
   readonly owner: StoreOwner;
   readonly description: string;
+  /** Each request to a hung mount blocks one of libuv's four threads, which the node needs too. */
+  readonly concurrency = 2;
   readonly #path: string;
   readonly #guardSpace: SpaceGuard | undefined;
   readonly #cleanedAt = new Map<string, number>();
@@ -106,10 +108,11 @@ export class FilesystemObjectStore implements ObjectStore {
     });
   }
 
-  async list(folder: string): Promise<readonly StoredObject[]> {
+  async list(folder: string, onProgress?: () => void): Promise<readonly StoredObject[]> {
     return this.#try(`listing ${folder}`, async () => {
       const objects: StoredObject[] = [];
       for (const file of await this.#files(folder)) {
+        onProgress?.();
         if (file.startsWith(".")) continue;
         const name = `${folder}/${file}`;
         const found = await this.#stat(name).catch(() => null);

@@ -35,11 +35,13 @@ export interface StoreOwner {
   failureKind(error: unknown): string | undefined;
 }
 
-/** Every method throws the owner's errors. */
+/** Every method throws the owner's errors. `onProgress` is called while a long listing advances. */
 export interface ObjectStore {
   readonly owner: StoreOwner;
   /** The location for messages, without secrets. */
   readonly description: string;
+  /** How many objects a bulk operation should transfer at a time. */
+  readonly concurrency: number;
   /** @param create whether to create a missing location @returns whether the location existed */
   prepare(create: boolean): Promise<boolean>;
   /** Atomically creates or replaces an object. */
@@ -47,11 +49,11 @@ export interface ObjectStore {
   /** Creates a small object if it does not exist. @returns whether it was created */
   putIfAbsent(name: string, content: Uint8Array): Promise<boolean>;
   /** Undefined if the object does not exist. Reading the content can throw too. */
-  get(name: string): Promise<AsyncIterable<Uint8Array> | undefined>;
+  get(name: string, onProgress?: () => void): Promise<AsyncIterable<Uint8Array> | undefined>;
   /** The complete objects in a folder. */
-  list(folder: string): Promise<readonly StoredObject[]>;
+  list(folder: string, onProgress?: () => void): Promise<readonly StoredObject[]>;
   /** The versions of the objects whose names begin with `start`. Only buckets have versions. */
-  listVersions?(start: string): Promise<readonly ObjectVersion[]>;
+  listVersions?(start: string, onProgress?: () => void): Promise<readonly ObjectVersion[]>;
   /** Idempotent. */
   remove(name: string): Promise<void>;
   /**

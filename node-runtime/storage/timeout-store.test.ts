@@ -19,6 +19,7 @@ function hangingStore(description: string): { place: ObjectStore; wake: () => vo
   const place: ObjectStore = {
     owner: backupStoreOwner,
     description,
+    concurrency: 1,
     prepare: () => awake.then(() => true),
     put: async (_name, content) => {
       for await (const block of content) {
@@ -119,4 +120,17 @@ test("a retry fails fast if the store is still unavailable", async (t) => {
   wake();
   await turn();
   assert.deepEqual(await store.list("full"), []);
+});
+
+test("a listing may take any time while it advances", async (t) => {
+  t.mock.timers.enable({ apis: ["setTimeout"] });
+  const list: ObjectStore["list"] = async (_folder, onProgress) => {
+    for (let page = 0; page < 5; page += 1) {
+      await advanceTime(t, minute - 1);
+      onProgress?.();
+    }
+    return [];
+  };
+  const store = new TimeoutObjectStore({ ...hangingStore("/mnt/large").place, list }, minute);
+  assert.deepEqual(await store.list("datasets"), []);
 });

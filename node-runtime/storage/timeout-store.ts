@@ -15,6 +15,7 @@ const stalled = new Map<string, Set<Promise<unknown>>>();
 export class TimeoutObjectStore implements ObjectStore {
   readonly owner: StoreOwner;
   readonly description: string;
+  readonly concurrency: number;
   readonly #store: ObjectStore;
   readonly #limit: number;
   readonly #onRead: ((bytes: number) => void) | undefined;
@@ -27,6 +28,7 @@ export class TimeoutObjectStore implements ObjectStore {
     this.#onRead = onRead;
     this.owner = store.owner;
     this.description = store.description;
+    this.concurrency = store.concurrency;
     this.#store = store;
     this.#limit = limitMilliseconds;
     this.#location = `${store.owner.options} ${store.description}`;
@@ -45,16 +47,19 @@ export class TimeoutObjectStore implements ObjectStore {
   }
 
   async get(name: string): Promise<AsyncIterable<Uint8Array> | undefined> {
-    const content = await this.#run(`reading ${name}`, () => this.#store.get(name));
+    const content = await this.#run(`reading ${name}`, ({ touch }) => this.#store.get(name, touch));
     return content && this.#read(name, content);
   }
 
   list(folder: string): Promise<readonly StoredObject[]> {
-    return this.#run(`listing ${folder}`, () => this.#store.list(folder));
+    return this.#run(`listing ${folder}`, ({ touch }) => this.#store.list(folder, touch));
   }
 
   listVersions(start: string): Promise<readonly ObjectVersion[]> {
-    return this.#run(`listing versions of ${start}`, async () => (await this.#store.listVersions?.(start)) ?? []);
+    return this.#run(
+      `listing versions of ${start}`,
+      async ({ touch }) => (await this.#store.listVersions?.(start, touch)) ?? [],
+    );
   }
 
   remove(name: string): Promise<void> {
@@ -161,6 +166,12 @@ class IdleTimer {
       if (!this.#isExpired) await source.return?.();
     }
   }
+
+  /** Records progress. */
+  readonly touch = (): void => {
+    this.stop();
+    if (!this.#isExpired) this.#start();
+  };
 
   stop(): void {
     clearTimeout(this.#timer);

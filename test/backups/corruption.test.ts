@@ -234,7 +234,8 @@ function getCorruptions(of: Stored): Corruption[] {
         rmSync(record(copy));
       },
       code: "backup-unfinished",
-      reason: /has no record and cannot be used: it was not finished, or its record was deleted/,
+      reason:
+        /has no record and cannot be used: it is still being written, it was not finished, or its record was deleted/,
     }),
     damage("record of another backup", {
       damage: (copy) => {

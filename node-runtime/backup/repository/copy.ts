@@ -2,6 +2,7 @@
  * Copies backups to an additional location. Objects are copied as they are stored, so the copy has the repository's key,
  * nothing is encrypted twice, and two nodes that copy the same backup write the same bytes.
  */
+import { forEachConcurrently } from "../../common/concurrently.ts";
 import type { BackupError } from "../errors.ts";
 import type { BackupRecord } from "../types.ts";
 import { copyBlob, singleChunk, verifyStored } from "./content.ts";
@@ -105,14 +106,15 @@ class DatasetCopier {
     const manifest = record.datasets?.manifest;
     if (manifest === undefined || (this.#complete.has(manifest.name) && !verify)) return;
     this.#sizes ??= new Map((await to.place.list(datasetFolder)).map(({ name, sizeBytes }) => [name, sizeBytes]));
-    for (const blob of [...(await readManifest(from, record)), manifest]) {
+    const sizes = this.#sizes;
+    const limit = Math.min(from.place.concurrency, to.place.concurrency);
+    await forEachConcurrently([...(await readManifest(from, record)), manifest], limit, async (blob) => {
       signal.throwIfAborted();
-      const isListed = this.#sizes.get(blob.name) === blob.sizeBytes;
-      if (isListed && (!verify || (await verifyStored(to, blob.name, blob).then(() => true, ignoreUnreadable))))
-        continue;
+      const isListed = sizes.get(blob.name) === blob.sizeBytes;
+      if (isListed && (!verify || (await verifyStored(to, blob.name, blob).then(() => true, ignoreUnreadable)))) return;
       await copyBlob(from.place, to.place, record.id, blob);
-      this.#sizes.set(blob.name, blob.sizeBytes);
-    }
+      sizes.set(blob.name, blob.sizeBytes);
+    });
     this.#complete.add(manifest.name);
   }
 }

@@ -111,3 +111,31 @@ test("retention removes a file only if it is old, of its own timeline, and certa
   await fixture.repository.removeUnusedFiles(later);
   assert.equal((await fixture.objects()).length, 2, "the writer will reuse them");
 });
+
+test("files are stored in parallel, and a running backup is not a problem", async (t) => {
+  const fixture = new DatasetFixture(t);
+  const files = { "blobs/a": "1", "blobs/b": "2", "blobs/c": "3" };
+  await writeFiles(fixture.data, files);
+  const { repository } = fixture;
+  const { place } = repository.context;
+  const [saturated, released] = [Promise.withResolvers<undefined>(), Promise.withResolvers<undefined>()];
+  const put = place.put.bind(place);
+  let uploads = 0;
+  place.put = async (name, content) => {
+    if (name.startsWith("datasets/")) {
+      uploads += 1;
+      if (uploads === 2) saturated.resolve(undefined);
+      await released.promise;
+    }
+    return put(name, content);
+  };
+  const backup = fixture.backUpFully();
+  await saturated.promise;
+  assert.deepEqual(await repository.list(), { backups: [], problems: [] });
+  assert.partialDeepStrictEqual(repository.inProgress, [{ kind: "full", files: 0, totalFiles: 3 }]);
+  assert.equal(uploads, place.concurrency);
+  released.resolve(undefined);
+  await backup;
+  assert.deepEqual(repository.inProgress, []);
+  assert.deepEqual(await restore(t, fixture), files);
+});

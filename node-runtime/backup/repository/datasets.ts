@@ -6,6 +6,7 @@ import { createHash, type Hash, randomBytes } from "node:crypto";
 import { lstat, mkdir, open, readdir } from "node:fs/promises";
 import { dirname, join } from "node:path";
 import { z } from "zod";
+import { forEachConcurrently } from "../../common/concurrently.ts";
 import { ignoreMissing, syncDirectories } from "../../common/files.ts";
 import { readBlocks } from "../../storage/filesystem-store.ts";
 import { BackupError } from "../errors.ts";
@@ -41,6 +42,8 @@ interface SnapshotRequest {
   /** Reads back the objects that are reused, and replaces those that are missing, corrupted or have a revoked key. */
   readonly verify: boolean;
   readonly now: () => number;
+  /** Called for each file that is done. */
+  readonly onFile: () => void;
 }
 
 export class DatasetWriter {
@@ -70,17 +73,22 @@ export class DatasetWriter {
   /** Stores the files that have changed, and then the manifest. @throws BackupError, errors of the file system */
   async store(scanned: readonly LocalFile[], request: SnapshotRequest): Promise<DatasetSnapshot> {
     const known = (this.#files ??= await this.#readNewestManifest());
-    const files: StoredFile[] = [];
-    for (const file of scanned) {
+    // A concurrent backup may add newer files meanwhile, which must stay known.
+    const deleted = new Set(known.keys());
+    // The order is kept, so that an unchanged manifest can be reused.
+    const results = Array.from<StoredFile | undefined>({ length: scanned.length });
+    await forEachConcurrently(scanned.entries(), this.#source.place.concurrency, async ([index, file]) => {
       if (this.#closed) throw new Error("the backup was cancelled");
       // The workload may delete a file while it is being backed up.
       const stored = await this.#storeFile(file, known.get(file.path), request).catch(ignoreMissing);
-      if (stored === undefined) continue;
+      request.onFile();
+      if (stored === undefined) return;
       known.set(file.path, stored);
-      files.push(stored);
-    }
-    const paths = new Set(files.map(({ path }) => path));
-    for (const path of known.keys()) if (!paths.has(path)) known.delete(path);
+      deleted.delete(file.path);
+      results[index] = stored;
+    });
+    for (const path of deleted) known.delete(path);
+    const files = results.filter((file) => file !== undefined);
     const bytes = files.reduce((sum, file) => sum + file.bytes, 0);
     return { names: this.#local.names, bytes, manifest: await this.#storeManifest(files, request) };
   }
@@ -122,10 +130,12 @@ export class DatasetWriter {
   }
 
   async #storeManifest(files: readonly StoredFile[], request: SnapshotRequest): Promise<StoredBlob> {
-    const lines = files.map((file) => `${JSON.stringify(manifestEntry.parse(file))}\n`);
-    const digest = lines.reduce((hash, line) => hash.update(line), createHash("sha256")).digest("hex");
+    const lines = () => files.values().map((file) => `${JSON.stringify(manifestEntry.parse(file))}\n`);
+    const digest = lines()
+      .reduce((hash, line) => hash.update(line), createHash("sha256"))
+      .digest("hex");
     if (this.#manifest?.digest === digest && !request.verify) return this.#manifest.blob;
-    const blob = await this.#upload(toBlocks(lines), request);
+    const blob = await this.#upload(toBlocks(lines()), request);
     this.#manifest = { digest, blob };
     return blob;
   }
@@ -163,9 +173,9 @@ export async function restoreDatasets(
   for (const record of chain.slice(-2)) {
     for (const file of await readManifest(source, record)) files.set(file.path, { id: record.id, file });
   }
-  for (const { id, file } of files.values()) {
+  await forEachConcurrently(files.values(), source.place.concurrency, async ({ id, file }) => {
     const [dataset = "", ...segments] = file.path.split("/");
-    if (!names.includes(dataset)) continue;
+    if (!names.includes(dataset)) return;
     signal?.throwIfAborted();
     const path = join(locate(dataset), ...segments);
     await mkdir(dirname(path), { recursive: true });
@@ -176,7 +186,7 @@ export async function restoreDatasets(
     if ((await digestFile(path)) !== file.digest) {
       throw new BackupError("restore-mismatch", `the restored file ${path} differs from the one in backup ${id}`);
     }
-  }
+  });
   await syncDirectories([...directories]);
 }
 
@@ -205,7 +215,7 @@ export async function removeUnusedFiles(
     for (const file of await readManifest(source, record)) unused.delete(file.name);
   }
   for (const name of options.inUse()) unused.delete(name);
-  for (const name of unused) await source.place.remove(name);
+  await forEachConcurrently(unused, source.place.concurrency, (name) => source.place.remove(name));
 }
 
 /** @throws BackupError */

@@ -18,6 +18,7 @@ import {
 } from "./key.ts";
 import { describeRecipients, readKeyCopy } from "./key-copies.ts";
 import { type Keyring, rotateKeyring } from "./keyring.ts";
+import { SegmentedObjectStore } from "../../storage/segmented-store.ts";
 import { TimeoutObjectStore } from "../../storage/timeout-store.ts";
 import type { ObjectStore } from "../../storage/object-store.ts";
 import { cleanPrefix, backupStoreOwner, type CopyLocation, type RepositorySettings } from "./location.ts";
@@ -38,7 +39,7 @@ export async function openRepository(settings: RepositorySettings): Promise<Back
       "encrypted backups require a password: set backup.storage.password_file, or set backup.storage.encryption to false",
     );
   }
-  const store = new TimeoutObjectStore(await openObjectStore({ ...settings, create }), undefined, settings.onRead);
+  const store = await openBackupStore({ ...settings, create });
   try {
     const existed = await store.prepare(create);
     if (!create) await requireBackups(store, existed, settings);
@@ -99,6 +100,11 @@ async function prepareSpool(
   if (dataDirectory === undefined) return undefined;
   await removeSpooled(dataDirectory);
   return storage.type === "filesystem" && (await isSameDisk(description, dataDirectory)) ? undefined : dataDirectory;
+}
+
+/** Returns the object store that backups are written to and read from. @throws BackupError backup-config */
+export async function openBackupStore(settings: RepositorySettings): Promise<ObjectStore> {
+  return new SegmentedObjectStore(new TimeoutObjectStore(await openObjectStore(settings), undefined, settings.onRead));
 }
 
 /** Returns the bare object store, without timeouts. Sends no request. @throws BackupError backup-config */

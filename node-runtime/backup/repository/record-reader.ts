@@ -2,6 +2,7 @@
  * Reads the records at a location. It is separate from record.ts, which a node needs at startup, so that the encryption code
  * is loaded only if backups are used.
  */
+import { forEachConcurrently } from "../../common/concurrently.ts";
 import { BackupError, type BackupErrorCode } from "../errors.ts";
 import type { BackupListing, BackupProblem, BackupRecord } from "../types.ts";
 import { isEncrypted, noCipher } from "./cipher.ts";
@@ -39,14 +40,10 @@ export class RecordReader {
 
   async #readAll(ids: readonly string[], objects: ReadonlyMap<string, StoredObject>): Promise<ReadResult[]> {
     const found: ReadResult[] = [];
-    const waiting = ids.values();
-    const reader = async (): Promise<void> => {
-      for (const id of waiting) {
-        const one = await this.#readOrReport(id, objects);
-        if (one !== undefined) found.push(one);
-      }
-    };
-    await Promise.all(Array.from({ length: readConcurrency }, reader));
+    await forEachConcurrently(ids, readConcurrency, async (id) => {
+      const one = await this.#readOrReport(id, objects);
+      if (one !== undefined) found.push(one);
+    });
     return found;
   }
 
@@ -74,7 +71,7 @@ export class RecordReader {
     if (record === undefined) {
       return problem(
         id,
-        `backup ${id} has no record and cannot be used: it was not finished, or its record was deleted`,
+        `backup ${id} has no record and cannot be used: it is still being written, it was not finished, or its record was deleted`,
         "backup-unfinished",
       );
     }

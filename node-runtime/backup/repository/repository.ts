@@ -1,6 +1,7 @@
 /** A backup repository on an object store: full backups, deltas and their records. */
 import { createHash, type Hash } from "node:crypto";
 import type {
+  BackupInProgress,
   BackupListing,
   BackupRecord,
   BackupRepository,
@@ -38,6 +39,9 @@ export class ObjectStoreRepository implements BackupRepository {
   readonly #records: RecordReader;
   readonly #now: () => number;
   readonly #datasets: DatasetWriter | undefined;
+  readonly #inProgress = new Set<BackupInProgress>();
+  /** For each running listing, the IDs of the backups that were being written at any time during it. */
+  readonly #listings = new Set<Set<string>>();
 
   constructor(source: RepositoryContext, now: () => number = Date.now, datasets?: DatasetDirectories) {
     this.place = source.place.description;
@@ -93,9 +97,16 @@ export class ObjectStoreRepository implements BackupRepository {
     return record !== undefined;
   }
 
+  get inProgress(): readonly BackupInProgress[] {
+    return [...this.#inProgress];
+  }
+
   async list(): Promise<BackupListing> {
-    const { backups, problems } = await this.#records.list();
-    return { backups: inTimelineOrder(backups), problems };
+    const written = new Set(this.inProgress.map(({ id }) => id));
+    this.#listings.add(written);
+    const { backups, problems } = await this.#records.list().finally(() => this.#listings.delete(written));
+    // A running backup has no record yet. Retention would remove it as unfinished if it takes long enough.
+    return { backups: inTimelineOrder(backups), problems: problems.filter(({ id }) => !written.has(id)) };
   }
 
   async find(request: RestoreRequest): Promise<RestorePoint> {
@@ -106,8 +117,8 @@ export class ObjectStoreRepository implements BackupRepository {
     });
   }
 
-  open(point: RestorePoint): Promise<RestoredState> {
-    return readRestorePoint(this.context, point);
+  open(point: RestorePoint, scratchDirectory?: string): Promise<RestoredState> {
+    return readRestorePoint(this.context, point, scratchDirectory);
   }
 
   restoreDatasets(point: RestorePoint, locate: (dataset: string) => string, signal?: AbortSignal): Promise<void> {
@@ -136,6 +147,12 @@ export class ObjectStoreRepository implements BackupRepository {
     return this.context.place.close();
   }
 
+  #track(backup: BackupInProgress): Disposable {
+    this.#inProgress.add(backup);
+    for (const written of this.#listings) written.add(backup.id);
+    return { [Symbol.dispose]: () => this.#inProgress.delete(backup) };
+  }
+
   async #write(
     kind: BackupRecord["kind"],
     position: Position,
@@ -151,11 +168,16 @@ export class ObjectStoreRepository implements BackupRepository {
     const source = { place, cipher, spool: kind === "full" ? spool : undefined };
     // Files are listed now and uploaded later, because the revision of a full backup may be compacted meanwhile.
     const files = (await this.#datasets?.scan()) ?? [];
+    const progress = { id, kind, since: new Date(began), files: 0, totalFiles: files.length };
+    using _tracking = this.#track(progress);
     const stored = await writeContent(source, names.content, blocks);
     try {
       await verifyStored(this.context, names.content, stored);
       if (kind === "full") await this.context.restoreKey?.();
-      const datasets = await this.#datasets?.store(files, { timeline, verify: kind === "full", now });
+      const onFile = (): void => {
+        progress.files += 1;
+      };
+      const datasets = await this.#datasets?.store(files, { timeline, verify: kind === "full", now, onFile });
       const tookMilliseconds = Math.max(0, now() - began);
       const owner = { cluster, system, timeline, generation, ancestors, nodeId, version };
       const record: BackupRecord = {

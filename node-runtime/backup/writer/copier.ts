@@ -4,7 +4,6 @@ import type { NodeConfig } from "@quorumkit/schema";
 import type { Logger } from "pino";
 import { Loop } from "../../common/loop.ts";
 import type { ObjectStore } from "../../storage/object-store.ts";
-import { TimeoutObjectStore } from "../../storage/timeout-store.ts";
 import type { Store } from "../../store/store.ts";
 import { BackupError } from "../errors.ts";
 import { chainEnd } from "../repository/chain.ts";
@@ -15,7 +14,7 @@ import { createKey, readBackKey, readKeyring, readStoredKey, replaceKey, updateA
 import { isSameKeyring } from "../repository/keyring.ts";
 import type { CopyLocation, RepositorySettings } from "../repository/location.ts";
 import { readCoverage } from "../repository/markers.ts";
-import { openObjectStore } from "../repository/open.ts";
+import { openBackupStore } from "../repository/open.ts";
 import { identifyPassword } from "../repository/password.ts";
 import { parseRecordId } from "../repository/record.ts";
 import { ObjectStoreRepository } from "../repository/repository.ts";
@@ -149,7 +148,7 @@ export class BackupCopy {
 
   async #open(): Promise<BackupRepository> {
     const { settings, primary, writer } = this.#options;
-    const place = new TimeoutObjectStore(await openObjectStore({ ...settings, ...this.#location }));
+    const place = await openBackupStore({ ...settings, ...this.#location });
     return new ObjectStoreRepository({ place, cipher: primary.context.cipher }, writer.now);
   }
 

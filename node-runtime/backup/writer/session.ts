@@ -10,7 +10,15 @@ import { chainEnd } from "../repository/chain.ts";
 import { expiredBackups, retentionPolicy, uncountedUntil, unreadableFullBackups } from "../repository/retention.ts";
 import { isFull } from "../repository/timelines.ts";
 import { BackupError } from "../errors.ts";
-import type { BackupKind, BackupListing, BackupRecord, BackupRepository, BackupWriter, StateSource } from "../types.ts";
+import type {
+  BackupInProgress,
+  BackupKind,
+  BackupListing,
+  BackupRecord,
+  BackupRepository,
+  BackupWriter,
+  StateSource,
+} from "../types.ts";
 import { type Admission, admit, getLineage } from "./admission.ts";
 import type { Copier } from "./copier.ts";
 import { DrillScheduler, type DrillSchedulerOptions } from "./drill-scheduler.ts";
@@ -126,6 +134,10 @@ export class BackupSession {
   /** @throws BackupError */
   list(): Promise<BackupListing> {
     return this.#options.repository.list();
+  }
+
+  get inProgress(): readonly BackupInProgress[] {
+    return this.#options.repository.inProgress;
   }
 
   get running(): RunningBackup | null {

@@ -25,6 +25,9 @@ export interface ObjectAddress {
   readonly Key: string;
 }
 
+/** Bulk transfers to or from a bucket. Each holds up to two parts in memory. */
+export const concurrentTransfers = 8;
+
 const attempts = 4;
 const connectMilliseconds = 5_000;
 const idleMilliseconds = 30_000;

@@ -9,14 +9,14 @@ import {
   PutObjectCommand,
   UploadPartCommand,
 } from "@aws-sdk/client-s3";
-import { bodyWithMd5, BucketClient, type BucketStorage } from "./client.ts";
+import { bodyWithMd5, BucketClient, type BucketStorage, concurrentTransfers } from "./client.ts";
 import { createConditionally, createWithLock, supportsConditionalWrites } from "./create.ts";
 import { download } from "./download.ts";
 import { describeError } from "./errors.ts";
 import { S3SnapshotStore, listVersions, storedObject } from "./versions.ts";
 import type { ObjectVersion, ObjectStore, StoredObject, StoreOwner } from "../object-store.ts";
 
-/** S3 allows 10,000 parts of at least 5 MiB, so objects can have 80 GB. At most two parts are in memory. */
+/** S3 allows 10,000 parts; segmented-store.ts splits larger objects. At most two parts are in memory. */
 export const partBytes = 8 * 1024 * 1024;
 /** The timeout for aborting a failed upload. If it expires, the abort is retried later. */
 const abortMilliseconds = 10_000;
@@ -48,6 +48,7 @@ interface MultipartUpload {
 export class S3ObjectStore implements ObjectStore {
   readonly owner: StoreOwner;
   readonly description: string;
+  readonly concurrency = concurrentTransfers;
   readonly client: BucketClient;
   readonly #followRedirect: boolean;
   /** Failed uploads that could not be aborted yet. */
@@ -99,10 +100,11 @@ export class S3ObjectStore implements ObjectStore {
     return download(this.client, { name });
   }
 
-  list(folder: string): Promise<readonly StoredObject[]> {
+  list(folder: string, onProgress?: () => void): Promise<readonly StoredObject[]> {
     return this.client.run(`listing ${folder}`, async () => {
       const objects: StoredObject[] = [];
       for await (const object of this.client.objects(`${folder}/`)) {
+        onProgress?.();
         if (object.Key === undefined || object.Key.endsWith("/")) continue;
         objects.push(storedObject(object.Key.slice(this.client.prefix.length), object));
       }
@@ -110,8 +112,8 @@ export class S3ObjectStore implements ObjectStore {
     });
   }
 
-  listVersions(start: string): Promise<readonly ObjectVersion[]> {
-    return listVersions(this.client, start);
+  listVersions(start: string, onProgress?: () => void): Promise<readonly ObjectVersion[]> {
+    return listVersions(this.client, start, onProgress);
   }
 
   remove(name: string): Promise<void> {

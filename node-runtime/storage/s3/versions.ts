@@ -1,6 +1,6 @@
 /** The version history of a versioned bucket, and a read-only view of the bucket at an earlier time. */
 import { ListObjectVersionsCommand, type ListObjectVersionsCommandOutput } from "@aws-sdk/client-s3";
-import type { BucketClient } from "./client.ts";
+import { type BucketClient, concurrentTransfers } from "./client.ts";
 import { download } from "./download.ts";
 import type { ObjectVersion, ObjectStore, StoredObject, StoreOwner } from "../object-store.ts";
 
@@ -15,7 +15,7 @@ export function storedObject(
 }
 
 /** The versions and delete markers of the objects whose names start with `start`. */
-export function listVersions(client: BucketClient, start: string): Promise<ObjectVersion[]> {
+export function listVersions(client: BucketClient, start: string, onProgress?: () => void): Promise<ObjectVersion[]> {
   return client.run(`listing versions of ${start}`, async () => {
     const versions: ObjectVersion[] = [];
     let page: ListObjectVersionsCommandOutput | undefined;
@@ -23,6 +23,7 @@ export function listVersions(client: BucketClient, start: string): Promise<Objec
       const { NextKeyMarker: KeyMarker, NextVersionIdMarker: VersionIdMarker } = page ?? {};
       const request = { Bucket: client.bucket, Prefix: client.prefix + start, KeyMarker, VersionIdMarker };
       page = await client.s3.send(new ListObjectVersionsCommand(request));
+      onProgress?.();
       const entries = [
         ...(page.Versions ?? []).map((entry) => ({ entry, isDeleteMarker: false })),
         ...(page.DeleteMarkers ?? []).map((entry) => ({ entry, isDeleteMarker: true })),
@@ -72,6 +73,7 @@ function objectsAt(versions: readonly ObjectVersion[], time: number): Map<string
 export class S3SnapshotStore implements ObjectStore {
   readonly owner: StoreOwner;
   readonly description: string;
+  readonly concurrency = concurrentTransfers;
   readonly #client: BucketClient;
   readonly #at: Date;
   /** By folder or top-level name. The past does not change, so each is listed once. */
@@ -93,17 +95,17 @@ export class S3SnapshotStore implements ObjectStore {
     return Versions.length + DeleteMarkers.length > 0;
   }
 
-  async get(name: string): Promise<AsyncIterable<Uint8Array> | undefined> {
-    const version = (await this.#objects(name.replace(/\/.*/s, "/"))).get(name);
+  async get(name: string, onProgress?: () => void): Promise<AsyncIterable<Uint8Array> | undefined> {
+    const version = (await this.#objects(name.replace(/\/.*/s, "/"), onProgress)).get(name);
     return version && download(this.#client, version);
   }
 
-  async list(folder: string): Promise<readonly StoredObject[]> {
-    return [...(await this.#objects(`${folder}/`)).values()];
+  async list(folder: string, onProgress?: () => void): Promise<readonly StoredObject[]> {
+    return [...(await this.#objects(`${folder}/`, onProgress)).values()];
   }
 
-  listVersions(start: string): Promise<readonly ObjectVersion[]> {
-    return listVersions(this.#client, start);
+  listVersions(start: string, onProgress?: () => void): Promise<readonly ObjectVersion[]> {
+    return listVersions(this.#client, start, onProgress);
   }
 
   put(): Promise<never> {
@@ -127,8 +129,9 @@ export class S3SnapshotStore implements ObjectStore {
     return Promise.resolve();
   }
 
-  async #objects(start: string): Promise<ReadonlyMap<string, ObjectVersion>> {
-    const objects = this.#listings.get(start) ?? objectsAt(await this.listVersions(start), Number(this.#at));
+  async #objects(start: string, onProgress?: () => void): Promise<ReadonlyMap<string, ObjectVersion>> {
+    const objects =
+      this.#listings.get(start) ?? objectsAt(await this.listVersions(start, onProgress), Number(this.#at));
     this.#listings.set(start, objects);
     return objects;
   }
