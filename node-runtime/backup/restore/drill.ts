@@ -146,7 +146,7 @@ class Drill {
     const { dataDir } = throwaway.config.storage;
     await mkdir(dataDir, { recursive: true, mode: 0o700 });
     const samples = new KeySampler();
-    const state = await repository.open(point);
+    const state = await repository.open(point, dataDir);
     const built = await buildState({
       state: { point, entries: () => samples.observe(state.entries()) },
       config: throwaway.config,

@@ -192,7 +192,7 @@ async function* observePages(
 
 async function openState(repository: BackupRepository, point: RestorePoint, work: WorkPaths) {
   try {
-    return await repository.open(point);
+    return await repository.open(point, work.directory);
   } catch (error) {
     await discardWork(work);
     throw error;
