@@ -77,7 +77,7 @@ async function clone({ stack, load }: Deployment): Promise<Member> {
   await cloned.shell(findCommands("restore", "pulumi up --stack clone"));
   await load.verify(cloned.members.map(connect), backedUp);
   await cloned.shell("pulumi destroy --stack clone --yes\npulumi stack rm clone --yes\npulumi stack select prod");
-  return stack.findLeader();
+  return await stack.findLeader();
 }
 
 /** Destroys all disks and restores them. Only the writes after the last backup may be lost. */
