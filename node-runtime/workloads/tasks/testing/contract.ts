@@ -6,7 +6,7 @@ const write = (client: Client, item: string) =>
   client("/api/v1/tasks", { method: "POST", body: { type: item, payload: { item } } });
 
 async function exists(client: Client, item: string): Promise<boolean> {
-  const list = await client(`/api/v1/tasks?type=${item}`);
+  const list = await client(`/api/v1/tasks?status=pending&type=${item}`);
   assert.equal(list.status, 200, JSON.stringify(list.body));
   const [task] = (list.body as { tasks: { id: string }[] }).tasks;
   if (task === undefined) return false;
