@@ -174,6 +174,15 @@ export class Writers {
   }
 }
 
+/** Waits until this many members report that they have all their copies and accept writes. */
+export async function untilRedundant(client: VectorClient, members: number): Promise<void> {
+  await until(`${members} members have all their copies`, 120_000, async () => {
+    const report = JSON.stringify((await client.send("GET", "cluster/members")).body);
+    assert.equal(report.match(/"missing_copies":0,"accepts_writes":true\}/g)?.length, members, report);
+    return true;
+  });
+}
+
 /** Each document must be found by its own vector. A replica that was down may take a minute to catch up. */
 export async function assertFound(client: VectorClient, seeds: readonly number[]): Promise<void> {
   let missing = seeds;

@@ -9,7 +9,16 @@ import { aggregate } from "../../node-runtime/workloads/vectors/weaviate/generat
 import { createBackupFolder, expectRestore, runProcess } from "../backups/restore-support.ts";
 import { createNodeSetup, spawnNode } from "../support/running-cluster.ts";
 import { timed, until } from "../support/until.ts";
-import { assertFound, batchOf, dimension, documentOf, GrapeCluster, seedsOf, Writers } from "./grape-cluster.ts";
+import {
+  assertFound,
+  batchOf,
+  dimension,
+  documentOf,
+  GrapeCluster,
+  seedsOf,
+  untilRedundant,
+  Writers,
+} from "./grape-cluster.ts";
 
 const quickIndex = { index: { hnsw: { m: 16, ef_construction: 64 } } };
 
@@ -57,6 +66,7 @@ test("a single node with 10,000 documents and 8 writers grows to three members",
     await running.ready();
   });
   await writers.untilWritten(100);
+  await untilRedundant(client, 3);
   const acknowledged = await writers.stop();
   await cluster.untilPlaced("node-3", 3);
   const after = await listAll(cluster.client("node-3"));
@@ -93,6 +103,7 @@ test("a cluster with documents in format 1 moves them to Weaviate in a rolling u
     await running.stop(id);
     await running.setup(id).write({ vectors: { weaviate: { offload_after: "1s" } } });
     await cluster.launch(id);
+    await untilRedundant(cluster.client(id), 3);
   }
   await cluster.untilOffloaded(leader);
   await cluster.untilPlaced(leader, 3);
@@ -152,6 +163,7 @@ test("a backup of more documents than etcd holds passes a drill, and restores to
   );
   await assertRestored(target.client("node-3"));
   await target.untilPlaced("node-1", 3);
+  await untilRedundant(target.client("node-1"), 3);
 });
 
 test("a standby region copies documents from the primary's Weaviate, follows its writes, and takes over", async (t) => {
@@ -204,6 +216,7 @@ test("a standby region copies documents from the primary's Weaviate, follows its
   );
   assert.equal((await west.send("POST", "documents", documentOf(1))).status, 421);
   await regions.west.untilOffloaded("node-1");
+  await untilRedundant(west, 1);
 
   await regions.east.running.kill("node-1");
   await until("west is promoted", 60_000, () => west.post("documents", documentOf(2_000)));

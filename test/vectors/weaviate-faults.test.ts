@@ -10,7 +10,7 @@ import { runProcess } from "../backups/restore-support.ts";
 import { run } from "../support/command.ts";
 import { mountDisk, unmountDisk } from "../support/disk.ts";
 import { timed, until } from "../support/until.ts";
-import { assertFound, batchOf, documentOf, GrapeCluster, seedsOf, Writers } from "./grape-cluster.ts";
+import { assertFound, batchOf, documentOf, GrapeCluster, seedsOf, untilRedundant, Writers } from "./grape-cluster.ts";
 
 const ids = ["node-1", "node-2", "node-3"];
 
@@ -98,7 +98,13 @@ test("a member that was down or frozen catches up, and deleted documents stay de
   );
   assert.equal((await first.post("documents/delete", { filter: { seed: { $lt: 100 } } }))["deleted"], 100);
   await first.post("documents/batch", batchOf(0, 50));
-  await cluster.untilOffloaded("node-1");
+  // etcd keeps the documents that one replica lacks, and the other members report no missing copies.
+  await delay(5_000);
+  assert.equal(
+    (await cluster.readEtcd("node-1", "vectors/documents/")).filter((value) => value.startsWith("{")).length,
+    50,
+  );
+  await untilRedundant(first, 2);
   await cluster.launch("node-3");
   // A read by ID is never stale.
   assert.equal((await third.send("GET", "documents/d70")).status, 404);
@@ -107,6 +113,8 @@ test("a member that was down or frozen catches up, and deleted documents stay de
     .map((seed) => `d${seed}`)
     .sort();
   const search = { query: "document", filter: { seed: { $lt: 100 } }, top_k: 200 };
+  // Until it has caught up, its searches go to the other replicas.
+  assert.deepEqual(await third.searchIds({ ...search, filter: { seed: { $gte: 50, $lt: 100 } } }), []);
   await timed(t, "searches on the returned member are current", () =>
     until("node-3 has caught up", 60_000, async () => {
       for (const id of ids) {
@@ -152,6 +160,7 @@ test("a member that was down or frozen catches up, and deleted documents stay de
   assert.equal(recovery.code, 0, recovery.errors);
   await cluster.launch("node-3");
   await cluster.untilPlaced("node-3", 1);
+  await untilRedundant(third, 1);
   await third.post("documents/batch", batchOf(2_000, 10));
   await assertFound(third, [...seedsOf(0, 50), ...seedsOf(100, 200), ...seedsOf(2_000, 10)]);
 });

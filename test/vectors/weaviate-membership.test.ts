@@ -5,7 +5,7 @@ import { test, type TestContext } from "node:test";
 import { setTimeout as delay } from "node:timers/promises";
 import { portOffsets } from "@quorumkit/schema/internal/workloads/vectors/engine.ts";
 import { timed, until } from "../support/until.ts";
-import { assertFound, batchOf, documentOf, GrapeCluster, seedsOf, Writers } from "./grape-cluster.ts";
+import { assertFound, batchOf, documentOf, GrapeCluster, seedsOf, untilRedundant, Writers } from "./grape-cluster.ts";
 
 const initial = Array.from({ length: 500 }, (_, seed) => seed);
 
@@ -81,6 +81,24 @@ test("a member that has lost its disk gets its replicas back, and the cluster sh
   await assertFound(cluster.client("node-2"), [...initial, ...acknowledged]);
   await cluster.client("node-2").post("collections", { name: "afterwards" });
   assert.equal((await cluster.repair("node-2")).state, "completed");
+});
+
+test("two members lose their disks in a row, and have all documents once they report no missing copies", async (t) => {
+  const cluster = await GrapeCluster.start(t, 3);
+  const { running } = cluster;
+  await cluster.client("node-1").post("documents/batch", batchOf(0, initial.length));
+  await cluster.untilOffloaded("node-1");
+  const writers = new Writers(t, () => [cluster.client("node-1")], 2, 1_500);
+  for (const id of ["node-2", "node-3"]) {
+    await running.kill(id);
+    await rm(running.setup(id).dataDirectory, { recursive: true });
+    await cluster.launch(id);
+    await timed(t, `${id} has its copies`, () => untilRedundant(cluster.client(id), 3));
+  }
+  await running.kill("node-1");
+  const acknowledged = await writers.stop();
+  await untilRedundant(cluster.client("node-2"), 2);
+  for (const id of ["node-2", "node-3"]) await assertFound(cluster.client(id), [...initial, ...acknowledged]);
 });
 
 for (const replicas of [1, 3]) {

@@ -12,7 +12,7 @@ export interface IndexedCollection {
 }
 
 /** Revisions are those of the local store. Reads throw ApiProblem `index-unavailable` if the engine cannot serve them. */
-export interface VectorEngine extends Pick<Workload, "shards" | "offload" | "drain"> {
+export interface VectorEngine extends Pick<Workload, "shards" | "offload" | "drain" | "redundancy"> {
   readonly name: "usearch" | "weaviate";
   /** The revision up to which this node has followed the store. */
   readonly revision: number;

@@ -65,6 +65,7 @@ export function createVectorsWorkload(context: WorkloadContext): Workload {
       if (context.config().monitoring.enabled) metricsRoute(app, context.metrics);
     },
     health: () => Promise.resolve(monitor.health()),
+    redundancy: () => engine.redundancy?.() ?? { missingCopies: 0, acceptsWrites: true },
     activity: () => Promise.resolve(monitor.activity()),
     shards: () => monitor.shards(),
     repairIndex: () => engine.repair(),

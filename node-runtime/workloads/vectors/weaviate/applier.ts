@@ -37,6 +37,7 @@ export class Applier {
   readonly #saving = new Mutex();
   #applied = 0;
   #isFollowing = false;
+  #failure: string | undefined;
   /** The changes after this revision have not all been queued yet. */
   #unqueuedAfter = Infinity;
   /** The record as this applier has last read or written it. */
@@ -172,16 +173,23 @@ export class Applier {
   /** Repeats the work until it succeeds or its collection is deleted. */
   async #retry(uid: string, work: (collection: Collection) => Promise<unknown>): Promise<void> {
     const { mirror, log, signal } = this.#deps;
+    let reportAt = performance.now() + 2_000;
     for (let failures = 0; ; failures += 1) {
       signal.throwIfAborted();
       const collection = mirror.collectionsByUid.get(uid);
       if (collection === undefined) return;
       try {
         await work(collection);
+        this.#failure = undefined;
         return;
       } catch (error) {
-        if (failures % 30 === 3)
+        // Brief failures are normal while a member restarts.
+        if (performance.now() >= reportAt && !signal.aborted) {
+          reportAt = performance.now() + 30_000;
           log.warn({ err: error, collection: collection.name }, "cannot write to Weaviate; retrying");
+          this.#failure = (error as Error).message.slice(0, 500);
+          await this.#save(true);
+        }
       }
       await delay(Math.min(1_000, 100 * 2 ** failures), undefined, { signal });
     }
@@ -195,7 +203,7 @@ export class Applier {
       const applied = this.#applied;
       if (!isAwaited && offloader.bytes === saved.backlogBytes && applied - saved.applied < maxIdleRevisions) return;
       const settled = Math.max(0, Math.min(applied, offloader.oldest - 1, this.#unqueuedAfter));
-      const progress: Progress = { applied, settled, backlogBytes: offloader.bytes };
+      const progress: Progress = { applied, settled, backlogBytes: offloader.bytes, failure: this.#failure };
       const { succeeded, revision } = await store.txn({
         compare: [{ key: progressKey, target: "modRevision", operator: "=", value: modRevision }],
         then: [{ operation: "put", key: progressKey, value: JSON.stringify(progress) }],

@@ -80,9 +80,9 @@ export class WeaviateClient {
     return (text === "" ? undefined : JSON.parse(text)) as Response;
   }
 
-  /** Asks Weaviate's Raft leader. @throws if that does not respond promptly */
+  /** Reads the instance's own schema, which needs no Raft leader. @throws if it does not respond promptly */
   async hasClass(name: string): Promise<boolean> {
-    const options = { headers: this.#metadata, signal: AbortSignal.timeout(2_000) };
+    const options = { headers: { ...this.#metadata, consistency: "false" }, signal: AbortSignal.timeout(2_000) };
     const response = await fetch(this.#url(`schema/${name}`), options);
     await response.body?.cancel();
     return response.ok;

@@ -78,8 +78,9 @@ export class Counts {
   async #read({ uid }: Collection): Promise<{ documents: number; vectors: number; storedBytes: number } | undefined> {
     const { pool, mirror } = this.#deps;
     try {
-      const reply = await pool.use((client) =>
-        client.call(methods.aggregate, { collection: toClassName(uid), aggregations }, 30_000),
+      const reply = await pool.use(
+        (client) => client.call(methods.aggregate, { collection: toClassName(uid), aggregations }, 30_000),
+        pool.searchable,
       );
       const [bytes, vectors] = aggregations.map(
         ({ property }) => reply.single_result.aggregations.aggregations.find((each) => each.property === property)?.int,

@@ -8,6 +8,7 @@ import { setTimeout as delay } from "node:timers/promises";
 import { weaviate } from "@quorumkit/schema/internal/workloads/vectors/engine.ts";
 import type { HealthCheck } from "../../../common/health-check.ts";
 import { Loop } from "../../../common/loop.ts";
+import type { Redundancy } from "@quorumkit/schema/internal/redundancy.ts";
 import { GrpcError, status } from "../../../grpc/status.ts";
 import { ApiProblem } from "../../../http/problem.ts";
 import { StoreUnavailableError } from "../../../store/errors.ts";
@@ -32,11 +33,15 @@ import type { Version } from "./objects.ts";
 import { InstancePool } from "./pool.ts";
 import { Queries } from "./queries.ts";
 import { Reconciler } from "./reconcile.ts";
+import { ReplicaMonitor } from "./replica-monitor.ts";
 import { describeShards } from "./shards.ts";
 import { Topology } from "./topology.ts";
 
 /** A change that has waited this long shows that Weaviate does not accept writes. */
 const maxLagMilliseconds = 60_000;
+
+/** No member may stop while a change has waited this long. */
+const stalledMilliseconds = 10_000;
 
 /** How long a new cluster waits for all configured members. Copying replicas to them later would take longer. */
 const gatherMilliseconds = 60_000;
@@ -52,9 +57,11 @@ export class WeaviateEngine implements VectorEngine {
   readonly #topology: Topology;
   readonly #queries: Queries;
   readonly #counts: Counts;
+  readonly #replicas: ReplicaMonitor | undefined;
   readonly #stop = new AbortController();
   readonly #loops: Loop[] = [];
   #isStarted = false;
+  #isStoreFull = false;
   #importProgress = "";
 
   constructor(
@@ -70,8 +77,21 @@ export class WeaviateEngine implements VectorEngine {
     this.#objects = new ObjectStore(deps);
     this.#reconciler = new Reconciler(deps, this.#objects);
     this.#topology = new Topology(deps);
-    this.#queries = new Queries(deps.pool, new Availability(deps, this.#topology));
     this.#counts = new Counts(deps);
+    const availability = new Availability(deps, this.#topology);
+    this.#queries = new Queries(deps.pool, availability);
+    this.#replicas =
+      this.#local &&
+      new ReplicaMonitor({
+        ...deps,
+        local: this.#local,
+        objects: this.#objects,
+        reconciler: this.#reconciler,
+        topology: this.#topology,
+        availability,
+        counts: this.#counts,
+        now: () => performance.now(),
+      });
   }
 
   get revision(): number {
@@ -85,7 +105,7 @@ export class WeaviateEngine implements VectorEngine {
   get failure(): string | null {
     const { mirror } = this.#deps;
     if (!this.isOpen) return "no Weaviate instance is ready";
-    return mirror.lag > maxLagMilliseconds ? "Weaviate does not accept writes; see the leader's log" : mirror.failure;
+    return mirror.lag > maxLagMilliseconds ? `Weaviate does not accept writes: ${this.#explainLag()}` : mirror.failure;
   }
 
   get collections(): ReadonlyMap<string, IndexedCollection> {
@@ -123,9 +143,11 @@ export class WeaviateEngine implements VectorEngine {
   async stop(): Promise<void> {
     const { mirror, pool } = this.#deps;
     this.#stop.abort();
+    // Weaviate takes seconds to stop. Meanwhile a leader keeps applying changes through the other instances.
+    await this.#local?.stop();
     const closing = this.#loops.map((loop) => loop.close());
     await pool.stop();
-    await Promise.all([...closing, this.#local?.stop()]);
+    await Promise.all(closing);
     await mirror.stop();
   }
 
@@ -140,7 +162,7 @@ export class WeaviateEngine implements VectorEngine {
   async awaitIndexed(revision: number): Promise<void> {
     const signal = AbortSignal.any([this.#stop.signal, AbortSignal.timeout(maxLagMilliseconds)]);
     await this.#deps.mirror.awaitApplied(revision, signal).catch(() => {
-      const detail = "the write is stored, but Weaviate has not accepted it yet, so searches may miss it";
+      const detail = `the write is stored, but Weaviate has not accepted it yet, so searches may miss it: ${this.#explainLag()}`;
       throw vectorProblem("index-unavailable", detail, { members: { outcome: "unknown" } });
     });
   }
@@ -192,6 +214,16 @@ export class WeaviateEngine implements VectorEngine {
     return this.#topology.drain(nodeId);
   }
 
+  redundancy(): Redundancy {
+    const { mirror } = this.#deps;
+    const copies = this.#replicas?.report() ?? { missingCopies: 0 };
+    // In the rolling update that enables Weaviate, no leader applies changes until the last member has restarted.
+    const isEnabling = mirror.applied.value === 0 && mirror.writeFailure === undefined;
+    if (this.isOpen && (mirror.lag < stalledMilliseconds || isEnabling || this.#isStoreFull))
+      return { ...copies, acceptsWrites: true };
+    return { ...copies, acceptsWrites: false, reason: `Weaviate does not accept writes: ${this.#explainLag()}` };
+  }
+
   remoteShortage(): Shortage | undefined {
     const { pool, nodeId } = this.#deps;
     const full = pool.expected.find(
@@ -220,9 +252,23 @@ export class WeaviateEngine implements VectorEngine {
       return { name, status: "degraded", reason };
     }
     const targets = pool.expected.filter((each) => each.unrepairedCopies !== undefined).map(({ nodeId }) => nodeId);
-    if (targets.length === 0) return { name, status: "healthy" };
+    if (targets.length === 0) {
+      const behind = pool.expected.filter((each) => !pool.isCurrent(each.name)).map(({ nodeId }) => nodeId);
+      if (behind.length === 0) return { name, status: "healthy" };
+      return { name, status: "degraded", reason: `the replicas on ${behind.join(", ")} are catching up` };
+    }
     const reason = `replicas were copied to ${targets.join(", ")}, and searches can miss documents until the leader has repaired them`;
     return { name, status: "degraded", reason };
+  }
+
+  #explainLag(): string {
+    const { mirror, pool } = this.#deps;
+    if (!this.isOpen) return this.#local?.obstacle ?? "no instance is ready";
+    if (this.#isStoreFull) return "etcd rejects writes";
+    const down = pool.expected.filter(({ name }) => !pool.serves(name)).map(({ nodeId }) => nodeId);
+    const cause =
+      mirror.writeFailure ?? `a change has waited for ${Math.round(mirror.lag / 1_000)} s without a response`;
+    return down.length === 0 ? cause : `${cause}; Weaviate is not ready on ${down.join(", ")}`;
   }
 
   #findObstacle(): string | undefined {
@@ -233,7 +279,7 @@ export class WeaviateEngine implements VectorEngine {
   }
 
   #startLoops(): void {
-    const { cluster, settings, log, pool, config, mirror } = this.#deps;
+    const { cluster, settings, log, pool, config, mirror, store } = this.#deps;
     const parts = { ...this.#deps, objects: this.#objects, reconciler: this.#reconciler, topology: this.#topology };
     const gatherUntil = performance.now() + gatherMilliseconds;
     const isGathered = (): boolean => {
@@ -251,6 +297,12 @@ export class WeaviateEngine implements VectorEngine {
       if (cluster.isLeader()) await lead(parts, signal);
       return 100;
     });
+    // A full etcd keeps the leader from recording its progress, which looks like a failure of Weaviate.
+    const checkQuota = async (): Promise<number> => {
+      this.#isStoreFull = mirror.lag > stalledMilliseconds / 2 && !(await store.status()).healthy;
+      return 1_000;
+    };
+    this.#loops.push(new Loop({ round: checkQuota, onError: () => undefined }), ...(this.#replicas?.start() ?? []));
     const directory = join(settings().dataDirectory, importDirectory);
     startLoop("the import into Weaviate", async (signal) => {
       if (!existsSync(directory)) return Infinity;
@@ -278,7 +330,8 @@ export class WeaviateEngine implements VectorEngine {
   async #admit(): Promise<void> {
     const { mirror, settings } = this.#deps;
     const { maxBacklogBytes, offloadAfter } = settings().weaviate;
-    const reason = "etcd holds too many documents that Weaviate has not stored on a majority of their replicas yet";
+    const reason =
+      "etcd holds too many documents that Weaviate has not stored on all of their replicas yet; start, replace or remove the members that are down";
     await this.#waitUntil(() => mirror.backlogBytes < maxBacklogBytes, 2 * offloadAfter + maxLagMilliseconds, reason);
   }
 

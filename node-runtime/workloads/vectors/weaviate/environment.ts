@@ -50,6 +50,10 @@ export function describeLaunch(
     RAFT_BOOTSTRAP_EXPECT: voters.length,
     RAFT_BOOTSTRAP_TIMEOUT: 86_400,
     RAFT_TIMEOUTS_MULTIPLIER: 1,
+    // By default, each write asks the Raft leader for its class. If that leader has stopped, the query has no timeout.
+    COLLECTION_RETRIEVAL_STRATEGY: "LocalOnly",
+    // A stopping instance fails its probes, but completes replication requests until the other members have noticed.
+    RAFT_DRAIN_SLEEP: "2s",
     RAFT_ENABLE_ONE_NODE_RECOVERY: mode === "recover",
     RAFT_FORCE_ONE_NODE_RECOVERY: mode === "recover",
 

@@ -22,7 +22,7 @@ interface ImportOptions extends WeaviateDeps {
 
 /** The cluster serves once every document is verified. The source is kept until Weaviate has replicated and synced them. */
 export async function importDocuments(options: ImportOptions): Promise<void> {
-  const { store, mirror, objects, reconciler, settings, log, directory, signal } = options;
+  const { store, mirror, pool, cluster, objects, reconciler, settings, log, directory, signal } = options;
   const verify = (): Promise<void> =>
     forEachPage(options, "verified", (collection, documents) =>
       reconciler.repairDocuments(collection, documents, signal),
@@ -33,9 +33,15 @@ export async function importDocuments(options: ImportOptions): Promise<void> {
     await store.txn({ then: [{ operation: "delete", key: importKey }] });
     log.info("imported the documents into Weaviate, and verified them");
   }
-  do await delay(settings().weaviate.offloadAfter, undefined, { signal });
-  while (mirror.pendingMoves > 0);
-  await verify();
+  const isReplicated = (): boolean =>
+    mirror.pendingMoves === 0 && pool.isComplete && pool.expected.length >= cluster.members().length;
+  for (;;) {
+    const { outage } = pool;
+    await delay(settings().weaviate.offloadAfter, undefined, { signal });
+    if (!isReplicated()) continue;
+    await verify();
+    if (!outage.aborted) break;
+  }
   await rm(directory, { recursive: true });
 }
 

@@ -22,6 +22,8 @@ const rejoinMilliseconds = 5 * 60_000;
 const isolationMilliseconds = (): number => 20_000 + 10_000 * Math.random();
 
 export class LocalInstance {
+  /** The number of times that Weaviate has been started. */
+  launches = 0;
   readonly #deps: WeaviateDeps;
   readonly #home: string;
   #running: { name: string; supervisor: EngineSupervisor } | undefined;
@@ -33,6 +35,11 @@ export class LocalInstance {
   constructor(deps: WeaviateDeps) {
     this.#deps = deps;
     this.#home = join(deps.settings().dataDirectory, weaviate.kind);
+  }
+
+  /** Empty while this member has no instance. */
+  get name(): string {
+    return this.#running?.name ?? "";
   }
 
   /** Why the instance does not serve. Undefined if it does. */
@@ -146,6 +153,8 @@ export class LocalInstance {
     const { name } = instance;
     const { host, port } = this.#address();
     await mirror.updateInstance(name, (old) => (old.host === host && old.port === port ? undefined : { host, port }));
+    // A full etcd must not keep Weaviate from starting.
+    await mirror.updateInstance(name, () => ({ catchUp: 0 })).catch(() => undefined);
     this.#running = { name, supervisor: await this.#supervise(name, mirror.secret ?? "") };
     const unused = (await readdir(this.#home)).filter(
       (entry) => entry !== name && existsSync(join(this.#home, entry, "raft")),
@@ -174,6 +183,7 @@ export class LocalInstance {
     const { mirror, config, settings, log } = this.#deps;
     const directory = join(this.#home, name);
     const command = async (): Promise<ReturnType<typeof describeLaunch> & { host: string }> => {
+      this.launches += 1;
       const { address } = await lookup(this.#address().host, { family: 4 });
       const lost = this.#listLostMajority(name);
       // If they returned with their data, they would form a second cluster.

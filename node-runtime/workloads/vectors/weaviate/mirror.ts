@@ -17,6 +17,8 @@ export class Mirror {
   readonly instances = new Map<string, records.Instance>();
   secret: string | undefined;
   pendingMoves = 0;
+  /** The revision at which `pendingMoves` was last set. */
+  movesRevision = 0;
   /** The node that is importing restored documents. */
   importer: string | undefined;
   readonly seen = new Watermark();
@@ -26,14 +28,18 @@ export class Mirror {
   /** The number of documents that were created since the start. */
   created = 0;
   failure: string | null = null;
+  /** Why the leader cannot write to Weaviate. */
+  writeFailure: string | undefined;
+  /** The watch may have skipped changes up to this revision. */
+  watchedSince = 0;
+  /** Called when a document is written or deleted. */
+  onDocument: ((uid: string, id: string, revision: number) => void) | undefined;
   readonly #store: Store;
   readonly #log: Logger;
   readonly #onDropped: () => void;
   #backlogBytes = 0;
   /** Changes that the leader has not applied yet, oldest first. */
   #unapplied: { revision: number; bytes: number; at: number }[] = [];
-  /** Earlier changes are not in that list. */
-  #watchedSince = 0;
   #loop: Loop | undefined;
 
   /** @param onDropped called when a deleted collection needs cleanup */
@@ -73,7 +79,7 @@ export class Mirror {
     await this.seen.reach(revision, signal);
     // The leader does not record its progress for revisions that change no document.
     const last = this.#unapplied.findLast((change) => change.revision <= revision)?.revision ?? 0;
-    await this.applied.reach(revision > this.#watchedSince ? last : revision, signal);
+    await this.applied.reach(revision > this.watchedSince ? last : revision, signal);
   }
 
   /** Changes a record unless it is gone. `change` returns undefined to leave it. */
@@ -106,7 +112,7 @@ export class Mirror {
     this.importer = undefined;
     for (const { key, value } of entries) this.#set(key, value, revision);
     this.failure = null;
-    this.#watchedSince = revision;
+    this.watchedSince = revision;
     this.seen.advance(revision);
     // Watching all keys keeps `seen` at the store's revision, so a reader can wait for any revision that it has seen.
     for await (const batch of this.#store.watch({ prefix: "", fromRevision: revision + 1, joined: true, signal })) {
@@ -125,7 +131,9 @@ export class Mirror {
       return;
     }
     if (value !== undefined && parseReference(value) !== undefined) return;
-    this.changed.set(parseDocumentKey(key).uid, revision);
+    const { uid, id } = parseDocumentKey(key);
+    this.changed.set(uid, revision);
+    this.onDocument?.(uid, id, revision);
     if (event.type === "put" && event.entry.version === 1) this.created += 1;
     const last = this.#unapplied.at(-1);
     if (last?.revision === revision) last.bytes += value?.length ?? 0;
@@ -147,12 +155,13 @@ export class Mirror {
       if (value === undefined) this.instances.delete(name);
       else this.instances.set(name, JSON.parse(value) as records.Instance);
     } else if (key === records.progressKey && value !== undefined) {
-      const { applied, backlogBytes } = JSON.parse(value) as records.Progress;
+      const { applied, backlogBytes, failure } = JSON.parse(value) as records.Progress;
+      this.writeFailure = failure;
       this.#backlogBytes = backlogBytes;
       this.#unapplied = this.#unapplied.filter((change) => change.revision > applied);
       this.applied.advance(applied);
     } else if (key === records.secretKey) this.secret = value;
-    else if (key === records.pendingMovesKey) this.pendingMoves = Number(value ?? 0);
+    else if (key === records.pendingMovesKey) [this.pendingMoves, this.movesRevision] = [Number(value ?? 0), revision];
     else if (key === importKey) this.importer = value;
     else if (key.startsWith(droppedPrefix)) this.#onDropped();
   }

@@ -7,7 +7,16 @@ import type { WeaviateDeps } from "./deps.ts";
 import { containsAny } from "./filters.ts";
 import type { SearchRequest } from "./generated/messages.ts";
 import * as methods from "./generated/methods.ts";
-import { defineClass, readValue, readVersion, toClassName, toObject, toUuid, type Version } from "./objects.ts";
+import {
+  defineClass,
+  encodeId,
+  readValue,
+  readVersion,
+  toClassName,
+  toObject,
+  toUuid,
+  type Version,
+} from "./objects.ts";
 
 export interface VersionedValue extends Version {
   readonly value: string;
@@ -37,23 +46,17 @@ export function selectObjects(uid: string, uuids: readonly string[]): SearchRequ
 
 export class ObjectStore {
   readonly #deps: WeaviateDeps;
-  /** The classes that are known to exist, by UID, with the pool's outage signal from before the check. */
-  readonly #classes = new Map<string, AbortSignal>();
+  /** The UIDs of the classes that are known to exist. */
+  readonly #classes = new Set<string>();
 
   constructor(deps: WeaviateDeps) {
     this.#deps = deps;
   }
 
-  /**
-   * A class starts with the replicas that the running instances can hold. The others are added later.
-   *
-   * The check is repeated after an outage. A write would hang until its timeout if it started before Weaviate has replaced a
-   * failed Raft leader.
-   */
+  /** A class starts with the replicas that the running instances can hold. The others are added later. */
   async ensureClass(collection: Collection): Promise<void> {
-    if (this.#classes.get(collection.uid)?.aborted === false) return;
+    if (this.#classes.has(collection.uid)) return;
     const { pool, settings } = this.#deps;
-    const { outage } = pool;
     const candidates = pool.expected.filter(({ name, state }) => state === "active" && pool.readiness(name) !== "down");
     const factor = Math.max(1, Math.min(settings().weaviate.replicationFactor, candidates.length));
     await pool.use(async (client) => {
@@ -62,7 +65,7 @@ export class ObjectStore {
         if (!(error instanceof RestError && error.message.includes("already exists"))) throw error;
       });
     });
-    this.#classes.set(collection.uid, outage);
+    this.#classes.add(collection.uid);
   }
 
   async put(collection: Collection, documents: readonly VersionedValue[]): Promise<void> {
@@ -162,15 +165,30 @@ export class ObjectStore {
     return wanted.map((each) => values.get(each));
   }
 
-  /** Lists all objects of a collection. */
-  async *scan(uid: string): AsyncGenerator<Version[], void> {
+  /** Returns all revisions of these documents that the replicas behind one instance have. */
+  async listVersions(client: WeaviateClient, uid: string, ids: readonly string[]): Promise<Version[]> {
+    const request: SearchRequest = {
+      ...selectObjects(uid, []),
+      filters: containsAny("key", ids.map(encodeId)),
+      limit: 100 + 4 * ids.length,
+      properties: { non_ref_properties: ["key"] },
+      metadata: { uuid: true },
+    };
+    return (await client.call(methods.search, request, timeoutMilliseconds)).results.map(readVersion);
+  }
+
+  /** Lists all objects of a collection. @param through default: any ready instance */
+  async *scan(uid: string, through?: WeaviateClient): AsyncGenerator<Version[], void> {
     const request: SearchRequest = {
       ...{ collection: toClassName(uid), consistency_level: "ONE", uses_127_api: true, limit: objectsPerCall },
       ...{ properties: { non_ref_properties: ["key"] }, metadata: { uuid: true } },
     };
     for (let after = "00000000-0000-0000-0000-000000000000"; ;) {
       const page = { ...request, after };
-      const { results } = await this.#deps.pool.use((client) => client.call(methods.search, page, timeoutMilliseconds));
+      const { results } = await this.#deps.pool.use(
+        (client) => client.call(methods.search, page, timeoutMilliseconds),
+        through && [through],
+      );
       const last = results.at(-1);
       if (last === undefined) return;
       yield results.map(readVersion);
@@ -185,9 +203,7 @@ export class ObjectStore {
   ): Promise<void> {
     const { pool } = this.#deps;
     try {
-      await pool.use((client) =>
-        work(client, pool.expected.length <= pool.ready.length ? "ALL" : "QUORUM", pool.outage),
-      );
+      await pool.use((client) => work(client, pool.isComplete ? "ALL" : "QUORUM", pool.outage));
     } catch (error) {
       this.#classes.delete(uid);
       throw error;

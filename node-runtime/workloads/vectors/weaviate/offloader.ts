@@ -1,6 +1,6 @@
 /**
  * Replaces documents in etcd with references, once Weaviate has them on disk. Weaviate acknowledges writes without fsync, so a
- * change first waits for `vectors.weaviate.offload_after`, and is then read back.
+ * change first waits for `vectors.weaviate.offload_after`, and is then read back from every replica.
  *
  * A crash can leave a replica with an object that is missing from its indexes. Weaviate neither detects that, nor indexes the
  * same object again. So if an instance fails or a replica moves while changes are queued, their documents are written again as new
@@ -8,11 +8,13 @@
  */
 import { formatReference, parseReference } from "../../../store/offloaded-store.ts";
 import type { Collection } from "../types.ts";
+import type { WeaviateClient } from "./client.ts";
 import type { WeaviateDeps } from "./deps.ts";
 import { readEntries, replaceValues } from "./entries.ts";
 import type { ObjectStore } from "./object-store.ts";
 import type { Version } from "./objects.ts";
 import { toExpected, toVersionedValue } from "./reconcile.ts";
+import type { Topology } from "./topology.ts";
 
 /** Changes of one collection that have been sent to Weaviate. */
 export interface AppliedChanges {
@@ -35,14 +37,13 @@ export class Offloader {
   bytes = 0;
   readonly #deps: WeaviateDeps;
   readonly #objects: ObjectStore;
-  readonly #isReplicated: (uid: string) => boolean;
+  readonly #listHolders: Topology["listHolders"];
   readonly #queue = new Set<Queued>();
 
-  /** @param isReplicated whether a majority of the replicas of each shard of a collection is up */
-  constructor(deps: WeaviateDeps, objects: ObjectStore, isReplicated: (uid: string) => boolean) {
+  constructor(deps: WeaviateDeps, objects: ObjectStore, listHolders: Topology["listHolders"]) {
     this.#deps = deps;
     this.#objects = objects;
-    this.#isReplicated = isReplicated;
+    this.#listHolders = listHolders;
   }
 
   /** The revision of the oldest queued change. Infinity if there is none. */
@@ -67,9 +68,10 @@ export class Offloader {
       for (const group of toGroups(all)) {
         signal.throwIfAborted();
         const collection = mirror.collectionsByUid.get(uid);
-        if (collection !== undefined && !this.#isReplicated(uid)) break;
+        const holders = collection === undefined ? [] : this.#listHolders(uid);
+        if (holders === undefined) break;
         const { outage } = pool;
-        if (collection !== undefined) await this.#settle(collection, group);
+        if (collection !== undefined) await this.#settle(collection, group, holders, signal);
         for (const changes of group) {
           this.#queue.delete(changes);
           this.bytes -= changes.bytes;
@@ -82,8 +84,13 @@ export class Offloader {
     }
   }
 
-  async #settle(collection: Collection, group: readonly Queued[]): Promise<void> {
-    const { store, pool } = this.#deps;
+  async #settle(
+    collection: Collection,
+    group: readonly Queued[],
+    holders: readonly WeaviateClient[],
+    signal: AbortSignal,
+  ): Promise<void> {
+    const { store, mirror } = this.#deps;
     const { uid } = collection;
     // Deletes again, because a write that timed out may have arrived after the deletion.
     await this.#objects.delete(
@@ -96,12 +103,17 @@ export class Offloader {
     const documents = (await readEntries(store, uid, [...written.values()])).flatMap((entry) =>
       entry === undefined || parseReference(entry.value) !== undefined ? [] : [toVersionedValue(entry)],
     );
-    const found = await pool.use((client) => this.#objects.readFrom(client, uid, documents.map(toExpected)));
+    const expected = documents.map(toExpected);
+    const copies = await Promise.all(holders.map((client) => this.#objects.readFrom(client, uid, expected)));
     const isSuspect = group.some(({ outage }) => outage.aborted);
-    const stored = new Set(isSuspect ? [] : documents.filter((_, at) => found[at] !== undefined));
-    await replaceValues(store, uid, documents, (document) =>
+    const stored = new Set(
+      isSuspect ? [] : documents.filter((_, at) => copies.every((copy) => copy[at] !== undefined)),
+    );
+    const revision = await replaceValues(store, uid, documents, (document) =>
       stored.has(document) ? formatReference(document.revision, document.value) : document.value,
     );
+    // Otherwise the writes of clients would queue behind the whole backlog.
+    if (stored.size < documents.length) await mirror.awaitApplied(revision, signal);
   }
 }
 

@@ -1,12 +1,15 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
-import { planPlacement } from "./placement.ts";
+import { describeShare, planPlacement } from "./placement.ts";
 
 /** Instances are letters, and a shard is the string of its replicas. */
-function plan(shards: string[], active: string, ready: string, replicationFactor: number): string[] {
+function plan(shards: string[], active: string, ready: string, replicationFactor: number, behind = ""): string[] {
   const { steps, blocked } = planPlacement({
     shards: shards.map((replicas, at) => ({ className: "C", shard: `${at}`, replicas: replicas.split("") })),
-    ...{ active: active.split(""), ready: new Set(ready), replicationFactor },
+    active: active.split(""),
+    ready: new Set(ready),
+    behind: new Set(behind),
+    replicationFactor,
   });
   return [
     ...steps.map((step) => `${step.type} ${step.source}${"target" in step ? step.target : ""}`),
@@ -27,6 +30,23 @@ test("a leaving member's replica moves, and is never the last one that is up whe
   assert.deepEqual(plan(["x"], "ab", "abx", 1), ["MOVE xa"]);
   assert.deepEqual(plan(["x"], "ab", "ab", 1), ["blocked"]);
   assert.deepEqual(plan(["abx"], "ab", "ax", 3), ["blocked"]);
+});
+
+test("a replica is removed only after the remaining ones have caught up", () => {
+  assert.deepEqual(plan(["abx"], "ab", "abx", 3, "b"), ["blocked"]);
+  assert.deepEqual(plan(["abx"], "ab", "abx", 3), ["REMOVE x"]);
+  // The source of an interrupted move has the only complete replica.
+  assert.deepEqual(plan(["ab"], "ab", "b", 1, "b"), ["blocked"]);
+});
+
+test("a replica is copied from an instance that has caught up", () => {
+  assert.deepEqual(plan(["ab"], "abc", "abc", 3, "a"), ["COPY bc"]);
+});
+
+test("only the instances without a replica await a shard that has too few", () => {
+  const shards = ["ab", "abd", "abc", ""].map((names) => ({ className: "C", shard: names, replicas: names.split("") }));
+  assert.deepEqual(describeShare("c", shards, 3), { held: ["abc"], awaitedFraction: 0.25, hasLostShards: true });
+  assert.equal(describeShare("a", shards, 3).awaitedFraction, 0);
 });
 
 test("replicas move to a new member until the counts are even", () => {

@@ -12,6 +12,8 @@ export interface PlacementState {
   /** The instances that should hold replicas. One that is down keeps its replicas until its member is removed or replaced. */
   readonly active: readonly string[];
   readonly ready: ReadonlySet<string>;
+  /** The instances whose replicas may lack documents. */
+  readonly behind: ReadonlySet<string>;
   readonly replicationFactor: number;
 }
 
@@ -28,8 +30,38 @@ export interface Plan {
   readonly blocked: readonly ShardReplicas[];
 }
 
-export function planPlacement({ shards, active, ready, replicationFactor }: PlacementState): Plan {
+/** One instance's part of a collection. */
+export interface Share {
+  /** The shards of which it has a replica that serves reads. */
+  readonly held: readonly string[];
+  /** The part of the shards that have too few replicas, and none on this instance. */
+  readonly awaitedFraction: number;
+  readonly isReceiving: boolean;
+  readonly hasLostShards: boolean;
+}
+
+/**
+ * A replica that is down still counts, so that its member can be replaced.
+ * @param shards of one collection, with only the complete replicas of existing instances
+ */
+export function describeShare(
+  name: string,
+  shards: readonly ShardReplicas[],
+  wanted: number,
+): Omit<Share, "isReceiving"> {
+  const awaited = shards.filter(
+    ({ replicas }) => replicas.length > 0 && replicas.length < wanted && !replicas.includes(name),
+  );
+  return {
+    held: shards.flatMap(({ shard, replicas }) => (replicas.includes(name) ? shard : [])),
+    awaitedFraction: awaited.length / Math.max(1, shards.length),
+    hasLostShards: shards.some(({ replicas }) => replicas.length === 0),
+  };
+}
+
+export function planPlacement({ shards, active, ready, behind, replicationFactor }: PlacementState): Plan {
   const wanted = Math.min(replicationFactor, active.length);
+  const isCurrent = (name: string): boolean => ready.has(name) && !behind.has(name);
   const load = new Map(active.map((name) => [name, 0]));
   const loadOf = (name: string): number => load.get(name) ?? 0;
   const addLoad = (name: string, count: number): unknown => load.set(name, loadOf(name) + count);
@@ -51,7 +83,8 @@ export function planPlacement({ shards, active, ready, replicationFactor }: Plac
     const kept = replicas.filter((name) => active.includes(name));
     const leaving = replicas.filter((name) => !active.includes(name));
     if (kept.length < wanted) {
-      const source = [...leaving, ...kept].find((name) => ready.has(name));
+      const sources = [...leaving, ...kept].filter((name) => ready.has(name));
+      const source = sources.find(isCurrent) ?? sources[0];
       const target = findTarget(each);
       if (source === undefined || target === undefined) blocked.push(each);
       else add({ ...shard, type: leaving.includes(source) ? "MOVE" : "COPY", source, target });
@@ -59,8 +92,8 @@ export function planPlacement({ shards, active, ready, replicationFactor }: Plac
       const source = leaving[0] ?? kept.find((name) => !ready.has(name)) ?? byLoad(kept).at(-1) ?? "";
       const remaining = replicas.filter((name) => name !== source);
       // The remaining replicas must have everything that the removed one has.
-      const isSafe = ready.has(source) ? remaining.every((name) => ready.has(name) || leaving.includes(name)) : true;
-      if (isSafe && remaining.some((name) => ready.has(name))) add({ ...shard, type: "REMOVE", source });
+      const isSafe = ready.has(source) ? remaining.every((name) => isCurrent(name) || leaving.includes(name)) : true;
+      if (isSafe && remaining.some(isCurrent)) add({ ...shard, type: "REMOVE", source });
       else blocked.push(each);
     } else settled.push(each);
   }

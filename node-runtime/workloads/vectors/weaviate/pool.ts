@@ -37,6 +37,28 @@ export class InstancePool {
     return [...this.#mirror.instances.values()].filter(({ state }) => state === "active" || state === "draining");
   }
 
+  /** Whether every expected instance serves. */
+  get isComplete(): boolean {
+    return this.expected.every(({ name }) => this.serves(name));
+  }
+
+  /** The ready clients whose results are the most complete. A stale replica is used only if there is no other. */
+  get searchable(): readonly WeaviateClient[] {
+    const current = this.expected.filter(({ name }) => this.isCurrent(name));
+    const intact = current.filter((each) => (each.unrepairedCrashes ?? each.unrepairedCopies) === undefined);
+    const best = (intact.length > 0 ? intact : current).map(({ name }) => this.clientOf(name));
+    return best.length > 0 ? this.ready.filter((client) => best.includes(client)) : this.ready;
+  }
+
+  serves(name: string): boolean {
+    return this.ready.includes(this.clientOf(name) as WeaviateClient);
+  }
+
+  /** Whether an instance serves, and its replicas have caught up. */
+  isCurrent(name: string): boolean {
+    return this.serves(name) && this.#mirror.instances.get(name)?.catchUp === undefined;
+  }
+
   reportOutage(): void {
     this.#outage.abort();
     this.#outage = new AbortController();
@@ -62,9 +84,9 @@ export class InstancePool {
   }
 
   /** Tries the ready instances in turn. `work` must be idempotent. @throws the first error */
-  async use<Result>(work: (client: WeaviateClient) => Promise<Result>): Promise<Result> {
+  async use<Result>(work: (client: WeaviateClient) => Promise<Result>, clients = this.ready): Promise<Result> {
     let first: Error | undefined;
-    for (const client of this.ready) {
+    for (const client of clients) {
       try {
         return await work(client);
       } catch (error) {

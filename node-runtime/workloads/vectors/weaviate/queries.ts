@@ -152,6 +152,11 @@ export class Queries {
     request.collection = toClassName(uid);
     request.consistency_level = "ONE";
     request.uses_127_api = true;
-    return (await this.#pool.use((client) => client.call(methods.search, request, Math.max(1, timeout)))).results;
+    return (
+      await this.#pool.use(
+        (client) => client.call(methods.search, request, Math.max(1, timeout)),
+        this.#pool.searchable,
+      )
+    ).results;
   }
 }

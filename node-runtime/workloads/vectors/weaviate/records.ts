@@ -27,6 +27,8 @@ export interface Instance {
   readonly unrepairedCrashes?: number | undefined;
   /** The number of replicas that were copied to it since its last repair, if there were any. */
   readonly unrepairedCopies?: number | undefined;
+  /** Set while its replicas may differ from etcd. It grows with each document checked and each KiB received. */
+  readonly catchUp?: number | undefined;
 }
 
 /** How far the leader has got with the changes of documents. */
@@ -37,6 +39,8 @@ export interface Progress {
   readonly settled: number;
   /** The size of the documents between the two. */
   readonly backlogBytes: number;
+  /** Why Weaviate has not accepted the next change. */
+  readonly failure?: string | undefined;
 }
 
 export function putInstance(instance: Instance): PutOperation {

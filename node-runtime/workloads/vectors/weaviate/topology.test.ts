@@ -3,7 +3,8 @@ import { test } from "node:test";
 import { toClassName } from "./objects.ts";
 import { Topology } from "./topology.ts";
 
-test("a transfer is followed to its end if the change that started it is undone", async () => {
+function createTopology() {
+  const [down, behind] = [new Set<string>(), new Set<string>()];
   const names = ["a", "b"];
   const weaviate = { replicationFactor: 1 };
   const replicas = ["a"];
@@ -28,7 +29,11 @@ test("a transfer is followed to its end if the change that started it is undone"
       updateInstance: (name: string) => copyTargets.push(name),
     },
     pool: {
-      readiness: () => "ready",
+      expected: names.map((name) => ({ name, nodeId: name })),
+      readiness: (name: string) => (down.has(name) ? "down" : "ready"),
+      serves: (name: string) => !down.has(name),
+      isCurrent: (name: string) => !down.has(name) && !behind.has(name),
+      clientOf: (name: string) => name,
       reportOutage: () => undefined,
       use: (call: (target: object) => unknown) => call(client),
     },
@@ -37,7 +42,40 @@ test("a transfer is followed to its end if the change that started it is undone"
     store: { txn: () => undefined },
     log: { info: () => undefined },
   } as never);
+  return { topology, weaviate, replicas, transfers, removals, status, copyTargets, down, behind };
+}
 
+test("documents are offloaded only while all replicas are complete and up", async () => {
+  const { topology, weaviate, replicas, status, down } = createTopology();
+  await topology.reconcile();
+  assert.deepEqual(topology.listHolders("1"), ["a"]);
+  weaviate.replicationFactor = 2;
+  assert.equal(topology.listHolders("1"), undefined);
+  await topology.reconcile();
+  status.state = "FINALIZING";
+  replicas.push("b");
+  await topology.reconcile();
+  assert.equal(topology.listHolders("1"), undefined);
+  assert.equal((await topology.readShares("b")).get("1")?.awaitedFraction, 1);
+  status.state = "READY";
+  await topology.reconcile();
+  assert.deepEqual(topology.listHolders("1"), ["a", "b"]);
+  down.add("b");
+  assert.equal(topology.listHolders("1"), undefined);
+});
+
+test("a member that is down cannot be removed until another replica has caught up", async () => {
+  const { topology, replicas, down, behind } = createTopology();
+  replicas.push("b");
+  down.add("a");
+  behind.add("b");
+  await assert.rejects(topology.drain("a"), /no other replica that is up and has caught up/);
+  behind.clear();
+  await topology.drain("a");
+});
+
+test("a transfer is followed to its end if the change that started it is undone", async () => {
+  const { topology, weaviate, replicas, transfers, removals, status, copyTargets } = createTopology();
   await topology.reconcile();
   weaviate.replicationFactor = 2;
   await topology.reconcile();

@@ -3,9 +3,10 @@ import { setTimeout as delay } from "node:timers/promises";
 import { ApiProblem } from "../../../http/problem.ts";
 import { documentKey } from "../layout.ts";
 import { recordCopy } from "./index-repair.ts";
+import type { WeaviateClient } from "./client.ts";
 import type { WeaviateDeps } from "./deps.ts";
 import { parseClassName, toClassName } from "./objects.ts";
-import { type Plan, planPlacement, type ShardReplicas, type Step } from "./placement.ts";
+import { describeShare, type Plan, planPlacement, type Share, type ShardReplicas, type Step } from "./placement.ts";
 import { type Instance, instancesPrefix, pendingMovesKey } from "./records.ts";
 
 interface ClassDefinition {
@@ -37,8 +38,8 @@ export class Topology {
   readonly #deps: WeaviateDeps;
   /** The leader's copy of the shards, by class. An entry is dropped while its replicas change. */
   readonly #shards = new Map<string, readonly ShardReplicas[]>();
-  /** The classes that have a replica in a `MOVE` transfer. */
-  #moving = new Set<string>();
+  /** The transfers that were running in the leader's last round. */
+  #transfers: readonly Transfer[] = [];
   /** The inputs of the last round, if it had nothing to do. */
   #settledInputs = "";
 
@@ -46,21 +47,59 @@ export class Topology {
     this.#deps = deps;
   }
 
+  /** Changes whenever replicas may have to change. */
+  get inputs(): string {
+    const { mirror, pool, cluster, settings } = this.#deps;
+    return JSON.stringify([
+      Array.from(mirror.instances.values(), ({ name, state }) => [
+        name,
+        state,
+        pool.readiness(name),
+        pool.isCurrent(name),
+      ]),
+      cluster.members(),
+      [...mirror.collectionsByUid.keys()],
+      settings().weaviate,
+      settings().search.ef,
+    ]);
+  }
+
   /**
-   * Whether every member can read references, and a majority of the replicas of each shard is up. Weaviate can lose the writes
-   * that reach a replica while it moves, so that replica does not count.
+   * Returns the instances that hold a collection, if every member can read references and each shard has all of its replicas up.
+   * Otherwise etcd must keep the documents. A replica does not count until its transfer has ended.
    */
-  isReplicated(uid: string): boolean {
+  listHolders(uid: string): WeaviateClient[] | undefined {
     const { pool, cluster, settings } = this.#deps;
     const members = cluster.members();
     const wanted = Math.min(settings().weaviate.replicationFactor, members.length);
-    const majority = Math.floor(wanted / 2) + 1;
-    const isMoving = this.#moving.has(toClassName(uid));
+    const className = toClassName(uid);
+    // Weaviate can lose the writes that reach a replica while it moves.
+    if (wanted < 3 && this.#transfers.some(({ type, collection }) => type === "MOVE" && collection === className))
+      return undefined;
+    if (!members.every((id) => pool.expected.some(({ nodeId }) => nodeId === id))) return undefined;
+    const shards = this.#selectComplete(this.#shards.get(className) ?? [], this.#transfers);
     const isUp = ({ replicas }: ShardReplicas): boolean =>
-      replicas.filter((name) => pool.readiness(name) === "ready").length >= majority &&
-      !(isMoving && (wanted < 3 || replicas.length < 3));
-    const allRegistered = members.every((id) => pool.expected.some(({ nodeId }) => nodeId === id));
-    return allRegistered && this.#shards.get(toClassName(uid))?.every(isUp) === true;
+      replicas.length >= wanted && replicas.every((name) => pool.serves(name));
+    if (shards.length === 0 || !shards.every(isUp)) return undefined;
+    return [...new Set(shards.flatMap(({ replicas }) => replicas))].flatMap((name) => pool.clientOf(name) ?? []);
+  }
+
+  /** Returns an instance's share of each collection that has a class, by UID. */
+  async readShares(name: string): Promise<Map<string, Share>> {
+    const active = this.#listActive();
+    const wanted = active.includes(name)
+      ? Math.min(this.#deps.settings().weaviate.replicationFactor, active.length)
+      : 0;
+    const { shards, transfers } = await this.#readCompleteReplicas();
+    return new Map(
+      Array.from(
+        Map.groupBy(shards, ({ className }) => className),
+        ([className, group]) => {
+          const isReceiving = transfers.some((each) => each.collection === className && each.targetNode === name);
+          return [parseClassName(className) ?? "", { ...describeShare(name, group, wanted), isReceiving }];
+        },
+      ),
+    );
   }
 
   /** Reads the shards of all collections, and plans the next steps. */
@@ -70,8 +109,8 @@ export class Topology {
       if (this.#isInUse(definition.class)) shards.push(...(await this.readShards(definition.class)));
     }
     // The steps include those that wait for an instance to become ready.
-    const { steps } = this.#plan(shards, () => true);
-    return { shards, steps, blocked: this.#plan(shards).blocked };
+    const { steps } = this.#plan(shards, [], () => true);
+    return { shards, steps, blocked: this.#plan(shards, []).blocked };
   }
 
   /** @throws ApiProblem unless the member can be removed without losing a replica that nothing replaces */
@@ -85,26 +124,27 @@ export class Topology {
         "conflict",
         `${nodeId} cannot be removed: ${reason}. Start the members that are down, or set force to accept the loss of documents`,
       );
-    const inspect = (): ReturnType<Topology["inspect"]> =>
-      this.inspect().catch((error: unknown) => {
-        throw refuse(`the replicas cannot be listed (${(error as Error).message})`);
-      });
-    if (pool.readiness(name) !== "ready") {
+    const refuseUnlisted = (error: unknown): never => {
+      throw refuse(`the replicas cannot be listed (${(error as Error).message})`);
+    };
+    if (!pool.serves(name)) {
       const isLast = ({ replicas }: ShardReplicas): boolean =>
-        replicas.includes(name) && !replicas.some((other) => pool.readiness(other) === "ready");
-      const count = (await inspect()).shards.filter(isLast).length;
-      if (count > 0) throw refuse(`it is down, and ${count} of its shards have no other replica that is up`);
+        replicas.includes(name) && !replicas.some((other) => pool.isCurrent(other));
+      const count = (await this.#readCompleteReplicas().catch(refuseUnlisted)).shards.filter(isLast).length;
+      if (count > 0)
+        throw refuse(`it is down, and ${count} of its shards have no other replica that is up and has caught up`);
       return;
     }
     await mirror.updateInstance(name, ({ state }) => (state === "active" ? { state: "draining" } : undefined));
     const deadline = performance.now() + drainWaitMilliseconds;
     while (mirror.instances.has(name) && performance.now() < deadline) await delay(100);
     if (!mirror.instances.has(name)) return;
-    const { shards, blocked } = await inspect();
+    const { shards, blocked } = await this.inspect().catch(refuseUnlisted);
     const count = (list: readonly ShardReplicas[]): number =>
       list.filter(({ replicas }) => replicas.includes(name)).length;
     if (count(blocked) > 0) throw refuse(`${count(blocked)} of its replicas have no member to move to`);
-    const detail = `${nodeId} still has ${count(shards)} replicas, which are moving to the other members; repeat the request`;
+    const progress = pool.expected.reduce((sum, { catchUp = 0 }) => sum + catchUp, 0);
+    const detail = `${nodeId} still has ${count(shards)} replicas, which are moving to the other members (progress: ${progress}); repeat the request`;
     throw new ApiProblem("member-draining", detail, { headers: { "retry-after": "1" } });
   }
 
@@ -116,12 +156,9 @@ export class Topology {
   }
 
   async reconcile(): Promise<void> {
-    const { mirror, pool, cluster, settings, store } = this.#deps;
+    const { mirror, pool, store } = this.#deps;
     const instances = [...mirror.instances.values()];
-    const inputs = JSON.stringify([
-      ...[instances.map(({ name, state }) => [name, state, pool.readiness(name)]), cluster.members()],
-      ...[[...mirror.collectionsByUid.keys()], settings().weaviate, settings().search.ef],
-    ]);
+    const { inputs } = this;
     if (inputs === this.#settledInputs) return;
     this.#settledInputs = "";
     // A lost voter goes first, because it counts toward Weaviate's quorum.
@@ -135,7 +172,8 @@ export class Topology {
     for (const definition of classes) await this.#configure(definition);
     const shards = [...this.#shards.values()].flat();
     const { running } = transfers;
-    const { steps, blocked } = this.#plan(shards);
+    const behind = instances.flatMap(({ name }) => (pool.isCurrent(name) ? [] : name));
+    const { steps, blocked } = this.#plan(shards, behind);
     const isFree = ({ className, shard }: Step): boolean =>
       !running.some((each) => each.collection === className && each.shard === shard);
     const next = steps.filter(isFree);
@@ -153,12 +191,37 @@ export class Topology {
     if (isComplete && !this.isTransferring) this.#settledInputs = inputs;
   }
 
-  #plan(shards: readonly ShardReplicas[], isReady = (instance: Instance): boolean => this.#isReady(instance)): Plan {
+  async #readCompleteReplicas(): Promise<{ shards: ShardReplicas[]; transfers: Transfer[] }> {
+    const transfers = await this.#readTransfers();
+    return { transfers, shards: this.#selectComplete((await this.inspect()).shards, transfers) };
+  }
+
+  /** Leaves out the replicas that are gone, and those that are still being filled. */
+  #selectComplete(shards: readonly ShardReplicas[], transfers: readonly Transfer[]): ShardReplicas[] {
+    const filling = transfers.filter(({ status }) => !["DEHYDRATING", "READY"].includes(status.state));
+    return shards.map(({ className, shard, replicas }) => {
+      const isComplete = (name: string): boolean =>
+        (this.#deps.mirror.instances.get(name)?.state ?? "retired") !== "retired" &&
+        !filling.some((each) => each.collection === className && each.shard === shard && each.targetNode === name);
+      return { className, shard, replicas: replicas.filter(isComplete) };
+    });
+  }
+
+  async #readTransfers(): Promise<Transfer[]> {
+    return (await this.#rest<Transfer[] | null>("GET", "replication/replicate/list")) ?? [];
+  }
+
+  #plan(
+    shards: readonly ShardReplicas[],
+    behind: readonly string[],
+    isReady = (instance: Instance): boolean => this.#isReady(instance),
+  ): Plan {
     const { mirror, settings } = this.#deps;
     const ready = new Set([...mirror.instances.values()].filter(isReady).map(({ name }) => name));
     return planPlacement({
       shards,
       ready,
+      behind: new Set(behind),
       active: this.#listActive(),
       replicationFactor: settings().weaviate.replicationFactor,
     });
@@ -221,7 +284,7 @@ export class Topology {
   /** Deletes the finished transfers, and those that cannot finish. @returns `changed`: the classes that had any */
   async #listTransfers(): Promise<{ running: Transfer[]; changed: Set<string> }> {
     const { pool, mirror } = this.#deps;
-    const all = (await this.#rest<Transfer[] | null>("GET", "replication/replicate/list")) ?? [];
+    const all = await this.#readTransfers();
     const running: Transfer[] = [];
     for (const transfer of all) {
       const isOver = ["READY", "CANCELLED"].includes(transfer.status.state);
@@ -234,7 +297,7 @@ export class Topology {
         await this.#rest("POST", "replication/replicate/force-delete", { id: transfer.id });
       }
     }
-    this.#moving = new Set(running.flatMap(({ type, collection }) => (type === "MOVE" ? [collection] : [])));
+    this.#transfers = running;
     return { running, changed: new Set(all.map(({ collection }) => collection)) };
   }
 
@@ -257,7 +320,6 @@ export class Topology {
     const { className: collection, shard, source, type } = step;
     this.#deps.log.info(step, "changing the replicas of a shard");
     this.#shards.delete(collection);
-    if (type === "MOVE") this.#moving.add(collection);
     if (type === "REMOVE") {
       const plan = {
         planId: crypto.randomUUID(),

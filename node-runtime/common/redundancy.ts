@@ -1,1 +1,0 @@
-export type { Redundancy } from "@quorumkit/schema/internal/redundancy.ts";
