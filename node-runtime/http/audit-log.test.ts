@@ -187,3 +187,18 @@ test("names every successful deletion at any log level, even if there are many",
     expected,
   );
 });
+
+test("names the documents of a deletion that has them in its body", async (t) => {
+  const { log, records } = recordingLog();
+  const { url } = await startTestNode(t, { system: "grape" }, { log });
+  const deletions = [
+    { collection: "default", ids: ["a", "b"] },
+    { collection: "default", filter: { tenant: "acme" } },
+  ];
+  for (const body of deletions)
+    await call(url, "/api/v1/documents/delete", { method: "POST", body: JSON.stringify(body), headers: json });
+  assert.deepEqual(
+    records.flatMap((record) => record["deletion"] ?? []),
+    deletions,
+  );
+});

@@ -86,7 +86,9 @@ export function writeRoutes(parent: FastifyInstance, { settings, parser, writer 
           response: { 200: deleteResponse, ...problemResponses(400, 404, 503) },
         },
       },
-      async ({ params: { id }, query: { collection = defaultCollection } }) => {
+      async (request) => {
+        const [{ id }, { collection = defaultCollection }] = [request.params, request.query];
+        request.deletion = { collection, ids: [id] };
         const deleted = await writer.deleteIds(collection, [id]);
         if (deleted === 0) throw documentNotFound(collection, id);
         return { collection, deleted };
@@ -130,6 +132,7 @@ export function writeRoutes(parent: FastifyInstance, { settings, parser, writer 
     async (request, reply) => {
       const { ids, ...body } = fields.parseFields(deleteBody, fields.parseJsonBody(common.getRawBody(request)));
       const collection = common.chooseCollection(body.collection, request.query.collection);
+      request.deletion = { collection, ids, filter: body.filter };
       if (ids !== undefined && body.filter !== undefined)
         throw invalidBody("", "must have either ids or filter, not both");
       if (ids !== undefined) return { collection, deleted: await writer.deleteIds(collection, ids) };
