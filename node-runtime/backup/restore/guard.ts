@@ -65,6 +65,15 @@ export async function requireNoData(paths: DataPaths): Promise<void> {
   );
 }
 
+/** A dataset outside of the data directory may belong to the cluster that is being cloned. @throws BackupError */
+export async function requireUnused(directory: string): Promise<void> {
+  if (!(await isLocked(join(directory, ".lock")))) return;
+  throw new BackupError(
+    "restore-target-in-use",
+    `a running node uses ${directory}; stop it, or give this node a different directory`,
+  );
+}
+
 /** Prevents creating a second cluster next to a running one. @throws BackupError restore-target-in-use */
 export async function requirePeersStopped(config: NodeConfig, joinToken: string | undefined): Promise<void> {
   if (joinToken === undefined || !isManagedMember(config)) return;

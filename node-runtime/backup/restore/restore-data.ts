@@ -22,6 +22,7 @@ import {
   requirePeersStopped,
   requireState,
   requireStopped,
+  requireUnused,
   requireWritable,
 } from "./guard.ts";
 import { discardWork, finishSwitch, planSwitch, switchData, createWorkPaths, type WorkPaths } from "./switch.ts";
@@ -125,6 +126,7 @@ export async function restoreData(options: RestoreDataOptions): Promise<RestoreR
   const datasets = planDatasets(options.datasets ?? getWorkload(config.system).data.datasets, found);
   const locate = (name: string): string =>
     datasets.replaced.find((dataset) => dataset.name === name)?.directory?.(config) ?? join(paths.dataDirectory, name);
+  for (const { name } of datasets.replaced) await requireUnused(locate(name));
   const warnings =
     datasets.incomplete === undefined ? [] : [`${datasets.incomplete}; this node keeps its existing files`];
   const point = { ...found, warnings: [...found.warnings, ...warnings] };

@@ -4,6 +4,7 @@
  */
 import { join } from "node:path";
 import { Loop } from "../../common/loop.ts";
+import type { DirectoryLock } from "../../store/embedded/lock.ts";
 import { liveSettings } from "../live-settings.ts";
 import type { Workload, WorkloadContext } from "../workload.ts";
 import { Admission } from "./admission.ts";
@@ -17,6 +18,7 @@ import { Replicas } from "./blocks/replicas.ts";
 import { Topology } from "./blocks/topology.ts";
 import { Catalog } from "./catalog.ts";
 import { Content } from "./content.ts";
+import { lockBlockDirectory } from "./directory-lock.ts";
 import { escapeName } from "./input/names.ts";
 import { keys } from "./layout.ts";
 import { Links } from "./links.ts";
@@ -83,6 +85,7 @@ export function createArtifactsWorkload(context: WorkloadContext, BucketClass: t
   const monitor = new Monitor({ ...base, cache, scrubber, checkBucket: bucket?.check.bind(bucket) }, context.metrics);
   const stopping = new AbortController();
   const loops: Loop[] = [];
+  let directoryLock: DirectoryLock | undefined;
 
   /** @param round returns the delay until it runs again. Default: the poll interval */
   const startLoop = (task: string, round: (signal: AbortSignal) => Promise<unknown>): void => {
@@ -108,9 +111,12 @@ export function createArtifactsWorkload(context: WorkloadContext, BucketClass: t
 
   return {
     name: "artifacts",
-    quotaPrefixes: [keys.upload()],
+    quotaPrefixes: [keys.upload(), keys.links, keys.names],
     start: async () => {
       await files.prepare();
+      if (storesOriginals && options.directory !== undefined) {
+        directoryLock ??= lockBlockDirectory(options.directory);
+      }
       startLoop("checking the members", () => topology.refresh("stale"));
       startLoop("counting artifacts", () => monitor.refresh());
       startLoop("checking the bucket", () => monitor.checkBucket());
@@ -130,6 +136,7 @@ export function createArtifactsWorkload(context: WorkloadContext, BucketClass: t
       const closed = Promise.all(loops.map((loop) => loop.close()));
       bucket?.close();
       await Promise.all([closed, peers.close()]);
+      directoryLock?.release();
     },
     routes: (app) => {
       const readers = { views: new ReadViews(store, isGateway), signer: new UrlSigner(context) };

@@ -111,6 +111,7 @@ const [names, content, local] = ["artifacts/names/", "artifacts/content/", "arti
 
 /** Without the last argument, each function returns a prefix. */
 export const keys = {
+  names,
   repository: (name = ""): Key<RepositoryRecord> => `${names}repositories/${name}`,
   tag: (name: string, tag = ""): Key<TagRecord> => `${names}tags/${name}:${tag}`,
   version: (name: string, version?: number): Key<VersionRecord> => `${names}versions/${name}:${pad(version)}`,

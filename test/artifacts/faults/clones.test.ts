@@ -1,8 +1,9 @@
-/** A restored cluster on the bucket of its source, under the same name, while the source still runs. */
+/** A restored cluster on the storage of its source, under the same name, while the source still runs. */
 import assert from "node:assert/strict";
 import { randomBytes } from "node:crypto";
 import { test } from "node:test";
-import { createBackupFolder, expectRestore } from "../../backups/restore-support.ts";
+import { createBackupFolder, expectRestore, runProcess } from "../../backups/restore-support.ts";
+import { folderFor } from "../../support/temporary.ts";
 import { until } from "../../support/until.ts";
 import { digestOf, fastCollection, findBlock, indexType, listFiles, SingleNode, startBucket } from "../support.ts";
 
@@ -70,4 +71,15 @@ test("a clone and its source never delete each other's blocks, and ownership can
     await waitForInherited(source, 2);
     await clone.client.pull("fenced", "v1");
   });
+});
+
+test("a restore does not replace the block directory of a running node", async (t) => {
+  const backup = { ...(await createBackupFolder(t)).config["backup"], enabled: true, drill: { enabled: false } };
+  const config = { backup, artifacts: { storage: { directory: folderFor(t) } } };
+  const [source, clone] = [await SingleNode.start(t, config), await SingleNode.create(t, config)];
+  await source.client.send("POST", "/api/v1/backups");
+  await source.client.pushImage("newer", "v1");
+  const { errors } = await runProcess("restore-data", "--config", clone.setup.file, "--backup-id", "latest");
+  assert.match(errors, /a running node uses/);
+  await source.client.pull("newer", "v1");
 });
