@@ -62,7 +62,7 @@ function collectReasons(checks: readonly HealthCheck[]): string[] {
 }
 
 /** Failures that affect all nodes: no node would accept the write, and every node still serves reads. */
-const sharedFailures: ReadonlySet<string> = new Set(["no_space", "corrupt_alarm"]);
+const sharedFailures: ReadonlySet<string> = new Set(["no_space", "size_limit", "corrupt_alarm"]);
 
 function unhealthyReason(status: StoreStatus): string | undefined {
   if (status.healthy) return undefined;

@@ -18,7 +18,7 @@ interface FreeSpaceOptions {
 }
 
 /** The alarm is disarmed only below this fraction of the quota. Above it, the alarm would fire again immediately. */
-const maxQuotaRatioToDisarm = 0.9;
+const maxQuotaRatioToDisarm = 0.95;
 /** Defragmentation reads and rewrites the entire database. */
 export const defragmentTimeoutMilliseconds = 5 * 60_000;
 /** etcd compacts in batches. Compaction counts as finished once no space has been freed for this long. */

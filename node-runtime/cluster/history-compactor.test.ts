@@ -93,3 +93,15 @@ test("does not compact again until history has grown if live data exceeds the th
   await look();
   assert.equal(state.compacted, state.revision - 10);
 });
+
+test("compacts even the latest revision of a full store, after watchers have had time to receive it", async (t) => {
+  const { state, compactions, look } = createFakeEtcd(t, { live: 900_000, each: 1 });
+  state.revision = 5;
+  await look();
+  assert.deepEqual(compactions, []);
+  for (let round = 0; round < 3; round += 1) {
+    state.now += 3_000;
+    await look();
+  }
+  assert.deepEqual(compactions, [5]);
+});

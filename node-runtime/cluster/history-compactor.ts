@@ -8,6 +8,7 @@ import { Loop } from "../common/loop.ts";
 import type { EtcdClient } from "../store/etcd/client.ts";
 import { isCompacted, createUnresponsiveError } from "../store/etcd/failures.ts";
 import type { MemberMonitor, MemberView } from "../store/etcd/monitor.ts";
+import { isAtSizeLimit } from "../store/etcd/size-limit.ts";
 
 interface HistoryCompactorOptions {
   client: Pick<EtcdClient, "compact">;
@@ -39,6 +40,8 @@ const minBytesForDeleteCompaction = 64 * 1024 * 1024;
 const keyCountIntervalMilliseconds = 10_000;
 /** Time for watchers to receive the delete events. */
 const graceMilliseconds = 30_000;
+/** The same for a full store, where clients are waiting for the space. */
+const fullGraceMilliseconds = 3_000;
 const logIntervalMilliseconds = 60_000;
 /** etcd frees compacted pages at its next commit. */
 const commitDelayMilliseconds = 200;
@@ -59,6 +62,8 @@ export class HistoryCompactor {
   #peakKeyCount = 0;
   /** When the key count fell below half of its peak. */
   #halved: { readonly revision: number; readonly at: number } | undefined;
+  /** The next compaction of a full store. */
+  #full: { readonly revision: number; readonly at: number } | undefined;
 
   /** Starts the checks. They run on every member, but only the leader compacts. */
   constructor(options: HistoryCompactorOptions) {
@@ -83,6 +88,7 @@ export class HistoryCompactor {
     this.#lastRevision = view.revision;
     await this.#compactIfOverThreshold(view);
     await this.#compactAfterDeletes(view);
+    await this.#compactIfFull(view);
   }
 
   /** Compacts the history before a revision, in steps so that writes can proceed in between. */
@@ -123,6 +129,18 @@ export class HistoryCompactor {
       if (halved) this.#halved = { revision: view.revision, at: now };
       this.#peakKeyCount = halved ? keys : Math.max(keys, this.#peakKeyCount);
     }
+  }
+
+  /** Frees the space of deleted keys in a full store, which no longer grows. Even its latest revision may be a large deletion. */
+  async #compactIfFull(view: MemberView): Promise<void> {
+    if (!isAtSizeLimit(view) || view.revision <= this.#compacted) {
+      this.#full = undefined;
+      return;
+    }
+    const { revision, at } = (this.#full ??= { revision: view.revision, at: this.#now() });
+    if (this.#now() - at < fullGraceMilliseconds) return;
+    this.#full = undefined;
+    await this.#compact(revision);
   }
 
   /** Compacts in steps, up to revision `last` at most, until fewer than `bytes` bytes are in use. */

@@ -78,7 +78,7 @@ export async function writeState(
  * @throws StateChangedError
  */
 export async function writeFenced(store: Store, revision: number, then: readonly Operation[]): Promise<number> {
-  const result = await store.txn({ compare: [stateUnchanged(revision)], then });
+  const result = await store.txn({ compare: [stateUnchanged(revision)], then, ignoresSizeLimit: true });
   if (!result.succeeded) throw new StateChangedError();
   return result.revision;
 }

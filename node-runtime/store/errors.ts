@@ -35,9 +35,9 @@ export class StoreUnavailableError extends StoreError {
 
 /** Live data has reached the store's size limit, and the write would have increased it. */
 export class StoreFullError extends StoreUnavailableError {
-  constructor(maximumBytes: number) {
-    const advice = "delete keys or tasks, or raise the limit; until then nothing can be added";
-    super(`the data has reached storage.max_size (${formatSize(maximumBytes)}): ${advice}`, "not-applied");
+  constructor(maximumBytes: number, limit = "storage.max_size") {
+    const advice = "delete data, or raise the limit; until then nothing can be added";
+    super(`the data has reached ${limit} (${formatSize(maximumBytes)}): ${advice}`, "not-applied");
   }
 }
 

@@ -131,6 +131,8 @@ export interface TxnRequest {
   readonly compare?: readonly Compare[];
   readonly then?: readonly Operation[];
   readonly else?: readonly Operation[];
+  /** For replication: a full standby must apply the writes that precede the primary's deletions. */
+  readonly ignoresSizeLimit?: true;
 }
 
 /** One result per executed operation, in order. `previous` is null or empty unless it was requested. */

@@ -170,7 +170,7 @@ export interface Workload {
   readonly managedFiles?: ManagedFiles;
   /** Copies the bulk data that replicated keys refer to. If it fails, the keys are not written and the batch is retried. */
   beforeReplication?(batch: ReplicationBatch): Promise<AfterReplication>;
-  /** Key prefixes under which a nearly full embedded store rejects new keys, but still accepts updates. */
+  /** Key prefixes under which a full store rejects new keys, but still accepts updates. */
   readonly quotaPrefixes?: readonly string[];
   /** Self-healing restarts an engine that runs but does not respond. */
   readonly engines?: readonly SupervisedEngine[];

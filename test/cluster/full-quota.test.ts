@@ -2,6 +2,7 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
 import { run } from "../support/command.ts";
+import { raiseNoSpaceAlarm } from "../support/no-space-alarm.ts";
 import { nodeCommand, nodeEnvironment, RunningCluster } from "../support/running-cluster.ts";
 import { until } from "../support/until.ts";
 
@@ -50,6 +51,7 @@ test("with a full quota, nodes serve reads, reject writes, restart, and accept w
     const there = (await nodes.request("node-1", `/api/v1/kv/${key}`)).status === 200;
     assert.ok(!there || outcome === "unknown", `${key} is there, and its write was called ${outcome}`);
   }
+  await raiseNoSpaceAlarm(nodes);
   // Each node polls its own member for the alarm, and reports rejected writes as `unknown` until it has seen it.
   for (const id of nodes.others()) {
     const full = await nodes.readiness(id, ({ reasons }) => /quota is exhausted/.test(reasons.join()));

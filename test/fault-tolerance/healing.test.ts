@@ -2,6 +2,7 @@
 import assert from "node:assert/strict";
 import { setTimeout as delay } from "node:timers/promises";
 import { test } from "node:test";
+import { raiseNoSpaceAlarm } from "../support/no-space-alarm.ts";
 import { until } from "../support/until.ts";
 import { FaultyCluster } from "./faulty-cluster.ts";
 
@@ -122,6 +123,7 @@ test("the quota alarm clears once space is available again", { timeout: 600_000 
   const from = faulty.logLength(leader);
   for (let key = 0; key < written; key += 1)
     await nodes.request(leader, `/api/v1/kv/filling/${key}`, { method: "DELETE" });
+  await raiseNoSpaceAlarm(nodes);
   const healed = await until("a leader has taken the alarm away", 240_000, () =>
     Promise.resolve(
       nodes

@@ -3,7 +3,6 @@ import { realpath } from "node:fs/promises";
 import { join } from "node:path";
 import { type NodeConfig, parseSize } from "@quorumkit/schema";
 import type { Logger } from "pino";
-import { keyspacePrefix } from "../../api/key-value/keyspace.ts";
 import type { LiveConfig } from "../../config/live-config.ts";
 import { EventLog } from "../../cluster/events/event-log.ts";
 import { assertNoOtherEngineData } from "../../cluster/formation/records.ts";
@@ -13,6 +12,7 @@ import type { Pragmas } from "../../store/embedded/schema.ts";
 import type { Store } from "../../store/store.ts";
 import { claimData } from "../../cluster/data-ownership.ts";
 import type { Engine } from "./engine.ts";
+import { getGrowthRestrictions } from "./growth.ts";
 
 interface EmbeddedEngineOptions {
   config: LiveConfig;
@@ -39,10 +39,7 @@ export async function openEmbeddedEngine({
     pragmas: getPragmas(config),
     historyLimit: config.consensus.maxLogSize,
     maximumBytes: parseSize(config.storage.maxSize),
-    additions: {
-      keys: [keyspacePrefix, ...quotaPrefixes],
-      values: [keyspacePrefix],
-    },
+    additions: getGrowthRestrictions(quotaPrefixes),
     onHealthChange: (healthy, error) => {
       if (healthy) log.info("the store is accepting writes again");
       else log.error({ reason: error?.message }, "the store is not accepting writes");

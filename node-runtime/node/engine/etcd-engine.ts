@@ -29,6 +29,7 @@ import { type MemberMonitor, startMemberMonitor } from "../../store/etcd/monitor
 import type { NodeComponents } from "../assemble.ts";
 import { retryTransient } from "../retry-transient.ts";
 import type { Engine } from "./engine.ts";
+import { getGrowthRestrictions } from "./growth.ts";
 import { startMember, waitUntilVoting } from "./start-member.ts";
 import { startStretched, type EtcdConnection } from "./stretched.ts";
 
@@ -71,6 +72,7 @@ async function open(node: NodeComponents, cleanup: CleanupStack): Promise<Engine
   const store = await retryTransient(node, () =>
     openEtcdStore({
       ...stores,
+      additions: getGrowthRestrictions(deps.slot.workload.quotaPrefixes),
       cacheBytes: parseSize(config.consensus.cacheSize),
       maximumBatch: config.consensus.maxBatchSize,
       requestTimeoutMilliseconds: parseDuration(config.consensus.requestTimeout),

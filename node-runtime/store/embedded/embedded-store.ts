@@ -2,6 +2,7 @@
 import { stat } from "node:fs/promises";
 import { dirname, resolve } from "node:path";
 import { StoreClosedError, StoreFullError } from "../errors.ts";
+import type { GrowthRestrictions } from "../growth.ts";
 import { toKeyInterval } from "../keys.ts";
 import type {
   Checksum,
@@ -36,7 +37,7 @@ import { computeChecksum, Reader, type Snapshot, writeSnapshot } from "./reader.
 import { defaultPragmas, openForReading, type Pragmas } from "./schema.ts";
 import { usedShare } from "./space.ts";
 import { WatchHub } from "./watch.ts";
-import type { GrowthRestrictions, CommitChanges, CommittedState, OpenedState } from "./write-thread.ts";
+import type { CommitChanges, CommittedState, OpenedState } from "./write-thread.ts";
 
 interface EmbeddedStoreComponents {
   readonly file: string;

@@ -1,6 +1,7 @@
 /** Runs each batch of requests in one SQLite transaction. This is the only writer of the file. */
 import type { DatabaseSync, StatementSync } from "node:sqlite";
 import type { WriteOutcome } from "../errors.ts";
+import { addsData, type GrowthRestrictions } from "../growth.ts";
 import { compareKeys, toKeyInterval } from "../keys.ts";
 import type { Compare, CompareOperator, Entry, LeaseId, Operation, OperationResult, TxnRequest } from "../store.ts";
 import { createDeleteEvent, encodeEvents, createPutEvent, type StoredEvent } from "./history.ts";
@@ -8,7 +9,6 @@ import { Queries } from "./queries.ts";
 import { readPragmas } from "./schema.ts";
 import type { SpaceManager } from "./space.ts";
 import type {
-  GrowthRestrictions,
   CommitChanges,
   CommittedState,
   OpenedState,
@@ -195,7 +195,11 @@ export class Executor {
       if (operation.operation !== "put" || operation.lease === undefined) continue;
       if (!this.#leases.has(operation.lease)) return { kind: "lease-not-found", lease: operation.lease };
     }
-    if (this.#space.full && operations.some((operation) => this.#addsData(operation))) {
+    if (
+      this.#space.full &&
+      request.ignoresSizeLimit !== true &&
+      operations.some((operation) => this.#addsData(operation))
+    ) {
       return { kind: "full", maximumBytes: this.#space.maximumBytes };
     }
     const results = operations.map((operation) => this.#executeOperation(operation));
@@ -204,12 +208,7 @@ export class Executor {
   }
 
   #addsData(operation: Operation): boolean {
-    if (operation.operation !== "put") return false;
-    const { key, value } = operation;
-    const before = this.#queries.get(key);
-    const hasPrefix = (prefix: string): boolean => key.startsWith(prefix);
-    if (before === null) return this.#additions.keys.some(hasPrefix);
-    return this.#additions.values.some(hasPrefix) && Buffer.byteLength(value) > Buffer.byteLength(before.value);
+    return operation.operation === "put" && addsData(this.#additions, operation, this.#queries.get(operation.key));
   }
 
   #executeOperation(operation: Operation): OperationResult {

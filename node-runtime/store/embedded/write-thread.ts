@@ -2,6 +2,7 @@
 import { Worker } from "node:worker_threads";
 import { workerUrl } from "../../common/worker-url.ts";
 import { StoreCorruptError, StoreFormatError, StoreUnavailableError, type WriteOutcome } from "../errors.ts";
+import type { GrowthRestrictions } from "../growth.ts";
 import type { LeaseId, TxnRequest, TxnResult } from "../store.ts";
 import type { Pragmas } from "./schema.ts";
 
@@ -53,14 +54,6 @@ export interface CommitChanges {
   readonly roots: readonly string[];
   /** The commit's history rows, one per line, which saves a read from the history. Null if they are too long. */
   readonly events: string | null;
-}
-
-/** The writes that a full store rejects, by key prefix. All other writes are allowed, because recovery needs them. */
-export interface GrowthRestrictions {
-  /** No key may be created under these prefixes. */
-  readonly keys: readonly string[];
-  /** No value may grow under these prefixes. */
-  readonly values: readonly string[];
 }
 
 export interface OpenedState extends CommittedState {

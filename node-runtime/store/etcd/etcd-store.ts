@@ -2,6 +2,7 @@
 import { InFlightList } from "../../common/in-flight.ts";
 import { withTimeout } from "../../common/phases.ts";
 import { RevisionCompactedError, RevisionInFutureError, StoreClosedError } from "../errors.ts";
+import type { GrowthRestrictions } from "../growth.ts";
 import type {
   Checksum,
   Entry,
@@ -42,6 +43,7 @@ import { Leadership, type StoreFailure, StoreHealth } from "./health.ts";
 import { Leases } from "./leases.ts";
 import type { MemberMonitor } from "./monitor.ts";
 import { ReadBarrier, Reader } from "./reader.ts";
+import { SizeLimit } from "./size-limit.ts";
 import { CompactionProbe } from "./watch-call.ts";
 import { WatchHub } from "./watch-hub.ts";
 
@@ -57,6 +59,7 @@ interface EtcdStoreComponents {
   readonly hub: WatchHub;
   readonly reader: Reader;
   readonly committer: Committer;
+  readonly sizeLimit: SizeLimit;
   readonly leases: Leases;
   readonly probe: CompactionProbe;
   readonly requestTimeoutMilliseconds: number;
@@ -94,7 +97,7 @@ export class EtcdStore implements Store {
   async txn(request: TxnRequest): Promise<TxnResult> {
     this.#assertOpen();
     const bytes = checkTransaction(request, this.limits);
-    return this.#components.committer.submit(request, bytes);
+    return this.#components.sizeLimit.submit(request, bytes);
   }
 
   /** Pauses writes for an upcoming leadership transfer, for at most half the request timeout. */
@@ -231,6 +234,8 @@ export interface EtcdStoreOptions {
   /** Maximum client transactions per etcd transaction, 1 to 128. */
   readonly maximumBatch: number;
   readonly requestTimeoutMilliseconds: number;
+  /** The writes that are rejected near the quota. Default: none. */
+  readonly additions?: GrowthRestrictions;
   /** Interval of progress notifications for idle watches. Default 5000. */
   readonly progressIntervalMilliseconds?: number;
   /** Called when the store stops or resumes accepting writes. */
@@ -252,7 +257,7 @@ async function openFeed(options: ChangeFeedOptions, health: StoreHealth): Promis
  */
 export async function openEtcdStore(options: EtcdStoreOptions): Promise<EtcdStore> {
   const { client, monitor, cacheBytes, maximumBatch, requestTimeoutMilliseconds, onHealthChange } = options;
-  const { progressIntervalMilliseconds = 5000 } = options;
+  const { progressIntervalMilliseconds = 5000, additions = { keys: [], values: [] } } = options;
   checkPositiveInteger("maximumBatch", maximumBatch, 128);
   checkPositiveInteger("requestTimeoutMilliseconds", requestTimeoutMilliseconds);
   checkPositiveInteger("progressIntervalMilliseconds", progressIntervalMilliseconds);
@@ -275,6 +280,8 @@ export async function openEtcdStore(options: EtcdStoreOptions): Promise<EtcdStor
   const committed = (revision: number, milliseconds: number): void => {
     health.committed(revision, milliseconds);
   };
+  const reader = new Reader({ ...common, feed, barrier });
+  const committer = new Committer({ ...common, maximumBatch, committed });
   return new EtcdStore({
     client,
     monitor,
@@ -282,8 +289,15 @@ export async function openEtcdStore(options: EtcdStoreOptions): Promise<EtcdStor
     health,
     feed,
     hub,
-    reader: new Reader({ ...common, feed, barrier }),
-    committer: new Committer({ ...common, maximumBatch, committed }),
+    reader,
+    committer,
+    sizeLimit: new SizeLimit({
+      additions,
+      monitor,
+      requestTimeoutMilliseconds,
+      get: (key) => reader.get(key, "linearizable"),
+      commit: (request, bytes) => committer.submit(request, bytes),
+    }),
     leases: new Leases(common),
     probe,
     requestTimeoutMilliseconds,

@@ -12,6 +12,7 @@ import {
   createUnavailableError,
 } from "./failures.ts";
 import type { MemberMonitor, MemberView } from "./monitor.ts";
+import { createSizeLimitError, isAtSizeLimit } from "./size-limit.ts";
 
 interface LeadershipListener {
   /** A new leader was elected, or there is a leader again. */
@@ -101,7 +102,9 @@ export class StoreHealth {
 
   constructor(options: StoreHealthOptions) {
     this.#options = options;
-    this.#healthy = this.#findProblem() === undefined;
+    const problem = this.#findProblem();
+    this.#healthy = problem === undefined;
+    if (problem?.code !== undefined) this.#recordError(problem.error, problem.code);
     this.#unsubscribe = options.monitor.subscribe(() => {
       this.#evaluate();
     });
@@ -122,7 +125,10 @@ export class StoreHealth {
 
   /** Records a failed call and polls the member. */
   failed(error: unknown): void {
-    this.#recordError(toStoreError(error));
+    // Readiness depends on the code, so an unrelated failure must not hide why the store is unhealthy.
+    const problem = this.#findProblem();
+    if (problem?.code === undefined) this.#recordError(toStoreError(error));
+    else this.#recordError(problem.error, problem.code);
     void this.#options.leadership.refresh();
   }
 
@@ -149,7 +155,9 @@ export class StoreHealth {
     if (error !== undefined) return { error };
     if (hasAlarm(monitor.current?.errors ?? [], "CORRUPT"))
       return { error: createCorruptAlarmError(), code: "corrupt_alarm" };
-    if (!leadership.isFull) return undefined;
-    return { error: createUnavailableError("etcd's space quota is exhausted", "not-applied"), code: "no_space" };
+    if (leadership.isFull)
+      return { error: createUnavailableError("etcd's space quota is exhausted", "not-applied"), code: "no_space" };
+    const view = monitor.current;
+    return view && isAtSizeLimit(view) ? { error: createSizeLimitError(view), code: "size_limit" } : undefined;
   }
 }

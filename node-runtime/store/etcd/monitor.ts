@@ -2,6 +2,7 @@
 import { isDeepStrictEqual } from "node:util";
 import type { EtcdClient } from "./client.ts";
 import type { StatusResponse } from "./generated/messages.ts";
+import { isAtSizeLimit } from "./size-limit.ts";
 
 /** The result of one poll. IDs are decimal strings, as in etcd's responses. */
 export interface MemberView {
@@ -35,7 +36,10 @@ export interface MemberMonitor {
   readonly tlsFailure?: string | undefined;
   /** Polls now. @returns the member's status, or undefined if it does not respond */
   poll(): Promise<MemberView | undefined>;
-  /** Calls the listener whenever leader, term, learner, errors or reachability change. @returns a function that unsubscribes */
+  /**
+   * Calls the listener whenever leader, term, learner, errors or reachability change, or the size crosses its limit.
+   * @returns a function that unsubscribes
+   */
   subscribe(listener: (view: MemberView | undefined, before: MemberView | undefined) => void): () => void;
   close(): void;
 }
@@ -81,7 +85,7 @@ function toView(response: StatusResponse): MemberView {
 function getSignificantFields(view: MemberView | undefined): unknown {
   if (view === undefined) return undefined;
   const { memberId, leaderId, term, learner, errors } = view;
-  return { memberId, leaderId, term, learner, errors };
+  return { memberId, leaderId, term, learner, errors, isFull: isAtSizeLimit(view) };
 }
 
 class PollingMonitor implements MemberMonitor {

@@ -135,9 +135,12 @@ export class Committer {
       } catch (error) {
         // The transaction may or may not have been applied, so the ledger must be read again.
         this.#cached = null;
-        // A full store rejects only new tasks. The other changes of the batch go into the next transaction.
-        const rejected = error instanceof StoreFullError ? batch.filter(({ change }) => submitsTask(change)) : [];
-        for (const item of this.#dequeue(rejected.length > 0 ? rejected : batch)) item.reject(error);
+        // A full store rejects new tasks, and eventually results. The other changes go into the next transaction.
+        const causes = error instanceof StoreFullError ? [submitsTask, storesResult] : [];
+        const rejected = causes
+          .map((cause) => batch.filter(({ change }) => cause(change)))
+          .find(({ length }) => length > 0);
+        for (const item of this.#dequeue(rejected ?? batch)) item.reject(error);
       }
     }
     this.#running = null;
@@ -269,6 +272,10 @@ export function selectBatch<Item extends { readonly change: Change }>(
 
 function submitsTask({ records }: Change): boolean {
   return records.some(({ from, to }) => from === null && to !== null);
+}
+
+function storesResult({ records }: Change): boolean {
+  return records.some(({ action }) => action === "complete" || action === "fail");
 }
 
 /** Builds a batch's transaction. If a compare fails, `else` reads every compared key. */

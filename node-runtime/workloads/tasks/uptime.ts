@@ -95,8 +95,8 @@ export class UptimeTracker {
       store.get(maintenanceKey),
       committer.inFlight,
     ]);
-    // Unlike etcd, an embedded store at its size limit rejects only new data, and still accepts heartbeats.
-    return healthy || (engine === "embedded" && lastError?.code === "no_space");
+    // A store at its size limit rejects only new data, and still accepts heartbeats. With the NOSPACE alarm, etcd does not.
+    return healthy || lastError?.code === (engine === "embedded" ? "no_space" : "size_limit");
   }
 
   /** Whether there was an outage or an election since the last successful probe. */

@@ -1,4 +1,5 @@
 /** Derives symptoms of corruption, resource exhaustion, divergence and lag. Pure. */
+import { usableQuotaShare } from "@quorumkit/schema/internal/quota.ts";
 import { describeRedundancyProblem } from "@quorumkit/schema/internal/redundancy.ts";
 import { quorumSize } from "../../../cluster/membership/quorum.ts";
 import { gracePeriods, type Symptom } from "./conditions.ts";
@@ -36,7 +37,6 @@ export function localSymptoms(facts: ClusterFacts): Symptom[] {
   return [{ condition: "process-crash", node, confidence: 1, evidence, patience: gracePeriods.localCrash }];
 }
 
-const maxQuotaRatio = 0.95;
 const minDiskFreeRatio = 0.03;
 const memoryFreeShare = 0.02;
 const stuckMilliseconds = 1_000;
@@ -75,7 +75,7 @@ function shortageSymptoms(node: NodeFacts, facts: ClusterFacts): Symptom[] {
   const { quotaBytes, local } = facts;
   const disk = node.disk ?? (local?.nodeId === nodeId ? local.disk : null);
   const evidence: string[] = [];
-  const nearQuota = quotaBytes !== null && databaseBytes !== null && databaseBytes > quotaBytes * maxQuotaRatio;
+  const nearQuota = quotaBytes !== null && databaseBytes !== null && databaseBytes > quotaBytes * usableQuotaShare;
   if (nearQuota && getNoSpaceNodes(facts).length === 0) {
     evidence.push(`the database of ${nodeId} uses ${databaseBytes} of ${quotaBytes} bytes of consensus.quota`);
   }
