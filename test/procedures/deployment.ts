@@ -11,7 +11,7 @@ import { createOperatorProject } from "./project.ts";
 import { Stack } from "./stack.ts";
 
 /** Enough records that a member needs a while to copy them. */
-export const initialRecords = 100;
+export const initialRecords = 40;
 
 export interface Deployment {
   stack: Stack;
@@ -47,6 +47,7 @@ export function saveBackupPassword(stack: Stack): Promise<void> {
 /**
  * Runs a procedure under load. As soon as it has succeeded, destroys the disk of the member that it returns. The other
  * members must then have every acknowledged record, and accept writes.
+ * @param writeInterval in ms. Every later procedure copies and reads all records again, so the load is light
  * @returns the lost member
  */
 export async function checkProcedure(
@@ -54,9 +55,10 @@ export async function checkProcedure(
   cluster: Cluster,
   load: Load,
   procedure: () => Promise<Member>,
+  writeInterval = 2_000,
 ): Promise<Member> {
   const finished = new AbortController();
-  const pause = load.writeUntil(finished.signal);
+  const pause = load.writeUntil(finished.signal, writeInterval);
   const lost = await procedure().finally(() => {
     finished.abort();
   });

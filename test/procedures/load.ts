@@ -7,8 +7,8 @@ import { Violation } from "../support/violation.ts";
 import type { Client, WorkloadFixture } from "../workloads/fixture.ts";
 import { debug } from "./cluster.ts";
 
-/** In ms. Every record is read back after every procedure, so the load is light. */
-const writeInterval = 500;
+/** In ms. */
+const retryInterval = 500;
 const readers = 4;
 
 const formatId = (index: number): string => `record${index}`;
@@ -37,9 +37,10 @@ export class Load {
 
   /**
    * Writes in the background.
+   * @param interval the time between writes in ms, by which a pause can be underestimated
    * @returns the longest time in seconds that a write took before the abort, including its retries
    */
-  async writeUntil(signal: AbortSignal): Promise<number> {
+  async writeUntil(signal: AbortSignal, interval = retryInterval): Promise<number> {
     let longest = 0;
     let since: number | undefined;
     const endPause = (): void => {
@@ -49,10 +50,12 @@ export class Load {
     signal.addEventListener("abort", endPause);
     while (!signal.aborted) {
       since ??= performance.now();
-      await this.#append().then(endPause, (error: unknown) => {
+      const isWritten = await this.#append().catch((error: unknown) => {
         debug("%s %s", new Date().toISOString(), String(error));
+        return false;
       });
-      await delay(writeInterval);
+      if (isWritten) endPause();
+      await delay(isWritten ? interval : retryInterval);
     }
     return longest / 1000;
   }

@@ -12,13 +12,15 @@ export interface Procedure {
   name: string;
   /** The number of members that it starts with. */
   members: number;
+  /** In ms, if the pause of writes must be measured more precisely than by default. */
+  writeInterval?: number;
   /** Returns the member that is most likely to have the only copy of something afterwards. */
   run: (deployment: Deployment, random: Random) => Promise<Member>;
 }
 
 export const procedures: readonly Procedure[] = [
   { name: "replace a member twice", members: 3, run: replaceTwice },
-  { name: "rolling update", members: 3, run: rollOut },
+  { name: "rolling update", members: 3, writeInterval: 500, run: rollOut },
   { name: "add members", members: 3, run: ({ stack }) => scale(stack, 5) },
   { name: "remove members", members: 5, run: ({ stack }) => scale(stack, 3) },
   { name: "rotate keys", members: 3, run: rotateKeys },

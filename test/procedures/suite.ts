@@ -18,14 +18,15 @@ export function defineProcedureTests(system: SystemName): void {
   describe(system, () => {
     after(discard);
 
-    for (const { name, members, run } of procedures) {
+    for (const { name, members, writeInterval, run } of procedures) {
       test(name, async (t) => {
         try {
           const current = (deployment ??= await deploy(cleanup, system));
           const { stack, load } = current;
           if (stack.members.length !== members) await stack.up({ members });
           await stack.waitUntilHealthy();
-          await stack.replace(await checkProcedure(t, stack, load, () => run(current, new Random(testSeed))));
+          const lost = await checkProcedure(t, stack, load, () => run(current, new Random(testSeed)), writeInterval);
+          await stack.replace(lost);
         } catch (error) {
           await deployment?.stack.saveLogs(t);
           await discard();

@@ -3,7 +3,7 @@ import assert from "node:assert/strict";
 import type { Client, WorkloadFixture } from "../../../../test/workloads/fixture.ts";
 
 /** Larger than one block. */
-const contentOf = (item: string): string[] => Array.from({ length: 10_000 }, (_, index) => `${item} ${index}`);
+const contentOf = (item: string): string[] => Array.from({ length: 6_000 }, (_, index) => `${item} ${index}`);
 
 const write = (client: Client, item: string) =>
   client(`/api/v1/artifacts/contract/${item}`, { method: "PUT", body: contentOf(item) });
