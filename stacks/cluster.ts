@@ -10,6 +10,7 @@ import {
   type StackArgs,
   tellLosses,
 } from "@quorumkit/components";
+import { FixedOptions } from "@quorumkit/components/internal/resources/host/cloud.ts";
 import { loadAws } from "./aws.ts";
 import { getRegions, usesEks, withRegionsSecret } from "./regions.ts";
 
@@ -28,6 +29,11 @@ async function createForTarget(name: string, args: StackArgs): Promise<Record<st
     tellLosses("kubernetes", args);
     return { ...(await (await loadAws()).joinRegions(name, args)) };
   }
+  // A different target is a different component, which would start without the data.
+  new FixedOptions(`${name}-target`, {
+    values: { "target.kind": args.target?.kind ?? "single-node" },
+    way: "To migrate, deploy a new stack and restore a backup into it.",
+  });
   if (usesEks(args)) {
     const { cluster, eks } = await (await loadAws()).createEksRegion(name, args);
     return { ...getKubernetesOutputs(cluster), kubeconfig: eks.kubeconfig, natAddresses: eks.natAddresses };

@@ -87,11 +87,11 @@ test("an aliased rename, a stack rename and a different account leave the node u
   await put("a");
   const pid = await nodeWith("a");
   await write({ name: "orders-db", options: '{ aliases: [{ name: "orders" }] }' });
-  assert.deepEqual((await stack.up()).summary.resourceChanges, { same: 7 });
+  assert.deepEqual((await stack.up()).summary.resourceChanges, { same: 8 });
   await stack.rename({ stackName: "renamed" });
-  assert.deepEqual((await stack.up()).summary.resourceChanges, { same: 6, update: 1 });
+  assert.deepEqual((await stack.up()).summary.resourceChanges, { same: 7, update: 1 });
   stack.workspace.envVars["XDG_STATE_HOME"] = join(folder.path, "account");
-  assert.deepEqual((await stack.up()).summary.resourceChanges, { same: 7 });
+  assert.deepEqual((await stack.up()).summary.resourceChanges, { same: 8 });
   assert.equal(await nodeWith("a"), pid);
   assert.ok(!existsSync(join(folder.path, "account")));
   stack.workspace.envVars["XDG_STATE_HOME"] = join(folder.path, "state");

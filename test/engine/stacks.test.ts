@@ -62,9 +62,9 @@ describe("every stack previews without errors and warnings", { concurrency: 2 },
       const preview = await project.pulumi("preview", "--stack", name);
       assert.equal(preview.code, 0, preview.text);
       // The stack, the component, its placement, three kinds of keys and a node; a cluster adds its join token, members and
-      // further nodes. The presets with backups add the bootstrap check.
+      // further nodes. The presets with backups add the bootstrap check. The target and other fixed options add one or two.
       const hasBackups = /-(?:production|high-availability)$/.test(name);
-      const count = (clusters.includes(name) ? 12 : 7) + (hasBackups ? 1 : 0);
+      const count = (clusters.includes(name) ? 12 : 7) + (name === "dev-cluster" ? 1 : 2) + (hasBackups ? 1 : 0);
       assert.match(preview.text, new RegExp(`Resources:\\n {4}\\+ ${count} to create`));
       assert.doesNotMatch(preview.text, /warning|error/i);
     });

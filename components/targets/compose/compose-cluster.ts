@@ -4,6 +4,7 @@ import { defaultsOf, mapAt } from "@quorumkit/schema";
 import { getServiceListeners } from "../../plan/access.ts";
 import { accessOutputs } from "../../resources/access.ts";
 import { ClusterComponent } from "../../resources/cluster-component.ts";
+import { fixOptions } from "../../resources/fixed-options.ts";
 import { tellLosses } from "../../resources/losses.ts";
 import { structuralArgs, requirePlain } from "../../plan/args/plain.ts";
 import { withoutDefaults } from "../../plan/args/recorded.ts";
@@ -134,6 +135,7 @@ export class ComposeCluster extends ClusterComponent {
     const access = accessOutputs(this, plan, this.nodes, ({ spec, services }) =>
       getServiceListeners(spec, services.services),
     );
+    fixOptions(this, name, cluster.system, plan);
     tellLosses("compose", cluster, this);
     this.publishOutputs({
       address: this.address,

@@ -5,6 +5,7 @@ import { generatedGrafanaPassword, afterReady } from "../../resources/children.t
 import { getPublicListeners } from "./addons/index.ts";
 import { accessOutputs } from "../../resources/access.ts";
 import { ClusterComponent } from "../../resources/cluster-component.ts";
+import { fixOptions } from "../../resources/fixed-options.ts";
 import { tellLosses } from "../../resources/losses.ts";
 import { structuralArgs, requirePlain } from "../../plan/args/plain.ts";
 import { withoutDefaults } from "../../plan/args/recorded.ts";
@@ -155,6 +156,7 @@ export class KubernetesCluster extends ClusterComponent {
     this.clusterId = ready.clusterId;
     this.grafanaPassword = generatedGrafanaPassword(plan, password);
     const access = accessOutputs(this, plan, this.resources, getPublicListeners);
+    fixOptions(this, name, cluster.system, plan);
     tellLosses("kubernetes", cluster, this);
     this.publishOutputs({
       address: this.address,

@@ -4,6 +4,7 @@ import { afterReady } from "../../resources/children.ts";
 import { getNodeListeners } from "../../plan/access.ts";
 import { accessOutputs } from "../../resources/access.ts";
 import { ClusterComponent } from "../../resources/cluster-component.ts";
+import { fixOptions } from "../../resources/fixed-options.ts";
 import { tellLosses } from "../../resources/losses.ts";
 import { structuralArgs, requirePlain } from "../../plan/args/plain.ts";
 import { withoutDefaults } from "../../plan/args/recorded.ts";
@@ -99,6 +100,7 @@ export class LocalCluster extends ClusterComponent {
     this.configChecksums = eachAfterReady(({ checksum }) => checksum);
     this.clusterId = members.clusterId;
     const access = accessOutputs(this, plan, this.nodes, ({ plan: { nodes } }) => getNodeListeners(nodes));
+    fixOptions(this, name, cluster.system, plan);
     tellLosses("local-cluster", cluster, this);
     this.publishOutputs({
       addresses: this.addresses,

@@ -54,6 +54,7 @@ describe("a process", () => {
   test("is one child, in addition to the placement and the credentials", async () => {
     const node = new SingleNode("orders", args);
     assert.deepEqual((await registered(node)).toSorted(), [
+      ["quorumkit:cloud:FixedOptions", "orders-fixed"],
       ["quorumkit:host:ClusterPlace", "orders-place"],
       ["quorumkit:host:NodeProcess", "orders-process"],
       ["quorumkit:security:ClusterCertificates", "orders-certificates"],
@@ -213,6 +214,7 @@ test("unknown values in a preview keep the children and defer validation", async
   const { port } = new UnknownResource("later", {});
   const node = new SingleNode("orders", { ...args, api: { port } });
   assert.deepEqual((await registered(node)).toSorted(), [
+    ["quorumkit:cloud:FixedOptions", "orders-fixed"],
     ["quorumkit:host:ClusterPlace", "orders-place"],
     ["quorumkit:host:NodeProcess", "orders-process"],
     ["quorumkit:security:ClusterCertificates", "orders-certificates"],
@@ -226,7 +228,7 @@ test("unknown values in a preview keep the children and defer validation", async
 describe("a container", () => {
   const container: SingleNodeArgs = { ...args, target: { singleNode: { runOn: "container" } } };
 
-  test("has twelve children and a provider", async () => {
+  test("has thirteen children and a provider", async () => {
     const node = new SingleNode("orders", container);
     assert.deepEqual((await registered(node)).toSorted(), [
       ["docker:index/container:Container", "orders-container"],
@@ -235,6 +237,7 @@ describe("a container", () => {
       ["docker:index/volume:Volume", "orders-backups"],
       ["docker:index/volume:Volume", "orders-volume"],
       ["pulumi:providers:docker", "orders-docker"],
+      ["quorumkit:cloud:FixedOptions", "orders-fixed"],
       ["quorumkit:docker:DockerHost", "orders-host"],
       ["quorumkit:host:ClusterPlace", "orders-place"],
       ["quorumkit:host:NodeConfigFile", "orders-config"],
@@ -354,6 +357,7 @@ describe("a systemd unit", () => {
       ["quorumkit:single-node:SingleNode", "orders"],
       ["quorumkit:security:RandomToken", "orders-admin-token"],
       ["quorumkit:security:RandomToken", "orders-backup-password"],
+      ["quorumkit:cloud:FixedOptions", "orders-fixed"],
       ["quorumkit:security:ClusterCertificates", "orders-certificates"],
       ["quorumkit:host:NodeUnit", "orders-unit"],
     ]);

@@ -4,6 +4,7 @@ import { shellQuote } from "@quorumkit/schema";
 import { afterReady } from "../../resources/children.ts";
 import { accessOutputs } from "../../resources/access.ts";
 import { ClusterComponent } from "../../resources/cluster-component.ts";
+import { fixOptions } from "../../resources/fixed-options.ts";
 import { tellLosses } from "../../resources/losses.ts";
 import { structuralArgs, requirePlain } from "../../plan/args/plain.ts";
 import { withoutDefaults } from "../../plan/args/recorded.ts";
@@ -118,6 +119,9 @@ export class SingleNode extends ClusterComponent {
       .all([running.configChecksum, afterReady(running, node)])
       .apply(([reported, { checksum }]) => (reported as string | undefined) ?? checksum);
     const access = accessOutputs(this, plan, this.nodes, getSingleNodeListeners);
+    fixOptions(this, name, cluster.system, plan, {
+      "target.single_node.run_on": typeof runOn === "string" ? runOn : "process",
+    });
     tellLosses("single-node", cluster, this);
     this.publishOutputs({
       address: this.address,
