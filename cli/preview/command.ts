@@ -108,8 +108,7 @@ async function previewStacks(
   const results = await mapConcurrent(files, async (file) =>
     previewStackFile(file, await getBaseline(file), previewContext),
   );
-  const covered = [...files, ...gone].map(({ stack }) => stack);
-  const withoutFile = everything ? deployed.filter((stack) => !covered.includes(stack)).map(describeWithoutFile) : [];
+  const withoutFile = everything ? describeWithoutFile(deployed, [...files, ...gone]) : [];
   return { looked: [...results, ...[...gone, ...withoutFile].map(withoutSecrets)], skipped };
 }
 

@@ -3,7 +3,7 @@ import { setTimeout as wait } from "node:timers/promises";
 import type { CliContext } from "../options.ts";
 import type { PreviewOptions } from "./command.ts";
 import { type Forge, openForge } from "./forge/index.ts";
-import { detectDrift } from "./preview-stack.ts";
+import { describeWithoutFile, detectDrift } from "./preview-stack.ts";
 import type { Drift, StackDrift } from "./report.ts";
 import { selectStacks, preparePreview, openProject, getScope } from "./setup.ts";
 import { mapConcurrent } from "./map-concurrent.ts";
@@ -20,11 +20,18 @@ export async function driftCommand(options: PreviewOptions, context: CliContext)
   const forge =
     options.comment && openForge(options.comment, await getScope(options, project), { env: process.env, now, wait });
   const chosen = await selectStacks(options, project);
-  const { lookout: previewContext, files } = await preparePreview(chosen, project, { look: true, policyArgs: [] });
+  const {
+    lookout: previewContext,
+    files,
+    deployed,
+  } = await preparePreview(chosen, project, { look: true, policyArgs: [] });
   const results = await mapConcurrent(files, async (file) => {
     const { drift, secrets } = await detectDrift(file, previewContext, chosen.git);
     return maskDrift(drift, secrets);
   });
+  for (const { stack, reason } of chosen.everything ? describeWithoutFile(deployed, files) : []) {
+    results.push({ stack, answer: "unseen", reason, differences: [] });
+  }
   const drift: Drift = {
     version: 1,
     commits: { head: chosen.head, base: chosen.base },

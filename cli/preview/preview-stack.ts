@@ -5,7 +5,7 @@ import { mapAt, shellQuote } from "@quorumkit/schema";
 import { readTextFile, stackFile } from "@quorumkit/components/internal/plan/stack-file/project.ts";
 import { describePlan, readStack, type TargetPlan, loadStackSource } from "../stack.ts";
 import type { Git, StackFile } from "./changed.ts";
-import { type LastUpdate, findDifferences } from "./engine/drift.ts";
+import { type LastUpdate, findDifferences, findUnchecked } from "./engine/drift.ts";
 import { explainFailure, ranWithoutKubernetes } from "./engine/explain.ts";
 import { evaluateEvents } from "./engine/planned-changes.ts";
 import { queryPulumi, type EngineRun, previewStack, type Pulumi } from "./engine/pulumi.ts";
@@ -118,7 +118,9 @@ export async function detectDrift(
   const run = await previewStack(pulumi, stack, { look: true, refresh: true });
   if (!run.complete || ranWithoutKubernetes(run)) return result("unseen", explainFailure(run, stack).reason);
   const differences = findDifferences(run.events, stack, await findApplied(pulumi, stack, git));
-  return result(differences.length === 0 ? "same" : "differs", "", differences);
+  if (differences.length > 0) return result("differs", "", differences);
+  const unchecked = findUnchecked(run.events);
+  return result(unchecked.length === 0 ? "same" : "unseen", unchecked.join("\n"));
 }
 
 /** Checks whether the last update came from an ancestor of the current commit. */
@@ -147,11 +149,21 @@ export function describeDeleted(stack: string, path: string, project: string, ba
   };
 }
 
-/** Describes a deployed stack without a stack file. Its config may be elsewhere, so a preview would mislead. */
-export function describeWithoutFile(stack: string): StackPreview {
+/**
+ * Describes the deployed stacks without a stack file. Their config may be elsewhere, so a preview would mislead.
+ * @param deployed undefined if Pulumi could not list the stacks
+ */
+export function describeWithoutFile(
+  deployed: readonly string[] | undefined,
+  covered: readonly { stack: string }[],
+): StackPreview[] {
   const reason =
-    "The stack is deployed but has no stack file, so it was not previewed. Commit its file, or select stacks with `--stack`.";
-  return minimalPreview(stack, { verdict: "unknown", reason, basis: "files" });
+    deployed === undefined
+      ? "`pulumi stack ls` failed, so it is unknown which other stacks are deployed. Run it to see the error."
+      : "The stack is deployed but has no stack file, so it was not previewed. Commit its file, or select stacks with `--stack`.";
+  return (deployed ?? ["other stacks"])
+    .filter((name) => !covered.some(({ stack }) => stack === name))
+    .map((stack) => minimalPreview(stack, { verdict: "unknown", reason, basis: "files" }));
 }
 
 export function readStackFiles(stacks: readonly string[], project: string): StackFile[] {

@@ -86,7 +86,7 @@ export async function preparePreview(
   { files, meant }: Pick<SelectedStacks, "files" | "meant">,
   project: Project,
   options: Pick<PreviewContext, "look" | "policyArgs">,
-): Promise<{ lookout: PreviewContext; files: StackFile[]; skipped: string[]; deployed: string[] }> {
+): Promise<{ lookout: PreviewContext; files: StackFile[]; skipped: string[]; deployed: string[] | undefined }> {
   const [{ ensureTools }, { toolEnvironment }, { detectNeeds }, { getConfiguredBackend, passphraseFile }] =
     await Promise.all([
       loadScript("provide.mjs"),
@@ -115,7 +115,7 @@ export async function preparePreview(
     lookout,
     files: previewed,
     skipped: files.filter((file) => !previewed.includes(file)).map(({ stack }) => stack),
-    deployed: [...(known ?? [])].flatMap(([stack, resources]) => (resources === 0 ? [] : [stack])),
+    deployed: known && [...known].flatMap(([stack, resources]) => (resources === 0 ? [] : [stack])),
   };
 }
 

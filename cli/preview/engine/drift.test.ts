@@ -1,6 +1,6 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
-import { findDifferences } from "./drift.ts";
+import { findDifferences, findUnchecked } from "./drift.ts";
 import { diagnostic, step, buildUrn } from "./testing/events.ts";
 
 const types = "quorumkit:local-cluster:LocalCluster$quorumkit:host:NodeProcess";
@@ -63,4 +63,10 @@ test("shows the provider's note once if no option differs", () => {
   assert.deepEqual(attribute([note, note, down], { before: false, commit: "b" }), [
     ["program", "the node is not running: it will be started"],
   ]);
+});
+
+test("lists the objects that could not be compared", () => {
+  const urn = buildUrn("quorumkit:kubernetes:DriftRepair", "shop-drift");
+  const note = "Secret shop-tls was not checked for drift: the user of context ci is not allowed to get it";
+  assert.deepEqual(findUnchecked([diagnostic("warning", note, urn), diagnostic("warning", "other", urn)]), [note]);
 });

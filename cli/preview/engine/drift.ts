@@ -5,6 +5,7 @@ import { typeToKind } from "@quorumkit/toolchain/installer/stored-data.mjs";
 import { formatList } from "../clusters.ts";
 import type { Difference } from "../report.ts";
 import { onChangeProperty } from "@quorumkit/components/internal/provider/node/on-change.ts";
+import { uncheckedNote } from "@quorumkit/components/internal/provider/kubernetes/drift-repair.ts";
 import { getChangedOptions } from "./cluster-changes.ts";
 import { collectNotes } from "./planned-changes.ts";
 import { isCustomResource, type Step, toSteps } from "./steps.ts";
@@ -44,6 +45,11 @@ export function findDifferences(events: readonly EngineEvent[], stack: string, a
         remedy: `Merge commit ${applied.commit.slice(0, 10)}: the stack was deployed from it, but it is not in this branch.`,
       };
     });
+}
+
+/** Returns the warnings about objects that could not be compared. */
+export function findUnchecked(events: readonly EngineEvent[]): string[] {
+  return collectNotes(events).warnings.filter((text) => text.includes(uncheckedNote));
 }
 
 /** Whether this is a supporting resource that changes only because nodes do. */

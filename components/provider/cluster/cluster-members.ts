@@ -6,7 +6,7 @@
 import { parseDuration } from "@quorumkit/schema";
 import { z } from "zod";
 import type { DiffResult, Handler, Properties } from "../core/handler.ts";
-import { durationInput, createHandlerBase } from "../core/inputs.ts";
+import { durationInput, createHandlerBase, readInputs } from "../core/inputs.ts";
 import { listBacklogs, listPendingRotations, isView, probeMembers, waitForCluster } from "./formation.ts";
 import { type ClusterNode, type ConnectNodes, type NodeApi, getRecordedToken } from "./node-api.ts";
 import { prepareRemovals, removeMembers } from "./remove-members.ts";
@@ -84,6 +84,6 @@ export function clusterMembers(connect: ConnectNodes<NodeApi>, timeoutMs = 10_00
 }
 
 function getRecordedNodes(old: Properties): ClusterNode[] {
-  const parsed = recordedNodesSchema.safeParse(old);
-  return parsed.success ? parsed.data.nodes : [];
+  // An unreadable list must not count as empty, or leaving members would be stopped without being removed.
+  return old["nodes"] === undefined ? [] : readInputs(recordedNodesSchema, old).nodes;
 }

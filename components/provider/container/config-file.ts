@@ -13,7 +13,7 @@ import { absolutePathInput, accountInput, createHandlerBase } from "../core/inpu
 import { claimDirectory, isClaimed, ensureClaim, ownsDirectory } from "../core/ownership.ts";
 import type { Engine } from "../docker/engine.ts";
 import { getComponentUrn, describeMovedComponent, findCreatorComponent } from "../docker/moved-component.ts";
-import { checkNode, configInputs, getNodeConfig, getRecordedConfig } from "../node/inputs.ts";
+import { checkNode, configInputs, getComparableConfig, getNodeConfig, getRecordedConfig } from "../node/inputs.ts";
 import {
   compareFiles,
   formatConfigFile,
@@ -257,5 +257,5 @@ function writeSiblingFiles(
 }
 
 function toState(inputs: Inputs): Properties {
-  return { ...inputs, configChecksum: configChecksum(getNodeConfig(inputs)) };
+  return { ...inputs, configChecksum: configChecksum(getComparableConfig(inputs)) };
 }

@@ -37,7 +37,9 @@ export function createHandlerBase<Shape extends z.ZodObject>(
       check,
       read: (_context, _id, old) => {
         const parsed = shape.safeParse(old);
-        return Promise.resolve(parsed.success ? { inputs: parsed.data, state: old } : undefined);
+        // A refresh must keep a state that it cannot parse, or the next update would have nothing to compare with.
+        const isImport = !parsed.success && Object.keys(old).length === 0;
+        return Promise.resolve(isImport ? undefined : { inputs: parsed.data ?? old, state: old });
       },
       delete: () => Promise.resolve(),
     },

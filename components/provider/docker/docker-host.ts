@@ -7,7 +7,7 @@ import { z } from "zod";
 import { shellQuote } from "@quorumkit/schema";
 import { Claims } from "../core/ownership.ts";
 import type { CheckFailure, Context, DiffResult, Handler, Properties } from "../core/handler.ts";
-import { checkInputs, pickPreviousInputs, createHandlerBase } from "../core/inputs.ts";
+import { checkInputs, pickPreviousInputs, createHandlerBase, readInputs } from "../core/inputs.ts";
 import { type Engine, type ExistingContainer, stackLabel } from "./engine.ts";
 import { getComponentUrn, describeMovedComponent, findCreatorComponent } from "./moved-component.ts";
 import { rejectMigrations } from "./migrations.ts";
@@ -77,8 +77,8 @@ export function dockerHost(engine: Engine, env: NodeJS.ProcessEnv): Handler {
       );
     }
     const existing = await engine.containers(inputs.dockerHost);
-    const recorded = inputSchema.partial().safeParse(olds);
-    const migrationFailures = recorded.success ? await rejectMigrations(engine, recorded.data, inputs, existing) : [];
+    const recorded = readInputs(inputSchema.partial(), olds ?? {});
+    const migrationFailures = await rejectMigrations(engine, recorded, inputs, existing);
     if (migrationFailures.length > 0) return migrationFailures;
     const moved =
       context.recorded === true ? undefined : await findMovedComponent(getComponentUrn(context.urn), existing, inputs);

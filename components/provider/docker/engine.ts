@@ -49,7 +49,10 @@ export const engine: Engine = {
     const ids = listed.split("\n").filter((id) => id !== "");
     if (ids.length === 0) return [];
     // A container removed in the meantime is omitted from the output and causes exit code 1.
-    const { stdout } = await runDocker(dockerHost, ["inspect", "--type", "container", ...ids]);
+    const { code, stdout, stderr } = await runDocker(dockerHost, ["inspect", "--type", "container", ...ids]);
+    if (code !== 0 && !/no such (?:container|object)/i.test(lastLine(stderr))) {
+      throw new Error(`docker inspect on ${dockerHost}: ${lastLine(stderr)}`);
+    }
     return parseContainers(stdout);
   },
 

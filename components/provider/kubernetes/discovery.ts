@@ -47,8 +47,9 @@ export async function isServed(
     const found = resourcesSchema.safeParse(await get(`/apis/${group.join(".")}/${version}`, signal));
     return found.success && found.data.resources.some((resource) => resource.name === plural);
   } catch (error) {
-    // The metrics API is served by an in-cluster service, which may be down.
-    if (error instanceof KubernetesError && error.status === 503) return false;
+    // The metrics API is served by an in-cluster service, which may be down. Any other API that counted as absent
+    // would make `auto` options delete its objects.
+    if (error instanceof KubernetesError && error.status === 503 && name.endsWith(".metrics.k8s.io")) return false;
     throw error;
   }
 }

@@ -17,6 +17,9 @@ import { apiObject, type ApiObject, findPulumiEntry, isAutoscaled, selectFields 
 import { refreshCommand } from "./refresh-command.ts";
 import { isForbidden } from "./requests.ts";
 
+/** Part of the warning that makes `quorumkit preview --drift` report the stack as not checked. */
+export const uncheckedNote = "was not checked for drift";
+
 const inputSchema = z.object({
   connection: connectionInput,
   /** The outputs of each object, as JSON. */
@@ -115,7 +118,7 @@ async function describeLoss(
   if (live === "forbidden") {
     await log(
       "warning",
-      `${title} was not checked for drift: the user of context ${kubernetes.context} is not allowed to get it`,
+      `${title} ${uncheckedNote}: the user of context ${kubernetes.context} is not allowed to get it`,
     );
     return undefined;
   }

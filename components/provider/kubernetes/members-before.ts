@@ -29,7 +29,7 @@ import {
 } from "../core/handler.ts";
 import { unknownValue } from "../core/values.ts";
 import { completeOnChange, listOnChange, withOnChange } from "../node/on-change.ts";
-import { checkInputs, durationInput, createHandlerBase } from "../core/inputs.ts";
+import { checkInputs, durationInput, createHandlerBase, readInputs } from "../core/inputs.ts";
 import { poll } from "../core/requests.ts";
 import { rejectMigrations } from "../node/reconcile-plan.ts";
 import { configInputs, getRecordedConfig } from "../node/inputs.ts";
@@ -379,8 +379,8 @@ function computeAdmissions(
 }
 
 function getRecordedNodes(old: Properties): Inputs["nodes"] {
-  const parsed = recordedNodesSchema.safeParse(old);
-  return parsed.success ? parsed.data.nodes : [];
+  // An unreadable list must not count as empty, or leaving members would be stopped without being removed.
+  return old["nodes"] === undefined ? [] : readInputs(recordedNodesSchema, old).nodes;
 }
 
 /** No single update sees all regions, so none can safely add or remove a voter. */

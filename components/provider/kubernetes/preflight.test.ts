@@ -232,9 +232,24 @@ describe("the Kubernetes cluster's UID", () => {
     kubernetes.forbidden.add(path);
     assert.deepEqual(await completed(), {});
     assert.deepEqual(await completed(inputs({ clusterUid: "one" })), { clusterUid: "one" });
-    assert.deepEqual(await reasons({}, inputs({ clusterUid: "one" })), []);
+    assert.deepEqual(await reasons({}, inputs()), []);
     assert.deepEqual(lines, []);
   });
+
+  test("is replaced by a search for the members if it cannot be compared", async () => {
+    kubernetes.forbidden.add(path);
+    const states = [inputs({ clusterUid: "one" }), inputs({ connection: { context: "previous" } })];
+    for (const olds of states) assert.match((await reasons({}, olds)).join(), /has no StatefulSet orders\/orders/);
+    kubernetes.objects.set("/apis/apps/v1/namespaces/orders/statefulsets/orders", named("orders"));
+    for (const olds of states) assert.deepEqual(await reasons({}, olds), []);
+  });
+});
+
+test("an API that is temporarily unavailable does not count as uninstalled", async () => {
+  kubernetes.onGet = (path) => {
+    if (path.startsWith("/apis/cert-manager.io")) throw new KubernetesError(503, "service unavailable");
+  };
+  await assert.rejects(reasons(), /service unavailable/);
 });
 
 test("warns when keep_data is turned off, listing what a destroy will delete", async () => {

@@ -170,12 +170,29 @@ export function preflight(connect: ConnectKubernetes, imageWaitMs = 50_000): Han
  * Pulumi assumes that recorded objects exist. In a different Kubernetes cluster an update would change objects that do not
  * exist, and the data would be left behind.
  */
-async function rejectDifferentCluster({ urn, kubernetes, olds }: CheckContext): Promise<CheckFailure[]> {
-  if (olds?.clusterUid === undefined) return [];
-  const uid = await unlessForbidden(() => findClusterUid(kubernetes));
-  if (uid === undefined || uid === olds.clusterUid) return [];
+async function rejectDifferentCluster({ urn, kubernetes, inputs, olds }: CheckContext): Promise<CheckFailure[]> {
+  if (olds === undefined) return [];
+  const {
+    clusterUid,
+    connection = {},
+    namespace = inputs.namespace,
+    statefulSet = inputs.statefulSet ?? namespace,
+  } = olds;
+  if (clusterUid === undefined && canonicalJson(connection) === canonicalJson(inputs.connection)) return [];
+  const uid = clusterUid === undefined ? undefined : await unlessForbidden(() => findClusterUid(kubernetes));
+  // Without two UIDs to compare, only the members show that this is the same Kubernetes cluster.
+  const isSame =
+    uid === undefined
+      ? (await findExistingObject(
+          kubernetes,
+          { apiVersion: "apps/v1", kind: "StatefulSet", name: statefulSet },
+          namespace,
+        )) !== undefined
+      : uid === clusterUid;
+  if (isSame) return [];
+  const points = uid === undefined ? `has no StatefulSet ${namespace}/${statefulSet}, so it may point` : "points";
   const reason =
-    `target.kubernetes.context: the context ${kubernetes.context} points to a different Kubernetes cluster than at the last update, and that cluster does not have the data. ` +
+    `target.kubernetes.context: the context ${kubernetes.context} ${points} to a different Kubernetes cluster than at the last update, and that cluster does not have the data. ` +
     "Fix: set target.kubernetes.context and kubeconfig to the previous Kubernetes cluster. To migrate, deploy a separate stack to the new one and restore a backup. " +
     `If the previous one is permanently gone and this one replaces it, pulumi up --refresh --replace ${shellQuote(urn)} recreates everything, without the data`;
   return [{ property: "connection", reason }];

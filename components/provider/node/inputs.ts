@@ -1,5 +1,14 @@
 /** Parses and validates the inputs of resources that carry a node config. */
-import { listOptions, type NodeConfig, nodeConfigSchema, readNodeConfig, valueAt, wirePath } from "@quorumkit/schema";
+import {
+  listOptions,
+  mapAt,
+  type NodeConfig,
+  nodeConfigSchema,
+  readLocated,
+  readNodeConfig,
+  valueAt,
+  wirePath,
+} from "@quorumkit/schema";
 import { readNodeConfigLeniently } from "@quorumkit/schema/internal/node-config.ts";
 import { z } from "zod";
 import { joinSecrets } from "../../plan/secrets.ts";
@@ -98,7 +107,15 @@ export function getComparableConfig({ config, secretConfig }: ConfigProperties):
 }
 
 /** Rejects the adoption of a running node if the new resource's config would leave the node's data behind. */
-export function rejectUnsafeAdoption(running: NodeConfig, desired: NodeConfig): CheckFailure[] {
+export function rejectUnsafeAdoption(configText: string | undefined, desired: NodeConfig): CheckFailure[] {
+  const config = mapAt(readLocated(configText ?? "").value);
+  if (!("system" in config)) {
+    const reason =
+      `node ${desired.node.id} is already running, but its config file is missing or unreadable, so the location of its data is unknown. ` +
+      "Fix: restore the file, or check that storage.data_dir contains the node's data and stop the node";
+    return [{ property: "config.storage.data_dir", reason }];
+  }
+  const running = getComparableConfig({ config });
   return rejectMigrations(running, desired).map(({ path }) => {
     const reason =
       `node ${running.node.id} is already running, and would start without its data if ${path} changed. ` +

@@ -7,7 +7,13 @@ import { join } from "node:path";
 import { afterEach, beforeEach, describe, test } from "node:test";
 import { promisify } from "node:util";
 import type { Properties } from "../core/handler.ts";
-import { claimNode, rejectNodeRunningElsewhere, rejectDifferentData, type NodeClaims } from "./claims.ts";
+import {
+  claimNode,
+  findDataDirectoryUser,
+  rejectNodeRunningElsewhere,
+  rejectDifferentData,
+  type NodeClaims,
+} from "./claims.ts";
 import { spawnLookalike } from "./testing/lookalike-process.ts";
 
 function node(name: string, port: number, more: Properties = {}): Properties {
@@ -83,6 +89,17 @@ describe("a new resource whose node is already running", () => {
     const commands = /pulumi up: (.*)$/.exec(failure?.reason ?? "")?.[1] ?? "false";
     await promisify(execFile)("sh", ["-c", commands]);
     assert.ok(existsSync(join(inner, "data", "kept")));
+  });
+
+  test("protects the data of a node whose config this release rejects", async () => {
+    const file = join(home, "node.yaml");
+    await writeFile(file, JSON.stringify({ ...(nodeIn(home)["config"] as Properties), future_option: true }));
+    assert.deepEqual(await rejectDifferentData(nodeIn(home)), []);
+    assert.equal((await rejectDifferentData(nodeIn(home, "/srv/empty"))).length, 1);
+    assert.equal((await rejectNodeRunningElsewhere(nodeIn(join(home, "a-1")), undefined)).length, 1);
+    assert.equal(await findDataDirectoryUser(join(home, "data"), "/srv/other.yaml"), file);
+    await rm(file);
+    assert.match((await rejectDifferentData(nodeIn(home)))[0]?.reason ?? "", /location of its data is unknown/);
   });
 
   test("adopts the node only together with its data", async () => {

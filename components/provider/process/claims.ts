@@ -1,14 +1,14 @@
 /** Detects conflicts between nodes on this host, and running nodes that a new resource must not adopt. */
 import { existsSync } from "node:fs";
 import { dirname } from "node:path";
-import { type NodeConfig, shellQuote } from "@quorumkit/schema";
+import { mapAt, type NodeConfig, readLocated, shellQuote } from "@quorumkit/schema";
+import { readNodeConfigLeniently } from "@quorumkit/schema/internal/node-config.ts";
 import { backupFolder } from "../../plan/backups.ts";
 import { listEndpoints, portsConflict, type Endpoint } from "../../plan/endpoints.ts";
 import { readIfExists } from "../core/files.ts";
 import type { CheckFailure, Properties } from "../core/handler.ts";
 import { readOwner } from "../core/ownership.ts";
 import { getNodeConfig, hasConfig, rejectUnsafeAdoption } from "../node/inputs.ts";
-import { parseConfig } from "../node/config-file.ts";
 import { findNodes, listConfigFiles } from "./process-table.ts";
 
 interface NodeClaim {
@@ -73,7 +73,7 @@ export async function rejectNodeRunningElsewhere(
   const endpoints = listEndpoints(wanted);
   for (const file of await listConfigFiles()) {
     if (file === configFile || file === before) continue;
-    const config = parseConfig(await readIfExists(file).catch(() => undefined));
+    const config = await readOtherConfig(file);
     if (config?.node.id !== wanted.node.id) continue;
     if (!listEndpoints(config).some((theirs) => endpoints.some((mine) => portsConflict(theirs, mine)))) continue;
     const pids = (await findNodes(file)).map(({ pid }) => pid);
@@ -91,8 +91,7 @@ export async function rejectNodeRunningElsewhere(
 export async function rejectDifferentData(news: Properties): Promise<CheckFailure[]> {
   const { configFile } = news;
   if (typeof configFile !== "string" || !hasConfig(news) || (await findNodes(configFile)).length === 0) return [];
-  const running = parseConfig(await readIfExists(configFile));
-  return running === undefined ? [] : rejectUnsafeAdoption(running, getNodeConfig(news));
+  return rejectUnsafeAdoption(await readIfExists(configFile), getNodeConfig(news));
 }
 
 /** Returns shell commands that move a node's data and backups to the paths in the new config. */
@@ -110,8 +109,15 @@ function moveCommands(before: NodeConfig, after: NodeConfig): string[] {
 /** Returns the config file of another running node that uses a data directory, if any. */
 export async function findDataDirectoryUser(dataDirectory: string, configFile: string): Promise<string | undefined> {
   for (const file of await listConfigFiles()) {
-    const config: NodeConfig | undefined = parseConfig(await readIfExists(file).catch(() => undefined));
+    const config = await readOtherConfig(file);
     if (file !== configFile && config?.storage.dataDir === dataDirectory) return file;
   }
   return undefined;
+}
+
+/** The node may be of a different release, or get options from its environment. An unreadable file is another user's. */
+async function readOtherConfig(file: string): Promise<NodeConfig | undefined> {
+  const { value } = readLocated((await readIfExists(file).catch(() => undefined)) ?? "");
+  // Other programs have a `start --config` command too.
+  return "system" in mapAt(value) ? readNodeConfigLeniently(value) : undefined;
 }

@@ -140,3 +140,9 @@ test("rejects up front a directory that this account cannot create", async () =>
   const { stdout } = await promisify(execFile)(process.execPath, ["--input-type=module", "--eval", program]);
   assert.match(stdout, /dev\/orders, which this user cannot write to/);
 });
+
+test("does not choose an empty directory if an unreadable record may be the cluster's", async () => {
+  await mkdir(join(base, "dev", "old"), { recursive: true });
+  await writeFile(join(base, "dev", "old", placementFile), "{");
+  await assert.rejects(settle("new", inputs("new")), /place\.json cannot be read/);
+});

@@ -2,7 +2,7 @@
  * `quorumkit:host:ClusterPlace`: the directory of a local cluster, and the stack name used in its Docker names. Both are
  * chosen once and then kept, so that the component, the stack and the user account can be renamed.
  */
-import { access, constants, mkdir, readdir, rm } from "node:fs/promises";
+import { access, constants, mkdir, readdir, readFile, rm } from "node:fs/promises";
 import { dirname, join } from "node:path";
 import { mapAt, readLocated } from "@quorumkit/schema";
 import { z } from "zod";
@@ -75,13 +75,22 @@ function firstFree(name: string, isFree: (name: string) => boolean): string {
   for (let number = 2, next = name; ; next = `${name}-${number}`, number += 1) if (isFree(next)) return next;
 }
 
-/** Returns undefined if the directory has no valid record. */
+/** Returns undefined if the directory has no record. Throws if the record is unreadable, because it may be this cluster's. */
 async function readPlacement(directory: string): Promise<PlacementRecord | undefined> {
+  const file = join(directory, placementFile);
   try {
-    return recordSchema.parse(JSON.parse((await readIfExists(join(directory, placementFile))) ?? ""));
-  } catch {
-    return undefined;
+    const text = await readFile(file, "utf8").catch(ignoreMissing);
+    return text === undefined ? undefined : recordSchema.parse(JSON.parse(text));
+  } catch (error) {
+    throw new Error(
+      `${file} cannot be read, so it is unknown whether ${directory} contains this cluster's data. Fix: repair the file or its permissions, or move the directory out of the way`,
+      { cause: error },
+    );
   }
+}
+
+function ignoreMissing(error: unknown): undefined {
+  if (!["ENOENT", "ENOTDIR"].includes((error as NodeJS.ErrnoException).code ?? "")) throw error;
 }
 
 /** A single node's config is in one of these folders, depending on how the node runs. */
@@ -107,7 +116,7 @@ async function listOtherStackDirectories(stackDirectory: string): Promise<string
 }
 
 async function listDirectories(directory: string): Promise<string[]> {
-  const entries = await readdir(directory, { withFileTypes: true }).catch(() => []);
+  const entries = (await readdir(directory, { withFileTypes: true }).catch(ignoreMissing)) ?? [];
   // A symlink may point to a directory on another disk. A symlink to a file yields no match.
   return entries
     .filter((entry) => entry.isDirectory() || entry.isSymbolicLink())
@@ -182,7 +191,7 @@ export function clusterPlace(claims = new Claims()): Handler {
 
     async delete(_context, _id, old) {
       const { directory } = parseInputs(old);
-      const entries = await readdir(directory).catch(() => []);
+      const entries = (await readdir(directory).catch(ignoreMissing)) ?? [];
       // If data remains, keep the record so that the directory is found again by cluster name.
       if (entries.some((name) => name !== placementFile)) return;
       await rm(directory, { recursive: true, force: true });

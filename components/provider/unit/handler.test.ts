@@ -57,7 +57,10 @@ function inputs(more: Properties = {}): Properties {
 
 /** Creates the files that an earlier release left on the host. */
 async function createExistingUnit(): Promise<void> {
-  const files = { "etc/systemd/system/quorumkit-orders-1.service": "[Unit]", "etc/quorumkit/orders-1/node.yaml": "{}" };
+  const files = {
+    "etc/systemd/system/quorumkit-orders-1.service": "[Unit]",
+    "etc/quorumkit/orders-1/node.yaml": JSON.stringify({ ...(inputs()["config"] as Properties), api: { port: 8081 } }),
+  };
   for (const [name, text] of Object.entries(files)) {
     await mkdir(join(root, name, ".."), { recursive: true });
     await writeFile(join(root, name), text);

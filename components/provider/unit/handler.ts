@@ -5,7 +5,14 @@ import { Claims, isOwnedBy, createOwnerRecord, parseOwner } from "../core/owners
 import type { CheckFailure, Context, DiffResult, Handler, PreviewHandler, Properties } from "../core/handler.ts";
 import { createHandlerBase, readInputs } from "../core/inputs.ts";
 import { poll } from "../core/requests.ts";
-import { checkNode, getNodeConfig, hasConfig, getRecordedConfig, rejectUnsafeAdoption } from "../node/inputs.ts";
+import {
+  checkNode,
+  getComparableConfig,
+  getNodeConfig,
+  hasConfig,
+  getRecordedConfig,
+  rejectUnsafeAdoption,
+} from "../node/inputs.ts";
 import { formatConfigFile, parseConfig, toConfigParts } from "../node/config-file.ts";
 import { completeNodeInputs, listOnChange, withRuntimeDiff } from "../node/on-change.ts";
 import { planReconcile, describeReconcilePlan, type ObservedNode, getOutdatedOutput } from "../node/reconcile-plan.ts";
@@ -108,7 +115,7 @@ export function nodeUnit(): Handler {
 
     async delete({ log }, _id, old) {
       const inputs = parseInputs(old);
-      const config = getNodeConfig(inputs);
+      const config = getComparableConfig(inputs);
       const places = getUnitPaths(inputs, config.node.id, toText(old["runtimeChecksum"]));
       const remote = await inspectUnit(getSshTarget(inputs), places);
       if (!isOwnedBy(remote.ownerText, old["owner"])) {
@@ -178,8 +185,7 @@ async function reconcileUnit({ urn, signal }: Context, inputs: NodeUnitInputs, o
     const wanted = getNodeConfig(inputs);
     const target = getSshTarget(inputs);
     const { decision, places, remote, wantedUnit, answer } = await observeAndPlan(inputs, old, bundle);
-    const adopted = remote.active && getRecordedConfig(old) === undefined ? parseConfig(remote.configText) : undefined;
-    const failures = adopted === undefined ? [] : rejectUnsafeAdoption(adopted, wanted);
+    const failures = remote.active && !hasConfig(old) ? rejectUnsafeAdoption(remote.configText, wanted) : [];
     if (failures.length > 0) throw new Error(failures.map(({ reason }) => reason).join("\n"));
     await installNode(inputs, target, places, wanted, bundle);
     const write = (content: string) =>
