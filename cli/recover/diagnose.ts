@@ -7,6 +7,7 @@ import { type ClusterHandle, describeData, inspectMembers, type MemberStatus, pr
 /** The output of `quorumkit-node recover --json`. */
 const nodeDiagnosis = z.object({
   findings: z.array(z.object({ condition: z.string(), node: z.string().nullable(), evidence: z.array(z.string()) })),
+  unchecked: z.array(z.string()).default([]),
 });
 
 /** @returns whether the cluster is healthy */
@@ -44,10 +45,11 @@ async function fetchFindings({ platform }: ClusterHandle, member: string): Promi
     stderr: (text) => (stderr += text),
   });
   try {
-    const { findings } = nodeDiagnosis.parse(JSON.parse(stdout));
-    return findings.map(
-      ({ condition, node, evidence }) => `${condition} (${node ?? "cluster"}): ${evidence.join("; ")}`,
-    );
+    const { findings, unchecked } = nodeDiagnosis.parse(JSON.parse(stdout));
+    return [
+      ...findings.map(({ condition, node, evidence }) => `${condition} (${node ?? "cluster"}): ${evidence.join("; ")}`),
+      ...unchecked.map((reason) => `Not checked: ${reason}`),
+    ];
   } catch {
     return [`The diagnosis on ${member} failed: ${stderr.trim()}`];
   }

@@ -38,7 +38,13 @@ const memberData = z.discriminatedUnion("state", [
   z.object({ state: z.literal("empty") }),
   z.object({ state: z.literal("corrupted"), detail: z.string() }),
   z.object({ state: z.literal("recovered") }),
-  z.object({ state: z.literal("intact"), cluster_id: z.string().nullable(), term: z.number(), index: z.number() }),
+  z.object({
+    state: z.literal("intact"),
+    cluster_id: z.string().nullable(),
+    term: z.number(),
+    index: z.number(),
+    unchecked: z.string().optional(),
+  }),
 ]);
 
 export type MemberData = { id: string } & z.output<typeof memberData>;
@@ -113,6 +119,6 @@ export function describeData(data: MemberData): string {
     case "recovered":
       return "recovered or restored data that has not been started yet";
     case "intact":
-      return `data of cluster ${data.cluster_id ?? "unknown"} up to Raft term ${data.term}, index ${data.index}`;
+      return `data of cluster ${data.cluster_id ?? "unknown"} up to Raft term ${data.term}, index ${data.index}${data.unchecked === undefined ? "" : ` (${data.unchecked})`}`;
   }
 }

@@ -16,6 +16,7 @@ import {
   type SplitBrainSides,
   findSides,
 } from "../../fault-tolerance/reconciler/state/cluster-facts.ts";
+import { listUnknownSides } from "../../fault-tolerance/reconciler/diagnosis/unchecked.ts";
 import { gatherCluster } from "../../fault-tolerance/reconciler/state/gather.ts";
 import { compareNatural, CommandError, exitCode, type Output, printResult } from "../../command/output.ts";
 import { type CommonOptions, confirm, pollUntil, requireCluster, withLocalNode } from "./context.ts";
@@ -55,6 +56,7 @@ export async function restartCommand(options: RestartOptions, output: Output): P
     let stopped: string | null = null;
     let state: string = "stopped";
     if (options.start !== true) stopped = (await stopLocal(node)) ?? "not running";
+    if (stopped === "not running") await requireDown(node);
     if (options.stop !== true) state = await startLocal(node, "waiting");
     const text =
       state === "ready"
@@ -64,6 +66,16 @@ export async function restartCommand(options: RestartOptions, output: Output): P
           : `${id} is stopped. When all nodes are stopped, run quorumkit-node recover restart --start on ${order.join(", ")}`;
     printResult(output, { ok: true, node_id: id, stopped, state, start_order: order }, text);
   });
+}
+
+/** A node that runs with different config files, or in another container, is not found among the processes. */
+async function requireDown({ asker, config: { node } }: LocalNode): Promise<void> {
+  const outcome = await asker.request(asker.self, { path: "/api/v1/ready" });
+  if (outcome.kind !== "answer" || outcome.body["node_id"] !== node.id) return;
+  throw new CommandError(
+    `${node.id} is running, but its process was not found, so it was not stopped. Pass the --config files that it was started with`,
+    exitCode.failure,
+  );
 }
 
 /** @throws ConfigError, CommandError */
@@ -78,6 +90,11 @@ export async function splitBrainCommand(options: CommonOptions, output: Output):
         : `  ${nodeId}: ${contact.detail}`,
     );
     if (sides === undefined) {
+      const unknown = listUnknownSides(facts).join(", ");
+      if (unknown !== "") {
+        const problem = `a split brain cannot be ruled out, because the cluster of ${unknown} is unknown. Nothing was changed:`;
+        throw new CommandError([problem, ...lines].join("\n"), exitCode.failure);
+      }
       printResult(
         output,
         { ok: true, split: false, changed: false },

@@ -14,7 +14,13 @@ export async function inspectCommand(options: CommonOptions, output: Output): Pr
     const data = await inspectMemberData(config);
     const fields =
       data.state === "intact"
-        ? { state: data.state, cluster_id: data.clusterId, term: data.term, index: data.index }
+        ? {
+            state: data.state,
+            cluster_id: data.clusterId,
+            term: data.term,
+            index: data.index,
+            unchecked: data.unchecked,
+          }
         : data;
     printResult(output, { ok: true, node_id: config.node.id, ...fields }, `${config.node.id}: ${describeData(data)}`);
   });
@@ -41,6 +47,6 @@ function describeData(data: MemberData): string {
     case "recovered":
       return "a recovered single-member cluster that has not started yet";
     case "intact":
-      return `cluster ${data.clusterId ?? "unknown"}, last log entry at term ${data.term}, index ${data.index}`;
+      return `cluster ${data.clusterId ?? "unknown"}, last log entry at term ${data.term}, index ${data.index}${data.unchecked === undefined ? "" : ` (${data.unchecked})`}`;
   }
 }

@@ -1,6 +1,7 @@
 /** `recover`: diagnoses the cluster, prints the planned actions, and runs them with --act. */
 import { setTimeout as delay } from "node:timers/promises";
 import { nameFinding } from "../../fault-tolerance/reconciler/diagnosis/conditions.ts";
+import { listUnchecked } from "../../fault-tolerance/reconciler/diagnosis/unchecked.ts";
 import { respondingNodes, findNodeWithLeader } from "../../fault-tolerance/reconciler/state/cluster-facts.ts";
 import {
   RecoverySession,
@@ -18,7 +19,7 @@ export interface RecoverOptions extends CommonOptions {
   supervised?: boolean;
 }
 
-/** @throws ConfigError; CommandError if a problem remains unresolved */
+/** @throws ConfigError; CommandError if a problem remains unresolved, or a check could not run */
 export async function recoverCommand(options: RecoverOptions, output: Output): Promise<void> {
   await withLocalNode(options, output, async (node) => {
     const supervised = options.supervised === true ? { supervised: true } : {};
@@ -56,18 +57,24 @@ function maskNumbers(text: string): string {
 function report(result: RecoveryResult, act: boolean, output: Output): void {
   const unresolved = result.outcomes.filter(({ done }) => done?.ok !== true);
   const names = unresolved.map(({ step }) => nameFinding(step.finding)).join(", ");
-  const found = `${count(unresolved.length, "condition")} found and not repaired: ${names}`;
+  const isUnknown = result.outcomes.length === 0 && listUnchecked(result.facts).length > 0;
+  const failed = unresolved.length > 0 || isUnknown;
+  const found = isUnknown
+    ? "the cluster's health is unknown, because some checks could not run"
+    : `${count(unresolved.length, "condition")} found and not repaired: ${names}`;
   // With --json, the error carries the document.
-  if (output.json && unresolved.length > 0) throw new CommandError(found, exitCode.failure, toRecoveryDocument(result));
+  if (output.json && failed) throw new CommandError(found, exitCode.failure, toRecoveryDocument(result));
   printResult(output, { ok: true, ...toRecoveryDocument(result) }, formatResult(result, act, output));
-  if (unresolved.length > 0) throw new CommandError(found, exitCode.failure);
+  if (failed) throw new CommandError(found, exitCode.failure);
 }
 
 function toRecoveryDocument({ facts, outcomes, pending }: RecoveryResult): Record<string, unknown> {
+  const unchecked = listUnchecked(facts);
   return {
     at: new Date(facts.at).toISOString(),
     cluster: facts.cluster,
-    healthy: outcomes.length === 0,
+    healthy: outcomes.length === 0 && unchecked.length === 0,
+    unchecked,
     nodes: facts.nodes.map(({ nodeId, url, contact, ready, role, leader, term, raftIndex }) => ({
       node_id: nodeId,
       url,
@@ -101,6 +108,7 @@ function formatResult({ facts, outcomes, pending }: RecoveryResult, act: boolean
     leader === undefined ? "no leader is known" : `${leader.leader ?? ""} is the leader in term ${leader.term ?? 0}`
   }`;
   const waiting = pending.map((symptom) => `  pending: ${nameFinding(symptom)}: ${symptom.evidence[0] ?? ""}`);
+  const unchecked = listUnchecked(facts).map((reason) => `  not checked: ${reason}`);
   const own =
     facts.local !== null &&
     facts.local.process === null &&
@@ -112,7 +120,7 @@ function formatResult({ facts, outcomes, pending }: RecoveryResult, act: boolean
   const starting = up
     .filter(({ ready }) => ready === false)
     .map(({ nodeId, reasons }) => `  ${nodeId} is not ready: ${reasons.join("; ")}`);
-  if (outcomes.length === 0) {
+  if (outcomes.length === 0 && unchecked.length === 0) {
     const quiet = starting.length + waiting.length === 0;
     return [
       `${head}; ${quiet ? "no problems found" : "no persistent problems found"}`,
@@ -121,7 +129,9 @@ function formatResult({ facts, outcomes, pending }: RecoveryResult, act: boolean
       ...waiting,
     ].join("\n");
   }
-  return [head, ...outcomes.flatMap((outcome) => formatOutcome(outcome, act, paint)), ...waiting].join("\n");
+  return [head, ...outcomes.flatMap((outcome) => formatOutcome(outcome, act, paint)), ...waiting, ...unchecked].join(
+    "\n",
+  );
 }
 
 function formatOutcome({ step, done }: StepOutcome, act: boolean, paint: Output["style"]): string[] {

@@ -10,7 +10,7 @@ import { type LocalData, readLocalData, restoredPrefix } from "../../../cluster/
 import { checkLog } from "../../../etcd/log/check.ts";
 import { type LogPosition, readLogPosition } from "../../../etcd/log/position.ts";
 import { logDirectory } from "../../../etcd/plan.ts";
-import { checkEtcd } from "../state/local.ts";
+import { checkEtcd, type FileCheck } from "../state/local.ts";
 import { exists } from "../../../common/files.ts";
 
 export type MemberData =
@@ -19,8 +19,8 @@ export type MemberData =
   | { state: "corrupted"; detail: string }
   /** A single-member cluster that `force-single` or `restore-data` created, and that has not started yet. */
   | { state: "recovered" }
-  /** `clusterId` is null if the member stopped before it recorded the ID. */
-  | ({ state: "intact"; clusterId: string | null } & LogPosition);
+  /** `clusterId` is null if the member stopped before it recorded the ID. `unchecked` says why its database was not verified. */
+  | ({ state: "intact"; clusterId: string | null; unchecked?: string } & LogPosition);
 
 export async function inspectMemberData(config: NodeConfig): Promise<MemberData> {
   const stopped = await finishSwitchIfStopped(getDataPaths(config));
@@ -34,15 +34,15 @@ export async function inspectMemberData(config: NodeConfig): Promise<MemberData>
   if (own.kind === "lost") return { state: "corrupted", detail: "etcd's write-ahead log is missing" };
   if (own.kind !== "member" && own.kind !== "started") return { state: "empty" };
   // The files of a running etcd change while they are read, and etcd verified them at its start.
-  const detail = stopped ? await findCorruption(config) : null;
-  if (detail !== null) return { state: "corrupted", detail };
+  const { corruption, ...unchecked } = stopped ? await checkFiles(config) : {};
+  if (corruption !== undefined) return { state: "corrupted", detail: corruption };
   if (own.kind === "started" && own.formation.formationId?.startsWith(restoredPrefix) === true) {
     return { state: "recovered" };
   }
   const position = (await readLogPosition(logDirectory(config.storage))) ?? { term: 0, index: 0 };
   // The file has the ID in decimal, but the API reports it in hexadecimal.
   const clusterId = own.kind === "member" ? BigInt(own.member.clusterId).toString(16) : null;
-  return { state: "intact", clusterId, ...position };
+  return { state: "intact", clusterId, ...position, ...unchecked };
 }
 
 /**
@@ -79,8 +79,10 @@ async function finishSwitchIfStopped(paths: DataPaths): Promise<boolean> {
   return true;
 }
 
-async function findCorruption({ storage, consensus }: NodeConfig): Promise<string | null> {
+async function checkFiles({ storage, consensus }: NodeConfig): Promise<FileCheck> {
   const database = join(storage.dataDir, "etcd", "member", "snap", "db");
-  if (!(await exists(database))) return `${database} is missing`;
-  return (await checkEtcd(database, consensus.binary)) ?? checkLog(logDirectory(storage));
+  if (!(await exists(database))) return { corruption: `${database} is missing` };
+  const check = await checkEtcd(database, consensus.binary);
+  const corruption = check.corruption ?? (await checkLog(logDirectory(storage)));
+  return corruption === null ? check : { corruption };
 }

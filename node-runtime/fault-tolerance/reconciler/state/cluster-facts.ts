@@ -97,6 +97,8 @@ export interface LocalFacts {
   readonly crashed: boolean;
   /** Descriptions of any corruption. Null while the node is running, because its files are changing. */
   readonly damage: { readonly database: string | null; readonly log: string | null };
+  /** The reasons why files could not be checked for corruption. */
+  readonly unchecked?: readonly string[];
   readonly disk: { readonly freeBytes: number; readonly totalBytes: number } | null;
 }
 
@@ -258,7 +260,10 @@ export interface SplitBrainSides {
 
 /** Returns undefined if there is no split brain. */
 export function findSides(facts: ClusterFacts): SplitBrainSides | undefined {
-  const up = respondingNodes(facts).filter(({ gateway, leader }) => !gateway && leader !== null);
+  // An unknown cluster ID is not a different one: the minority side loses its data.
+  const up = respondingNodes(facts).filter(
+    ({ gateway, leader, clusterId }) => !gateway && leader !== null && clusterId !== null,
+  );
   const byCluster = Map.groupBy(up, ({ clusterId }) => clusterId);
   const clusters = byCluster.size > 1;
   const groups = clusters ? byCluster : Map.groupBy(up, ({ leader }) => leader);

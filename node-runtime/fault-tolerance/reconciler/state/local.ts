@@ -6,6 +6,7 @@ import { promisify } from "node:util";
 import { engineOfNode, type NodeConfig } from "@quorumkit/schema";
 import { exists } from "../../../common/files.ts";
 import { createTemporaryDirectory } from "../../../common/temporary-files.ts";
+import { ForeignDataError } from "../../../cluster/data-ownership.ts";
 import { readLocalData } from "../../../cluster/formation/records.ts";
 import { locateEtcd } from "../../../etcd/binary.ts";
 import { checkLog } from "../../../etcd/log/check.ts";
@@ -24,30 +25,47 @@ export async function gatherLocal(config: NodeConfig, files: readonly string[]):
   if (!etcd) {
     const file = await findDatabase(join(dataDir, "store"));
     const hasLog = file !== undefined && (await exists(`${file}-wal`));
-    const database = running || file === undefined ? null : await checkSqlite(file, config);
+    const database = running || file === undefined ? {} : await checkSqlite(file, config);
     return {
       ...base,
       hasData: file !== undefined,
       removed: false,
       crashed: hasLog && !running,
-      damage: { database, log: null },
+      ...toFileFacts(database, null),
     };
   }
-  const own = await readLocalData(config.storage).catch((error: unknown) => (error as Error).message);
-  if (typeof own === "string") {
-    return { ...base, hasData: true, removed: false, crashed: !running, damage: { database: own, log: null } };
+  const own = await readLocalData(config.storage).catch((error: unknown) => error as Error);
+  if (own instanceof Error) {
+    // Corrupted data is replaced automatically, which a missing permission must not cause.
+    const isCorrupted = own instanceof ForeignDataError;
+    const check = isCorrupted ? { corruption: own.message } : { unchecked: own.message };
+    return { ...base, hasData: true, removed: false, crashed: isCorrupted && !running, ...toFileFacts(check, null) };
   }
   const hasData = own.kind === "member" || own.kind === "started" || own.kind === "lost";
   // The node removes etcd's PID file on a graceful stop.
   const crashed = !running && (await exists(join(dataDir, "etcd.pid")));
   const [database, log] =
     running || own.kind === "removed" || !hasData
-      ? [null, null]
+      ? [{}, null]
       : await Promise.all([
           checkEtcdDatabase(join(dataDir, "etcd", "member", "snap", "db"), config.consensus.binary),
           checkLog(logDirectory(config.storage)),
         ]);
-  return { ...base, hasData, removed: own.kind === "removed", crashed, damage: { database, log } };
+  return { ...base, hasData, removed: own.kind === "removed", crashed, ...toFileFacts(database, log) };
+}
+
+/** Empty if the file is intact. */
+export interface FileCheck {
+  corruption?: string;
+  /** Why the check could not run. */
+  unchecked?: string;
+}
+
+function toFileFacts(
+  { corruption, unchecked }: FileCheck,
+  log: string | null,
+): Pick<LocalFacts, "damage" | "unchecked"> {
+  return { damage: { database: corruption ?? null, log }, unchecked: unchecked === undefined ? [] : [unchecked] };
 }
 
 async function readDisk(directory: string): Promise<LocalFacts["disk"]> {
@@ -60,32 +78,34 @@ async function readDisk(directory: string): Promise<LocalFacts["disk"]> {
 
 const checkTimeoutMilliseconds = 120_000;
 
-/** @returns a description of the corruption, or null if the file is intact or cannot be checked here */
-async function checkEtcdDatabase(file: string, binary: string | undefined): Promise<string | null> {
-  return (await exists(file)) ? checkEtcd(file, binary) : `${file} is missing`;
+async function checkEtcdDatabase(file: string, binary: string | undefined): Promise<FileCheck> {
+  return (await exists(file)) ? checkEtcd(file, binary) : { corruption: `${file} is missing` };
 }
 
 /** Uses etcdutl, which is next to the etcd binary and reads every page and key. */
-export async function checkEtcd(file: string, binary: string | undefined): Promise<string | null> {
+export async function checkEtcd(file: string, binary: string | undefined): Promise<FileCheck> {
   const etcd = await locateEtcd(binary).catch(() => undefined);
   const etcdutl = etcd === undefined ? undefined : join(dirname(etcd.path), "etcdutl");
-  if (etcdutl === undefined || !(await exists(etcdutl))) return null;
+  if (etcdutl === undefined || !(await exists(etcdutl)))
+    return { unchecked: `${file} was not verified: etcdutl was not found` };
   try {
     await promisify(execFile)(etcdutl, ["snapshot", "status", file, "--write-out", "json"], {
       timeout: checkTimeoutMilliseconds,
       maxBuffer: 16 * 1024 * 1024,
     });
-    return null;
+    return {};
   } catch (error) {
-    const { killed, stderr } = error as { killed?: boolean; stderr?: string };
-    if (killed === true) return null;
-    return `${file} is corrupted: ${firstLine(stderr ?? String(error))}`;
+    const { code, stderr = "" } = error as { code?: unknown; stderr?: string };
+    // There is no exit code if etcdutl did not start, timed out or was killed.
+    const broken = typeof code === "number" && !/permission denied|out of memory|cannot allocate memory/.test(stderr);
+    return describeFailure(file, broken, stderr || "etcdutl did not finish");
   }
 }
 
 /** Runs SQLite's integrity check on a copy, because opening a killed node's database writes to it. */
-async function checkSqlite(file: string, config: NodeConfig): Promise<string | null> {
-  if (!(await exists(file))) return `${file} is missing or inaccessible; check that its volume is mounted`;
+async function checkSqlite(file: string, config: NodeConfig): Promise<FileCheck> {
+  if (!(await exists(file)))
+    return { corruption: `${file} is missing or inaccessible; check that its volume is mounted` };
   const { DatabaseSync } = await import("node:sqlite");
   try {
     await using folder = await createTemporaryDirectory(config, (await stat(file)).size);
@@ -96,7 +116,7 @@ async function checkSqlite(file: string, config: NodeConfig): Promise<string | n
     try {
       const row = database.prepare("PRAGMA integrity_check(1)").get();
       const result = row?.["integrity_check"] ?? "ok";
-      return result === "ok" ? null : `${file} is corrupted: ${firstLine(String(result))}`;
+      return result === "ok" ? {} : { corruption: `${file} is corrupted: ${firstLine(String(result))}` };
     } finally {
       database.close();
     }
@@ -104,8 +124,14 @@ async function checkSqlite(file: string, config: NodeConfig): Promise<string | n
     const { errstr, message } = error as { errstr?: string; message: string };
     // A full disk or a permission error does not mean that the file is corrupted.
     const broken = /malformed|not a database|corrupt/i.test(`${errstr ?? ""} ${message}`);
-    return broken ? `${file} is corrupted: ${firstLine(message)}` : null;
+    return describeFailure(file, broken, message);
   }
+}
+
+function describeFailure(file: string, isCorrupted: boolean, detail: string): FileCheck {
+  return isCorrupted
+    ? { corruption: `${file} is corrupted: ${firstLine(detail)}` }
+    : { unchecked: `${file} was not verified: ${firstLine(detail)}` };
 }
 
 function firstLine(text: string): string {
