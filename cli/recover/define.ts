@@ -28,7 +28,7 @@ export function addRecoverCommand(program: Command, surroundings: CliContext): v
       .description(description)
       .requiredOption("--stack <stack>", "the Pulumi stack")
       .option("--cluster <name>", "the cluster, if the stack has several")
-      .option("--timeout <duration>", "the timeout for each wait", duration, "5m");
+      .option("--timeout <duration>", "how long each wait may make no progress", duration, "5m");
     addColourOption(command);
     return command;
   };

@@ -58,7 +58,7 @@ export interface TargetArgs {
 export interface TargetSingleNodeArgs {
   /** How the node runs: as a local process, as a Docker container, or as a systemd unit that is installed over SSH. Default: "process". Apply mode: migrate. Must not be an Output on: single-node. Since 0.1.0. */
   runOn?: "process" | "container" | "systemd";
-  /** How long `pulumi up` waits for the node to become ready. Default: "60s". Range: 5s to 15m. Apply mode: hot. Since 0.1.0. */
+  /** How long `pulumi up` waits for the node to become ready. The timeout restarts whenever a restore, a migration or a copy makes progress. Default: "60s". Range: 5s to 15m. Apply mode: hot. Since 0.1.0. */
   startTimeout?: string;
   /** How long a node may take to shut down before it is killed. Default: "30s". Range: 1s to 10m. Apply mode: hot. Since 0.1.0. */
   stopTimeout?: string;
@@ -106,7 +106,7 @@ export interface TargetSingleNodeSystemdArgs {
 export interface TargetLocalClusterArgs {
   /** Offset between the ports of consecutive nodes. Default: 10. Range: 1 to 1000. Apply mode: migrate. Since 0.1.0. */
   portStep?: number;
-  /** How long `pulumi up` waits for each node, and then the whole cluster, to become ready. Default: "60s". Range: 5s to 15m. Apply mode: hot. Since 0.1.0. */
+  /** How long `pulumi up` waits for each node, and then the whole cluster, to become ready. The timeout restarts whenever a restore, a migration or a copy makes progress. Default: "60s". Range: 5s to 15m. Apply mode: hot. Since 0.1.0. */
   startTimeout?: string;
   /** How long a node may take to shut down before it is killed. Default: "30s". Range: 1s to 10m. Apply mode: hot. Since 0.1.0. */
   stopTimeout?: string;
@@ -128,7 +128,7 @@ export interface TargetComposeArgs {
   nodePort?: number;
   /** Subnet of the container network. If unset, Docker chooses one. Apply mode: migrate. Since 0.1.0. */
   subnet?: string;
-  /** How long `pulumi up` waits for each node, and then the whole cluster, to become ready. Default: "90s". Range: 5s to 15m. Apply mode: hot. Since 0.1.0. */
+  /** How long `pulumi up` waits for each node, and then the whole cluster, to become ready. The timeout restarts whenever a restore, a migration or a copy makes progress. Default: "90s". Range: 5s to 15m. Apply mode: hot. Since 0.1.0. */
   startTimeout?: string;
   /** How long a node may take to shut down before it is killed. Default: "30s". Range: 1s to 10m. Apply mode: hot. Since 0.1.0. */
   stopTimeout?: string;
@@ -183,7 +183,7 @@ export interface TargetKubernetesArgs {
   monitoring?: TargetKubernetesMonitoringArgs;
   /** Creates a cluster-scoped ValidatingAdmissionPolicy that rejects a ConfigMap whose options are out of range. Default: true. Apply mode: hot. Since 0.1.0. */
   admissionPolicy?: boolean;
-  /** How long `pulumi up` waits for the whole cluster to become ready. Default: "5m". Range: 5s to 15m. Apply mode: hot. Since 0.1.0. */
+  /** How long `pulumi up` waits for the whole cluster to become ready. The timeout restarts whenever a restore, a migration or a copy makes progress. Default: "5m". Range: 5s to 15m. Apply mode: hot. Since 0.1.0. */
   startTimeout?: string;
   /** Termination grace period of the member and gateway pods. A member that is needed for the quorum delays its shutdown by at most this period, minus api.drain_timeout and the time needed to shut down. Default: "5m". Range: 10s to 30m. Apply mode: rolling. Since 0.1.0. */
   stopTimeout?: string;
@@ -871,7 +871,7 @@ export interface BackupDrillArgs {
   enabled?: Input<boolean>;
   /** Cron schedule for restore drills, in UTC. Default: "0 4 * * 0". Apply mode: hot. Since 0.1.0. */
   schedule?: Input<string>;
-  /** Time after which a restore drill counts as failed. Default: "30m". Range: 1m to 24h. Apply mode: hot. Since 0.1.0. */
+  /** How long a scheduled restore drill may make no progress before it fails. Half of it is the RTO target of the DrillOverTarget alert. Default: "30m". Range: 1m to 24h. Apply mode: hot. Since 0.1.0. */
   timeout?: Input<string>;
 }
 
@@ -937,6 +937,8 @@ export interface RestoreArgs {
   from: Input<string>;
   /** Target time for point-in-time recovery (PITR), or `latest` for everything that was backed up. Default: "latest". Apply mode: hot. Since 0.1.0. */
   at?: Input<"latest" | string>;
+  /** Restores the last certain state before restore.at if that time cannot be resolved exactly. The result has no later write, but may lack some earlier ones. Apply mode: hot. Since 0.1.0. */
+  roundDown?: Input<boolean>;
   /** The exact revision to restore, instead of a time. Range: 1 to . Apply mode: hot. Since 0.1.0. */
   revision?: Input<number>;
   /** ID of the timeline to restore. Defaults to the newest timeline that reaches back to the restore target. Apply mode: hot. Since 0.1.0. */

@@ -8,6 +8,7 @@ import { isLastResort } from "../cluster/membership/member-views.ts";
 import { type AppDeps, getCluster, getRedundancy } from "./deps.ts";
 import { evaluateReadiness, evaluateLiveness } from "./health-evaluation.ts";
 import { redundancyResponse, timestamp, uptimeSeconds } from "./shared.ts";
+import { readProgress } from "../common/progress.ts";
 
 const startupResponse = z.object({ started: z.boolean(), phase: z.string(), reasons: z.array(z.string()) });
 
@@ -20,6 +21,12 @@ const readyResponse = z.object({
   waiting_for_members: z
     .boolean()
     .describe("True if the node is healthy and will finish starting as soon as other members are available"),
+  progress: z
+    .record(z.string(), z.number())
+    .optional()
+    .describe(
+      "Only during startup: the work done so far in a restore, a migration or an index rebuild. The names may change",
+    ),
   handing_over: z
     .array(z.string())
     .describe(
@@ -116,6 +123,7 @@ export function probeRoutes(parent: FastifyInstance, deps: AppDeps): void {
           engine: engineOfNode(deps.config.current),
           reasons,
           waiting_for_members: state.waitingForMembers,
+          ...(state.started ? {} : { progress: readProgress() }),
           handing_over: [...deps.keys.pendingRotations, ...pending],
           backup_password_id: passwordId,
           redundancy: toRedundancyReport(redundancy),

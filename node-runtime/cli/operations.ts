@@ -107,6 +107,7 @@ export function addRestoreCommands(program: Command, output: Output): void {
   withSource(restore)
     .option(...backupId)
     .option("--at <time>", "restore to this point in time, for example 2026-11-21T08:00:00Z", parseTime)
+    .option("--round-down", "if --at cannot be resolved exactly, restore the last certain state before it")
     .addOption(new Option("--revision <number>", "restore to this revision").argParser(parseRevision).conflicts("at"))
     .option(...timeline)
     .option(...copied)

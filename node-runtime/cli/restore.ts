@@ -64,7 +64,8 @@ const probeTimeoutMilliseconds = 2_000;
 
 /** @throws ConfigError, CommandError */
 export async function restoreDataCommand(options: RestoreDataCommand, output: Output): Promise<void> {
-  const { config: files, backupId, at, revision, timeline, copied, force } = options;
+  const { config: files, backupId, at, roundDown, revision, timeline, copied, force } = options;
+  if (roundDown === true && at === undefined) throw new CommandError("--round-down requires --at", exitCode.usage);
   const { config, joinToken } = await loadConfig({ file: files, environment: process.env });
   await useDeployedPrograms(files);
   let claimedTasks = 0;
@@ -76,6 +77,7 @@ export async function restoreDataCommand(options: RestoreDataCommand, output: Ou
       return await runLongOperation(output, (signal) =>
         restoreData({
           ...{ config, repository, joinToken, backupId, at, revision, timeline, copied, force, signal },
+          roundDown,
           onProgress: output.err,
           onPage: (page) => {
             claimedTasks += page.filter(({ key }) => key.startsWith(claimPrefix)).length;

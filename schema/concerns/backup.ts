@@ -220,7 +220,8 @@ const drill = section(
       apply: "hot",
     }),
     timeout: option(duration({ min: "1m", max: "24h" }).default("30m"), {
-      description: "Time after which a restore drill counts as failed.",
+      description:
+        "How long a scheduled restore drill may make no progress before it fails. Half of it is the RTO target of the DrillOverTarget alert.",
       apply: "hot",
     }),
   },

@@ -34,6 +34,12 @@ export const restore = section(
       description: "Target time for point-in-time recovery (PITR), or `latest` for everything that was backed up.",
       apply: "hot",
     }),
+    roundDown: option(z.boolean().optional(), {
+      description:
+        "Restores the last certain state before restore.at if that time cannot be resolved exactly. The result has no later write, but may lack some earlier ones.",
+      apply: "hot",
+      example: true,
+    }),
     revision: option(z.int().min(1).optional(), {
       description: "The exact revision to restore, instead of a time.",
       apply: "hot",

@@ -6,7 +6,7 @@ import { option, type TargetKind } from "../kit/option.ts";
 /** `subject` completes the sentence "How long `pulumi up` waits for … to become ready". */
 export const startTimeout = (defaultValue: string, subject: string) =>
   option(duration({ min: "5s", max: "15m" }).default(defaultValue), {
-    description: `How long \`pulumi up\` waits for ${subject} to become ready.`,
+    description: `How long \`pulumi up\` waits for ${subject} to become ready. The timeout restarts whenever a restore, a migration or a copy makes progress.`,
     apply: "hot",
   });
 

@@ -19,6 +19,19 @@ export const restoreRules: readonly Rule<SharedConfig>[] = [
     counterexample: { restore: { from, at: "2026-11-21T08:00:00Z", revision: 4711 } },
   },
   {
+    id: "restore-rounds-down-a-time",
+    severity: "warning",
+    description: "restore.round_down applies only to a time in restore.at.",
+    reads: ["restore"],
+    check: ({ restore }) =>
+      violationIf(restore?.roundDown === true && restore.at === "latest", {
+        path: "restore.round_down",
+        message: "restore.round_down has no effect without a time in restore.at",
+        want: "a time in restore.at",
+      }),
+    counterexample: { restore: { from, round_down: true } },
+  },
+  {
     id: "restore-names-an-existing-copy",
     severity: "error",
     description: "If restore.from is neither a bucket nor a directory, it must be the name of one of backup.copies.",

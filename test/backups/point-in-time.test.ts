@@ -102,6 +102,14 @@ test(`${restores} restores to random times have every acknowledged write (seed $
     if (typeof keys === "string") {
       const [, from = "", to = ""] = /acknowledged at unknown times between (\S+) and (\S+)\. /.exec(keys) ?? [];
       assert.ok(Date.parse(from) <= at && at <= Date.parse(to), `${what}: ${keys}`);
+      const [, certainAt = ""] = /last certain state before that time \((\S+)\)/.exec(keys) ?? assert.fail(keys);
+      const rounded = await restore("--at", new Date(at).toISOString(), "--round-down");
+      if (typeof rounded === "string") assert.fail(`${what}: ${rounded}`);
+      const [, revision] = /(\d+) has none of these writes/.exec(keys) ?? [];
+      const wrong = writes.filter((write) =>
+        rounded.has(write.key) ? write.sentAt > at : (write.revision ?? Infinity) <= Number(revision),
+      );
+      assert.deepEqual(wrong, [], `${what}, rounded down to ${certainAt}`);
       refused += 1;
       assert.ok(refused < 2 * restores, "most times are refused");
       continue;

@@ -1,8 +1,13 @@
 /** Waits until the nodes form one cluster. */
 import { setTimeout as delay } from "node:timers/promises";
-import { describeBacklog } from "@quorumkit/schema/internal/redundancy.ts";
+import {
+  createProgressPrinter,
+  type ProgressCounters,
+  ProgressTracker,
+} from "@quorumkit/schema/internal/kit/progress.ts";
+import { describeBacklog, measureCatchUp } from "@quorumkit/schema/internal/redundancy.ts";
 import { restoreFailure } from "@quorumkit/schema";
-import { type ReadyResponse, getReloadError } from "../node/ready.ts";
+import { followStartup, type ReadyResponse, getReloadError } from "../node/ready.ts";
 import type { ClusterNode, ClusterView, NodeApi } from "./node-api.ts";
 
 const restoreGraceMilliseconds = 2_000;
@@ -121,13 +126,33 @@ export function isView(view: MemberStatus["view"]): view is ClusterView {
   return typeof view === "object";
 }
 
+/** Returns a function for `poll` that measures and prints the progress of members that start or copy data. */
+export function followMembers(print: (line: string) => void): (statuses: readonly MemberStatus[]) => ProgressCounters {
+  const measureStartup = followStartup(print);
+  let backlogs: string[] = [];
+  const printBacklogs = createProgressPrinter(() => {
+    if (backlogs.length > 0) print(`progress: ${backlogs.join("; ")}`);
+  });
+  return (statuses) => {
+    backlogs = listBacklogs(statuses.filter(isReady));
+    const catchUp = measureCatchUp(
+      statuses.map(({ node, answer }) => ({ id: node.id, redundancy: answer?.redundancy })),
+    );
+    printBacklogs(catchUp);
+    return { ...measureStartup(statuses.map(({ answer }) => answer)), ...catchUp };
+  };
+}
+
 /** Polls until the nodes form one cluster and returns its ID (empty for a single node). Throws with the unmet conditions. */
 export async function waitForCluster(
   api: NodeApi,
   nodes: readonly ClusterNode[],
   milliseconds: number,
   signal: AbortSignal,
+  print: (line: string) => void = () => undefined,
 ): Promise<string> {
+  const tracker = new ProgressTracker();
+  const measure = followMembers(print);
   let deadline = Date.now() + milliseconds;
   let rotationState = "";
   let failedSince: number | undefined;
@@ -147,9 +172,10 @@ export async function waitForCluster(
     // Members rotate keys one at a time, so the timeout applies to each step of the rotation.
     if (state !== rotationState) deadline = Date.now() + milliseconds;
     rotationState = state;
+    if (tracker.advance(measure(statuses)).length > 0) deadline = Date.now() + milliseconds;
     if (Date.now() + pause >= deadline) {
       throw new Error(
-        `the nodes did not form a cluster within ${milliseconds / 1_000} s (the target's start_timeout):\n${lines.join("\n")}`,
+        `the nodes did not form a cluster within ${milliseconds / 1_000} s of their last progress (the target's start_timeout):\n${lines.join("\n")}`,
       );
     }
     await delay(pause, undefined, { signal });

@@ -2,10 +2,10 @@
 import { parseDuration } from "@quorumkit/schema";
 import { z } from "zod";
 import { listOwnRotations, waitForOwnRotations } from "../backup/password-rotation.ts";
-import type { DiffResult, Handler, Properties } from "../core/handler.ts";
+import type { Context, DiffResult, Handler, Properties } from "../core/handler.ts";
 import { durationInput, createHandlerBase } from "../core/inputs.ts";
 import { poll } from "../core/requests.ts";
-import { fetchReadiness, type ReadyResponse } from "../node/ready.ts";
+import { fetchReadiness, followStartup, type ReadyResponse } from "../node/ready.ts";
 import { containerLogs, containerState, createContainerRemovedError, startContainer } from "./docker.ts";
 
 /**
@@ -90,9 +90,9 @@ export const nodeReady: Handler = {
     };
   },
 
-  async create({ signal }, news) {
+  async create(context, news) {
     const inputs = parseInputs(news);
-    return { id: inputs.container, state: await waitUntilReady(inputs, signal) };
+    return { id: inputs.container, state: await waitUntilReady(inputs, context) };
   },
 
   async read(_context, _id, old) {
@@ -108,36 +108,39 @@ export const nodeReady: Handler = {
 
   async update(context, _id, _old, news) {
     const inputs = parseInputs(news);
-    const state = await waitUntilReady(inputs, context.signal);
+    const state = await waitUntilReady(inputs, context);
     await waitForOwnRotations(context, () => fetchReadiness(inputs.address, 2_000), inputs.startTimeout);
     return state;
   },
 };
 
-async function waitUntilReady(inputs: Inputs, signal: AbortSignal): Promise<Properties> {
+async function waitUntilReady(inputs: Inputs, { log, signal }: Context): Promise<Properties> {
   const state = await containerState(inputs);
   if (state === undefined) throw createContainerRemovedError(inputs);
   if (state === "stopped") await startContainer(inputs);
   const timeoutMs = parseDuration(inputs.startTimeout);
   const stallDetector = new StallDetector(inputs.members.length, Date.now);
   let isStalled = false;
+  let others: (ReadyResponse | undefined)[] = [];
+  const measure = followStartup((line) => void log("info", line));
   const { done, seen: response } = await poll(
     async () => {
       const own = await fetchReadiness(inputs.address, 2_000, signal);
       const mayWait = runsPlannedConfig(inputs, own) && own.waitingForMembers;
-      const others = mayWait
-        ? await Promise.all(inputs.members.map((address) => fetchReadiness(address, 3_000, signal)))
-        : undefined;
-      isStalled = stallDetector.isStalled(others);
+      // The node may be waiting for the work of another member.
+      const addresses = own?.ready === false ? inputs.members : [];
+      others = await Promise.all(addresses.map((address) => fetchReadiness(address, 3_000, signal)));
+      isStalled = stallDetector.isStalled(mayWait ? others : undefined);
       return own;
     },
     (current) => isStalled || isReadyAsPlanned(inputs, current),
     timeoutMs,
     signal,
+    (own) => measure([own, ...others]),
   );
   if (done) return { ...inputs, status: response?.ready === true ? "ready" : "waiting" };
   throw new Error(
-    `node ${inputs.nodeId} in container ${inputs.container} was not ready within ${timeoutMs / 1000} s ` +
+    `node ${inputs.nodeId} in container ${inputs.container} was not ready within ${timeoutMs / 1000} s of its last progress ` +
       `(the target's start_timeout): ${describeResponse(inputs, response)}\nLast log lines:\n${await containerLogs(inputs, 20)}`,
   );
 }

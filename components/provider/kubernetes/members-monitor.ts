@@ -71,6 +71,7 @@ export interface MonitorTimings {
 }
 
 export interface MembersReport {
+  statuses: readonly MemberStatus[];
   /** The cluster ID, empty for a single node; undefined while any condition is unmet. */
   clusterId: string | undefined;
   /** One line per unmet condition, most serious first. */
@@ -171,6 +172,7 @@ export class MembersMonitor {
     const quorumBlockers = next.flatMap((pod) => this.#findStopBlocker(pod, statuses, pods) ?? []);
     const isHealthy = podsHealthy && unmetConditions.length === 0 && waiting.length === 0;
     return {
+      statuses,
       clusterId: isHealthy ? (isView(view) ? view.clusterId : "") : undefined,
       lines: waiting.length > 0 ? waiting : [...quorumBlockers, ...lines, ...unmetConditions.map(stripForwardAddress)],
       waiting,

@@ -126,7 +126,7 @@ describe("waits", () => {
     const wait = handler.update(context, "id", {}, inputs({ readyTimeout: "50ms" }));
     await assert.rejects(
       wait,
-      /^Error: the members of orders did not form a healthy cluster within 50ms \(target\.kubernetes\.start_timeout\):\norders-2: not ready: the store is not open\nFix: /,
+      /^Error: the members of orders did not form a healthy cluster within 50ms of their last progress \(target\.kubernetes\.start_timeout\):\norders-2: not ready: the store is not open\nFix: /,
     );
   });
 
@@ -140,6 +140,32 @@ describe("waits", () => {
     await assert.rejects(update(), /the copy offsite/);
     responses.set("orders-2", { backupPasswordId });
     await update();
+  });
+
+  test("beyond the timeout while a restore makes progress, but not while it keeps starting over", async (t) => {
+    t.mock.timers.enable({ apis: ["Date"] });
+    const restore = (counts: number[]): Promise<unknown> => {
+      kubernetes.onGet = (path) => {
+        if (path !== setPath) return;
+        t.mock.timers.tick(40_000);
+        const keys = counts.shift();
+        pod("orders-1", { ready: keys === undefined });
+        responses.set("orders-1", keys === undefined ? {} : { ready: false, progress: { keys } });
+      };
+      return handler.update(context, "id", {}, inputs());
+    };
+    await restore([1, 2, 3, 4]);
+    assert.ok(lines.includes("info: progress: 4 keys"));
+    await assert.rejects(restore([3, 1, 2, 3]), /within 60s of their last progress/);
+  });
+
+  test("for the gateways that Pulumi does not await", async () => {
+    const metadata = { name: "orders-gateway", uid: "g1", annotations: { "pulumi.com/skipAwait": "true" } };
+    const status = { updatedReplicas: 2, readyReplicas: 1 };
+    kubernetes.objects.set(`${setPath}-gateway`, { metadata, spec: { replicas: 2 }, status });
+    await assert.rejects(handler.create(context, inputs({ readyTimeout: "20ms" })), /1 of 2 gateways are ready/);
+    status.readyReplicas = 2;
+    await handler.create(context, inputs());
   });
 
   test("for a config, after triggering the kubelet to sync it", async () => {

@@ -6,14 +6,17 @@
 import { setTimeout as delay } from "node:timers/promises";
 import { parseDuration } from "@quorumkit/schema";
 import { getPasswordId } from "@quorumkit/schema/internal/backup-password.ts";
+import { ProgressTracker } from "@quorumkit/schema/internal/kit/progress.ts";
 import { z } from "zod";
+import { objectName } from "../../plan/kubernetes-names.ts";
+import { followMembers } from "../cluster/formation.ts";
 import type { NodeApi } from "../cluster/node-api.ts";
 import type { Context, DiffResult, Handler, Properties } from "../core/handler.ts";
 import { checkInputs, durationInput, createHandlerBase, pickPreviousInputs } from "../core/inputs.ts";
 import { remoteMembersInput } from "./cross-region.ts";
 import { connectionInput, type ConnectKubernetes, type KubernetesClient } from "./connection.ts";
 import { memberInput, type WithNodes } from "./members.ts";
-import { corePath } from "./objects.ts";
+import { corePath, readStatefulSet } from "./objects.ts";
 import { deleteOldFiles } from "./old-files.ts";
 import { describeRegion, readRegion, waitForRegion } from "./region-status.ts";
 import { KubernetesError } from "./requests.ts";
@@ -43,7 +46,7 @@ const inputSchema = z.object({
   joinToken: z.string().min(1),
   /** If it changes, every member must load it. It is never sent. */
   backupPassword: z.string().optional(),
-  /** Applies to each replaced member, and to the cluster as a whole. */
+  /** How long the members may make no progress. */
   readyTimeout: durationInput.default("5m"),
 });
 
@@ -111,11 +114,19 @@ export function membersReady({ connect, withNodes, api, pace }: MembersReadyDeps
       let deadline = Date.now() + timeoutMs;
       let reported = Date.now();
       let done = 0;
+      let tracker = new ProgressTracker();
+      const measure = followMembers((line) => void log("info", line));
       let lastBusy = Date.now();
       for (;;) {
         signal.throwIfAborted();
         const report = await monitor.poll(signal, { nudge: true, backupPasswordId });
-        const lines = report.clusterId === undefined ? report.lines : await expandVolumes(kubernetes, volumes, signal);
+        const lines =
+          report.clusterId === undefined
+            ? report.lines
+            : [
+                ...(await expandVolumes(kubernetes, volumes, signal)),
+                ...(await checkGateways(kubernetes, inputs, signal)),
+              ];
         if (report.clusterId !== undefined && lines.length === 0) {
           await finish(kubernetes, inputs, report, context);
           await warnAboutRegion(inputs, context, 3 * pace.report);
@@ -128,12 +139,15 @@ export function membersReady({ connect, withNodes, api, pace }: MembersReadyDeps
           await finish(kubernetes, inputs, report, context);
           return { ...inputs, clusterId: "" };
         }
-        if (report.done > done) deadline = Date.now() + timeoutMs;
+        if (tracker.advance(measure(report.statuses)).length > 0 || report.done > done)
+          deadline = Date.now() + timeoutMs;
         ({ done } = report);
         if (report.hopeless.length > 0 || Date.now() + pace.look >= deadline)
           throw new Error(describeFailure(inputs, { ...report, lines }));
         for (const { metadata } of report.outdated) {
           await kubernetes.remove(corePath(inputs.namespace, "pods", metadata.name), metadata.uid, signal);
+          // The new pod counts from zero.
+          tracker = new ProgressTracker();
           await log("info", `replacing pod ${metadata.name}`);
           reported = Date.now();
         }
@@ -235,6 +249,20 @@ function keepGrownSize({ unknowns }: Context, olds: Properties | undefined, news
   return news["growth"] !== undefined || unknowns?.has("growth") === true ? pickPreviousInputs(olds, "grownSize") : {};
 }
 
+/** Pulumi does not await the gateways of a cluster that may be restored, because its timeout is fixed. */
+async function checkGateways(
+  kubernetes: KubernetesClient,
+  { namespace, statefulSet }: Inputs,
+  signal: AbortSignal,
+): Promise<string[]> {
+  const found = await readStatefulSet(kubernetes, namespace, objectName({ name: statefulSet }, "gateway"), signal);
+  if (found?.metadata.annotations?.["pulumi.com/skipAwait"] !== "true") return [];
+  const { metadata, spec, status } = found;
+  const ready =
+    status.observedGeneration < metadata.generation ? 0 : Math.min(status.readyReplicas, status.updatedReplicas);
+  return ready < spec.replicas ? [`${ready} of ${spec.replicas} gateways are ready`] : [];
+}
+
 /** Runs the final steps once the members are healthy. */
 async function finish(
   kubernetes: KubernetesClient,
@@ -263,7 +291,7 @@ function describeFailure(
   const isUnrecoverable = hopeless.length > 0;
   const head = isUnrecoverable
     ? `the members of ${cluster} cannot become ready without intervention:`
-    : `the members of ${cluster} did not form a healthy cluster within ${readyTimeout} (target.kubernetes.start_timeout):`;
+    : `the members of ${cluster} did not form a healthy cluster within ${readyTimeout} of their last progress (target.kubernetes.start_timeout):`;
   const rest = lines.filter((line) => !hopeless.includes(line));
   const old =
     serving.length === 0

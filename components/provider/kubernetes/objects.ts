@@ -68,6 +68,7 @@ const statefulSet = z.object({
     name: z.string(),
     uid: z.string(),
     generation: z.number().default(0),
+    annotations: z.record(z.string(), z.string()).optional(),
     deletionTimestamp: z.string().optional(),
   }),
   spec: z.object({

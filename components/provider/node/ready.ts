@@ -1,4 +1,9 @@
 /** Queries a node's readiness and reloads its config. */
+import {
+  createProgressPrinter,
+  parseProgress,
+  type ProgressCounters,
+} from "@quorumkit/schema/internal/kit/progress.ts";
 import { parseRedundancy, type Redundancy } from "@quorumkit/schema/internal/redundancy.ts";
 import { configChecksum, isMap, type NodeConfig } from "@quorumkit/schema";
 
@@ -18,6 +23,8 @@ export interface ReadyResponse {
   /** Set if the node uses the embedded store, and so cannot have other members. Earlier releases do not report it. */
   standalone?: true;
   redundancy?: Redundancy;
+  /** The work that a starting node has done. Earlier releases omit it. */
+  progress?: ProgressCounters;
   checksum: string;
   /** The number of applied reloads. */
   generation: number;
@@ -74,6 +81,7 @@ function parseReadyResponse(body: unknown): ReadyResponse | undefined {
     ...(typeof body["backup_password_id"] === "string" ? { backupPasswordId: body["backup_password_id"] } : {}),
     ...(body["engine"] === "embedded" ? { standalone: true } : {}),
     ...parseRedundancy(body["redundancy"]),
+    ...("progress" in body ? { progress: parseProgress(body) } : {}),
     checksum: toText(config["checksum"]),
     generation: typeof config["generation"] === "number" ? config["generation"] : 0,
     lastReload: isMap(reload)
@@ -84,6 +92,18 @@ function parseReadyResponse(body: unknown): ReadyResponse | undefined {
         }
       : undefined,
     version: toText(body["version"]),
+  };
+}
+
+/** Returns a function for `poll` that measures and prints the progress of starting nodes. */
+export function followStartup(
+  print: (line: string) => void,
+): (responses: readonly (ReadyResponse | undefined)[]) => ProgressCounters {
+  const printCounters = createProgressPrinter(print);
+  return (responses) => {
+    const counters = Object.fromEntries(responses.flatMap((response) => Object.entries(response?.progress ?? {})));
+    printCounters(counters);
+    return counters;
   };
 }
 

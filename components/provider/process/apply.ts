@@ -3,6 +3,7 @@ import { rm } from "node:fs/promises";
 import { parseDuration, type NodeConfig } from "@quorumkit/schema";
 import { apiAddress } from "../../plan/endpoints.ts";
 import { writeFileAtomically } from "../core/files.ts";
+import type { Context } from "../core/handler.ts";
 import { formatConfigFile, writeFiles } from "../node/config-file.ts";
 import { growsIntoCluster, type ReconcileStep } from "../node/reconcile-plan.ts";
 import { fetchReadiness, reloadAndWait } from "../node/ready.ts";
@@ -18,6 +19,7 @@ interface ApplyContext {
   observed: ProcessObservation;
   /** Environment variables with program paths, if the node is started. */
   programs: Readonly<Record<string, string>>;
+  log: Context["log"];
   signal: AbortSignal;
 }
 
@@ -46,7 +48,7 @@ export async function applySteps(job: ApplyContext, steps: readonly ReconcileSte
 
 /** A node that was ready must be ready again after a restart, unless the other members have yet to start. */
 function start(
-  { inputs, runtime, observed, programs, signal }: ApplyContext,
+  { inputs, runtime, observed, programs, log, signal }: ApplyContext,
   config: NodeConfig,
 ): Promise<ProcessIdentity> {
   const grows = observed.filed !== undefined && growsIntoCluster(observed.filed, config);
@@ -58,6 +60,7 @@ function start(
     timeout: parseDuration(inputs.startTimeout),
     enough: observed.full?.ready === true && !grows ? "ready" : "waiting-for-members",
     goesOn: observed.processes.length > 0,
+    log,
     signal,
   });
 }

@@ -139,6 +139,7 @@ export function nodeProcess(): Handler {
       if (!inputs.keepData) await removeData(getNodeConfig(inputs).storage.dataDir, id);
       await rm(id, { force: true });
       await rm(getProcessFiles(id).errorFile, { force: true });
+      await rm(getProcessFiles(id).programsFile, { force: true });
       await writeFiles(id, getRecordedFileNames(old), {});
       await releaseDirectory(dirname(id));
     },
@@ -203,7 +204,7 @@ async function reconcile(context: Context, inputs: NodeProcessInputs, old: Prope
   if (steps.includes("restart") && observed.full?.ready === true && running !== undefined) {
     await requireQuorumWithout(running, wanted, { ...context, patience: probeTimeouts.update });
   }
-  const identity = await applySteps({ inputs, wanted, runtime, observed, programs, signal }, steps);
+  const identity = await applySteps({ inputs, wanted, runtime, observed, programs, log: context.log, signal }, steps);
   return toState(inputs, wanted, identity, runtime.version);
 }
 

@@ -5,10 +5,11 @@ import { mkdir, open } from "node:fs/promises";
 import { dirname, join } from "node:path";
 import { configChecksum, type NodeConfig } from "@quorumkit/schema";
 import { enginePrograms, engineVariable } from "@quorumkit/schema/internal/workloads.ts";
-import { apiAddress, listEndpoints, type Endpoint } from "../../plan/endpoints.ts";
+import { apiAddress, listEndpoints, peerApiAddress, type Endpoint } from "../../plan/endpoints.ts";
 import { findManagedEngine } from "../../plan/sidecar.ts";
 import { readIfExists, writeFileAtomically } from "../core/files.ts";
-import { fetchReadiness, type ReadyResponse } from "../node/ready.ts";
+import type { Context } from "../core/handler.ts";
+import { fetchReadiness, followStartup, type ReadyResponse } from "../node/ready.ts";
 import { requireFreePorts } from "../core/ports.ts";
 import { poll } from "../core/requests.ts";
 import { identify, isRunning, signalProcess, waitForExit, type ProcessIdentity } from "./process-table.ts";
@@ -47,12 +48,13 @@ interface StartRequest {
   config: NodeConfig;
   /** Environment variables with program paths, see programs.ts. */
   programs: Readonly<Record<string, string>>;
-  /** In milliseconds. */
+  /** How long the start may make no progress, in milliseconds. */
   timeout: number;
   /** The state that counts as started. `waiting-for-members` also accepts a member that waits for peers that start later. */
   enough: "ready" | "waiting-for-members";
   /** Whether the node keeps starting if the user cancels. */
   goesOn: boolean;
+  log: Context["log"];
   signal: AbortSignal;
 }
 
@@ -64,7 +66,7 @@ export class InterruptedError extends Error {}
  * (`goesOn`) survives cancellation of the update.
  */
 export async function startNode(start: StartRequest): Promise<ProcessIdentity> {
-  const { files, config, timeout, enough, goesOn, signal } = start;
+  const { files, config, goesOn, signal } = start;
   await requireFreePorts(portsToCheck(config));
   await mkdir(config.storage.dataDir, { recursive: true, mode: 0o700 });
   const child = await spawnDetached(start);
@@ -77,7 +79,7 @@ export async function startNode(start: StartRequest): Promise<ProcessIdentity> {
     });
   });
   const identity = child.pid === undefined ? undefined : await identify(child.pid);
-  const problem = await waitForStart(ended, { config, timeout, enough, signal }).catch(
+  const problem = await waitForStart(ended, start).catch(
     (error: unknown) => `did not finish starting: ${String(error)}`,
   );
   if (signal.aborted && goesOn && identity !== undefined && (await isRunning(identity))) {
@@ -150,23 +152,30 @@ export function portsToCheck(config: NodeConfig): Endpoint[] {
 /** Resolves to undefined once the node runs this config in the required state, or else to an error message. */
 async function waitForStart(
   ended: Promise<string>,
-  { config, timeout, enough, signal }: Omit<StartRequest, "runtime" | "files" | "programs" | "goesOn">,
+  { config, timeout, enough, log, signal }: StartRequest,
 ): Promise<string | undefined> {
   const checksum = configChecksum(config);
   const address = apiAddress(config);
   const finished = new AbortController();
+  const members = config.cluster.peers.filter(({ role }) => role === "member");
   const waiting = poll(
-    () => fetchReadiness(address, 2_000),
-    (response) =>
+    async () => {
+      const own = await fetchReadiness(address, 2_000);
+      // The node may be waiting for the work of another member.
+      const others = own?.ready === false ? members : [];
+      return [own, ...(await Promise.all(others.map((peer) => fetchReadiness(peerApiAddress(config, peer), 2_000))))];
+    },
+    ([response]) =>
       response?.nodeId === config.node.id &&
       response.checksum === checksum &&
       (response.ready || (enough === "waiting-for-members" && response.waitingForMembers)),
     timeout,
     AbortSignal.any([signal, finished.signal]),
+    followStartup((line) => void log("info", line)),
   );
   const outcome = await Promise.race([
     ended.then((reason) => `exited before it was ready (${reason})`),
-    waiting.then(({ done, seen }) => (done ? undefined : describeWait(seen, config, timeout))),
+    waiting.then(({ done, seen }) => (done ? undefined : describeWait(seen[0], config, timeout))),
   ]);
   finished.abort();
   await waiting.catch(() => undefined);
@@ -174,7 +183,7 @@ async function waitForStart(
 }
 
 function describeWait(response: ReadyResponse | undefined, config: NodeConfig, timeout: number): string {
-  const limit = `was not ready within ${timeout / 1000} s (the target's start_timeout)`;
+  const limit = `was not ready within ${timeout / 1000} s of its last progress (the target's start_timeout)`;
   if (response === undefined) return `${limit}: ${apiAddress(config)} does not respond`;
   if (response.nodeId !== config.node.id) return `${limit}: ${apiAddress(config)} is node ${response.nodeId}`;
   if (!response.ready) return `${limit}: ${response.reasons.join("; ")}`;

@@ -345,7 +345,7 @@ function withLateOptions(
 }
 
 function declareObject(
-  { component, name, plan, known }: KubernetesContext,
+  { component, name, plan, known, shape }: KubernetesContext,
   { key, manifest, keep, secret }: PlannedObject,
   resolveValue: (wanted: DeferredName) => unknown,
   dependsOn: pulumi.Resource[],
@@ -366,7 +366,7 @@ function declareObject(
   const annotations = {
     // After `kubectl edit` or `kubectl scale` another field manager owns the field, and an apply would fail with a conflict.
     "pulumi.com/patchForce": "true",
-    ...(shouldAwait(key, kind) ? {} : { "pulumi.com/skipAwait": "true" }),
+    ...(shouldAwait(key, kind, shape.spec.restore !== undefined) ? {} : { "pulumi.com/skipAwait": "true" }),
   };
   return createObject(`${name}-${key}`, annotate(args, annotations), {
     parent: component,
@@ -404,7 +404,9 @@ function withManagedRollout(fields: Readonly<Record<string, unknown>>): Record<s
  * pods for new ones, and wait ten minutes for an address that is never assigned. A claim may not be bound until its pod
  * exists.
  */
-function shouldAwait(key: string, kind: string): boolean {
+function shouldAwait(key: string, kind: string, restores: boolean): boolean {
+  // Gateways become ready only after a restore, which can take hours. MembersReady then waits for them.
+  if (key === "gateways") return !restores;
   return key !== "nodes" && kind !== "Service" && kind !== "PersistentVolumeClaim";
 }
 

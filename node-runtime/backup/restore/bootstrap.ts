@@ -85,12 +85,12 @@ async function findPoint(
   restore: RestoreOption,
   repository: BackupRepository,
 ): Promise<RestorePoint> {
-  const { at, revision, timeline, copied } = restore;
+  const { at, roundDown, revision, timeline, copied } = restore;
   const owner = { cluster: config.cluster.name, system: config.system };
   const request: RestoreRequest = { backupId: "latest", revision, timeline, copied, owner };
   // Listed first, so that a backup that is written meanwhile does not count as missing from the source.
   const { locations, warnings } = await listOwnLocations(config);
-  const point = await repository.find(at === "latest" ? request : { ...request, at: new Date(at) });
+  const point = await repository.find(at === "latest" ? request : { ...request, at: new Date(at), roundDown });
   // A clone may have a different name.
   requireSameOwner(point, { ...owner, cluster: point.cluster }, false);
   await rejectNewerBackups(

@@ -3,6 +3,7 @@
  * older state than the cluster's own backup locations have.
  */
 import type { NodeConfig } from "@quorumkit/schema";
+import { createProgressCounter } from "../../common/progress.ts";
 import { TimeoutObjectStore } from "../../storage/timeout-store.ts";
 import { BackupError } from "../errors.ts";
 import { lastBackup } from "../repository/chain.ts";
@@ -124,7 +125,9 @@ async function readRecords(
 ): Promise<Map<string, BackupRecord>> {
   for (const source of [secret, {}]) {
     try {
-      const repository = await openRepository(await sourceSettings(config, { ...source, from: copy }));
+      const settings = await sourceSettings(config, { ...source, from: copy });
+      const onRead = createProgressCounter(`bytes checked in ${copy ?? "backup.storage"}`);
+      const repository = await openRepository({ ...settings, onRead });
       const { backups } = await repository.list().finally(() => repository.close());
       return new Map(backups.map((backup) => [backup.id, backup]));
     } catch (error) {

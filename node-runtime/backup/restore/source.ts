@@ -2,6 +2,7 @@
 import { stat } from "node:fs/promises";
 import { join, resolve } from "node:path";
 import type { NodeConfig } from "@quorumkit/schema";
+import { createProgressCounter } from "../../common/progress.ts";
 import { BackupError } from "../errors.ts";
 import { openRepository } from "../repository/open.ts";
 import { readBackupPassword } from "../repository/password.ts";
@@ -79,7 +80,7 @@ async function storageAt(storage: BackupStorage, from: string): Promise<BackupSt
 export async function openSource(config: NodeConfig, source: RestoreSource): Promise<BackupRepository> {
   const settings = await sourceSettings(config, source);
   if (source.from !== undefined && source.versionsAt === undefined) await requirePrefix(config, settings);
-  return openRepository(settings);
+  return openRepository({ ...settings, onRead: createProgressCounter("backup bytes read") });
 }
 
 async function requirePrefix(config: NodeConfig, settings: RepositorySettings): Promise<void> {

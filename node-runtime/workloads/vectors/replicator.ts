@@ -1,4 +1,5 @@
 /** Copies the store's collections and documents into an open search index, and keeps the copy current. */
+import { createProgressCounter } from "../../common/progress.ts";
 import { pagesWithPrefix } from "../../store/pages.ts";
 import type { Store, WatchEvent } from "../../store/store.ts";
 import type { IndexedCollection } from "./engine.ts";
@@ -55,8 +56,9 @@ export class Replicator {
     const uids = new Set(stored.map(({ uid }) => uid));
     for (const [name, { collection }] of this.collections) if (!uids.has(collection.uid)) await this.#drop(name);
     const result = { checked: 0, repaired: 0, revision };
+    const onPage = createProgressCounter("documents indexed");
     for (const collection of stored) {
-      const { checked, repaired } = await this.#copy(collection, trust, signal);
+      const { checked, repaired } = await this.#copy(collection, trust, signal, onPage);
       result.checked += checked;
       result.repaired += repaired;
     }
@@ -95,7 +97,12 @@ export class Replicator {
     }
   }
 
-  async #copy(collection: Collection, trust: "digest" | "nothing", signal: AbortSignal): Promise<ReconcileResult> {
+  async #copy(
+    collection: Collection,
+    trust: "digest" | "nothing",
+    signal: AbortSignal,
+    onPage?: (documents: number) => void,
+  ): Promise<ReconcileResult> {
     let indexed = this.collections.get(collection.name);
     if (indexed === undefined) {
       await this.index.call("addCollection", collection);
@@ -118,6 +125,7 @@ export class Replicator {
       comparing = this.index.call("reconcile", collection.uid, { ...range, documents }, trust);
       comparing.catch(() => undefined);
       result.checked += documents.length;
+      onPage?.(documents.length);
     }
     result.repaired += await comparing;
     indexed.version = lastVersion += 1;

@@ -2,7 +2,9 @@
 import { spawn } from "node:child_process";
 import { appendFile, mkdir, open, readdir, realpath, rename } from "node:fs/promises";
 import { dirname, join, resolve } from "node:path";
+import { setTimeout as delay } from "node:timers/promises";
 import { engineOfNode, type NodeConfig, parseDuration } from "@quorumkit/schema";
+import { createProgressPrinter, parseProgress, ProgressTracker } from "@quorumkit/schema/internal/kit/progress.ts";
 import { getWorkload } from "@quorumkit/schema/internal/workloads.ts";
 import { readLockHolder } from "../../../backup/restore/guard.ts";
 import { recoveryDirectory } from "../../../backup/settings.ts";
@@ -13,7 +15,7 @@ import { renameLinkedDatabase } from "../../../store/embedded/location.ts";
 import { lockDirectory } from "../../../store/embedded/lock.ts";
 import type { NodeApiClient } from "../../../cluster/node-api-client.ts";
 import { removeNode, waitForCopies } from "./catch-up.ts";
-import { ActionError, waitUntilReady } from "./cluster-calls.ts";
+import { ActionError } from "./cluster-calls.ts";
 import { locateEtcd } from "../../../etcd/binary.ts";
 import { locateEngine } from "../../../process/engine-supervisor.ts";
 
@@ -64,8 +66,7 @@ export async function requirePrograms(config: NodeConfig): Promise<void> {
 
 /** Starts the node unless it is running, and waits for it. @throws ActionError */
 export async function startLocal(node: LocalNode, enough: "ready" | "waiting" = "ready"): Promise<"ready" | "waiting"> {
-  const { config, files, asker, report } = node;
-  const limit = parseDuration(config.faultTolerance.recoveryTimeout);
+  const { config, files, report } = node;
   let ended: Promise<string> | undefined;
   if ((await findNodeProcess(config, files)) === undefined) {
     const logFile = await chooseLogFile(config, files);
@@ -73,7 +74,41 @@ export async function startLocal(node: LocalNode, enough: "ready" | "waiting" = 
     ended = started.ended;
     report(`started ${config.node.id} (process ${started.pid}); it logs to ${logFile}`);
   }
-  return waitUntilReady(asker, limit, { enough, ...(ended === undefined ? {} : { ended }) });
+  return waitForStart(node, enough, ended);
+}
+
+/** @param ended resolves with the reason if the process exits */
+async function waitForStart(
+  { config, asker, report }: LocalNode,
+  enough: "ready" | "waiting",
+  ended: Promise<string> | undefined,
+): Promise<"ready" | "waiting"> {
+  const limit = parseDuration(config.faultTolerance.recoveryTimeout);
+  const tracker = new ProgressTracker();
+  const print = createProgressPrinter(report);
+  let exitReason: string | undefined;
+  void ended?.then((reason) => (exitReason = reason));
+  for (let progressedAt = performance.now(); ; await delay(200)) {
+    const outcome = await asker.request(asker.self, { path: "/api/v1/ready" });
+    const body: Record<string, unknown> = outcome.kind === "answer" ? outcome.body : { reasons: [outcome.detail] };
+    if (body["ready"] === true) return "ready";
+    if (enough === "waiting" && body["waiting_for_members"] === true) return "waiting";
+    if (exitReason !== undefined)
+      throw new ActionError(`the node exited again (${exitReason}); see its log for the cause`);
+    // The node may be waiting for the work of another member.
+    const others = asker.targets.filter(({ nodeId, gateway }) => nodeId !== config.node.id && !gateway);
+    const counters = { ...parseProgress(body) };
+    for (const other of await Promise.all(
+      others.map((target) => asker.request(target, { path: "/api/v1/ready", timeoutMilliseconds: 1_000 })),
+    )) {
+      if (other.kind === "answer") Object.assign(counters, parseProgress(other.body));
+    }
+    print(counters);
+    if (tracker.advance(counters).length > 0) progressedAt = performance.now();
+    if (performance.now() - progressedAt < limit) continue;
+    const reasons = [body["reasons"] ?? []].flat().map(String).join("; ");
+    throw new ActionError(`the node was not ready within ${limit / 1000} s of its last progress: ${reasons}`);
+  }
 }
 
 /** A node with token files must not inherit the operator's copies: they would override the files after a rotation. */

@@ -1,6 +1,7 @@
 /** Loads the documents of a restore, or of a single node that has grown into a cluster, into Weaviate. */
 import { rm } from "node:fs/promises";
 import { setTimeout as delay } from "node:timers/promises";
+import { setProgress } from "../../../common/progress.ts";
 import { openEmbeddedStore } from "../../../store/embedded/embedded-store.ts";
 import { formatReference, importKey } from "../../../store/offloaded-store.ts";
 import { pagesWithPrefix } from "../../../store/pages.ts";
@@ -79,6 +80,7 @@ async function forEachPage(
         }
       }
       onProgress(`${(count += entries.length)} ${action}`);
+      setProgress(`documents ${action}`, count);
     }
   } finally {
     await source.close();
