@@ -2,8 +2,10 @@
 import type { Redundancy } from "@quorumkit/schema/internal/redundancy.ts";
 import { z } from "zod";
 import {
+  followMembers,
   isReady,
   isView,
+  type MemberStatus as MemberProbe,
   probeMembers,
   listUnmetConditions,
 } from "@quorumkit/components/internal/provider/cluster/formation.ts";
@@ -50,7 +52,11 @@ const memberData = z.discriminatedUnion("state", [
 export type MemberData = { id: string } & z.output<typeof memberData>;
 
 /** Uses the same health check as `pulumi up`. */
-export function probeCluster({ deployed, platform, signal }: ClusterHandle): Promise<ClusterStatus> {
+export function probeCluster({
+  deployed,
+  platform,
+  signal,
+}: ClusterHandle): Promise<ClusterStatus & { probes: MemberProbe[] }> {
   return platform.withNodes(async (nodes) => {
     const probes = await probeMembers(nodeApi(deployed.cluster, deployed.joinToken), nodes, signal);
     const members = probes.map((probe): MemberStatus => {
@@ -66,16 +72,25 @@ export function probeCluster({ deployed, platform, signal }: ClusterHandle): Pro
       ...probe,
       node: { ...probe.node, checksum: probe.answer?.checksum ?? "" },
     }));
-    return { members, problems: listUnmetConditions(anyConfig) };
+    return { members, probes, problems: listUnmetConditions(anyConfig) };
   });
 }
 
-export async function waitUntilHealthy(cluster: ClusterHandle): Promise<void> {
+export async function waitUntilHealthy(cluster: ClusterHandle, log: (line: string) => void): Promise<void> {
   const { timeout, signal } = cluster;
   const isHealthy = ({ problems }: ClusterStatus): boolean => problems.length === 0;
-  const { done, seen } = await poll(() => probeCluster(cluster), isHealthy, timeout, signal);
+  const measure = followMembers(log);
+  const { done, seen } = await poll(
+    () => probeCluster(cluster),
+    isHealthy,
+    timeout,
+    signal,
+    ({ probes }) => measure(probes),
+  );
   if (done) return;
-  throw new Error([`the cluster was not healthy after ${timeout / 1000} s:`, ...seen.problems].join("\n  "));
+  throw new Error(
+    [`the cluster was not healthy after ${timeout / 1000} s without progress:`, ...seen.problems].join("\n  "),
+  );
 }
 
 /** @throws if a volume cannot be read, because it might contain the newest data */

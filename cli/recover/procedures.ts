@@ -139,6 +139,6 @@ async function startMembers(cluster: ClusterHandle, operator: Operator): Promise
 
 async function verifyHealth(cluster: ClusterHandle, { log }: Operator): Promise<void> {
   log("Waiting until the cluster is healthy.");
-  await waitUntilHealthy(cluster);
+  await waitUntilHealthy(cluster, log);
   log(`${cluster.deployed.cluster} is healthy: ${cluster.deployed.nodes.map(({ id }) => id).join(", ")}.`);
 }

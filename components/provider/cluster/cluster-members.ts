@@ -5,7 +5,7 @@
  */
 import { parseDuration } from "@quorumkit/schema";
 import { z } from "zod";
-import type { DiffResult, Handler, Properties } from "../core/handler.ts";
+import type { Context, DiffResult, Handler, Properties } from "../core/handler.ts";
 import { durationInput, createHandlerBase, readInputs } from "../core/inputs.ts";
 import { listBacklogs, listPendingRotations, isView, probeMembers, waitForCluster } from "./formation.ts";
 import { type ClusterNode, type ConnectNodes, type NodeApi, getRecordedToken } from "./node-api.ts";
@@ -27,9 +27,18 @@ const recordedNodesSchema = inputSchema.pick({ nodes: true });
 
 /** Creates the handler. `timeoutMs` is how long a removal waits for members to be ready. */
 export function clusterMembers(connect: ConnectNodes<NodeApi>, timeoutMs = 10_000): Handler {
-  const awaitFormation = async (inputs: Inputs, signal: AbortSignal): Promise<Properties> => {
+  const awaitFormation = async (
+    inputs: Inputs,
+    { log, signal }: Pick<Context, "log" | "signal">,
+  ): Promise<Properties> => {
     const api = connect(inputs.cluster, inputs.joinToken);
-    const clusterId = await waitForCluster(api, inputs.nodes, parseDuration(inputs.readyTimeout), signal);
+    const clusterId = await waitForCluster(
+      api,
+      inputs.nodes,
+      parseDuration(inputs.readyTimeout),
+      signal,
+      (line) => void log("info", line),
+    );
     return { ...inputs, clusterId };
   };
 
@@ -64,9 +73,9 @@ export function clusterMembers(connect: ConnectNodes<NodeApi>, timeoutMs = 10_00
 
     predictOutputs: (old) => (typeof old["clusterId"] === "string" ? { clusterId: old["clusterId"] } : {}),
 
-    async create({ signal }, news) {
+    async create(context, news) {
       const inputs = parseInputs(news);
-      return { id: inputs.cluster, state: await awaitFormation(inputs, signal) };
+      return { id: inputs.cluster, state: await awaitFormation(inputs, context) };
     },
 
     async update({ signal, log }, _id, old, news) {
@@ -78,7 +87,7 @@ export function clusterMembers(connect: ConnectNodes<NodeApi>, timeoutMs = 10_00
         const { removals } = await prepareRemovals(probe, dropped, { patience: timeoutMs, signal });
         await removeMembers(api, removals, { log, signal });
       }
-      return awaitFormation(inputs, signal);
+      return awaitFormation(inputs, { log, signal });
     },
   };
 }

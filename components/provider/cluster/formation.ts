@@ -149,7 +149,7 @@ export async function waitForCluster(
   nodes: readonly ClusterNode[],
   milliseconds: number,
   signal: AbortSignal,
-  print: (line: string) => void = () => undefined,
+  print: (line: string) => void,
 ): Promise<string> {
   const tracker = new ProgressTracker();
   const measure = followMembers(print);

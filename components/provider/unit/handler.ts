@@ -16,7 +16,7 @@ import {
 import { formatConfigFile, parseConfig, toConfigParts } from "../node/config-file.ts";
 import { completeNodeInputs, listOnChange, withRuntimeDiff } from "../node/on-change.ts";
 import { planReconcile, describeReconcilePlan, type ObservedNode, getOutdatedOutput } from "../node/reconcile-plan.ts";
-import { type ReadyResponse, reloadAndWait } from "../node/ready.ts";
+import { type ReadyResponse, followStartup, reloadAndWait } from "../node/ready.ts";
 import { locateRuntime } from "../process/programs.ts";
 import { createBundle, type Bundle } from "./bundle.ts";
 import {
@@ -179,7 +179,11 @@ async function observeAndPlan(inputs: NodeUnitInputs, old: Properties, bundle: B
   return { decision: planReconcile(recorded, observed, wanted), observed, places, remote, wantedUnit, answer };
 }
 
-async function reconcileUnit({ urn, signal }: Context, inputs: NodeUnitInputs, old: Properties): Promise<Properties> {
+async function reconcileUnit(
+  { urn, log, signal }: Context,
+  inputs: NodeUnitInputs,
+  old: Properties,
+): Promise<Properties> {
   const bundle = await createBundle(locateRuntime(inputs.runtime));
   try {
     const wanted = getNodeConfig(inputs);
@@ -210,7 +214,7 @@ async function reconcileUnit({ urn, signal }: Context, inputs: NodeUnitInputs, o
         if (rejection !== undefined) throw new Error(rejection);
       } else if (decision.steps.some((step) => step === "start" || step === "restart")) {
         await writeRemoteFile(target, places.unitFile, wantedUnit, "0644", "root:root");
-        await startUnit(inputs, places, wanted, signal);
+        await startUnit(inputs, places, wanted, { log, signal });
       }
     } catch (error) {
       if (signal.aborted && remote.active) {
@@ -248,7 +252,7 @@ async function startUnit(
   inputs: NodeUnitInputs,
   places: UnitPaths,
   wanted: NodeConfig,
-  signal: AbortSignal,
+  { log, signal }: Pick<Context, "log" | "signal">,
 ): Promise<void> {
   const target = getSshTarget(inputs);
   const unit = shellQuote(places.unit);
@@ -259,6 +263,7 @@ async function startUnit(
     `systemctl daemon-reload\nsystemctl enable ${unit} 2>&1\nsystemctl reset-failed ${unit} 2>/dev/null || true\nsystemctl restart ${unit}`,
   );
   const limit = parseDuration(inputs.startTimeout);
+  const measure = followStartup((line) => void log("info", line));
   const unitState = { failed: false };
   const { seen: answer } = await poll(
     async () => {
@@ -268,12 +273,13 @@ async function startUnit(
     (current) => unitState.failed || isReady(current, wanted),
     limit,
     signal,
+    (current) => measure([current]),
   );
   if (isReady(answer, wanted)) return;
   const reasons = answer === undefined ? "it does not respond" : answer.reasons.join("; ");
   const reason = unitState.failed
     ? "has failed"
-    : `was not ready within ${limit / 1000} s (target.single_node.start_timeout): ${reasons}`;
+    : `was not ready within ${limit / 1000} s of its last progress (target.single_node.start_timeout): ${reasons}`;
   throw new Error(
     `node ${wanted.node.id} on ${inputs.host} ${reason}\n` +
       `Last log lines:\n${await readJournal(target, places.unit)}`,

@@ -1,5 +1,4 @@
 /** Requests cluster changes from any node that can apply them. */
-import { setTimeout as delay } from "node:timers/promises";
 import { engineOfNode, type NodeConfig, parseDuration } from "@quorumkit/schema";
 import { freeSpace } from "../../../cluster/free-space.ts";
 import { createClientOpener } from "../../../cluster/membership/member-clients.ts";
@@ -50,35 +49,6 @@ export async function moveLeadership(asker: NodeApiClient, to: string): Promise<
   const targets = [...asker.targets].filter(({ gateway }) => !gateway);
   const request = { method: "POST", path: "/api/v1/cluster/transfer-leadership", body: { target_node: to } } as const;
   await requestAny(asker, targets, request);
-}
-
-/**
- * Waits until the local node is ready. @param ended resolves with the reason if its process exits @throws ActionError with
- * the last status
- */
-export async function waitUntilReady(
-  asker: NodeApiClient,
-  limitMilliseconds: number,
-  { enough, ended }: { enough: "ready" | "waiting"; ended?: Promise<string> },
-): Promise<"ready" | "waiting"> {
-  const deadline = performance.now() + limitMilliseconds;
-  let last = "it did not respond";
-  let exitReason: string | undefined;
-  void ended?.then((how) => {
-    exitReason = how;
-  });
-  while (performance.now() < deadline) {
-    const outcome = await asker.request(asker.self, { path: "/api/v1/ready" });
-    if (outcome.kind === "answer") {
-      if (outcome.body["ready"] === true) return "ready";
-      if (enough === "waiting" && outcome.body["waiting_for_members"] === true) return "waiting";
-      last = ((outcome.body["reasons"] as unknown[] | undefined) ?? []).map(String).join("; ");
-    } else last = outcome.detail;
-    if (exitReason !== undefined)
-      throw new ActionError(`the node exited again (${exitReason}); see its log for the cause`);
-    await delay(200);
-  }
-  throw new ActionError(`the node was not ready within ${limitMilliseconds / 1000} s: ${last}`);
 }
 
 /** Reclaims space in the databases of all listed members and disarms the alarm. @throws ActionError */
