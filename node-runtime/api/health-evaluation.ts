@@ -1,5 +1,6 @@
 /** Evaluates the node's health in one place, so that probes, status and metrics always agree. */
 import { backupConflict } from "@quorumkit/schema";
+import type { BackupService } from "../backup/service.ts";
 import { readBackupStatus } from "../backup/status.ts";
 import { clockCheck } from "../cluster/clock-skew.ts";
 import type { ClusterHandle } from "../cluster/cluster.ts";
@@ -21,6 +22,7 @@ interface HealthSources {
   slot: WorkloadSlot;
   loop: Pick<EventLoopMonitor, "delay" | "stuck">;
   config: LiveConfig;
+  backups: Pick<BackupService, "describeLag">;
   /** Undefined with the embedded engine. */
   cluster?: ClusterHandle | undefined;
   certificates: Pick<CertificateSet, "health">;
@@ -51,10 +53,11 @@ function checkClock({ cluster }: Pick<HealthSources, "cluster">): HealthCheck {
 }
 
 /** Health is unauthenticated, so the reason names no location. */
-async function backupCheck({ config, store }: Pick<HealthSources, "config" | "store">): Promise<HealthCheck[]> {
+async function backupCheck({ config, store, backups }: HealthSources): Promise<HealthCheck[]> {
   if (!config.current.backup.enabled || store.opened === undefined) return [];
   const latest = await withTimeout(readBackupStatus(store.opened), checkTimeoutMs).catch(() => undefined);
-  return latest?.conflict == null ? [] : [{ name: "backups", status: "degraded", reason: backupConflict }];
+  const reason = latest && (latest.conflict === null ? backups.describeLag(latest) : backupConflict);
+  return reason === undefined ? [] : [{ name: "backups", status: "degraded", reason }];
 }
 
 function collectReasons(checks: readonly HealthCheck[]): string[] {
