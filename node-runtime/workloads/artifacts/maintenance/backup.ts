@@ -1,5 +1,6 @@
 /** What backups contain of the blocks, and how a drill verifies them. */
 import { join } from "node:path";
+import { forEachConcurrently } from "../../../common/concurrently.ts";
 import { formatSize } from "../../../common/format-size.ts";
 import { setProgress } from "../../../common/progress.ts";
 import { pagesWithPrefix } from "../../../store/pages.ts";
@@ -12,6 +13,7 @@ import { isExpectedHere } from "../placement.ts";
 import { hasCode } from "../problems.ts";
 
 const blocksFolder = "artifacts/blocks";
+const concurrentReads = 8;
 
 /** The store says which blocks exist, because the member that writes the backup may not have all of them. */
 export function createManagedFiles(
@@ -65,8 +67,7 @@ export async function verifyRestore({ config, dataDirectory, entries, signal }: 
   };
   // The keys of blobs sort before the lists of their blocks.
   const blobs = new Map<string, { digest: string; unverified: number }>();
-  let bytes = 0;
-  try {
+  async function* listBlocks() {
     for await (const page of entries) {
       for (const entry of page) {
         if (entry.key.startsWith(keys.blobs)) {
@@ -77,17 +78,23 @@ export async function verifyRestore({ config, dataDirectory, entries, signal }: 
         for (const block of entry.key.startsWith(keys.blockLists) ? decodeBlockList(entry).blocks : []) {
           const blob = blobs.get(block.id);
           if (blob === undefined) break;
-          signal.throwIfAborted();
-          await verify(block).catch((error: unknown) => {
-            const { message } = ((error as Error).cause ?? error) as Error;
-            throw new Error(`blob ${blob.digest} cannot be read: ${message}`);
-          });
-          blob.unverified -= block.size;
-          bytes += block.size;
-          setProgress("bytes of blobs verified", bytes);
+          yield { blob, block };
         }
       }
     }
+  }
+  let bytes = 0;
+  try {
+    await forEachConcurrently(listBlocks(), concurrentReads, async ({ blob, block }) => {
+      signal.throwIfAborted();
+      await verify(block).catch((error: unknown) => {
+        const { message } = ((error as Error).cause ?? error) as Error;
+        throw new Error(`blob ${blob.digest} cannot be read: ${message}`);
+      });
+      blob.unverified -= block.size;
+      bytes += block.size;
+      setProgress("bytes of blobs verified", bytes);
+    });
   } finally {
     bucket?.close();
   }
