@@ -12,10 +12,15 @@ const running: MembersState = { hasData: true, reasons: [] };
 const rejected: BackupsFinding = { kind: "refused", code: "backup-wrong-key", message: "wrong password" };
 
 /** Returns the failures and log lines of a check. */
-async function check(members: MembersState, finding: BackupsFinding, news: object, olds?: object): Promise<string[]> {
+async function check(
+  members: MembersState | Error,
+  finding: BackupsFinding,
+  news: object,
+  olds?: object,
+): Promise<string[]> {
   const lines: string[] = [];
   const handler = bootstrapCheck({
-    inspectMembers: () => Promise.resolve(members),
+    inspectMembers: () => (members instanceof Error ? Promise.reject(members) : Promise.resolve(members)),
     readBackups: () => Promise.resolve(finding),
   });
   const log = (severity: string, message: string) => Promise.resolve(void lines.push(`${severity}: ${message}`));
@@ -49,4 +54,8 @@ test("warns about a running cluster's backup conflict, and rejects adding restor
     (await check(blocked, rejected, restoring, plain)).join(),
     /^error: restore cannot replace a running cluster/,
   );
+});
+
+test("says so if the check cannot run", async () => {
+  assert.match((await check(new Error("403"), rejected, plain)).join(), /^warning: the backups were not checked.*403/);
 });

@@ -61,8 +61,14 @@ async function check(
   const config = getConfig(inputs);
   const restores = config["restore"] !== undefined;
   const before = olds === undefined ? undefined : getConfig(parseInputs(olds))["restore"];
-  // The target's own resources report a host or a cluster that cannot be reached.
-  const members = await deps.inspectMembers(inputs.members, signal).catch(() => undefined);
+  // A warning is enough, because the node repeats the check when it starts.
+  const members = await deps.inspectMembers(inputs.members, signal).catch(async (error: unknown) => {
+    await log(
+      "warning",
+      `the backups were not checked, because the members' storage cannot be inspected: ${(error as Error).message}`,
+    );
+    return undefined;
+  });
   if (members?.reasons.includes(backupConflict) === true) {
     if (restores && before === undefined) return [{ property: "config", reason: alreadyRunning }];
     await log("warning", `${backupConflict}. Run quorumkit-node backups for details`);
