@@ -1,6 +1,7 @@
 /** `quorumkit:host:NodeUnit`: a node that runs as a systemd unit on a host reached over SSH. Its ID is `host/unit`. */
 import { basename } from "node:path";
 import { checksumOf, configChecksum, parseDuration, type NodeConfig, shellQuote } from "@quorumkit/schema";
+import { waitForOwnRotations } from "../backup/password-rotation.ts";
 import { Claims, isOwnedBy, createOwnerRecord, parseOwner } from "../core/ownership.ts";
 import type { CheckFailure, Context, DiffResult, Handler, PreviewHandler, Properties } from "../core/handler.ts";
 import { createHandlerBase, readInputs } from "../core/inputs.ts";
@@ -109,8 +110,14 @@ export function nodeUnit(): Handler {
       return { inputs, state: { ...state, owner, status: remote.active ? "running" : "stopped" } };
     },
 
-    update(context, _id, old, news) {
-      return reconcileUnit(context, parseInputs(news), old);
+    async update(context, _id, old, news) {
+      const inputs = parseInputs(news);
+      const state = await reconcileUnit(context, inputs, old);
+      const config = getNodeConfig(inputs);
+      const places = getUnitPaths(inputs, config.node.id, toText(state["runtimeChecksum"]));
+      const probe = () => fetchUnitReadiness(getSshTarget(inputs), places, config);
+      await waitForOwnRotations(context, probe, inputs.startTimeout);
+      return state;
     },
 
     async delete({ log }, _id, old) {
