@@ -1,19 +1,14 @@
-/** Hashes of the backup password, which the nodes and the provider must compute alike. */
-import { scrypt } from "node:crypto";
+/** Lets the provider see which backup password a node has loaded. */
+import { createHmac } from "node:crypto";
 
-/** The scrypt parameters that protect the stored backup key, so that a hash is no cheaper way to guess the password. */
-const cost = { N: 2 ** 16, r: 8, p: 1, maxmem: 128 * 1024 ** 2 };
+const generatedFormat = /^[A-Za-z0-9]{48,}$/;
 
-export function stretchPassword(password: string, salt: string): Promise<Buffer> {
-  return new Promise((resolve, reject) => {
-    scrypt(password, salt, 32, cost, (error, hash) => {
-      if (error) reject(error);
-      else resolve(hash);
-    });
-  });
-}
-
-/** Returns a short, public ID that tells the successive backup passwords of a cluster apart. */
-export async function getPasswordId(password: string, cluster: string): Promise<string> {
-  return (await stretchPassword(password, `quorumkit backup password ID/${cluster}`)).toString("hex", 0, 4);
+/**
+ * The result is public, so it must not help to guess the password. The join token keys it. A single node has no join token,
+ * so only a password in the generated format, which is too long to guess, has an ID there.
+ */
+export function getPublicPasswordId(password: string, joinToken: string | undefined): string | undefined {
+  if (joinToken === undefined && !generatedFormat.test(password)) return undefined;
+  const hmac = createHmac("sha256", joinToken?.trim() ?? "");
+  return hmac.update(`backup password/${password}`).digest("hex").slice(0, 16);
 }

@@ -36,9 +36,7 @@ const readyResponse = z.object({
   backup_password_id: z
     .string()
     .optional()
-    .describe(
-      "A short scrypt hash that changes when the node loads a new backup password. Absent if it has loaded none",
-    ),
+    .describe("An opaque ID that changes when the node loads a new backup password. May be absent"),
   leader: z.string().nullable().describe("The leader as seen by this node. Null if it knows of no leader"),
   term: z.int().describe("The leader's term. 0 until the node has joined its cluster"),
   config: z.object({

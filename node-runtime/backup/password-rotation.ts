@@ -1,27 +1,29 @@
 /** Reports a rotation of the backup password until every location has the new one. The backup node does the rotation. */
 import type { NodeConfig } from "@quorumkit/schema";
+import { getPublicPasswordId } from "@quorumkit/schema/internal/backup-password.ts";
 import type { Logger } from "pino";
 import { withTimeout } from "../common/phases.ts";
+import type { LiveConfig } from "../config/live-config.ts";
 import type { Store } from "../store/store.ts";
 import { completeRotation, recordPassword } from "./password-history.ts";
 import { identifyPassword, readBackupPassword } from "./repository/password.ts";
 import { type BackupStatus, readBackupStatus } from "./status.ts";
 
 interface RotationOptions {
-  config: () => NodeConfig;
+  config: Pick<LiveConfig, "current" | "joinToken">;
   store: Pick<Store, "get">;
   log: Pick<Logger, "warn">;
 }
 
 interface LoadedPassword {
   readonly password: string;
-  /** Undefined until it has been computed. */
+  /** Its ID in the backup status, which is computed in the background during a rotation. */
   id?: string;
   isRotating: boolean;
 }
 
 export interface RotationStatus {
-  /** Undefined if backups are not encrypted, and just after the password was loaded. */
+  /** See {@link getPublicPasswordId}. */
   readonly passwordId: string | undefined;
   /** What the rotation waits for. The lines are public, so they name no path, bucket or error. */
   readonly pending: string[];
@@ -56,12 +58,13 @@ export class PasswordRotation {
   /** Reflects every earlier call of {@link reload}. An unknown state counts as pending. Never throws. */
   async status(): Promise<RotationStatus> {
     const pending = await withTimeout(this.#listPending(), timeoutMilliseconds).catch(() => ["its state is unknown"]);
-    return { passwordId: this.#loaded?.id, pending: pending.map((line) => `backup password: ${line}`) };
+    const passwordId = this.#loaded && getPublicPasswordId(this.#loaded.password, this.#options.config.joinToken);
+    return { passwordId, pending: pending.map((line) => `backup password: ${line}`) };
   }
 
   async #load(): Promise<LoadedPassword | undefined> {
     const { config, log } = this.#options;
-    const { backup, storage, cluster } = config();
+    const { backup, storage, cluster } = config.current;
     const password = backup.enabled ? await readBackupPassword(backup.storage) : undefined;
     if (password === undefined) return undefined;
     const { passwords, rotation } = await recordPassword(storage.dataDir, password);
@@ -69,6 +72,7 @@ export class PasswordRotation {
       log.warn("an earlier release rotated the backup password without revoking the old one: rotate it again");
     }
     const loaded: LoadedPassword = { password, isRotating: rotation === "pending" };
+    if (!loaded.isRotating) return loaded;
     identifyPassword(password, cluster.name).then(
       (id) => (loaded.id = id),
       (error: unknown) => {
@@ -84,7 +88,7 @@ export class PasswordRotation {
     if (loaded === undefined) return [];
     if (this.#hasFailed) return ["it cannot be read or saved; see the node's log"];
     if (!loaded.isRotating) return [];
-    const { backup, storage } = this.#options.config();
+    const { backup, storage } = this.#options.config.current;
     const outdated = listOutdatedLocations(await readBackupStatus(this.#options.store), backup, loaded.id);
     if (outdated.length > 0) {
       return [`waiting for the new password to be stored in ${outdated.join(", ")} (see quorumkit-node backups)`];
@@ -101,6 +105,9 @@ function listOutdatedLocations(
   { copies = [] }: NodeConfig["backup"],
   id: string | undefined,
 ): string[] {
-  if (id === undefined || stored.storage !== id) return ["backup.storage"];
-  return copies.filter(({ name }) => stored.copies[name] !== id).map(({ name }) => `the copy ${name}`);
+  const locations = [
+    { name: "backup.storage", storedId: stored.storage },
+    ...copies.map(({ name }) => ({ name: `the copy ${name}`, storedId: stored.copies[name] })),
+  ];
+  return locations.filter(({ storedId }) => id === undefined || storedId !== id).map(({ name }) => name);
 }

@@ -31,7 +31,7 @@ function selectBackupNode(cluster: Pick<Cluster, "raftStatus" | "nodes">, extern
 
 interface BackupServiceOptions {
   identity: { nodeId: string; system: string; cluster: string; version: string };
-  config: Pick<LiveConfig, "current" | "subscribe">;
+  config: Pick<LiveConfig, "current" | "joinToken" | "subscribe">;
   cluster: () => Cluster;
   store: Pick<Store, "get" | "range" | "txn">;
   managedFiles?: ManagedFiles | undefined;
@@ -70,7 +70,7 @@ export class BackupService {
   constructor(options: BackupServiceOptions) {
     this.#options = options;
     const { identity, config, store, count, log, now } = options;
-    this.passwordRotation = new PasswordRotation({ config: () => config.current, store, log });
+    this.passwordRotation = new PasswordRotation({ config, store, log });
     this.#failures = new FailureTracker({
       ...{ nodeId: identity.nodeId, log, count, now },
       enqueueEvent: this.#enqueueEvent,

@@ -97,8 +97,8 @@ export class ForeignClusterError extends Error {
 
 interface PollOptions {
   nudge: boolean;
-  /** The password that the members must have loaded. A changed Secret reaches pods late, and changes no config checksum. */
-  backupPasswordId?: string | undefined;
+  /** The IDs of the backup password that members must load. A changed Secret reaches pods late, and changes no config checksum. */
+  passwordIds?: readonly (string | undefined)[] | undefined;
 }
 
 interface PodHistory {
@@ -120,7 +120,7 @@ export class MembersMonitor {
   }
 
   /** Polls once. With `nudge`, triggers kubelets to sync changed ConfigMaps into pods immediately. */
-  async poll(signal: AbortSignal, { nudge, backupPasswordId }: PollOptions): Promise<MembersReport> {
+  async poll(signal: AbortSignal, { nudge, passwordIds }: PollOptions): Promise<MembersReport> {
     const { kubernetes, namespace, nodes, api, rolls, elsewhere } = this.#options;
     const set = await this.#requireStatefulSet(signal);
     const { metadata, status } = set;
@@ -130,7 +130,7 @@ export class MembersMonitor {
     ]);
     const desired = { revision: status.updateRevision, rolls };
     const withOldPassword = statuses.filter(
-      (each) => backupPasswordId !== undefined && isReady(each) && each.answer?.backupPasswordId !== backupPasswordId,
+      (each) => isReady(each) && passwordIds?.includes(each.answer?.backupPasswordId) === false,
     );
     const parts = await Promise.all(
       statuses.map(async (memberStatus, index) => {

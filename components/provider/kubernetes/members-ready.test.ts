@@ -1,6 +1,6 @@
 import assert from "node:assert/strict";
 import { beforeEach, describe, test } from "node:test";
-import { getPasswordId } from "@quorumkit/schema/internal/backup-password.ts";
+import { getPublicPasswordId } from "@quorumkit/schema/internal/backup-password.ts";
 import type { NodeApi } from "../cluster/node-api.ts";
 import type { Properties } from "../core/handler.ts";
 import type { ReadyResponse } from "../node/ready.ts";
@@ -133,7 +133,7 @@ describe("waits", () => {
   test("until every member has loaded a new backup password, and every location has it", async () => {
     const news = inputs({ backupPassword: "new", readyTimeout: "40ms" });
     const update = () => handler.update(context, "id", { backupPassword: "old" }, news);
-    const backupPasswordId = await getPasswordId("new", "orders");
+    const backupPasswordId = getPublicPasswordId("new", String(news["joinToken"])) ?? assert.fail();
     for (const id of ids) responses.set(id, { backupPasswordId: id === "orders-2" ? "00000000" : backupPasswordId });
     await assert.rejects(update(), /:\norders-2 has not loaded the new backup password yet\nFix/);
     responses.set("orders-2", { backupPasswordId, handingOver: ["backup password: waiting for the copy offsite"] });

@@ -5,7 +5,7 @@
  */
 import { setTimeout as delay } from "node:timers/promises";
 import { parseDuration } from "@quorumkit/schema";
-import { getPasswordId } from "@quorumkit/schema/internal/backup-password.ts";
+import { getPublicPasswordId } from "@quorumkit/schema/internal/backup-password.ts";
 import { ProgressTracker } from "@quorumkit/schema/internal/kit/progress.ts";
 import { z } from "zod";
 import { objectName } from "../../plan/kubernetes-names.ts";
@@ -104,7 +104,11 @@ export function membersReady({ connect, withNodes, api, pace }: MembersReadyDeps
     if (warning !== undefined) await log("warning", warning);
   };
 
-  const waitUntilReady = (inputs: Inputs, context: Context, backupPasswordId?: string): Promise<Properties> =>
+  const waitUntilReady = (
+    inputs: Inputs,
+    context: Context,
+    passwordIds?: (string | undefined)[],
+  ): Promise<Properties> =>
     withMonitor(inputs, async (monitor, kubernetes) => {
       const { log, signal } = context;
       const volumes = withGrownSize(inputs);
@@ -119,7 +123,7 @@ export function membersReady({ connect, withNodes, api, pace }: MembersReadyDeps
       let lastBusy = Date.now();
       for (;;) {
         signal.throwIfAborted();
-        const report = await monitor.poll(signal, { nudge: true, backupPasswordId });
+        const report = await monitor.poll(signal, { nudge: true, passwordIds });
         const lines =
           report.clusterId === undefined
             ? report.lines
@@ -236,11 +240,13 @@ export function membersReady({ connect, withNodes, api, pace }: MembersReadyDeps
       return { id: `${inputs.namespace}/${inputs.statefulSet}`, state: await waitUntilReady(inputs, context) };
     },
 
-    async update(context, _id, old, news) {
+    update(context, _id, old, news) {
       const inputs = parseInputs(news);
-      const { backupPassword: password, cluster } = inputs;
+      const { backupPassword: password, joinToken } = inputs;
       const isRotated = password !== undefined && (old["backupPassword"] ?? password) !== password;
-      return waitUntilReady(inputs, context, isRotated ? await getPasswordId(password, cluster) : undefined);
+      // A single member does not get the join token.
+      const ids = isRotated ? [joinToken, undefined].map((token) => getPublicPasswordId(password, token)) : undefined;
+      return waitUntilReady(inputs, context, ids);
     },
   };
 }

@@ -1,7 +1,6 @@
 /** The encryption keys of a repository. Each password rotation adds one, and older backups need the older keys. */
 import { createHmac } from "node:crypto";
-import { stretchPassword } from "@quorumkit/schema/internal/backup-password.ts";
-import { scryptMutex } from "./password.ts";
+import { stretchPassword } from "./password.ts";
 
 /** Newest first. Only the first key encrypts. */
 export type Keyring = readonly [string, ...string[]];
@@ -29,7 +28,7 @@ export function isSameKeyring(one: Keyring | undefined, other: Keyring): boolean
  */
 export async function rotateKeyring(keyring: Keyring, password: string): Promise<Keyring> {
   const salt = `quorumkit backup key/${keyring.at(-1) ?? ""}`;
-  const secret = await scryptMutex.runExclusive(() => stretchPassword(password, salt));
+  const secret = await stretchPassword(password, salt);
   // A password that is used again needs a new key, because the passwords in between have opened its previous one.
   for (let use = 1; ; use += 1) {
     const key = createHmac("sha256", secret).update(String(use)).digest("base64url");

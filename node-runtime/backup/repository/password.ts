@@ -1,8 +1,8 @@
 /** Reads the backup password and recovery identities, and uses them to encrypt and decrypt the repository key. */
+import { scrypt } from "node:crypto";
 import { once } from "node:events";
 import { readFile } from "node:fs/promises";
 import { Worker } from "node:worker_threads";
-import { getPasswordId } from "@quorumkit/schema/internal/backup-password.ts";
 import { Mutex } from "../../common/mutex.ts";
 import { workerUrl } from "../../common/worker-url.ts";
 import { BackupError } from "../errors.ts";
@@ -74,18 +74,25 @@ export type KeyResponse = { bytes: Uint8Array } | { error: string };
 
 const workerFile = workerUrl("./passphrase-worker", import.meta.url);
 /** scrypt takes 64 MiB, and all copies are opened at the same time. */
-export const scryptMutex = new Mutex();
+const scryptMutex = new Mutex();
+/** As for the stored key, so that a hash is no cheaper way to guess the password. */
+const scryptCost = { N: 2 ** 16, r: 8, p: 1, maxmem: 128 * 1024 ** 2 };
 
-let identified: { password: string; cluster: string; id: string } | undefined;
+export function stretchPassword(password: string, salt: string): Promise<Buffer> {
+  return scryptMutex.runExclusive(
+    () =>
+      new Promise((resolve, reject) => {
+        scrypt(password, salt, 32, scryptCost, (error, hash) => {
+          if (error) reject(error);
+          else resolve(hash);
+        });
+      }),
+  );
+}
 
-/** Returns the public ID of a password. The latest result is cached, because every config reload needs it. */
-export function identifyPassword(password: string, cluster: string): Promise<string> {
-  return scryptMutex.runExclusive(async () => {
-    if (identified?.password !== password || identified.cluster !== cluster) {
-      identified = { password, cluster, id: await getPasswordId(password, cluster) };
-    }
-    return identified.id;
-  });
+/** Returns the ID under which the backup status in the store refers to a password. No API response contains it. */
+export async function identifyPassword(password: string, cluster: string): Promise<string> {
+  return (await stretchPassword(password, `quorumkit backup password ID/${cluster}`)).toString("hex", 0, 4);
 }
 
 /**
