@@ -12,7 +12,7 @@ export function storeAlerts({ node, recorded, metrics, input, window }: RuleCont
     for: "5m",
     summary: "The database of {{ $labels.instance }} is near its quota",
     description:
-      "The database of {{ $labels.instance }} is using {{ $value | humanizePercentage }} of its quota. At 100%, writes are rejected.",
+      "The database of {{ $labels.instance }} is using {{ $value | humanizePercentage }} of its quota. New data is rejected at 85% on etcd, and at 100% on SQLite.",
     when: engine !== "external",
   };
   return {

@@ -104,7 +104,7 @@ export const consensus = section(
     }),
     quota: option(size({ min: "64Mi", max: "8Gi" }).default("2Gi"), {
       description:
-        "Storage quota of the etcd database. At this size, etcd rejects writes until space is freed. If storage.max_size is smaller, it applies instead.",
+        "Storage quota of the etcd database. If 85% of it is in use, nodes reject new data. The rest is reserved for updates and deletions. If storage.max_size is smaller, it applies instead.",
       apply: "rolling",
     }),
   },
