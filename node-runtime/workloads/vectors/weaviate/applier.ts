@@ -30,8 +30,6 @@ const eventsPerStep = 200;
 /** Progress is also recorded after this many revisions of other keys, so that compaction does not pass it. */
 const maxIdleRevisions = 500;
 
-const unknownOutage = AbortSignal.abort();
-
 export class Applier {
   readonly #deps: ApplierDeps;
   readonly #saving = new Mutex();
@@ -74,13 +72,13 @@ export class Applier {
         await ((await this.#hasHistory(settled)) ? this.#requeue(settled, applied) : this.#reconcileAll());
         this.#unqueuedAfter = Infinity;
       };
-      await Promise.all([this.#follow(revision), requeue()]);
+      await Promise.all([this.#follow(), requeue()]);
       return;
     }
     await this.#reconcileAll();
     [this.#applied, this.#unqueuedAfter] = [revision, Infinity];
     await this.#save(true);
-    await this.#follow(revision);
+    await this.#follow();
   }
 
   #watch(after: number, signal = this.#deps.signal): ReturnType<WeaviateDeps["store"]["watch"]> {
@@ -99,9 +97,8 @@ export class Applier {
     }
   }
 
-  /** @param inherited an earlier leader may have sent the changes up to this revision */
-  async #follow(inherited: number): Promise<void> {
-    const { mirror, pool, objects, offloader, signal } = this.#deps;
+  async #follow(): Promise<void> {
+    const { mirror, objects, offloader, signal } = this.#deps;
     this.#isFollowing = true;
     for await (const batch of this.#watch(this.#applied)) {
       await mirror.seen.reach(batch.revision, signal);
@@ -113,12 +110,11 @@ export class Applier {
             await this.#sweep(decodeCollection(event.entry), true);
         }
         for (const { changes, documents, hasGap } of summarize(events)) {
-          const outage = changes.since > inherited ? pool.outage : unknownOutage;
           await this.#retry(changes.uid, async (collection) => {
             await objects.put(collection, documents);
             await objects.delete(collection, changes.obsolete);
             if (hasGap) await this.#deps.reconciler.deleteObsolete(collection, signal);
-            offloader.add(changes, outage);
+            offloader.add(changes);
           });
         }
         const next = steps[at + 1]?.[0];
@@ -138,7 +134,7 @@ export class Applier {
       for (const step of toChunks(relevant, eventsPerStep)) {
         for (const { changes, hasGap } of summarize(step)) {
           if (hasGap) return this.#reconcileAll();
-          this.#deps.offloader.add(changes, unknownOutage);
+          this.#deps.offloader.add(changes);
         }
       }
       if (revision >= last) return;
@@ -157,16 +153,16 @@ export class Applier {
 
   /** Writes and queues the documents of a collection that etcd has in full. @param isNew Weaviate has none of them */
   async #sweep({ uid }: Collection, isNew: boolean): Promise<void> {
-    const { store, pool, objects, offloader } = this.#deps;
+    const { store, mirror, objects, offloader } = this.#deps;
     await this.#retry(uid, (collection) => objects.ensureClass(collection));
     for await (const { entries } of pagesWithPrefix(store, documentKey(uid))) {
       const documents = entries.filter(({ value }) => parseReference(value) === undefined).map(toVersionedValue);
       if (documents.length === 0) continue;
-      const outage = isNew ? pool.outage : unknownOutage;
+      const sentAfter = isNew ? mirror.seen.value : 0;
       // If another task follows the changes, this write could revive a replaced document.
       if (!this.#isFollowing || isNew) await this.#retry(uid, (collection) => objects.put(collection, documents));
       // The changes may be older than the history, so a new leader has to sweep again.
-      offloader.add({ uid, since: 0, obsolete: [], ...describeWritten(documents) }, outage);
+      offloader.add({ uid, since: 0, obsolete: [], ...describeWritten(documents) }, sentAfter);
     }
   }
 

@@ -12,8 +12,10 @@ import type { WeaviateDeps } from "./deps.ts";
 import { linkDeadEnds } from "./graph-log.ts";
 import type { Mirror } from "./mirror.ts";
 import type { Reconciler } from "./reconcile.ts";
+import { suspectWritesKey } from "./records.ts";
 
 const markerName = "clean-shutdown";
+const suspectWrites = { operation: "put", key: suspectWritesKey, value: "" } as const;
 
 /** @param directory of the instance. If this fails, the next start only causes a needless repair. */
 export function markCleanShutdown(directory: string): Promise<void> {
@@ -25,7 +27,9 @@ export async function recordCrashIfUnclean(mirror: Mirror, name: string, directo
   const marker = join(directory, markerName);
   if (existsSync(join(directory, "raft")) && !existsSync(marker)) {
     await linkDeadEnds(directory);
-    await mirror.updateInstance(name, ({ unrepairedCrashes = 0 }) => ({ unrepairedCrashes: unrepairedCrashes + 1 }));
+    await mirror.updateInstance(name, ({ unrepairedCrashes = 0 }) => ({ unrepairedCrashes: unrepairedCrashes + 1 }), [
+      suspectWrites,
+    ]);
   }
   await rm(marker, { force: true });
   await syncDirectories([directory]);
@@ -33,7 +37,9 @@ export async function recordCrashIfUnclean(mirror: Mirror, name: string, directo
 
 /** Must precede the deletion of the transfer, so that the next leader finds one of the two. */
 export function recordCopy(mirror: Mirror, target: string): Promise<void> {
-  return mirror.updateInstance(target, ({ unrepairedCopies = 0 }) => ({ unrepairedCopies: unrepairedCopies + 1 }));
+  return mirror.updateInstance(target, ({ unrepairedCopies = 0 }) => ({ unrepairedCopies: unrepairedCopies + 1 }), [
+    suspectWrites,
+  ]);
 }
 
 /**

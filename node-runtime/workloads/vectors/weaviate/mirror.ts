@@ -2,7 +2,7 @@
 import type { Logger } from "pino";
 import { Loop } from "../../../common/loop.ts";
 import { importKey, parseReference } from "../../../store/offloaded-store.ts";
-import type { Store, WatchEvent } from "../../../store/store.ts";
+import type { Operation, Store, WatchEvent } from "../../../store/store.ts";
 import type { IndexedCollection } from "../engine.ts";
 import { collectionsPrefix, decodeCollection, documentsPrefix, droppedPrefix, parseDocumentKey } from "../layout.ts";
 import type { Collection } from "../types.ts";
@@ -19,6 +19,8 @@ export class Mirror {
   pendingMoves = 0;
   /** The revision at which `pendingMoves` was last set. */
   movesRevision = 0;
+  /** The revision of the last crash or replica copy. */
+  suspectBefore = 0;
   /** The node that is importing restored documents. */
   importer: string | undefined;
   readonly seen = new Watermark();
@@ -86,6 +88,7 @@ export class Mirror {
   async updateInstance(
     name: string,
     change: (current: records.Instance) => Partial<records.Instance> | undefined,
+    alongside: readonly Operation[] = [],
   ): Promise<void> {
     const key = records.instancesPrefix + name;
     for (;;) {
@@ -96,7 +99,7 @@ export class Mirror {
       if (changes === undefined) return;
       const { succeeded, revision } = await this.#store.txn({
         compare: [{ key, target: "modRevision", operator: "=", value: entry.modRevision }],
-        then: [records.putInstance({ ...current, ...changes })],
+        then: [records.putInstance({ ...current, ...changes }), ...alongside],
       });
       if (succeeded) return this.seen.reach(revision, AbortSignal.timeout(10_000));
     }
@@ -110,7 +113,8 @@ export class Mirror {
     const entries = results.flatMap((result) => (result.operation === "range" ? result.entries : []));
     for (const map of [this.collections, this.collectionsByUid, this.instances]) map.clear();
     this.importer = undefined;
-    for (const { key, value } of entries) this.#set(key, value, revision);
+    for (const { key, value, modRevision } of entries)
+      this.#set(key, value, key === records.suspectWritesKey ? modRevision : revision);
     this.failure = null;
     this.watchedSince = revision;
     this.seen.advance(revision);
@@ -162,6 +166,7 @@ export class Mirror {
       this.applied.advance(applied);
     } else if (key === records.secretKey) this.secret = value;
     else if (key === records.pendingMovesKey) [this.pendingMoves, this.movesRevision] = [Number(value ?? 0), revision];
+    else if (key === records.suspectWritesKey) this.suspectBefore = revision;
     else if (key === importKey) this.importer = value;
     else if (key.startsWith(droppedPrefix)) this.#onDropped();
   }

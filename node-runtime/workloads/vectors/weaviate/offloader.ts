@@ -3,7 +3,7 @@
  * change first waits for `vectors.weaviate.offload_after`, and is then read back from every replica.
  *
  * A crash can leave a replica with an object that is missing from its indexes. Weaviate neither detects that, nor indexes the
- * same object again. So if an instance fails or a replica moves while changes are queued, their documents are written again as new
+ * same object again. So if an instance crashes or a replica moves while changes are queued, their documents are written again as new
  * revisions.
  */
 import { formatReference, parseReference } from "../../../store/offloaded-store.ts";
@@ -28,8 +28,8 @@ export interface AppliedChanges {
 
 interface Queued extends AppliedChanges {
   readonly sentAt: number;
-  /** Aborted if an instance may have crashed since. */
-  readonly outage: AbortSignal;
+  /** A revision. */
+  readonly sentAfter: number;
 }
 
 export class Offloader {
@@ -53,35 +53,38 @@ export class Offloader {
     return oldest;
   }
 
-  /** @param outage the pool's signal from before the changes were sent, or an aborted one if that is unknown */
-  add(changes: AppliedChanges, outage: AbortSignal): void {
-    this.#queue.add({ ...changes, outage, sentAt: performance.now() });
+  add(changes: AppliedChanges, sentAfter = changes.since): void {
+    this.#queue.add({ ...changes, sentAfter, sentAt: performance.now() });
     this.bytes += changes.bytes;
   }
 
   /** Processes the changes that are due. @param onProgress called after each step */
   async run(signal: AbortSignal, onProgress: () => Promise<void>): Promise<void> {
-    const { mirror, settings, pool } = this.#deps;
+    const { mirror, settings } = this.#deps;
     const dueBefore = performance.now() - settings().weaviate.offloadAfter;
-    const due = [...this.#queue].filter(({ sentAt, outage }) => sentAt <= dueBefore || outage.aborted);
+    const due = [...this.#queue].filter((changes) => changes.sentAt <= dueBefore || this.#isSuspect(changes));
     for (const [uid, all] of Map.groupBy(due, (changes) => changes.uid)) {
       for (const group of toGroups(all)) {
         signal.throwIfAborted();
         const collection = mirror.collectionsByUid.get(uid);
         const holders = collection === undefined ? [] : this.#listHolders(uid);
         if (holders === undefined) break;
-        const { outage } = pool;
+        const sentAfter = mirror.seen.value;
         if (collection !== undefined) await this.#settle(collection, group, holders, signal);
         for (const changes of group) {
           this.#queue.delete(changes);
           this.bytes -= changes.bytes;
           // These deletions have not waited yet.
-          if (changes.outage.aborted && changes.obsolete.length > 0)
-            this.add({ ...changes, written: [], bytes: 0 }, outage);
+          if (this.#isSuspect(changes) && changes.obsolete.length > 0)
+            this.add({ ...changes, written: [], bytes: 0 }, sentAfter);
         }
         await onProgress();
       }
     }
+  }
+
+  #isSuspect({ sentAfter }: Queued): boolean {
+    return sentAfter < this.#deps.mirror.suspectBefore;
   }
 
   async #settle(
@@ -105,7 +108,7 @@ export class Offloader {
     );
     const expected = documents.map(toExpected);
     const copies = await Promise.all(holders.map((client) => this.#objects.readFrom(client, uid, expected)));
-    const isSuspect = group.some(({ outage }) => outage.aborted);
+    const isSuspect = group.some((changes) => this.#isSuspect(changes));
     const stored = new Set(
       isSuspect ? [] : documents.filter((_, at) => copies.every((copy) => copy[at] !== undefined)),
     );

@@ -11,6 +11,8 @@ export const secretKey = `${recordsPrefix}secret`;
 export const progressKey = `${recordsPrefix}progress`;
 /** The number of replicas that still have to be copied, moved or removed. */
 export const pendingMovesKey = `${recordsPrefix}pending-moves`;
+/** Written after a crash or a replica copy. Writes before its revision may be missing from an instance's indexes. */
+export const suspectWritesKey = `${recordsPrefix}suspect-writes`;
 export const instancesPrefix = `${recordsPrefix}instances/`;
 
 /** A Weaviate process with one data directory. A member that has lost the directory registers a new instance. */

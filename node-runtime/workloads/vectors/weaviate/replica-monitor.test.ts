@@ -1,8 +1,6 @@
 import assert from "node:assert/strict";
-import { mkdtemp, rm } from "node:fs/promises";
-import { tmpdir } from "node:os";
-import { join } from "node:path";
 import { test, type TestContext } from "node:test";
+import { temporaryDirectory } from "../../../node/testing/in-process-node.ts";
 import { openEmbeddedStore } from "../../../store/embedded/embedded-store.ts";
 import { formatReference } from "../../../store/offloaded-store.ts";
 import { documentKey } from "../layout.ts";
@@ -12,9 +10,8 @@ import { ReplicaMonitor } from "./replica-monitor.ts";
 
 /** etcd has references to revision 1 of the documents `a` and `b`. */
 async function createMember(t: TestContext, held: Record<string, number>) {
-  const directory = await mkdtemp(join(tmpdir(), "quorumkit-replicas-"));
-  const store = await openEmbeddedStore({ directory });
-  t.after(() => store.close().then(() => rm(directory, { recursive: true })));
+  const store = await openEmbeddedStore({ directory: await temporaryDirectory(t) });
+  t.after(() => store.close());
   const put = (id: string, value: string) =>
     store.txn({ then: [{ operation: "put", key: documentKey("1", id), value }] });
   for (const id of ["a", "b"]) await put(id, formatReference(1, "{}"));

@@ -1,0 +1,40 @@
+import assert from "node:assert/strict";
+import { test, type TestContext } from "node:test";
+import { temporaryDirectory } from "../../../node/testing/in-process-node.ts";
+import { openEmbeddedStore } from "../../../store/embedded/embedded-store.ts";
+import { documentKey } from "../layout.ts";
+import { Offloader } from "./offloader.ts";
+
+/** @param replicas whether each one has the document, or undefined if one is down */
+async function offload(t: TestContext, replicas: boolean[] | undefined, suspectBefore = 0): Promise<string> {
+  const store = await openEmbeddedStore({ directory: await temporaryDirectory(t) });
+  t.after(() => store.close());
+  const key = documentKey("1", "a");
+  const { revision } = await store.txn({ then: [{ operation: "put", key, value: "{}" }] });
+  const mirror = {
+    suspectBefore,
+    collectionsByUid: new Map([["1", { uid: "1" }]]),
+    seen: {},
+    awaitApplied: () => undefined,
+  };
+  const offloader = new Offloader(
+    { store, mirror, settings: () => ({ weaviate: { offloadAfter: 0 } }) } as never,
+    { delete: () => undefined, readFrom: (hasDocument: boolean) => [hasDocument ? "{}" : undefined] } as never,
+    () => replicas as never,
+  );
+  offloader.add({ uid: "1", since: revision, written: [{ id: "a", revision }], obsolete: [], bytes: 2 });
+  await offloader.run(t.signal, () => Promise.resolve());
+  const entry = await store.get(key);
+  if (entry?.value !== "{}") return "offloaded";
+  return entry.modRevision === revision ? "kept" : "rewritten";
+}
+
+test("a document leaves etcd only if every replica has it", async (t) => {
+  assert.equal(await offload(t, [true, true, true]), "offloaded");
+  assert.equal(await offload(t, [true, true, false]), "rewritten");
+  assert.equal(await offload(t, undefined), "kept");
+});
+
+test("a document is written again if an instance has crashed since", async (t) => {
+  assert.equal(await offload(t, [true, true, true], 100), "rewritten");
+});
