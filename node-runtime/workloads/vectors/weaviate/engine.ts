@@ -210,8 +210,10 @@ export class WeaviateEngine implements VectorEngine {
     );
   }
 
-  drain(nodeId: string): Promise<void> {
-    return this.#topology.drain(nodeId);
+  async drain(nodeId: string): Promise<void> {
+    // Without the records, the member would seem to hold nothing.
+    if (!this.#isStarted) throw unavailable("this node does not know the replicas yet, because it is still starting");
+    await this.#topology.drain(nodeId);
   }
 
   redundancy(): Redundancy {
