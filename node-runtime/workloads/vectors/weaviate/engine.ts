@@ -333,7 +333,7 @@ export class WeaviateEngine implements VectorEngine {
     const { mirror, settings } = this.#deps;
     const { maxBacklogBytes, offloadAfter } = settings().weaviate;
     const reason =
-      "etcd holds too many documents that Weaviate has not stored on all of their replicas yet; start, replace or remove the members that are down";
+      "etcd holds too many documents that Weaviate has not stored on a majority of their replicas yet; start, replace or remove the members that are down";
     await this.#waitUntil(() => mirror.backlogBytes < maxBacklogBytes, 2 * offloadAfter + maxLagMilliseconds, reason);
   }
 

@@ -5,8 +5,12 @@ import { openEmbeddedStore } from "../../../store/embedded/embedded-store.ts";
 import { documentKey } from "../layout.ts";
 import { Offloader } from "./offloader.ts";
 
-/** @param replicas whether each one has the document, or undefined if one is down */
-async function offload(t: TestContext, replicas: boolean[] | undefined, suspectBefore = 0): Promise<string> {
+/** @param replicas whether each one has the document. The rest of the three are down. */
+async function offload(
+  t: TestContext,
+  replicas: boolean[],
+  { suspectBefore = 0, maxBacklogBytes = 100 } = {},
+): Promise<string> {
   const store = await openEmbeddedStore({ directory: await temporaryDirectory(t) });
   t.after(() => store.close());
   const key = documentKey("1", "a");
@@ -18,9 +22,9 @@ async function offload(t: TestContext, replicas: boolean[] | undefined, suspectB
     awaitApplied: () => undefined,
   };
   const offloader = new Offloader(
-    { store, mirror, settings: () => ({ weaviate: { offloadAfter: 0 } }) } as never,
+    { store, mirror, settings: () => ({ weaviate: { offloadAfter: 0, maxBacklogBytes } }) } as never,
     { delete: () => undefined, readFrom: (hasDocument: boolean) => [hasDocument ? "{}" : undefined] } as never,
-    () => replicas as never,
+    (_, level) => (replicas.length >= (level === "all" ? 3 : 2) ? (replicas as never) : undefined),
   );
   offloader.add({ uid: "1", since: revision, written: [{ id: "a", revision }], obsolete: [], bytes: 2 });
   await offloader.run(t.signal, () => Promise.resolve());
@@ -32,9 +36,13 @@ async function offload(t: TestContext, replicas: boolean[] | undefined, suspectB
 test("a document leaves etcd only if every replica has it", async (t) => {
   assert.equal(await offload(t, [true, true, true]), "offloaded");
   assert.equal(await offload(t, [true, true, false]), "rewritten");
-  assert.equal(await offload(t, undefined), "kept");
+  assert.equal(await offload(t, [true, true]), "kept");
+});
+
+test("a majority of the replicas is enough once the backlog is half full", async (t) => {
+  assert.equal(await offload(t, [true, true], { maxBacklogBytes: 3 }), "offloaded");
 });
 
 test("a document is written again if an instance has crashed since", async (t) => {
-  assert.equal(await offload(t, [true, true, true], 100), "rewritten");
+  assert.equal(await offload(t, [true, true, true], { suspectBefore: 100 }), "rewritten");
 });

@@ -67,7 +67,9 @@ export class Offloader {
       for (const group of toGroups(all)) {
         signal.throwIfAborted();
         const collection = mirror.collectionsByUid.get(uid);
-        const holders = collection === undefined ? [] : this.#listHolders(uid);
+        // A member that stays down must not stop the writes. It reports these documents as missing when it returns.
+        const level = this.bytes > settings().weaviate.maxBacklogBytes / 2 ? "majority" : "all";
+        const holders = collection === undefined ? [] : this.#listHolders(uid, level);
         if (holders === undefined) break;
         const sentAfter = mirror.seen.value;
         if (collection !== undefined) await this.#settle(collection, group, holders, signal);

@@ -88,12 +88,14 @@ test("a missed write diverts searches, and counts as missing only if etcd no lon
   assert.deepEqual(await check(), [1, "behind"]);
 });
 
-test("a member keeps reporting 0 if the failure of another one breaks its checks", async (t) => {
-  const { monitor, check, topology } = await createMember(t, { a: 1, b: 1 });
+test("a member keeps reporting its copies while Weaviate has no Raft leader", async (t) => {
+  const { check, topology, put, mirror } = await createMember(t, { a: 1, b: 1 });
   await check();
   topology.readShares = () => Promise.reject(new Error("no leader"));
-  await assert.rejects(check());
-  assert.deepEqual(monitor.report(), { missingCopies: 0 });
+  assert.deepEqual(await check(), [0, "current"]);
+  await put("c", formatReference(2, "{}"));
+  mirror.onDocument?.("1", "c", 2);
+  assert.deepEqual(await check(), [1, "behind"]);
 });
 
 test("a document counts as lost only after every instance has been asked", async (t) => {

@@ -93,7 +93,10 @@ export class ReplicaMonitor {
     if (client === undefined || this.#findObstacle() !== undefined) return;
     const applied = this.#state === "unknown" ? mirror.applied.value : this.#applied;
     this.#applied = mirror.applied.value;
-    await this.#readShares();
+    // An instance without a Raft leader cannot list its shards, and is the most likely one to miss writes.
+    await this.#readShares().catch((error: unknown) => {
+      if (this.#state === "unknown") throw error;
+    });
     await this.#verifyShards(client, signal);
     for (const [uid, check] of this.#checks) {
       if (check.changed.size + check.missing.size === 0) continue;
@@ -116,8 +119,8 @@ export class ReplicaMonitor {
     if (this.#findObstacle() !== undefined) this.#state = "unknown";
     const isBehind =
       this.report().missingCopies === null ||
-      this.#shares.values().some(({ isReceiving }) => isReceiving) ||
-      this.#checks.values().some(({ missing, needsPurge }) => missing.size > 0 || needsPurge);
+      [...this.#shares.values()].some(({ isReceiving }) => isReceiving) ||
+      [...this.#checks.values()].some(({ missing, needsPurge }) => missing.size > 0 || needsPurge);
     const catchUp = isBehind ? this.#progress : undefined;
     const record = mirror.instances.get(local.name);
     if (record === undefined || record.catchUp === catchUp) return;
@@ -131,9 +134,9 @@ export class ReplicaMonitor {
     if (!pool.serves(local.name)) return local.obstacle ?? "Weaviate is starting";
     if (mirror.importer !== undefined) return `${mirror.importer} is importing the documents into Weaviate`;
     // Until its predecessor is removed, Weaviate's Raft tolerates no further failure.
-    const isJoining = mirror.instances
-      .values()
-      .some((each) => each.nodeId === nodeId && (each.state === "joining" || each.state === "retired"));
+    const isJoining = [...mirror.instances.values()].some(
+      (each) => each.nodeId === nodeId && (each.state === "joining" || each.state === "retired"),
+    );
     return isJoining ? "Weaviate is joining its cluster" : undefined;
   }
 
@@ -151,7 +154,7 @@ export class ReplicaMonitor {
       awaited += Math.max(1, Math.ceil(count * awaitedFraction));
     }
     [this.#shares, this.#awaited] = [shares, awaited];
-    const isReceiving = shares.values().some((share) => share.isReceiving);
+    const isReceiving = [...shares.values()].some((share) => share.isReceiving);
     if (isReceiving) {
       const bytes = await local.measureDiskUsage();
       this.#progress += Math.max(0, Math.floor((bytes - this.#diskBytes) / 1_024));

@@ -3,9 +3,8 @@ import { test } from "node:test";
 import { toClassName } from "./objects.ts";
 import { Topology } from "./topology.ts";
 
-function createTopology() {
+function createTopology(names = ["a", "b"]) {
   const [down, behind] = [new Set<string>(), new Set<string>()];
-  const names = ["a", "b"];
   const weaviate = { replicationFactor: 1 };
   const replicas = ["a"];
   const transfers: object[] = [];
@@ -62,6 +61,17 @@ test("documents are offloaded only while all replicas are complete and up", asyn
   assert.deepEqual(topology.listHolders("1"), ["a", "b"]);
   down.add("b");
   assert.equal(topology.listHolders("1"), undefined);
+});
+
+test("an urgent offload needs a majority of the replicas", async () => {
+  const { topology, weaviate, replicas, down } = createTopology(["a", "b", "c"]);
+  replicas.push("b", "c");
+  weaviate.replicationFactor = 3;
+  await topology.reconcile();
+  down.add("c");
+  assert.deepEqual(topology.listHolders("1", "majority"), ["a", "b"]);
+  down.add("b");
+  assert.equal(topology.listHolders("1", "majority"), undefined);
 });
 
 test("a member that is down cannot be removed until another replica has caught up", async () => {

@@ -65,10 +65,10 @@ export class Topology {
   }
 
   /**
-   * Returns the instances that hold a collection, if every member can read references and each shard has all of its replicas up.
+   * Returns the instances that hold a collection, if every member can read references and each shard has enough replicas up.
    * Otherwise etcd must keep the documents. A replica does not count until its transfer has ended.
    */
-  listHolders(uid: string): WeaviateClient[] | undefined {
+  listHolders(uid: string, level: "all" | "majority" = "all"): WeaviateClient[] | undefined {
     const { pool, cluster, settings } = this.#deps;
     const members = cluster.members();
     const wanted = Math.min(settings().weaviate.replicationFactor, members.length);
@@ -78,10 +78,10 @@ export class Topology {
       return undefined;
     if (!members.every((id) => pool.expected.some(({ nodeId }) => nodeId === id))) return undefined;
     const shards = this.#selectComplete(this.#shards.get(className) ?? [], this.#transfers);
-    const isUp = ({ replicas }: ShardReplicas): boolean =>
-      replicas.length >= wanted && replicas.every((name) => pool.serves(name));
-    if (shards.length === 0 || !shards.every(isUp)) return undefined;
-    return [...new Set(shards.flatMap(({ replicas }) => replicas))].flatMap((name) => pool.clientOf(name) ?? []);
+    const needed = level === "all" ? wanted : Math.floor(wanted / 2) + 1;
+    const up = shards.map(({ replicas }) => replicas.filter((name) => pool.serves(name)));
+    if (up.length === 0 || up.some((replicas) => replicas.length < needed)) return undefined;
+    return [...new Set(up.flat())].flatMap((name) => pool.clientOf(name) ?? []);
   }
 
   /** Returns an instance's share of each collection that has a class, by UID. */
