@@ -236,3 +236,7 @@ test("parses a member list and rejects other responses", () => {
   });
   assert.equal(parseClusterView({ error: "no" }), undefined);
 });
+
+test("an update fails if the recorded members are unreadable, because it could not remove any", async () => {
+  await assert.rejects(handler.update(context, "orders", { nodes: [{ id: "n5" }] }, inputsFor(3)), /nodes\.0\.address/);
+});

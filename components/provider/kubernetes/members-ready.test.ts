@@ -444,3 +444,14 @@ for (const [redundancy, reason] of [
     assert.equal(remove.mock.callCount(), 0);
   });
 }
+
+test("the volume check fails if a PVC cannot be read, and warns if only its storage class cannot", async () => {
+  const path = "/api/v1/namespaces/default/persistentvolumeclaims/data-orders-1";
+  kubernetes.objects.set(path, { spec: { storageClassName: "standard", resources: { requests: { storage: "1Gi" } } } });
+  const news = inputs({ volumes: [{ name: "data", size: "2Gi", option: "resources.requests.storage" }] });
+  kubernetes.forbidden.add("/apis/storage.k8s.io/v1/storageclasses/standard");
+  assert.deepEqual(await handler.check?.(context, inputs(), news), []);
+  assert.deepEqual(lines, ["warning: this user may not check whether storage class standard allows expansion"]);
+  kubernetes.forbidden.add(path);
+  await assert.rejects(async () => handler.check?.(context, inputs(), news), /you may not/);
+});

@@ -19,7 +19,7 @@ import { memberInput, type WithNodes } from "./members.ts";
 import { corePath, readStatefulSet } from "./objects.ts";
 import { deleteOldFiles } from "./old-files.ts";
 import { describeRegion, readRegion, waitForRegion } from "./region-status.ts";
-import { KubernetesError } from "./requests.ts";
+import { KubernetesError, UnreachableError } from "./requests.ts";
 import { growthInput, planGrowth, withGrownSize } from "./volume-growth.ts";
 import { describeVolumes, expandVolumes, volumeInput, checkVolumes } from "./volumes.ts";
 import { ForeignClusterError, MembersMonitor, type MembersReport, type MonitorTimings } from "./members-monitor.ts";
@@ -173,16 +173,21 @@ export function membersReady({ connect, withNodes, api, pace }: MembersReadyDeps
     secrets: ["joinToken", "backupPassword"],
     outputs: ["clusterId"],
 
-    async check({ signal }, _olds, news) {
+    async check({ signal, log }, _olds, news) {
       const failures = checkInputs(inputSchema, news);
       const parsed = inputSchema
         .pick({ connection: true, namespace: true, nodes: true, volumes: true })
         .safeParse(news);
       if (failures.length > 0 || !parsed.success) return failures;
-      // The preflight reports an unreachable Kubernetes API.
-      return connect(parsed.data.connection)
-        .then((kubernetes) => checkVolumes(kubernetes, parsed.data, signal))
-        .catch(() => []);
+      // The preflight reports a missing kubeconfig.
+      const kubernetes = await connect(parsed.data.connection).catch(() => undefined);
+      if (kubernetes === undefined) return [];
+      return checkVolumes(kubernetes, parsed.data, signal, log).catch(async (error: unknown) => {
+        // A region can be previewed without its Kubernetes cluster. An update cannot run without it.
+        if (!(error instanceof UnreachableError)) throw error;
+        await log("warning", "the members' volumes were not checked, because the Kubernetes API did not respond");
+        return [];
+      });
     },
 
     async completeInputs(context, olds, news) {

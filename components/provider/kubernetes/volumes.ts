@@ -1,8 +1,8 @@
 /** The members' volumes. A StatefulSet's claim template is immutable, so existing claims are updated individually. */
 import { z } from "zod";
-import type { CheckFailure } from "../core/handler.ts";
+import type { CheckFailure, Context } from "../core/handler.ts";
 import { corePath } from "./objects.ts";
-import type { KubernetesRequests } from "./requests.ts";
+import { isForbidden, type KubernetesRequests } from "./requests.ts";
 
 /** A volume that every member has. */
 export const volumeInput = z.object({
@@ -79,11 +79,15 @@ export async function findClaims(
 
 const needsExpansion = ({ size, wanted }: Claim) => parseQuantity(wanted.size) > parseQuantity(size);
 
-/** Finds changes that existing claims do not support. */
+/**
+ * Finds changes that existing claims do not support.
+ * @param log if given, a storage class that the user may not read is only a warning: Kubernetes checks the expansion too
+ */
 export async function checkVolumes(
   kubernetes: KubernetesRequests,
   memberVolumes: MemberVolumes,
   signal: AbortSignal,
+  log?: Context["log"],
 ): Promise<CheckFailure[]> {
   const claims = await findClaims(kubernetes, memberVolumes, signal);
   const reasons = claims
@@ -98,8 +102,14 @@ export async function checkVolumes(
     ({ storageClass = "" }) => storageClass,
   );
   for (const [storageClass, classClaims] of expanding) {
-    const found = await kubernetes.get(`/apis/storage.k8s.io/v1/storageclasses/${encodeURIComponent(storageClass)}`);
-    if (found !== undefined && storageClassSchema.parse(found).allowVolumeExpansion) continue;
+    try {
+      const found = await kubernetes.get(`/apis/storage.k8s.io/v1/storageclasses/${encodeURIComponent(storageClass)}`);
+      if (found !== undefined && storageClassSchema.parse(found).allowVolumeExpansion) continue;
+    } catch (error) {
+      if (log === undefined || !isForbidden(error)) throw error;
+      await log("warning", `this user may not check whether storage class ${storageClass} allows expansion`);
+      continue;
+    }
     reasons.push(
       ...classClaims.map(
         ({ wanted, size }) =>

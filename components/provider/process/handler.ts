@@ -10,7 +10,7 @@ import { claimDirectory, ownerFile, ownsDirectory, readOwner, releaseDirectory }
 import { readIfExists, writeFileAtomically } from "../core/files.ts";
 import { createHandlerBase } from "../core/inputs.ts";
 import { findPortProblems } from "../core/ports.ts";
-import { checkNode, getNodeConfig, getRecordedConfig } from "../node/inputs.ts";
+import { checkNode, getComparableConfig, getNodeConfig, getRecordedConfig } from "../node/inputs.ts";
 import { toConfigParts, getRecordedFileNames, writeFiles } from "../node/config-file.ts";
 import { planReconcile, describeReconcilePlan, getOutdatedOutput } from "../node/reconcile-plan.ts";
 import { completeNodeInputs, listOnChange, withRuntimeDiff } from "../node/on-change.ts";
@@ -136,7 +136,7 @@ export function nodeProcess(): Handler {
       const inputs = parseInputs(old);
       const { processes } = await observeProcess({ configFile: id, patience: 0 });
       for (const identity of processes) await stopNode(identity, parseDuration(inputs.stopTimeout));
-      if (!inputs.keepData) await removeData(getNodeConfig(inputs).storage.dataDir, id);
+      if (!inputs.keepData) await removeData(getComparableConfig(inputs).storage.dataDir, id);
       await rm(id, { force: true });
       await rm(getProcessFiles(id).errorFile, { force: true });
       await rm(getProcessFiles(id).programsFile, { force: true });
