@@ -1,6 +1,7 @@
 /** Keeps this member's disk in line with the store: it fetches the blocks that it should have, and drops the others. */
 import { setTimeout as delay } from "node:timers/promises";
 import type { Redundancy } from "@quorumkit/schema/internal/redundancy.ts";
+import { forEachConcurrently } from "../../../common/concurrently.ts";
 import { Mutex } from "../../../common/mutex.ts";
 import { getPrefixEnd } from "../../../store/keys.ts";
 import { pagesBetween } from "../../../store/pages.ts";
@@ -35,6 +36,10 @@ export interface ScrubReport {
 
 /** The last copy of a new block is usually still on its way when the store lists it. */
 const settleMilliseconds = 1_000;
+/** Each holds a block in memory. A periodic scrub is not urgent, and reads one block at a time. */
+const concurrentRepairs = 8;
+/** Small blobs have one block each, so several are repaired together. */
+const batchBlocks = 256;
 const maxReportedBlobs = 100;
 /** A periodic scrub pauses this often, to store its position and to let more urgent repairs run. */
 const sliceMilliseconds = 10_000;
@@ -93,8 +98,9 @@ export class Scrubber {
     await published.catch(() => undefined);
     if (!this.#isFollowing || (!settings().repair.enabled && topology.members.length < 2))
       return published.then(() => undefined);
-    // With few copies, a corrupted one must not count when a member leaves.
-    const verify = topology.isDraining() && Math.min(topology.factor, topology.active.length) < 3;
+    // With few copies, a corrupted one must not count when a member leaves that could still replace it.
+    const isLeaving = topology.members.some((member) => member.isReachable && topology.isDraining(member.nodeId));
+    const verify = isLeaving && Math.min(topology.factor, topology.active.length) < 3;
     if (this.#checked !== topology.signature || this.#counted !== topology.share) await this.run(verify, signal);
     if (this.missing > 0 && now() >= this.#retryAt) {
       await this.#check(repairer.oldest, true, signal);
@@ -135,11 +141,14 @@ export class Scrubber {
       }
       const report: ScrubReport = { blobs: 0, repaired: 0, missing: 0, damaged: [] };
       let previous: string | undefined;
+      const batch: BlockRef[] = [];
       for await (const { id, blocks } of this.#listFrom(keys.blockLists)) {
         if (id !== previous) report.blobs += 1;
         previous = id;
-        report.repaired += await this.#check(blocks, verify, signal, "check");
+        if (batch.push(...blocks) >= batchBlocks)
+          report.repaired += await this.#check(batch.splice(0), verify, signal, "check");
       }
+      report.repaired += await this.#check(batch, verify, signal, "check");
       this.#pending.check = 0;
       this.#checked = signature;
       if (verify) await this.#save({ finishedAt: now() });
@@ -219,24 +228,27 @@ export class Scrubber {
   ): Promise<number> {
     const { directory, replicas, repairer, topology, config } = this.#deps;
     let repaired = 0;
-    for (const [id, ofBlob] of Map.groupBy(blocks, (block) => block.id)) {
-      const present = await directory.list(id);
-      const isOwner = topology.isOwner(id);
-      for (const block of ofBlob) {
-        signal.throwIfAborted();
-        if (backlog === "check") this.#progress += 1;
-        const isPresent = present.has(block.hash);
-        if (!isOwner || !isExpectedHere(config(), classOf(id))) {
-          repairer.forget(block);
-          if (isPresent && !isOwner) await this.#dropIfSurplus(block);
-        } else if (!isPresent || (verify && !(await replicas.hasLocal(block)))) {
-          if (!(await repairer.repair(block, signal))) continue;
-          repaired += 1;
-          // The block may not have been counted, so only the end of the check proves that none is left.
-          if (backlog !== undefined && this.#pending[backlog] > 1) this.#pending[backlog] -= 1;
-        } else if (verify) repairer.forget(block);
+    async function* locate(): AsyncGenerator<{ block: BlockRef; isPresent: boolean; isOwner: boolean }> {
+      for (const [id, ofBlob] of Map.groupBy(blocks, (block) => block.id)) {
+        const present = await directory.list(id);
+        const isOwner = topology.isOwner(id);
+        for (const block of ofBlob) yield { block, isPresent: present.has(block.hash), isOwner };
       }
     }
+    const concurrency = backlog === undefined ? 1 : concurrentRepairs;
+    await forEachConcurrently(locate(), concurrency, async ({ block, isPresent, isOwner }) => {
+      signal.throwIfAborted();
+      if (backlog === "check") this.#progress += 1;
+      if (!isOwner || !isExpectedHere(config(), classOf(block.id))) {
+        repairer.forget(block);
+        if (isPresent && !isOwner) await this.#dropIfSurplus(block);
+      } else if (!isPresent || (verify && !(await replicas.hasLocal(block)))) {
+        if (!(await repairer.repair(block, signal))) return;
+        repaired += 1;
+        // The block may not have been counted, so only the end of the check proves that none is left.
+        if (backlog !== undefined && this.#pending[backlog] > 1) this.#pending[backlog] -= 1;
+      } else if (verify) repairer.forget(block);
+    });
     return repaired;
   }
 
