@@ -3,7 +3,8 @@ import { readdirSync } from "node:fs";
 import { test } from "node:test";
 import { folderFor } from "../../../test/support/temporary.ts";
 import { CollapsedChanges } from "./collapsed-changes.ts";
-import { sortedEntries } from "./testing/fixtures.ts";
+import { toPages } from "./lines.ts";
+import { allEntries, sortedEntries } from "./testing/fixtures.ts";
 
 test("changes that do not fit into memory are merged from disk, and the newest one wins", async (t) => {
   const directory = folderFor(t);
@@ -18,6 +19,6 @@ test("changes that do not fit into memory are merged from disk, and the newest o
     await changes.apply([{ key, value }]);
   }
   assert.ok(readdirSync(directory).length > 4);
-  assert.deepEqual(await Array.fromAsync(changes.merge(base)), sortedEntries(state));
+  assert.deepEqual(await allEntries(toPages(changes.merge(base))), sortedEntries(state));
   assert.deepEqual(readdirSync(directory), []);
 });

@@ -5,7 +5,7 @@ import { join } from "node:path";
 import { readBlocks } from "../../storage/filesystem-store.ts";
 import { compareKeys } from "../../store/keys.ts";
 import type { StateChange, StateEntry } from "../types.ts";
-import { toBlocks, toLines } from "./lines.ts";
+import { toBlocks, toJsonLines, toLines } from "./lines.ts";
 
 type Change = StateChange["changes"][number];
 /** Ascending by key. */
@@ -40,8 +40,7 @@ export class CollapsedChanges {
     if (this.#directory === undefined || this.#bytes < this.#memoryBytes) return;
     const path = join(this.#directory, `.changes-${randomBytes(6).toString("hex")}`);
     await mkdir(this.#directory, { recursive: true, mode: 0o700 });
-    const lines = this.#sorted().map((change) => `${JSON.stringify(change)}\n`);
-    await writeFile(path, toBlocks(lines), { mode: 0o600 });
+    await writeFile(path, toBlocks(toJsonLines(this.#sorted())), { mode: 0o600 });
     this.#files.push(path);
     this.#values.clear();
     this.#bytes = 0;
@@ -61,8 +60,8 @@ export class CollapsedChanges {
     }
   }
 
-  *#sorted(): Generator<Change> {
-    for (const [key, value] of [...this.#values].sort(([a], [b]) => compareKeys(a, b))) yield { key, value };
+  #sorted(): Change[] {
+    return Array.from(this.#values, ([key, value]) => ({ key, value })).sort((a, b) => compareKeys(a.key, b.key));
   }
 }
 

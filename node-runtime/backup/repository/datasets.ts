@@ -12,7 +12,7 @@ import { readBlocks } from "../../storage/filesystem-store.ts";
 import { BackupError } from "../errors.ts";
 import type { BackupListing, BackupRecord, DatasetSnapshot, RestorePoint, StoredBlob } from "../types.ts";
 import { verifyStored, corruptionError, readBlob, writeContent } from "./content.ts";
-import { toBlocks, toLines } from "./lines.ts";
+import { toBlocks, toJsonLines, toLines } from "./lines.ts";
 import type { DatasetDirectories, RepositoryContext } from "./location.ts";
 import { parseRecordId } from "./record.ts";
 
@@ -85,7 +85,7 @@ export class DatasetWriter {
       if (stored === undefined) return;
       known.set(file.path, stored);
       deleted.delete(file.path);
-      results[index] = stored;
+      results[index] = manifestEntry.parse(stored);
     });
     for (const path of deleted) known.delete(path);
     const files = results.filter((file) => file !== undefined);
@@ -130,12 +130,11 @@ export class DatasetWriter {
   }
 
   async #storeManifest(files: readonly StoredFile[], request: SnapshotRequest): Promise<StoredBlob> {
-    const lines = () => files.values().map((file) => `${JSON.stringify(manifestEntry.parse(file))}\n`);
-    const digest = lines()
-      .reduce((hash, line) => hash.update(line), createHash("sha256"))
-      .digest("hex");
+    const hash = createHash("sha256");
+    for (const line of toJsonLines(files)) hash.update(line);
+    const digest = hash.digest("hex");
     if (this.#manifest?.digest === digest && !request.verify) return this.#manifest.blob;
-    const blob = await this.#upload(toBlocks(lines()), request);
+    const blob = await this.#upload(toBlocks(toJsonLines(files)), request);
     this.#manifest = { digest, blob };
     return blob;
   }

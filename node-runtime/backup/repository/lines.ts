@@ -104,6 +104,10 @@ export function decodeChange(line: string): StateChange {
   };
 }
 
+export function* toJsonLines(values: Iterable<object>): Generator<string> {
+  for (const value of values) yield `${JSON.stringify(value)}\n`;
+}
+
 /** Packs strings of one or more lines into blocks of bytes. */
 export async function* toBlocks(lines: AsyncIterable<string> | Iterable<string>): AsyncGenerator<Uint8Array> {
   let block = "";
