@@ -46,7 +46,7 @@ export class Stack extends Cluster {
     const key = {
       name: "tests",
       key_hash: hash("sha256", apiKey),
-      permissions: ["data:read", "data:write", "data:inference", "cluster:read", "cluster:admin"],
+      permissions: ["*"],
     };
     await stack.edit(
       layer(workload, {
