@@ -89,6 +89,7 @@ const exemptions: Readonly<Record<string, readonly string[]>> = {
     "recovery.enabled",
     "recovery.backup_before_recovery",
   ],
+  "Rejects new data at the limit": ["consensus.quota"],
   "Not a limit on what is stored": [
     "fault_tolerance.circuit_breaker_enabled",
     "fault_tolerance.redundancy.update_interval",
