@@ -88,7 +88,8 @@ async function waitForStart(
   const print = createProgressPrinter(report);
   let exitReason: string | undefined;
   void ended?.then((reason) => (exitReason = reason));
-  for (let progressedAt = performance.now(); ; await delay(200)) {
+  for (let progressedAt = performance.now(); ;) {
+    await delay(200);
     const outcome = await asker.request(asker.self, { path: "/api/v1/ready" });
     const body: Record<string, unknown> = outcome.kind === "answer" ? outcome.body : { reasons: [outcome.detail] };
     if (body["ready"] === true) return "ready";
