@@ -211,7 +211,7 @@ test("adding two members changes only the peers in the other configs", async () 
 test("each node runs its model server as a child process on its own port", async () => {
   const models = { ...args, system: "ollamamax", modelServers: { placement: "beside" } } as const;
   const children = await registered(new LocalCluster("orders", models));
-  assert.equal(children.length, 11);
+  assert.equal(children.length, 12);
   assert.deepEqual(
     [1, 2, 3].map((number) => {
       const { inference } = getConfig(number);
