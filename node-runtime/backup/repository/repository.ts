@@ -169,7 +169,8 @@ export class ObjectStoreRepository implements BackupRepository {
     // Files are listed now and uploaded later, because the revision of a full backup may be compacted meanwhile.
     const files = (await this.#datasets?.scan()) ?? [];
     const progress = { id, kind, since: new Date(began), files: 0, totalFiles: files.length };
-    using _tracking = this.#track(progress);
+    using cleanup = new DisposableStack();
+    cleanup.use(this.#track(progress));
     const stored = await writeContent(source, names.content, blocks);
     try {
       await verifyStored(this.context, names.content, stored);

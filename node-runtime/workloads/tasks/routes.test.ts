@@ -225,10 +225,14 @@ describe("maintenance and operations", () => {
     assert.deepEqual([disabled.status, disabled.body["enabled"]], [200, false]);
     assert.equal((await call(app, "POST", "/api/tasks", { type: "build" })).status, 201);
     assert.deepEqual(admin.sort(), [
+      "DELETE /api/operations",
+      "DELETE /api/v1/operations",
       "POST /api/maintenance/disable",
       "POST /api/maintenance/enable",
+      "POST /api/tasks/:id/purge",
       "POST /api/v1/maintenance/disable",
       "POST /api/v1/maintenance/enable",
+      "POST /api/v1/tasks/:id/purge",
     ]);
   });
 

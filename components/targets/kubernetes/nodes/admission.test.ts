@@ -63,6 +63,7 @@ test("finds each checked option at the right position in a node's file", () => {
       "security.address_rate_limit.burst_size",
       "backup.keep.minimum",
       "backup.storage.checksums",
+      "restore.round_down",
       "restore.revision",
       "restore.copied",
       "tasks.default_deadline",
