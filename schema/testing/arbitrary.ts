@@ -102,6 +102,7 @@ const candidateStrings = [
   "x-team=shop",
   "-----BEGIN CERTIFICATE-----",
   "9f2c41d07a3b55e1",
+  "delta-20261121T085200Z-88310-9f2c",
   "orders.example.com",
   "Z0123456789ABCDEFGHIJ",
   "numa-node-0",

@@ -13,27 +13,27 @@ const timeout = { start_timeout: `${timeoutSeconds}s` };
 const parts = 1.5 * timeoutSeconds;
 const keys = 5_000;
 
-/** Restores from a bucket that sends one part of the backup per second, and stalls after `sentParts`. */
+/** Restores from a bucket that sends one part of the backup per second, or never sends it. */
 async function deploy(
   t: TestContext,
   spec: (port: number) => object,
-  sentParts = parts,
+  stalls = false,
 ): Promise<{ code: number; text: string; port: number }> {
   const s3 = await MockS3.start(t);
   const state = new Map(Array.from({ length: keys }, (_, at) => [`kv/${at}`, `"${randomBytes(200).toString("hex")}"`]));
   await (await s3.repository()).writeFull(createImage(state, 10, new Date()), testWriter);
-  s3.intercept = async ({ name, headers }, response) => {
+  s3.intercept = async ({ name }, response) => {
     const body = s3.objects.get(name)?.body;
     if (body === undefined || !name.endsWith(".data")) return;
     response.writeHead(200, { "content-length": body.length });
-    // An attempt to resume the download stalls too.
-    if (headers.range !== undefined) return;
+    // The headers are not flushed, so the node keeps retrying for longer than start_timeout.
+    if (stalls) return;
     const size = Math.ceil(body.length / parts);
-    for (let part = 0; part < sentParts; part += 1) {
+    for (let part = 0; part < parts; part += 1) {
       response.write(body.subarray(part * size, (part + 1) * size));
       await delay(1_000);
     }
-    if (sentParts === parts) response.end();
+    response.end();
   };
   const project = await createProject();
   t.after(() => project.remove());
@@ -84,7 +84,7 @@ for (const [name, spec] of [
 }
 
 test("a restore that stalls times out", async (t) => {
-  const { code, text } = await deploy(t, singleNode, 5);
+  const { code, text } = await deploy(t, singleNode, true);
   assert.notEqual(code, 0, text);
   assert.match(text, /was not ready within 30 s .*restore: /);
 });
