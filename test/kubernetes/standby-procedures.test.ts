@@ -7,6 +7,7 @@ import { Load } from "../procedures/load.ts";
 import { requestJson } from "../support/json-request.ts";
 import { type Kubernetes, startKubernetes } from "../support/kubernetes/cluster.ts";
 import { until } from "../support/until.ts";
+import { startS3Server } from "../support/versitygw.ts";
 import { type Client, importFixture } from "../workloads/fixture.ts";
 import type { KubernetesStack } from "./kubernetes-stack.ts";
 import { getOutput, openRegion } from "./regions.ts";
@@ -65,14 +66,25 @@ for (const system of ["maif", "grape", "coordinator"] as const) {
   test(system, async (t) => {
     const { name } = getWorkload(system);
     const fixture = await importFixture(name);
+    const s3 = await startS3Server({ host: kubernetes.hostAddress });
+    for (const region of ["us-west", "us-east"]) await s3.createBucket(`coordinator-backups-${region}`);
+    const { accessKeyId, secretAccessKey } = s3.owner;
+    const storage = { endpoint: s3.url, access_key_id: accessKeyId, secret_access_key: secretAccessKey };
     const changes = {
+      backup: { enabled: true, storage },
       system,
       [name]: (await fixture.setUp?.(t)) ?? {},
       target: { kubernetes: { keep_data: false, admission_policy: false } },
     };
-    const stack = await openRegion(kubernetes, "us-west", {}, changes);
+    // The S3 server accepts only requests that are signed for us-east-1.
+    const stack = await openRegion(
+      kubernetes,
+      "us-west",
+      { "us-west": { machines: { region: "us-east-1" } } },
+      changes,
+    );
     t.after(async () => {
-      await stack.remove();
+      await stack.remove().finally(s3.stop);
       await kubernetes.kubectl("delete", "namespace", "us-west", "--ignore-not-found");
     });
     await stack.up();
