@@ -1,10 +1,14 @@
-/** DNS lookups for connections to other nodes. */
-import { lookup } from "node:dns";
+/** DNS lookups for connections to other nodes and services. */
+import dns from "node:dns";
 import type { LookupFunction } from "node:net";
+import { Mutex } from "./mutex.ts";
 
 type Callback = Parameters<LookupFunction>[2];
 
 const pending = new Map<string, Callback[]>();
+/** The names whose DNS server did not respond last time. They take turns, which leaves one lookup for all other names. */
+const unresponsive = new Set<string>();
+const unresponsiveMutex = new Mutex();
 
 /**
  * Concurrent lookups of one name share a result. The process runs only two lookups at a time, and one for a stopped container
@@ -15,9 +19,17 @@ export const sharedLookup: LookupFunction = (host, options, callback) => {
   const waiting = pending.get(key);
   if (waiting !== undefined) return void waiting.push(callback);
   const callbacks = [callback];
-  lookup(host, options, (...result) => {
-    pending.delete(key);
-    for (const each of callbacks) each(...result);
-  });
+  const { promise: finished, resolve } = Promise.withResolvers<undefined>();
+  const start = (): Promise<undefined> => {
+    dns.lookup(host, options, (...result) => {
+      pending.delete(key);
+      if (result[0]?.code === "EAI_AGAIN") unresponsive.add(key);
+      else unresponsive.delete(key);
+      resolve(undefined);
+      for (const each of callbacks) each(...result);
+    });
+    return finished;
+  };
+  void (unresponsive.has(key) ? unresponsiveMutex.runExclusive(start) : start());
   pending.set(key, callbacks);
 };

@@ -1,4 +1,7 @@
-/** Rolling updates and member replacements under load, on the production stack in standby mode. */
+/**
+ * Rolling updates and member replacements under load, on the production stack in standby mode. The other regions do not exist,
+ * and lookups of their names time out.
+ */
 import assert from "node:assert/strict";
 import { Agent } from "node:https";
 import { after, before, test, type TestContext } from "node:test";

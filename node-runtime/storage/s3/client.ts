@@ -1,6 +1,7 @@
 /** The S3 client of one bucket and prefix: its credentials, region, timeouts and error translation. */
 import { createHash } from "node:crypto";
 import { DeleteObjectCommand, paginateListObjectsV2, S3Client, type _Object } from "@aws-sdk/client-s3";
+import { sharedLookup } from "../../common/shared-lookup.ts";
 import { traceCall } from "../../common/spans.ts";
 import { bucketError, findBucketRegion, isMissing } from "./errors.ts";
 import type { StoreOwner } from "../object-store.ts";
@@ -126,6 +127,8 @@ function createS3Client(storage: BucketStorage): S3Client {
     ...(credentials === undefined ? {} : { credentials }),
     maxAttempts: attempts,
     requestHandler: {
+      httpAgent: { lookup: sharedLookup },
+      httpsAgent: { lookup: sharedLookup },
       connectionTimeout: connectMilliseconds,
       socketTimeout: idleMilliseconds,
       requestTimeout: responseMilliseconds,
