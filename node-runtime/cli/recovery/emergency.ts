@@ -1,5 +1,6 @@
 /** The local host's part of the emergency procedures `recover restart`, `split-brain` and `force-single`. */
 import type { NodeConfig } from "@quorumkit/schema";
+import { isNewlyRestored, readLocalData } from "../../cluster/formation/records.ts";
 import { quorumSize } from "../../cluster/membership/quorum.ts";
 import { forceSingle } from "../../fault-tolerance/reconciler/actions/force-single.ts";
 import {
@@ -57,7 +58,11 @@ export async function restartCommand(options: RestartOptions, output: Output): P
     let state: string = "stopped";
     if (options.start !== true) stopped = (await stopLocal(node)) ?? "not running";
     if (stopped === "not running") await requireDown(node);
-    if (options.stop !== true) state = await startLocal(node, "waiting");
+    if (options.stop !== true) {
+      // A restored member needs no others, and they can only rejoin once it is ready. The node itself reports unreadable data.
+      const isAlone = await readLocalData(node.config.storage).then(isNewlyRestored, () => false);
+      state = await startLocal(node, isAlone ? "ready" : "waiting");
+    }
     const text =
       state === "ready"
         ? `${id} is ready. To verify the cluster, run quorumkit-node recover --config …, then check GET /api/v1/cluster/integrity`

@@ -196,6 +196,11 @@ export async function readLocalData(storage: StorageDirectories): Promise<LocalD
   );
 }
 
+/** Whether the data comes from a restore or a quorum recovery, and has not served yet. Its member is the only voter. */
+export function isNewlyRestored(data: LocalData): boolean {
+  return data.kind === "started" && data.formation.formationId?.startsWith(restoredPrefix) === true;
+}
+
 /**
  * Rejects a directory that holds the other engine's state, which would appear empty.
  * @throws ForeignDataError

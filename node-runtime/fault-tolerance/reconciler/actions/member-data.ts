@@ -6,7 +6,7 @@ import { type DataPaths, getDataPaths, findLeftovers } from "../../../backup/res
 import { requireStopped } from "../../../backup/restore/guard.ts";
 import { finishSwitch, planSwitch, scheduleSwitch, createWorkPaths } from "../../../backup/restore/switch.ts";
 import { ForeignDataError } from "../../../cluster/data-ownership.ts";
-import { type LocalData, readLocalData, restoredPrefix } from "../../../cluster/formation/records.ts";
+import { isNewlyRestored, type LocalData, readLocalData } from "../../../cluster/formation/records.ts";
 import { checkLog } from "../../../etcd/log/check.ts";
 import { type LogPosition, readLogPosition } from "../../../etcd/log/position.ts";
 import { logDirectory } from "../../../etcd/plan.ts";
@@ -36,9 +36,7 @@ export async function inspectMemberData(config: NodeConfig): Promise<MemberData>
   // The files of a running etcd change while they are read, and etcd verified them at its start.
   const { corruption, ...unchecked } = stopped ? await checkFiles(config) : {};
   if (corruption !== undefined) return { state: "corrupted", detail: corruption };
-  if (own.kind === "started" && own.formation.formationId?.startsWith(restoredPrefix) === true) {
-    return { state: "recovered" };
-  }
+  if (isNewlyRestored(own)) return { state: "recovered" };
   const position = (await readLogPosition(logDirectory(config.storage))) ?? { term: 0, index: 0 };
   // The file has the ID in decimal, but the API reports it in hexadecimal.
   const clusterId = own.kind === "member" ? BigInt(own.member.clusterId).toString(16) : null;
