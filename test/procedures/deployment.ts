@@ -26,9 +26,9 @@ export async function setUpWorkload(cleanup: AsyncDisposableStack, system: Syste
   return { fixture, options: { system, [name]: (await fixture.setUp?.(toCleanupScope(cleanup))) ?? {} } };
 }
 
-export async function deploy(cleanup: AsyncDisposableStack, system: SystemName): Promise<Deployment> {
+export async function deploy(cleanup: AsyncDisposableStack, system: SystemName, tarball?: string): Promise<Deployment> {
   const { fixture, options } = await setUpWorkload(cleanup, system);
-  const project = await createOperatorProject(cleanup);
+  const project = await createOperatorProject(cleanup, tarball);
   // An operator's shell does not know the engines that `pulumi up` provides.
   Object.assign(project.env, { QUORUMKIT_ETCD: undefined, QUORUMKIT_WEAVIATE: undefined });
   const stack = cleanup.use(await Stack.init(project, "prod", options, 3));

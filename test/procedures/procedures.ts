@@ -1,6 +1,7 @@
 /** The documented procedures of one cluster. None of them waits for anything after its last command. */
 import assert from "node:assert/strict";
 import { findCommands } from "../support/markdown.ts";
+import type { Changes } from "../support/pulumi-project.ts";
 import type { Random } from "../support/random.ts";
 import { until } from "../support/until.ts";
 import { connect, destroyDisks, listProcesses, type Member } from "./cluster.ts";
@@ -43,10 +44,15 @@ async function replaceTwice({ stack }: Deployment, random: Random): Promise<Memb
 /** A `rolling` option, which each update sets to a new value. */
 let snapshotThreshold = 1_000;
 
-async function rollOut({ stack }: Deployment): Promise<Member> {
+function rollOut({ stack }: Deployment): Promise<Member> {
+  return expectRestarts(stack, { consensus: { snapshot_threshold: (snapshotThreshold += 1) } });
+}
+
+/** Runs an update that must restart every member. Returns the new leader. */
+export async function expectRestarts(stack: Stack, changes: Changes): Promise<Member> {
   const listPids = () => Promise.all(stack.members.map(async (member) => (await listProcesses(member))[0]?.pid));
   const before = await listPids();
-  await stack.up({ consensus: { snapshot_threshold: (snapshotThreshold += 1) } });
+  await stack.up(changes);
   assert.ok(
     (await listPids()).every((pid) => !before.includes(pid)),
     "every member has restarted",
@@ -73,7 +79,7 @@ async function rotateKeys({ stack }: Deployment): Promise<Member> {
 /** As in docs/restore.md, the clone is a single node. */
 async function clone({ stack, load }: Deployment): Promise<Member> {
   const backedUp = load.count;
-  const from = await stack.waitForBackup();
+  const { from } = await stack.waitForBackup();
   await using cloned = await Stack.init(stack.project, "clone", stack.workload, 1);
   await cloned.edit({ restore: { from } });
   await cloned.shell(findCommands("restore", "pulumi up --stack clone"));
@@ -85,7 +91,7 @@ async function clone({ stack, load }: Deployment): Promise<Member> {
 /** Destroys all disks and restores them. Only the writes after the last backup may be lost. */
 async function loseAllData({ stack, load }: Deployment, restore: (from: string) => Promise<void>): Promise<Member> {
   const backedUp = load.count;
-  const from = await stack.waitForBackup();
+  const { from } = await stack.waitForBackup();
   await destroyDisks(stack.members);
   load.allowLoss(backedUp);
   await restore(from);
@@ -103,8 +109,12 @@ function restoreAfterTotalLoss(deployment: Deployment): Promise<Member> {
 }
 
 function restoreInPlace(deployment: Deployment): Promise<Member> {
-  const commands = findCommands("restore", "quorumkit-node recover restart").replace(/ --at \S+/, "");
-  return loseAllData(deployment, () => deployment.stack.shell(commands));
+  return loseAllData(deployment, () => deployment.stack.shell(getInPlaceRestore()));
+}
+
+/** @param restorePoint options of `restore-data`. The default is the latest state */
+export function getInPlaceRestore(restorePoint = ""): string {
+  return findCommands("restore", "quorumkit-node recover restart").replace(/--at \S+/, restorePoint);
 }
 
 /** Only the writes that the survivor did not have yet may be lost. A healthy cluster has all copies of the earlier ones. */

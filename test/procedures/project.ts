@@ -1,4 +1,5 @@
 /** An operator's Pulumi project with the packed package, in which the documented commands run. */
+import { rm } from "node:fs/promises";
 import { delimiter, join } from "node:path";
 import { type ConsumerProject, createConsumerProject, installOffline, packKit } from "../support/packed-kit.ts";
 
@@ -12,12 +13,18 @@ export const { address, adminToken, backupPassword } = new LocalCluster("cluster
 `,
 };
 
-let tarball = process.env["TEST_PACKAGE"];
+let packageUnderTest = process.env["TEST_PACKAGE"];
 
-export async function createOperatorProject(cleanup: AsyncDisposableStack): Promise<ConsumerProject> {
-  tarball ??= await packKit();
+/** Installs or replaces the package. The default is the package under test. */
+export async function installPackage(project: ConsumerProject, tarball?: string): Promise<void> {
+  const file = tarball ?? (packageUnderTest ??= await packKit());
+  await rm(join(project.directory, "node_modules"), { recursive: true, force: true });
+  await installOffline(file, project);
+}
+
+export async function createOperatorProject(cleanup: AsyncDisposableStack, tarball?: string): Promise<ConsumerProject> {
   const project = cleanup.adopt(await createConsumerProject(files), ({ remove }) => remove());
-  await installOffline(tarball, project);
+  await installPackage(project, tarball);
   Object.assign(project.env, {
     PATH: [join(project.directory, "node_modules", ".bin"), project.env["PATH"]].join(delimiter),
     AWS_EC2_METADATA_DISABLED: "true",

@@ -80,13 +80,13 @@ export class Stack extends Cluster {
     await this.shell(`pulumi up --stack ${this.#name}`);
   }
 
-  /** Waits until the scheduled backups contain all writes so far. Returns their location. */
-  async waitForBackup(): Promise<string> {
+  /** Waits until the scheduled backups contain all writes so far. Returns their location, and a revision with those writes. */
+  async waitForBackup(): Promise<{ from: string; revision: number }> {
     const revision = await this.writeMarker();
     await this.poll<{ backups: { to_revision: number }[] }>("/api/v1/backups", ({ backups }) =>
       backups.some((backup) => backup.to_revision >= revision),
     );
-    return join(this.directory, "backups", clusterNames[this.#name]);
+    return { from: join(this.directory, "backups", clusterNames[this.#name]), revision };
   }
 
   /** Copies the members' logs to a directory that outlives a failed test. */
