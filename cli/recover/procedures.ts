@@ -116,6 +116,7 @@ function describePlan({ survivor, forceSingle, newer }: QuorumPlan, members: rea
     `  3. Move the data of ${others.join(", ")} aside. Nothing is deleted.`,
     "  4. Start all members and wait until the cluster is healthy.",
     `Writes that ${survivor} does not have will be lost, even if they were acknowledged.`,
+    "If the cluster has a replication_factor below its number of members, that includes older data. Restore a backup instead.",
     ...(newer.length === 0 ? [] : [`Warning: the data of ${newer.join(", ")} is newer than that of ${survivor}.`]),
   ];
 }

@@ -4,6 +4,7 @@ import { rm } from "node:fs/promises";
 import { join } from "node:path";
 import { describe, test, type TestContext } from "node:test";
 import { setTimeout as delay } from "node:timers/promises";
+import { hasMemberCopies } from "@quorumkit/schema/internal/workloads/data.ts";
 import { hasReplicatedData, type WorkloadDefinition, workloads } from "@quorumkit/schema/internal/workloads.ts";
 import type { RegionStatus } from "../../node-runtime/regions/schemas.ts";
 import { createBackupFolder, expectRestore, runProcess } from "../backups/restore-support.ts";
@@ -87,6 +88,8 @@ function defineContract(workload: WorkloadDefinition, fixture: WorkloadFixture):
       await rm(join(directory, "data"), { recursive: true });
     };
     await node.start(config);
+    const { redundancy } = (await node.client("/api/v1/ready")).body as { redundancy?: object };
+    assert.equal(redundancy !== undefined, hasMemberCopies(workload.data), "it reports the copies that it declares");
     const backUp = async (): Promise<void> => {
       const { code, errors } = await runProcess("backup-data", "--config", file);
       assert.equal(code, 0, errors);

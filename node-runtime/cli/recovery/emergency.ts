@@ -1,4 +1,6 @@
 /** The local host's part of the emergency procedures `recover restart`, `split-brain` and `force-single`. */
+import { getWorkload } from "@quorumkit/schema/internal/workloads.ts";
+import { hasMemberCopies } from "@quorumkit/schema/internal/workloads/data.ts";
 import type { NodeConfig } from "@quorumkit/schema";
 import { isNewlyRestored, readLocalData } from "../../cluster/formation/records.ts";
 import { quorumSize } from "../../cluster/membership/quorum.ts";
@@ -174,6 +176,11 @@ export async function forceSingleCommand(options: ForceSingleOptions, output: Ou
     const description = [
       `This makes ${config.node.id} the only member of cluster ${config.cluster.name} and removes ${others.join(", ")}.`,
       "Writes that only the removed members have are lost. They must stay down permanently: an old member that returns with its data would form a second cluster.",
+      ...(hasMemberCopies(getWorkload(config.system).data)
+        ? [
+            "If replication_factor is below the number of members, this member also lacks older data. Restore a backup instead.",
+          ]
+        : []),
       "The original data on this host is moved aside unchanged.",
     ].join("\n");
     await confirm(description, options, output);
