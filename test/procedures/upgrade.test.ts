@@ -1,0 +1,34 @@
+/** Systems with data outside etcd move from a release that does not report missing copies to this checkout. */
+import { describe, test } from "node:test";
+import { ensureReleasedPackage } from "../upgrade/released-package.ts";
+import { destroyDisks } from "./cluster.ts";
+import { checkProcedure, deploy } from "./deployment.ts";
+import { expectRestarts, getInPlaceRestore } from "./procedures.ts";
+import { installPackage } from "./project.ts";
+
+const oldRelease = "e01566e1917596378fbe75f417d8af6d11fdf806";
+
+for (const system of ["maif", "grape"] as const) {
+  describe(system, () => {
+    test("upgrade, and restore a backup of the old release", async (t) => {
+      await using cleanup = new AsyncDisposableStack();
+      const { stack, load } = await deploy(cleanup, system, await ensureReleasedPackage(oldRelease));
+      try {
+        const backedUp = load.count;
+        const { revision } = await stack.waitForBackup();
+        await installPackage(stack.project);
+        const lost = await checkProcedure(t, stack, load, () => expectRestarts(stack, {}), 500);
+
+        await destroyDisks(stack.others(lost));
+        load.allowLoss(backedUp);
+        await checkProcedure(t, stack, load, async () => {
+          await stack.shell(getInPlaceRestore(`--revision ${revision}`));
+          return stack.first;
+        });
+      } catch (error) {
+        await stack.saveLogs(t);
+        throw error;
+      }
+    });
+  });
+}
