@@ -29,7 +29,7 @@ test("with 100 MB free, three of ten concurrent 30 MB uploads succeed, and the o
   }
   assert.equal(await client.metric('uploads_rejected_total{reason="disk"}'), 7);
   assert.equal(
-    (await listFiles(directory)).length,
+    (await listFiles(`${directory}/blocks`)).length,
     3 * (8 + 1) + 1,
     "the blocks and manifests of three, and one config",
   );
