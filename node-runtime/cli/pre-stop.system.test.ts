@@ -45,7 +45,7 @@ test("transfers leadership to the lowest ID, blocks while a member is down, and 
   assert.equal(await given.code, 1, given.said.join("\n"));
   assert.match(
     given.said.at(-1) ?? "",
-    /^quorumkit-node: node-1 was not safe to stop within 2 s; last status: waiting: .*node-3 is unreachable$/,
+    /^quorumkit-node: node-1 was not safe to stop within 2 s; last status: waiting: .*not ready: node-3$/,
   );
   await waitForLeader(running, "node-2", ["node-1", "node-2"]);
 
