@@ -62,6 +62,38 @@ test("files pushed through the load balancer survive the loss of a member, and t
   await assertPulled(balancer, files);
 });
 
+test("a rolling update replaces no second container until the first has its blocks", async (t) => {
+  const place = { name: "maif-compose", subnet: "10.213.98.0/24", gateway: "10.213.98.1" };
+  const compose = await ComposeStack.open(docker, place);
+  t.after(() => compose.remove());
+  await compose.up();
+  const file = await pushFile(compose.balancer, "test/rolled", 1_000);
+  const onFirst = (script: string) =>
+    docker.docker(
+      "exec",
+      compose.container("maif-1"),
+      "sh",
+      "-ec",
+      `cd /var/lib/quorumkit/artifacts/blocks; ${script}`,
+    );
+  const second = await compose.startedAt("maif-2");
+  // The member can neither find nor create these folders.
+  await onFirst('for folder in ??/*; do rm -r "$folder"; ln -s /absent/absent "$folder"; done');
+  await compose.write({ resources: { limits: { memory: "900Mi" } } });
+  const waiting = Promise.withResolvers<undefined>();
+  const update = compose.stack.up({
+    onOutput: (text) => {
+      if (/waiting: .*maif-1 is missing \d+ cop/.test(text)) waiting.resolve(undefined);
+    },
+  });
+  await Promise.race([waiting.promise, update]);
+  assert.equal(await compose.startedAt("maif-2"), second);
+  await onFirst('for folder in ??/*; do [ ! -L "$folder" ] || rm "$folder"; done');
+  await update;
+  assert.notEqual(await compose.startedAt("maif-2"), second);
+  await assertPulled(compose.balancer, [file]);
+});
+
 test("as a Swarm stack, it keeps its files if a member is lost", async (t) => {
   await using resources = new AsyncDisposableStack();
   if ((await docker.docker("info", "--format", "{{.Swarm.LocalNodeState}}")).trim() === "inactive") {

@@ -137,9 +137,10 @@ export function leaderLast({ connect, inspect, patience, gates }: LeaderLastDeps
     if (kind === "repair") return;
     for (const { container } of inputs.nodes) {
       gates?.set(container, async (context) => {
+        // A rollout that has begun should outlast an election or a brief stall.
+        const options = { ...context, patience: 6 * patience, hasBegun: true };
         const rest = await findPendingRestarts(inputs);
-        if (rest.size > 0)
-          await requireSafeRollout(api, createRolloutRequest(inputs, old, rest), { ...context, patience });
+        if (rest.size > 0) await requireSafeRollout(api, createRolloutRequest(inputs, old, rest), options);
       });
     }
   };
