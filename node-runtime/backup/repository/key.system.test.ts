@@ -39,6 +39,9 @@ test("an added password opens the backups too, until a password is replaced", as
   const { id } = await repository.writeFull(createImage(new Map([["kv/a", "1"]]), 10, noon), testWriter);
   await addPassword({ ...settings("old"), create: false }, "new");
   assert.equal((await (await openRepository(settings("new"))).list()).backups[0]?.id, id);
+  // The restored node's data directory still lists the password of an earlier, empty cluster.
+  await openRepository({ ...settings("new", ["of the empty cluster"]), isRotated: true });
+  await openRepository(settings("old"));
   await openRepository(settings("rotated", ["new"]));
   assert.deepEqual(readdirSync(join(folder.path, "orders", "passwords")), []);
   await assert.rejects(openRepository(settings("old")), { code: "backup-wrong-key" });

@@ -51,16 +51,17 @@ function encryptKey(keyring: Keyring, passphrase: string): Promise<Uint8Array> {
 export async function readKeyring(
   store: ObjectStore,
   passwords: readonly string[],
-): Promise<{ keyring: Keyring; password: string } | undefined> {
+): Promise<{ keyring: Keyring; password: string; isAdditional: boolean } | undefined> {
   // Read once, because another node may rotate the password between two attempts.
   const main = await readStoredKey(store);
   if (main === undefined) return undefined;
   for (const password of passwords) {
     let keyring = await decryptKey(store, keyName, main, password);
-    for (const { name } of keyring === undefined ? await store.list(passwordsFolder) : []) {
+    const isAdditional = keyring === undefined;
+    for (const { name } of isAdditional ? await store.list(passwordsFolder) : []) {
       keyring ??= await readStoredKey(store, name).then((bytes) => bytes && decryptKey(store, name, bytes, password));
     }
-    if (keyring !== undefined) return { keyring, password };
+    if (keyring !== undefined) return { keyring, password, isAdditional };
   }
   const others = await describeRecipients(store);
   throw new BackupError(

@@ -151,7 +151,9 @@ async function openKey(store: ObjectStore, settings: RepositorySettings): Promis
   let keyring = found?.keyring ?? (await initializeKey(store, password, settings));
   if (!create) return keyring;
   const hasFormerPassword = found !== undefined && found.password !== password;
-  const wanted = hasFormerPassword || isRotated ? await rotateKeyring(keyring, password) : keyring;
+  // A restore adds the new cluster's password. That is no rotation: the operator may have saved only the original one.
+  const needsNewKey = hasFormerPassword || (isRotated && found?.isAdditional !== true);
+  const wanted = needsNewKey ? await rotateKeyring(keyring, password) : keyring;
   if (hasFormerPassword || wanted !== keyring) {
     await replaceKey(store, wanted, password);
     keyring = await readBackKey(store, password);
