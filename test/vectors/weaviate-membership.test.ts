@@ -101,6 +101,24 @@ test("two members lose their disks in a row, and have all documents once they re
   for (const id of ["node-2", "node-3"]) await assertFound(cluster.client(id), [...initial, ...acknowledged]);
 });
 
+test("a write does not wait for a Raft leader of Weaviate that has died", async (t) => {
+  const cluster = await GrapeCluster.start(t, 3);
+  const { running } = cluster;
+  await cluster.client("node-1").post("documents/batch", batchOf(0, 10));
+  await untilRedundant(cluster.client("node-1"), 3);
+  const weaviate = await cluster.connectWeaviate("node-1");
+  const { statistics } = await weaviate.rest<{ statistics: [{ leaderId: string }] }>("GET", "cluster/statistics");
+  const lost = statistics[0].leaderId.replace(/-\w+$/, "");
+  const [kept = ""] = running.others(lost);
+  // An election in etcd would delay the write until Weaviate has its new leader.
+  await running.expectOk(kept, "/api/v1/cluster/transfer-leadership", { method: "POST", body: { target_node: kept } });
+  await cluster.client(kept).post("documents", documentOf(10));
+  process.kill(await cluster.weaviatePid(lost), "SIGKILL");
+  await running.kill(lost);
+  const write = { method: "POST", body: documentOf(11), timeout: 20_000 };
+  await timed(t, "the write", () => running.expectOk(kept, "/api/v1/documents", write));
+});
+
 for (const replicas of [1, 3]) {
   test(`shards with ${replicas} replicas spread to a new member, and move off a removed one`, async (t) => {
     const cluster = await GrapeCluster.start(t, 3, { vectors: { shards: { count: 4 }, replication_factor: replicas } });

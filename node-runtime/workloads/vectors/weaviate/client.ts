@@ -36,6 +36,7 @@ export class WeaviateClient {
   readonly port: number;
   readonly #metadata: Record<string, string>;
   #connection: Connection | undefined;
+  #pendingRequests = 0;
 
   constructor({ host, port }: Pick<Instance, "host" | "port">, secret: string) {
     this.host = host;
@@ -53,7 +54,9 @@ export class WeaviateClient {
     if (this.#connection?.usable !== true) this.#connection = this.#connect(this.port + portOffsets.grpc);
     const connection = this.#connection;
     try {
-      return await callUnary({ connection, method, metadata: this.#metadata }, request, timeoutMilliseconds, signal);
+      return await this.#track(
+        callUnary({ connection, method, metadata: this.#metadata }, request, timeoutMilliseconds, signal),
+      );
     } catch (error) {
       // Without pings, a timeout is the only sign of a dead connection.
       if (error instanceof GrpcError && error.code === status.DEADLINE_EXCEEDED) connection.retire();
@@ -63,7 +66,7 @@ export class WeaviateClient {
 
   /** @param path below `/v1/` @throws RestError, or the errors of `fetch` */
   async rest<Response>(method: string, path: string, body?: object): Promise<Response> {
-    const response = await traceCall(
+    const sending = traceCall(
       () => httpClientSpan(method, this.#url(path)),
       (trace) =>
         fetch(this.#url(path), {
@@ -74,6 +77,7 @@ export class WeaviateClient {
         }),
       ({ status }) => statusAttributes(status),
     );
+    const response = await this.#track(sending);
     const text = await response.text();
     if (!response.ok)
       throw new RestError(`Weaviate ${method} ${path}: ${response.status} ${text.trim().slice(0, 500)}`);
@@ -93,6 +97,7 @@ export class WeaviateClient {
     try {
       const response = await fetch(this.#url(".well-known/ready"), { signal: AbortSignal.timeout(3_000) });
       await response.body?.cancel();
+      if (response.ok && this.#pendingRequests > 0) this.#refreshLeader().catch(() => undefined);
       return response.ok ? "ready" : "starting";
     } catch {
       return "down";
@@ -110,6 +115,24 @@ export class WeaviateClient {
   /** Fails the calls in flight. A later call reconnects. */
   disconnect(reason: string): void {
     this.#connection?.drop(reason);
+  }
+
+  async #track<Result>(request: Promise<Result>): Promise<Result> {
+    this.#pendingRequests += 1;
+    try {
+      return await request;
+    } finally {
+      this.#pendingRequests -= 1;
+    }
+  }
+
+  /**
+   * Every write queries the Raft leader. If that leader has stopped, the query hangs until a later query makes the instance
+   * connect to the new leader. This is the cheapest such query.
+   */
+  async #refreshLeader(): Promise<void> {
+    const options = { headers: this.#metadata, signal: AbortSignal.timeout(2_000) };
+    await (await fetch(this.#url("schema/Unused"), options)).body?.cancel();
   }
 
   #url(path: string): string {
