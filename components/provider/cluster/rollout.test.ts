@@ -4,13 +4,14 @@ import fc from "fast-check";
 import { quorumSize } from "../../plan/clustered.ts";
 import { describeRollout, chooseRolloutAction, type RolloutMember } from "./rollout.ts";
 
-/** One member per letter: `r` restarts, `-` does not; `R` and `_` are the unready forms; `x` is leaving. */
+/** One member per letter: `r` restarts, `-` does not; `R` and `_` are the unready forms; `V` is like `R`, but votes; `x` is leaving. */
 function members(text: string): RolloutMember[] {
   return Array.from(text, (letter, index) => ({
     id: `n${index + 1}`,
     ready: letter === "r" || letter === "-" || letter === "x",
     voter: true,
-    rolls: letter.toLowerCase() === "r",
+    rolls: "rRV".includes(letter),
+    reachable: letter === "V",
     leaving: letter === "x",
   }));
 }
@@ -36,6 +37,8 @@ const cases: [string, string | undefined, ReturnType<typeof chooseRolloutAction>
   ["Rrr", "n2", { kind: "transfer", to: "n3" }],
   ["-RR", undefined, { kind: "nothing" }],
   ["RRr", "n3", { kind: "nothing" }],
+  ["VVr", "n3", { kind: "nothing" }],
+  ["RVr", "n3", { kind: "nothing" }],
 ];
 
 for (const [text, leader, expected] of cases) {
@@ -50,6 +53,10 @@ test("rejects a rollout if one restart would lose the quorum, and lists the unre
     reason: "restarting a member is not safe: 1 of 3 members would be ready, but a quorum needs 2; not ready: n3",
   });
   assert.equal(chooseRolloutAction(members("rr"), "n1").kind, "refuse");
+});
+
+test("a member that is not ready does not restart if the quorum needs its vote", () => {
+  for (const text of ["VRr", "V_-"]) assert.equal(chooseRolloutAction(members(text), "n3").kind, "refuse", text);
 });
 
 test("never loses the quorum, and never transfers leadership to a member that restarts before others", () => {

@@ -3,7 +3,7 @@ import { describeBacklog } from "@quorumkit/schema/internal/redundancy.ts";
 import { decideStop, type MemberView, quorumSize, type StopDecision } from "@quorumkit/schema/internal/stop-rule.ts";
 import { rejectionNotePrefix } from "../core/handler.ts";
 import { poll } from "../core/requests.ts";
-import { isReady, isStandalone, findAgreedLeader, probeMembers, type MemberStatus } from "./formation.ts";
+import { isReady, isStandalone, isView, findAgreedLeader, probeMembers, type MemberStatus } from "./formation.ts";
 import type { LeaderApi } from "./leader-last.ts";
 import type { ClusterNode, NodeApi } from "./node-api.ts";
 import {
@@ -18,6 +18,8 @@ export type { WaitOptions };
 
 export interface RolloutMember extends Omit<MemberView, "state"> {
   ready: boolean;
+  /** Another member reaches it, so its vote counts even if it is not ready or does not respond to the provider. */
+  reachable?: boolean;
   rolls: boolean;
   /** It still counts towards the quorum, but the same update removes it from the cluster. */
   leaving: boolean;
@@ -64,10 +66,16 @@ export function chooseRolloutAction(members: readonly RolloutMember[], leader: s
  * restarted. This allows a rollout to repair a cluster.
  */
 function decideRestarts(members: readonly RolloutMember[]): StopDecision {
-  const views = members.map((member): MemberView => ({ ...member, state: member.ready ? "ready" : "down" }));
-  for (const [index, { id, rolls, redundancy }] of members.entries()) {
+  const views = members.map((member): MemberView => ({
+    ...member,
+    state: member.ready ? "ready" : member.reachable === true ? "unready" : "down",
+  }));
+  for (const [index, { id, ready, rolls, redundancy }] of members.entries()) {
     if (!rolls) continue;
-    const decision = decideStop(views, [id], getRestartPolicy(members.length));
+    // An unready member provides only a vote, which the other unready members provide too.
+    const countVote = (view: MemberView): MemberView =>
+      view.id !== id && view.state === "unready" ? { ...view, state: "ready" } : view;
+    const decision = decideStop(ready ? views : views.map(countVote), [id], getRestartPolicy(members.length));
     if (!decision.allowed || decision.risk !== undefined) return decision;
     views[index] = {
       id,
@@ -118,6 +126,7 @@ export function evaluateRollout(
   { nodes, rolling, leaving = [], gone = [], unreadyFirst = false }: RolloutRequest,
 ): RolloutAction {
   if (statuses.some(isStandalone)) return { kind: "nothing" };
+  const listed = statuses.flatMap(({ view }) => (isView(view) ? view.members : []));
   const members = toMemberViews(statuses)
     // A planned node that is not a member yet has no vote to lose.
     .filter(({ id, voter }) => voter && !gone.includes(id))
@@ -125,10 +134,17 @@ export function evaluateRollout(
       // A member that was added manually has no known address.
       const isPlanned = nodes.some(({ id }) => id === view.id);
       const ready = isPlanned && view.state === "ready";
-      return { ...view, ready, rolls: rolling.includes(view.id), leaving: !isPlanned || leaving.includes(view.id) };
+      const reachable = listed.some(({ id, unreachable }) => id === view.id && unreachable !== true);
+      return {
+        ...view,
+        ready,
+        reachable,
+        rolls: rolling.includes(view.id),
+        leaving: !isPlanned || leaving.includes(view.id),
+      };
     });
-  const rank = ({ id, ready, redundancy }: RolloutMember): number =>
-    ready ? (describeBacklog(id, redundancy) === undefined ? 2 : 1) : 0;
+  const rank = ({ id, ready, reachable, redundancy }: RolloutMember): number =>
+    ready ? (describeBacklog(id, redundancy) === undefined ? 3 : 2) : Number(reachable);
   if (unreadyFirst) members.sort((a, b) => rank(a) - rank(b));
   return chooseRolloutAction(members, findAgreedLeader(statuses));
 }

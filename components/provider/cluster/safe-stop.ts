@@ -85,10 +85,10 @@ export async function requireSafeRestart<Check extends { decision: StopDecision;
     return seen;
   }
   const fix = decision.catchingUp
-    ? `there was no progress for ${catchUpStallMilliseconds / 1_000} s, so check GET /api/v1/cluster/health and the members' logs. ${forceHint}`
+    ? `there was no progress for ${catchUpStallMilliseconds / 1_000} s, so check GET /api/v1/cluster/health and the members' logs.`
     : "revert the changed options and run pulumi up to start the members that are down, then apply the change again.";
   const outcome = hasBegun ? "The rolling update stops here" : "Nothing was changed";
-  throw new Error(`cannot restart ${ids.join(", ")}: ${decision.reason}. ${outcome}. Fix: ${fix}`);
+  throw new Error(`cannot restart ${ids.join(", ")}: ${decision.reason}. ${outcome}. Fix: ${fix} ${forceHint}`);
 }
 
 export function describeForcedRestart(risk: string): string {

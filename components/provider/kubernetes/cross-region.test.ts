@@ -107,6 +107,13 @@ test("neither starts nor continues a rollout if the other regions lack a quorum 
   assert.deepEqual(kubernetes.removed, []);
 });
 
+test("does not restart a serving member if it cannot be asked about the other regions", async (t) => {
+  pod({ revision: "r0", rolls: "old" });
+  t.mock.method(api, "ready", () => Promise.resolve(undefined));
+  await assert.rejects(ready.create(context, { ...inputs, readyTimeout: "100ms" }), /orders-east-1 \(unknown/);
+  assert.deepEqual(kubernetes.removed, []);
+});
+
 test("restarts a member anyway if the quorum is already lost", async () => {
   pod({ revision: "r0", rolls: "old" });
   unreachableIds = elsewhere.map(({ id }) => id);

@@ -202,6 +202,14 @@ export class MembersMonitor {
     const members = toMemberViews(statuses).map((view) =>
       serving.some(({ node }) => node.id === view.id) ? { ...view, state: "ready" as const } : view,
     );
+    // Only a member's view can show that the other regions are up.
+    if (!statuses.some(({ view }) => isView(view)))
+      for (const { id } of this.#options.elsewhere ?? [])
+        members.push({
+          id: `${id} (unknown, because no member of this region responds)`,
+          voter: true,
+          state: "unready",
+        });
     const decision = decideStop(members, [status.node.id], getRestartPolicy(members.length));
     return decision.allowed ? undefined : `restarting ${status.node.id} is not safe: ${decision.reason}\n${forceHint}`;
   }

@@ -201,8 +201,13 @@ async function reconcile(context: Context, inputs: NodeProcessInputs, old: Prope
     context,
     startsWith.filter((config) => config !== undefined),
   );
-  if (steps.includes("restart") && observed.full?.ready === true && running !== undefined) {
-    await requireQuorumWithout(running, wanted, { ...context, patience: probeTimeouts.update });
+  if (steps.includes("restart") && observed.full?.ready !== false && running !== undefined) {
+    await requireQuorumWithout(
+      running,
+      wanted,
+      { ...context, patience: probeTimeouts.update },
+      observed.full !== undefined,
+    );
   }
   const identity = await applySteps({ inputs, wanted, runtime, observed, programs, log: context.log, signal }, steps);
   return toState(inputs, wanted, identity, runtime.version);

@@ -84,6 +84,16 @@ describe("otherwise rejects the restart with a reason", () => {
   }
 });
 
+test("a member that does not respond restarts unless a serving cluster needs its vote", async () => {
+  const check = async (others: string) => {
+    const config = await createMemberConfig(others);
+    await requireQuorumWithout(config, config, options, false);
+  };
+  await check("++");
+  await check("-.");
+  await assert.rejects(check("+."), /a quorum needs 2.*QUORUMKIT_FORCE_RESTART/);
+});
+
 async function directoryWith(files: Readonly<Record<string, string>>, after: (work: () => Promise<void>) => void) {
   const directory = await mkdtemp(join(tmpdir(), "quorumkit-removed-"));
   after(() => rm(directory, { recursive: true, force: true }));

@@ -11,11 +11,13 @@ import { fetchReadiness, type ReadyResponse } from "../node/ready.ts";
  * Waits until the cluster can do without this member. Otherwise throws before changing anything,
  * and lists the members that are not ready and why. `config` is the running config. Members that were already restarted for
  * this change may listen at their addresses in `wanted`.
+ * @param responds false if the member runs but does not respond. Its etcd may still vote
  */
 export async function requireQuorumWithout(
   config: NodeConfig,
   wanted: NodeConfig,
   options: WaitOptions,
+  responds = true,
 ): Promise<void> {
   const others = config.cluster.peers.filter(({ role }) => role === "member");
   if (config.node.role !== "member" || others.length === 0) return;
@@ -32,7 +34,12 @@ export async function requireQuorumWithout(
   };
   const { id } = config.node;
   const check = async () => {
-    const members: MemberView[] = [{ id, voter: true, state: "ready" }, ...(await Promise.all(others.map(probe)))];
+    const peers = await Promise.all(others.map(probe));
+    const hasQuorum = peers.some(({ state }) => state === "ready");
+    const members: MemberView[] = [
+      { id, voter: true, state: responds ? "ready" : hasQuorum ? "unready" : "down" },
+      ...peers,
+    ];
     return { members, decision: decideStop(members, [id], getRestartPolicy(members.length)) };
   };
   await requireSafeRestart([id], check, options);
