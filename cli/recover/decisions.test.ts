@@ -36,6 +36,13 @@ test("a majority with intact data needs --force", () => {
   assert.equal(planQuorumRecovery(members, { force: true }).survivor, "a");
 });
 
+test("a survivor with a part of the data needs --accept-partial-data", () => {
+  const members = [{ ...intact("a"), partial: true }, empty("b"), empty("c")];
+  assert.throws(() => planQuorumRecovery(members, { force: true }), /only a part of the data.*Restore a backup/);
+  assert.match(recommend(["a", "b", "c"].map(down), members), /Restore a backup/);
+  assert.equal(planQuorumRecovery(members, { acceptPartialData: true }).partial, true);
+});
+
 test("without usable data the plan refers to the backups", () => {
   assert.throws(
     () => planQuorumRecovery([empty("a"), corrupted("b"), empty("c")], { force: true }),

@@ -14,6 +14,8 @@ export interface QuorumRequest {
   member?: string | undefined;
   /** Continue although a majority still has its data. */
   force?: boolean | undefined;
+  /** Continue although the survivor has only some of the shards or blocks. */
+  acceptPartialData?: boolean | undefined;
 }
 
 export interface QuorumPlan {
@@ -22,6 +24,7 @@ export interface QuorumPlan {
   forceSingle: boolean;
   /** Members whose data is newer than the survivor's. */
   newer: string[];
+  partial?: true;
 }
 
 /** A member is ready only while it is part of a quorum. */
@@ -60,11 +63,19 @@ export function planQuorumRecovery(members: readonly MemberData[], request: Quor
         "Run `quorumkit recover restart`. If that does not help, run `quorumkit recover quorum --force`.",
     );
   }
+  const { partial = false } = survivor;
+  if (partial && request.acceptPartialData !== true) {
+    throw new RefusalError(
+      `${survivor.id} has only a part of the data, because replication_factor is below the number of members. ` +
+        `Restore a backup (${docsPath("runbooks/procedures/complete-loss.md")}), or accept the loss of the rest with ` +
+        "`quorumkit recover quorum --accept-partial-data`.",
+    );
+  }
   const newer = intact.filter(
     (other) =>
       other.cluster_id === survivor.cluster_id && (other.term - survivor.term || other.index - survivor.index) > 0,
   );
-  return { survivor: survivor.id, forceSingle: true, newer: newer.map(({ id }) => id) };
+  return { survivor: survivor.id, forceSingle: true, newer: newer.map(({ id }) => id), ...(partial && { partial }) };
 }
 
 /** Checks that the members which keep their data can rebuild the replaced ones. @throws RefusalError */

@@ -2,6 +2,7 @@
 import { type Command, InvalidArgumentError } from "commander";
 import { addColourOption, examples, type CliContext } from "../options.ts";
 import type { RecoverAction, RecoverOptions } from "./command.ts";
+import type { QuorumRequest } from "./decisions.ts";
 
 export function addRecoverCommand(program: Command, surroundings: CliContext): void {
   const recover = program
@@ -44,8 +45,9 @@ export function addRecoverCommand(program: Command, surroundings: CliContext): v
   addProcedure("quorum", "Recover from a permanently lost quorum: rebuild the cluster from one surviving member.")
     .option("--member <id>", "the member whose data to keep (default: the one with the newest data)")
     .option("--force", "continue even if a majority of the members still has its data", false)
-    .action(({ member, force, ...options }: RecoverOptions & { member?: string; force: boolean }) =>
-      run({ name: "quorum", member, force }, options),
+    .option("--accept-partial-data", "continue even if that member has only some of the shards or blocks")
+    .action(({ member, force, acceptPartialData, ...options }: RecoverOptions & QuorumRequest) =>
+      run({ name: "quorum", member, force, acceptPartialData }, options),
     );
 
   addProcedure("replace", "Move the data of members aside and let them rejoin. For corruption and split brain.")

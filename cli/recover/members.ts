@@ -46,6 +46,8 @@ const memberData = z.discriminatedUnion("state", [
     term: z.number(),
     index: z.number(),
     unchecked: z.string().optional(),
+    /** It has only some of the shards or blocks. */
+    partial: z.boolean().optional(),
   }),
 ]);
 

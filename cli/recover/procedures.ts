@@ -44,14 +44,14 @@ export async function recoverQuorum(cluster: ClusterHandle, request: QuorumReque
 
   // Only the files of a stopped member are final and can be checked for corruption.
   const members = await inspectMembers(cluster);
-  const { survivor, forceSingle } = planQuorumRecovery(members, request);
+  const { survivor, forceSingle, partial } = planQuorumRecovery(members, request);
   if (survivor !== approved.survivor) {
     throw new RefusalError(`${survivor} now has the newest data, not ${approved.survivor}. Run this command again.`);
   }
   // This step comes first: if it fails, the other members still have their data in place.
   if (forceSingle) {
     operator.log(`Creating a single-member cluster from the data of ${survivor}.`);
-    const args = ["force-single", "--no-start", "--yes"];
+    const args = ["force-single", "--no-start", "--yes", ...(partial ? ["--accept-partial-data"] : [])];
     const result = forceSingleResult.parse(await runRecoveryStep(cluster, survivor, args));
     operator.log(`${survivor} has ${result.keys} keys as of revision ${result.revision}. Old data: ${result.moved_to}`);
   }
@@ -104,7 +104,7 @@ async function requireNoQuorum(cluster: ClusterHandle): Promise<void> {
   );
 }
 
-function describePlan({ survivor, forceSingle, newer }: QuorumPlan, members: readonly MemberData[]): string[] {
+function describePlan({ survivor, forceSingle, newer, partial }: QuorumPlan, members: readonly MemberData[]): string[] {
   const others = members.map(({ id }) => id).filter((id) => id !== survivor);
   return [
     ...members.map((data) => `${data.id} has ${describeData(data)}.`),
@@ -116,7 +116,7 @@ function describePlan({ survivor, forceSingle, newer }: QuorumPlan, members: rea
     `  3. Move the data of ${others.join(", ")} aside. Nothing is deleted.`,
     "  4. Start all members and wait until the cluster is healthy.",
     `Writes that ${survivor} does not have will be lost, even if they were acknowledged.`,
-    "If the cluster has a replication_factor below its number of members, that includes older data. Restore a backup instead.",
+    ...(partial ? [`Older data of which ${survivor} has no copy will be lost too.`] : []),
     ...(newer.length === 0 ? [] : [`Warning: the data of ${newer.join(", ")} is newer than that of ${survivor}.`]),
   ];
 }

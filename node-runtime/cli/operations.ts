@@ -269,6 +269,7 @@ export function addRecoveryCommands(program: Command, output: Output): void {
   )
     .option("--force", "proceed even if other members respond; requires --cluster", false)
     .option("--cluster <name>", "name of the cluster, to confirm --force")
+    .option("--accept-partial-data", "proceed even if this member has only some of the shards or blocks")
     .option("--no-start", "do not start the node afterwards")
     .action(async (options: ForceSingleOptions) =>
       (await import("./recovery/emergency.ts")).forceSingleCommand(options, output),

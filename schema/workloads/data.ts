@@ -59,6 +59,8 @@ export interface WorkloadData {
    */
   offload?: { prefix: KeyspaceBase["prefix"]; isEnabled: (config: NodeConfig) => boolean };
   datasets: readonly Dataset[];
+  /** How many members hold each item outside the Raft log. Undefined if the members hold none with this config. */
+  replicationFactor?: (config: NodeConfig) => number | undefined;
   /** The workload's section (snake_case) for the temporary node of a restore drill, which must not use the real node's engine. */
   drillOptions: Readonly<Record<string, unknown>>;
 }
@@ -71,4 +73,10 @@ export function hasReplicatedData({ keyspaces, datasets }: WorkloadData): boolea
 /** Whether members hold copies of data outside the Raft log. The workload must then implement `redundancy`. */
 export function hasMemberCopies({ offload, datasets }: WorkloadData): boolean {
   return offload !== undefined || datasets.some((dataset) => "managed" in dataset);
+}
+
+/** Whether each member holds only a part of the data, so that no cluster can be rebuilt from one of them. */
+export function isSharded({ replicationFactor }: WorkloadData, config: NodeConfig): boolean {
+  const members = 1 + config.cluster.peers.filter(({ role }) => role === "member").length;
+  return (replicationFactor?.(config) ?? members) < members;
 }

@@ -1,6 +1,6 @@
 /** The local host's part of the emergency procedures `recover restart`, `split-brain` and `force-single`. */
 import { getWorkload } from "@quorumkit/schema/internal/workloads.ts";
-import { hasMemberCopies } from "@quorumkit/schema/internal/workloads/data.ts";
+import { isSharded } from "@quorumkit/schema/internal/workloads/data.ts";
 import type { NodeConfig } from "@quorumkit/schema";
 import { isNewlyRestored, readLocalData } from "../../cluster/formation/records.ts";
 import { quorumSize } from "../../cluster/membership/quorum.ts";
@@ -151,6 +151,7 @@ export interface ForceSingleOptions extends CommonOptions {
   force: boolean;
   /** The cluster name, which the operator must type to confirm --force. */
   cluster?: string;
+  acceptPartialData?: boolean;
   start: boolean;
 }
 
@@ -171,16 +172,20 @@ export async function forceSingleCommand(options: ForceSingleOptions, output: Ou
       return;
     }
     requireQuorumLost(facts, options, config.cluster.name);
+    const isPartial = isSharded(getWorkload(config.system).data, config);
+    if (isPartial && options.acceptPartialData !== true) {
+      throw new CommandError(
+        `${config.node.id} has only a part of the data, because replication_factor is below the number of members. Nothing was changed. ` +
+          "Restore a backup (docs/runbooks/procedures/complete-loss.md), or accept the loss of the rest with --accept-partial-data",
+        exitCode.failure,
+      );
+    }
     if (options.start) await requirePrograms(config);
     const others = config.cluster.peers.filter(({ role }) => role === "member").map(({ id }) => id);
     const description = [
       `This makes ${config.node.id} the only member of cluster ${config.cluster.name} and removes ${others.join(", ")}.`,
       "Writes that only the removed members have are lost. They must stay down permanently: an old member that returns with its data would form a second cluster.",
-      ...(hasMemberCopies(getWorkload(config.system).data)
-        ? [
-            "If replication_factor is below the number of members, this member also lacks older data. Restore a backup instead.",
-          ]
-        : []),
+      ...(isPartial ? ["Older data of which this member has no copy is lost too."] : []),
       "The original data on this host is moved aside unchanged.",
     ].join("\n");
     await confirm(description, options, output);

@@ -26,5 +26,7 @@ export const data: WorkloadData = {
       directory: artifactDirectory,
     },
   ],
+  replicationFactor: ({ artifacts }) =>
+    artifacts.storage.backend === "s3" ? undefined : (artifacts.replicationFactor ?? 3),
   drillOptions: { garbage_collection: { enabled: false }, repair: { enabled: false } },
 };

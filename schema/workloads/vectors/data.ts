@@ -11,6 +11,7 @@ export const data: WorkloadData = {
   ],
   offload: { prefix: "vectors/documents/", isEnabled: usesWeaviate },
   datasets: [{ name: "vector-index", kind: "derived", backup: false, replication: "regional" }],
+  replicationFactor: (config) => (usesWeaviate(config) ? (config.vectors.replicationFactor ?? 3) : undefined),
   // A drill runs beside the real node, which needs the memory for its own graphs.
   drillOptions: { index: { type: "flat" } },
 };

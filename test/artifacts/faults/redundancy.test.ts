@@ -91,3 +91,18 @@ test("three members", async (t) => {
     await client.pull("kept", "v1");
   });
 });
+
+test("quorum recovery refuses a member that has only some of the blocks", async (t) => {
+  const cluster = await startMembers(t, 3, { artifacts: { replication_factor: 2 } });
+  await Promise.all(cluster.others().map((id) => cluster.kill(id)));
+  const recover = (...words: string[]) => runProcess("recover", ...words, "--config", cluster.setup("node-1").file);
+  const refused = await recover("force-single", "--no-start", "--yes");
+  assert.equal(refused.code, 1);
+  assert.match(refused.errors, /node-1 has only a part of the data.*Restore a backup/);
+  assert.partialDeepStrictEqual(JSON.parse((await recover("inspect", "--json")).out), {
+    state: "intact",
+    partial: true,
+  });
+  const accepted = await recover("force-single", "--no-start", "--yes", "--accept-partial-data");
+  assert.equal(accepted.code, 0, accepted.errors);
+});
