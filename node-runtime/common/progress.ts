@@ -61,6 +61,23 @@ export function countGrowth<Result>(name: string, prefix: string, work: Promise<
   });
 }
 
+/** Above the fluctuations of an idle process. */
+const memoryStepMebibytes = 16;
+/** What a process needs without any data. */
+const baseMebibytes = 256;
+
+/** Counts the memory of a process that loads an index without reporting progress. Memory is finite, so a wait still ends. */
+export function countMemory<Result>(
+  name: string,
+  readBytes: () => number | Promise<number>,
+  work: Promise<Result>,
+): Promise<Result> {
+  return sampleDuring(work, async () => {
+    const mebibytes = (await readBytes()) / 2 ** 20;
+    if (mebibytes > baseMebibytes) setProgress(name, mebibytes - (mebibytes % memoryStepMebibytes));
+  });
+}
+
 export function printProgress<Result>(print: (line: string) => void, work: Promise<Result>): Promise<Result> {
   const printCounters = createProgressPrinter(print);
   return sampleDuring(work, () => {

@@ -66,6 +66,6 @@ export function parseResidentBytes(status: string): number {
   return kibibytes === undefined ? 0 : Number(kibibytes) * 1024;
 }
 
-async function readResidentBytes(pid: number): Promise<number> {
+export async function readResidentBytes(pid: number): Promise<number> {
   return parseResidentBytes(await readFile(`/proc/${pid}/status`, "utf8").catch(() => ""));
 }

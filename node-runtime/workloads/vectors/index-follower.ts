@@ -3,6 +3,7 @@ import { readdir, rm } from "node:fs/promises";
 import { join } from "node:path";
 import type { Logger } from "pino";
 import { Loop } from "../../common/loop.ts";
+import { countMemory } from "../../common/progress.ts";
 import { isCorruption } from "../../common/sqlite-errors.ts";
 import { workerUrl } from "../../common/worker-url.ts";
 import type { ApiProblem } from "../../http/problem.ts";
@@ -83,7 +84,7 @@ export class IndexFollower implements VectorEngine {
       },
       backoffMilliseconds: { first: 200, most: 5_000 },
     });
-    const error = await caughtUp;
+    const error = await countMemory("MiB in memory", () => process.memoryUsage.rss(), caughtUp);
     if (!(error instanceof StoreError)) return;
     await this.#loop.close();
     throw error;

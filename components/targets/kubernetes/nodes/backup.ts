@@ -24,7 +24,8 @@ export function planBackup(layout: Layout): PlannedObject[] {
   const job = {
     schedule: spec.backup.schedule,
     timeZone: "Etc/UTC",
-    concurrencyPolicy: "Forbid",
+    // A backup has no deadline. The next job replaces one that hangs, and joins a backup that is still running.
+    concurrencyPolicy: "Replace",
     // A backup that is an hour late is still useful. After a day, the next one is due.
     startingDeadlineSeconds: 3_600,
     successfulJobsHistoryLimit: 3,
@@ -33,8 +34,6 @@ export function planBackup(layout: Layout): PlannedObject[] {
       metadata: { labels: commonLabels(spec, "backup") },
       spec: {
         backoffLimit: 2,
-        // A hung job would block all later ones.
-        activeDeadlineSeconds: 21_600,
         template: {
           metadata: { labels: podLabels(spec, "backup") },
           spec: {

@@ -139,7 +139,7 @@ test("the backup job requests a backup from any node, on the nodes' schedule", (
   assert.deepEqual(schedule, {
     schedule: "0 2 * * *",
     timeZone: "Etc/UTC",
-    concurrencyPolicy: "Forbid",
+    concurrencyPolicy: "Replace",
     startingDeadlineSeconds: 3_600,
     successfulJobsHistoryLimit: 3,
     failedJobsHistoryLimit: 3,

@@ -8,6 +8,7 @@ import { setTimeout as delay } from "node:timers/promises";
 import { weaviate } from "@quorumkit/schema/internal/workloads/vectors/engine.ts";
 import type { HealthCheck } from "../../../common/health-check.ts";
 import { Loop } from "../../../common/loop.ts";
+import { countMemory } from "../../../common/progress.ts";
 import type { Redundancy } from "@quorumkit/schema/internal/redundancy.ts";
 import { GrpcError, status } from "../../../grpc/status.ts";
 import { ApiProblem } from "../../../http/problem.ts";
@@ -129,10 +130,13 @@ export class WeaviateEngine implements VectorEngine {
       pool.start();
       await this.#local?.start();
       this.#startLoops();
-      for (let obstacle; (obstacle = this.#findObstacle()) !== undefined;) {
-        report(obstacle);
-        await delay(100, undefined, { signal });
-      }
+      const waitUntilReady = async (): Promise<void> => {
+        for (let obstacle; (obstacle = this.#findObstacle()) !== undefined;) {
+          report(obstacle);
+          await delay(100, undefined, { signal });
+        }
+      };
+      await countMemory("MiB loaded by Weaviate", () => this.#local?.measureMemory() ?? 0, waitUntilReady());
       this.#isStarted = true;
     } catch (error) {
       await this.stop();

@@ -7,6 +7,7 @@ import { join } from "node:path";
 import { setTimeout as delay } from "node:timers/promises";
 import { getWeaviateHost, weaviate } from "@quorumkit/schema/internal/workloads/vectors/engine.ts";
 import { Loop } from "../../../common/loop.ts";
+import { readResidentBytes } from "../../../metrics/memory.ts";
 import { EngineSupervisor, locateEngine } from "../../../process/engine-supervisor.ts";
 import { checkDisk } from "../capacity.ts";
 import { WeaviateClient } from "./client.ts";
@@ -70,6 +71,11 @@ export class LocalInstance {
   async stop(): Promise<void> {
     await this.#loop?.close();
     await this.#running?.supervisor.stop();
+  }
+
+  async measureMemory(): Promise<number> {
+    const pid = this.#running?.supervisor.state.pid;
+    return pid === undefined ? 0 : await readResidentBytes(pid);
   }
 
   /** The result is up to a minute old. */
