@@ -6,8 +6,8 @@ import type { RuleContext } from "../input.ts";
 import type { AlertDefinitions } from "../rule.ts";
 
 /** Returns the critical threshold: three quarters of the way from `warning` to full. */
-export function criticalThreshold(warning: number): number {
-  return warning + (1 - warning) * 0.75;
+export function criticalThreshold(warning: number, full = 1): number {
+  return warning + (full - warning) * 0.75;
 }
 
 /** Fraction of the threshold above which predictions count. A nearly empty disk grows fast at first but does not fill up. */

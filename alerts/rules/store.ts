@@ -1,4 +1,5 @@
 /** Alerts for the store and etcd. */
+import { usableQuotaShare } from "@quorumkit/schema/internal/quota.ts";
 import { decimal, toPromDuration, seconds } from "../promql.ts";
 import { records } from "../recordings.ts";
 import type { RuleContext } from "../input.ts";
@@ -8,6 +9,7 @@ import { criticalThreshold } from "./resources.ts";
 export function storeAlerts({ node, recorded, metrics, input, window }: RuleContext) {
   const { thresholds, engine } = input;
   const when = engine === "managed";
+  const full = when && thresholds.quotaUsage < usableQuotaShare ? usableQuotaShare : 1;
   const quota = {
     for: "5m",
     summary: "The database of {{ $labels.instance }} is near its quota",
@@ -58,7 +60,7 @@ export function storeAlerts({ node, recorded, metrics, input, window }: RuleCont
     },
     "QuotaUsage/critical": {
       ...quota,
-      expression: `${recorded(records.quotaUsed)} > ${decimal(criticalThreshold(thresholds.quotaUsage))}`,
+      expression: `${recorded(records.quotaUsed)} > ${decimal(criticalThreshold(thresholds.quotaUsage, full))}`,
     },
   } satisfies AlertDefinitions;
 }

@@ -425,7 +425,7 @@ export interface ConsensusArgs {
   requestTimeout?: Input<string>;
   /** Size of the node's in-memory copy of the state, which serves reads without a request to etcd. If the state is larger, reads go to etcd. The embedded store ignores it. Default: "64Mi". Range: 0B to 8Gi. Apply mode: rolling. Since 0.1.0. */
   cacheSize?: Input<string>;
-  /** Storage quota of the etcd database. If 85% of it is in use, nodes reject new data. The rest is reserved for updates and deletions. If storage.max_size is smaller, it applies instead. Default: "2Gi". Range: 64Mi to 8Gi. Apply mode: rolling. Since 0.1.0. */
+  /** Storage quota of the etcd database. If 85% of it is in use, nodes reject new data. The rest is reserved for updates and deletions. If storage.max_size is smaller, it applies instead. Default: "2Gi". Range: 64Mi to 10Gi. Apply mode: rolling. Since 0.1.0. */
   quota?: Input<string>;
 }
 

@@ -102,7 +102,8 @@ export const consensus = section(
         "Size of the node's in-memory copy of the state, which serves reads without a request to etcd. If the state is larger, reads go to etcd. The embedded store ignores it.",
       apply: "rolling",
     }),
-    quota: option(size({ min: "64Mi", max: "8Gi" }).default("2Gi"), {
+    // etcd suggests at most 8Gi of data. The reserve comes on top of that.
+    quota: option(size({ min: "64Mi", max: "10Gi" }).default("2Gi"), {
       description:
         "Storage quota of the etcd database. If 85% of it is in use, nodes reject new data. The rest is reserved for updates and deletions. If storage.max_size is smaller, it applies instead.",
       apply: "rolling",

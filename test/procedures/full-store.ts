@@ -19,14 +19,16 @@ const putKey: Filler = async (client, id, body) => {
   return { response: await client(path, { method: "PUT", body }), remove: () => client(path, { method: "DELETE" }) };
 };
 
-export async function fillStore({ stack, fixture }: Deployment): Promise<Member> {
+/** @param whileFull runs before the first deletion */
+export async function fillStore({ stack, fixture }: Deployment, whileFull?: () => Promise<unknown>): Promise<Member> {
   const client = connect(stack.first);
   const own = fixture.load.fill === undefined ? [] : await fill(client, fixture.load.fill);
   // Keys take the space that the workload leaves.
   const keys = await fill(client, putKey);
   assert.ok(keys.length < maxWrites, "the store is full");
+  await whileFull?.();
   for (const { remove } of [...own, ...keys]) {
-    await until("a deletion succeeds", 20_000, async () => {
+    await until("a deletion succeeds", 120_000, async () => {
       const { status, body } = await remove();
       return status < 300 || status === 404 || assert.fail(`${status} ${JSON.stringify(body)}`);
     });

@@ -1,4 +1,4 @@
-/** A client that writes records continuously, reclients which were acknowledged, and reads them back. */
+/** A client that writes records continuously, remembers which were acknowledged, and reads them back. */
 import assert from "node:assert/strict";
 import { setTimeout as delay } from "node:timers/promises";
 import { inspect } from "node:util";

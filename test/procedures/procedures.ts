@@ -29,7 +29,7 @@ export const procedures: readonly Procedure[] = [
   { name: "restore after a total loss", members: 3, run: restoreAfterTotalLoss },
   { name: "recover a lost quorum", members: 3, run: recoverQuorum },
   { name: "restore in place", members: 3, run: restoreInPlace },
-  { name: "fill the store", members: 3, run: fillStore },
+  { name: "fill the store", members: 3, run: (deployment) => fillStore(deployment) },
 ];
 
 async function replaceTwice({ stack }: Deployment, random: Random): Promise<Member> {

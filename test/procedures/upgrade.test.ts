@@ -1,14 +1,15 @@
-/** Systems with data outside etcd move from a release that does not report missing copies to this checkout. */
+/** The systems move from a release that does not report missing copies to this checkout. */
 import { describe, test } from "node:test";
 import { ensureReleasedPackage } from "../upgrade/released-package.ts";
 import { destroyDisks } from "./cluster.ts";
 import { checkProcedure, deploy } from "./deployment.ts";
+import { fillStore } from "./full-store.ts";
 import { expectRestarts, getInPlaceRestore } from "./procedures.ts";
 import { installPackage } from "./project.ts";
 
 const oldRelease = "e01566e1917596378fbe75f417d8af6d11fdf806";
 
-for (const system of ["maif", "grape"] as const) {
+for (const system of ["maif", "grape", "coordinator", "ollamamax"] as const) {
   describe(system, () => {
     test("upgrade, and restore a backup of the old release", async (t) => {
       await using cleanup = new AsyncDisposableStack();
@@ -25,6 +26,22 @@ for (const system of ["maif", "grape"] as const) {
           await stack.shell(getInPlaceRestore(`--revision ${revision}`));
           return stack.first;
         });
+      } catch (error) {
+        await stack.saveLogs(t);
+        throw error;
+      }
+    });
+
+    // Their members must report their copies during the rolling update, although etcd rejects all writes.
+    if (system !== "maif" && system !== "grape") return;
+    test("upgrade with a higher quota, and empty a store that the old release has filled", async (t) => {
+      await using cleanup = new AsyncDisposableStack();
+      const deployment = await deploy(cleanup, system, await ensureReleasedPackage(oldRelease));
+      const { stack, load } = deployment;
+      try {
+        await installPackage(stack.project);
+        const upgrade = () => expectRestarts(stack, { consensus: { quota: "80Mi" } });
+        await checkProcedure(t, stack, load, () => fillStore(deployment, upgrade));
       } catch (error) {
         await stack.saveLogs(t);
         throw error;

@@ -10,6 +10,7 @@ export const storeCases: CasesOf<"store"> = ({ node, metrics, job, input }) => {
   const fsync = (suffix: string, labels: object) => node(`${engine.fsync}${suffix}`, { ...labels });
   const commit = (suffix: string, labels: object) => node(`${engine.commit}${suffix}`, { ...labels });
   const embedded = input.engine === "embedded";
+  const critical = embedded ? 96 : 84;
   const latest = node(metrics.node.commitDuration, { quantile: "0.99" });
   const database = (used: number) =>
     embedded
@@ -80,9 +81,14 @@ export const storeCases: CasesOf<"store"> = ({ node, metrics, job, input }) => {
     },
     "QuotaUsage/critical": {
       fires: [
-        { about: "96% are used", series: database(1920), at: "10m", alerts: [{ labels: nodeLabels, value: "96%" }] },
+        {
+          about: "it is nearly full",
+          series: database(critical * 20),
+          at: "10m",
+          alerts: [{ labels: nodeLabels, value: `${critical}%` }],
+        },
       ],
-      silent: [{ about: "94% are used", series: database(1880), at: "10m" }],
+      silent: [{ about: "2% less are used", series: database((critical - 2) * 20), at: "10m" }],
     },
   };
 };

@@ -1,4 +1,5 @@
 /** The value at which each signal indicates a problem. Shared by detection, healing and the health scores. */
+import { usableQuotaShare } from "@quorumkit/schema/internal/quota.ts";
 import type { SignalName } from "../types.ts";
 
 interface SignalLimit {
@@ -59,10 +60,10 @@ export const signalLimits: Readonly<Record<SignalName, SignalLimit>> = {
     reason: "backups, restores and defragmentation need free space, and databases slow down on a nearly full disk",
   },
   quota_used_share: {
-    limit: 0.9,
+    limit: usableQuotaShare,
     unit: "share",
     meaning: "usage of the store's quota",
-    reason: "at 100 % the whole cluster rejects writes, and compaction takes time",
+    reason: "if this much is in use, the whole cluster rejects new data",
   },
   follower_lag: {
     limit: 500,
