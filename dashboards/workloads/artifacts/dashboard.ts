@@ -7,6 +7,7 @@ import {
   type Row,
   type StatPanel,
 } from "../../definition.ts";
+import { missingCopiesPanel } from "../../kit/missing-copies.ts";
 import { stat, timeSeries } from "../../kit/panel-kinds.ts";
 import { maximum, minimum, rate, sum } from "../../kit/query.ts";
 import { badFrom, neutral, yesOrNo } from "../../kit/thresholds.ts";
@@ -16,7 +17,13 @@ export function artifactsDashboard(context: DashboardContext): DashboardDefiniti
     name: "artifacts",
     title: "Artifacts",
     description: "Pushes and pulls, how much capacity is left, and whether every block has its copies.",
-    rows: [overviewRow(context), trafficRow(context), capacityRow(context), integrityRow(context)],
+    rows: [
+      overviewRow(context),
+      trafficRow(context),
+      capacityRow(context),
+      integrityRow(context),
+      { title: "Redundancy", panels: [missingCopiesPanel(context)] },
+    ],
   };
 }
 

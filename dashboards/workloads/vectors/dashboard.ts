@@ -1,5 +1,6 @@
 /** The dashboard of the `vectors` workload: searches, writes, capacity and the index. */
 import { units, type DashboardDefinition, type DashboardContext, type Row } from "../../definition.ts";
+import { missingCopiesPanel } from "../../kit/missing-copies.ts";
 import { gauge, stat, timeSeries } from "../../kit/panel-kinds.ts";
 import { maximum, percentiles, rate, sum } from "../../kit/query.ts";
 import { badAbove, badFrom, neutral, toSeconds, yesOrNo } from "../../kit/thresholds.ts";
@@ -9,7 +10,13 @@ export function vectorsDashboard(context: DashboardContext): DashboardDefinition
     name: "vectors",
     title: "Vector search",
     description: "Search traffic and latency, ingestion, and how much capacity is left.",
-    rows: [overviewRow(context), searchRow(context), storageRow(context), resourceRow(context)],
+    rows: [
+      overviewRow(context),
+      searchRow(context),
+      storageRow(context),
+      resourceRow(context),
+      { title: "Redundancy", panels: [missingCopiesPanel(context)] },
+    ],
   };
 }
 

@@ -1,0 +1,14 @@
+import { type DashboardContext, type PanelDefinition, units } from "../definition.ts";
+import { timeSeries } from "./panel-kinds.ts";
+import { maximum } from "./query.ts";
+
+/** For the workloads that store data outside the Raft log. */
+export function missingCopiesPanel({ metrics, select }: DashboardContext): PanelDefinition {
+  return timeSeries("Missing copies", {
+    width: 24,
+    description: "Copies that a member should hold and does not. No other member may stop until it has them.",
+    unit: units.count,
+    minimum: 0,
+    queries: [{ expression: maximum(select.chosen(metrics.node.missingCopies), "instance"), legend: "{{instance}}" }],
+  });
+}
