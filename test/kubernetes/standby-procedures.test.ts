@@ -65,7 +65,7 @@ async function replaceMember(stack: KubernetesStack, pod: string): Promise<void>
   await untilAllowed("1");
 }
 
-for (const system of ["maif", "grape", "coordinator"] as const) {
+for (const system of ["maif", "grape", "coordinator", "ollamamax"] as const) {
   test(system, async (t) => {
     const { name } = getWorkload(system);
     const fixture = await importFixture(name);
@@ -76,8 +76,15 @@ for (const system of ["maif", "grape", "coordinator"] as const) {
     const changes = {
       backup: { enabled: true, storage },
       system,
-      [name]: (await fixture.setUp?.(t)) ?? {},
-      target: { kubernetes: { keep_data: false, admission_policy: false } },
+      [name]: (await fixture.setUp?.(t, kubernetes.hostAddress)) ?? {},
+      target: {
+        kubernetes: {
+          keep_data: false,
+          admission_policy: false,
+          // The mocks of Ollama run on the host.
+          ...(system === "ollamamax" && { network_policies: { egress_networks: [`${kubernetes.hostAddress}/32`] } }),
+        },
+      },
     };
     // The S3 server accepts only requests that are signed for us-east-1.
     const stack = await openRegion(

@@ -12,8 +12,8 @@ export type Item = (typeof items)[number];
 export interface WorkloadFixture {
   /** The prefix of the declared keyspace that `write` changes. */
   keyspace: string;
-  /** Starts what one node needs, and returns the workload's section of its config. */
-  setUp?: (t: Pick<TestContext, "after">) => Promise<Record<string, unknown>>;
+  /** Starts what one node needs on `host` (default: loopback), and returns the workload's section of its config. */
+  setUp?: (t: Pick<TestContext, "after">, host?: string) => Promise<Record<string, unknown>>;
   /** Stores an item through the workload's API, including a file in each dataset that is backed up. */
   write: (client: Client, item: Item) => Promise<JsonResponse>;
   /** Whether the API returns the item with all of its content. Throws if a request fails for a different reason. */

@@ -22,6 +22,7 @@ export class MockOllama {
   readonly recorder = new Recorder();
   readonly #server: Server;
   readonly #writers = new Set<ResponseWriter>();
+  #host = "127.0.0.1";
   #port = 0;
   #behaviour: MockBehaviour;
   #chooser: FaultChooser;
@@ -37,9 +38,10 @@ export class MockOllama {
     this.#server.requestTimeout = 0;
   }
 
-  /** Starts a mock on 127.0.0.1. @param port 0 picks a free port */
-  static async start(behaviour: Partial<MockBehaviour> = {}, port = 0): Promise<MockOllama> {
+  /** @param port 0 picks a free port */
+  static async start(behaviour: Partial<MockBehaviour> = {}, port = 0, host = "127.0.0.1"): Promise<MockOllama> {
     const mock = new MockOllama({ ...defaultBehaviour, ...behaviour });
+    mock.#host = host;
     mock.#port = port;
     await mock.accept();
     return mock;
@@ -50,7 +52,7 @@ export class MockOllama {
   }
 
   get url(): string {
-    return `http://127.0.0.1:${this.#port}`;
+    return `http://${this.#host}:${this.#port}`;
   }
 
   get behaviour(): MockBehaviour {
@@ -81,7 +83,7 @@ export class MockOllama {
   /** Starts listening. After {@link refuse}, it uses the same port. */
   async accept(): Promise<void> {
     if (this.#server.listening) return;
-    this.#server.listen(this.#port, "127.0.0.1");
+    this.#server.listen(this.#port, this.#host);
     await once(this.#server, "listening");
     this.#port = (this.#server.address() as AddressInfo).port;
   }

@@ -11,9 +11,9 @@ async function findBackend(client: Client, item: Item): Promise<{ id: string; dr
 
 export const fixture: WorkloadFixture = {
   keyspace: "inference/",
-  setUp: async (t) => {
+  setUp: async (t, host) => {
     const backends = items.map(async (name) => {
-      const server = await MockOllama.start();
+      const server = await MockOllama.start({}, 0, host);
       t.after(() => server.refuse());
       return { name, url: server.url };
     });
