@@ -9,6 +9,9 @@ import type { Instance } from "./records.ts";
 
 const restTimeoutMilliseconds = 30_000;
 
+/** Together they take much longer than an election. */
+const leaderQueries = { attempts: 30, timeoutMilliseconds: 500 };
+
 /** Adds an instance to Weaviate's Raft as a voter, or removes it. */
 export type PeerChange = { type: "JoinPeer"; name: string; address: string } | { type: "RemovePeer"; name: string };
 
@@ -34,9 +37,10 @@ export class RestError extends Error {
 export class WeaviateClient {
   readonly host: string;
   readonly port: number;
+  /** Writes and REST requests must await this. See {@link checkLeader}. */
+  leaderChecked: Promise<void> = Promise.resolve();
   readonly #metadata: Record<string, string>;
   #connection: Connection | undefined;
-  #pendingRequests = 0;
 
   constructor({ host, port }: Pick<Instance, "host" | "port">, secret: string) {
     this.host = host;
@@ -54,9 +58,7 @@ export class WeaviateClient {
     if (this.#connection?.usable !== true) this.#connection = this.#connect(this.port + portOffsets.grpc);
     const connection = this.#connection;
     try {
-      return await this.#track(
-        callUnary({ connection, method, metadata: this.#metadata }, request, timeoutMilliseconds, signal),
-      );
+      return await callUnary({ connection, method, metadata: this.#metadata }, request, timeoutMilliseconds, signal);
     } catch (error) {
       // Without pings, a timeout is the only sign of a dead connection.
       if (error instanceof GrpcError && error.code === status.DEADLINE_EXCEEDED) connection.retire();
@@ -66,7 +68,8 @@ export class WeaviateClient {
 
   /** @param path below `/v1/` @throws RestError, or the errors of `fetch` */
   async rest<Response>(method: string, path: string, body?: object): Promise<Response> {
-    const sending = traceCall(
+    await this.leaderChecked;
+    const response = await traceCall(
       () => httpClientSpan(method, this.#url(path)),
       (trace) =>
         fetch(this.#url(path), {
@@ -77,7 +80,6 @@ export class WeaviateClient {
         }),
       ({ status }) => statusAttributes(status),
     );
-    const response = await this.#track(sending);
     const text = await response.text();
     if (!response.ok)
       throw new RestError(`Weaviate ${method} ${path}: ${response.status} ${text.trim().slice(0, 500)}`);
@@ -97,7 +99,6 @@ export class WeaviateClient {
     try {
       const response = await fetch(this.#url(".well-known/ready"), { signal: AbortSignal.timeout(3_000) });
       await response.body?.cancel();
-      if (response.ok && this.#pendingRequests > 0) this.#refreshLeader().catch(() => undefined);
       return response.ok ? "ready" : "starting";
     } catch {
       return "down";
@@ -112,27 +113,27 @@ export class WeaviateClient {
     });
   }
 
-  /** Fails the calls in flight. A later call reconnects. */
-  disconnect(reason: string): void {
-    this.#connection?.drop(reason);
+  /**
+   * Every write and most REST requests query the Raft leader. A query to a leader that has stopped hangs, even after the
+   * election. So once an instance is down, cheap queries go first, until one of them returns.
+   */
+  checkLeader(): void {
+    this.leaderChecked = this.#queryLeader();
   }
 
-  async #track<Result>(request: Promise<Result>): Promise<Result> {
-    this.#pendingRequests += 1;
-    try {
-      return await request;
-    } finally {
-      this.#pendingRequests -= 1;
+  async #queryLeader(): Promise<void> {
+    for (let attempt = 0; attempt < leaderQueries.attempts; attempt += 1) {
+      const signal = AbortSignal.timeout(leaderQueries.timeoutMilliseconds);
+      await fetch(this.#url("schema/Unused"), { headers: this.#metadata, signal })
+        .then(({ body }) => body?.cancel())
+        .catch(() => undefined);
+      if (!signal.aborted) return;
     }
   }
 
-  /**
-   * Every write queries the Raft leader. If that leader has stopped, the query hangs until a later query makes the instance
-   * connect to the new leader. This is the cheapest such query.
-   */
-  async #refreshLeader(): Promise<void> {
-    const options = { headers: this.#metadata, signal: AbortSignal.timeout(2_000) };
-    await (await fetch(this.#url("schema/Unused"), options)).body?.cancel();
+  /** Fails the calls in flight. A later call reconnects. */
+  disconnect(reason: string): void {
+    this.#connection?.drop(reason);
   }
 
   #url(path: string): string {

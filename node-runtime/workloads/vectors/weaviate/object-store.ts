@@ -203,7 +203,10 @@ export class ObjectStore {
   ): Promise<void> {
     const { pool } = this.#deps;
     try {
-      await pool.use((client) => work(client, pool.isComplete ? "ALL" : "QUORUM", pool.outage));
+      await pool.use(async (client) => {
+        await client.leaderChecked;
+        await work(client, pool.isComplete ? "ALL" : "QUORUM", pool.outage);
+      });
     } catch (error) {
       this.#classes.delete(uid);
       throw error;

@@ -132,6 +132,7 @@ export class InstancePool {
     for (const [name, { client, readiness }] of before) {
       if (readiness === "down" || this.readiness(name) !== "down") continue;
       client.disconnect("the instance does not respond to health checks");
+      for (const other of this.ready) other.checkLeader();
       this.reportOutage();
     }
   }
