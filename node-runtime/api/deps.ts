@@ -90,9 +90,16 @@ export function getClientStore({ regions, store }: Pick<AppDeps, "regions" | "st
 }
 
 /** This node's own report. Undefined if all of the workload's data is in the store. */
-export function getRedundancy({ slot, state }: Pick<AppDeps, "slot" | "state">): Redundancy | undefined {
+export function getRedundancy({
+  slot,
+  state,
+  cluster,
+}: Pick<AppDeps, "slot" | "state" | "cluster">): Redundancy | undefined {
   if (slot.workload.redundancy === undefined) return undefined;
-  return state.phase === "ready" ? slot.workload.redundancy() : unknownRedundancy;
+  if (state.phase !== "ready") return unknownRedundancy;
+  const report = slot.workload.redundancy();
+  // The rolling update that raises the quota must not wait for writes.
+  return cluster?.current?.hasNoSpaceAlarm === true ? { ...report, acceptsWrites: true } : report;
 }
 
 const singleNodeClusters = new WeakMap<AppDeps["identity"], Cluster>();

@@ -44,6 +44,8 @@ export interface ClusterStats {
 
 export interface Cluster {
   readonly engine: "embedded" | "etcd";
+  /** If true, etcd rejects all writes, including presence records. */
+  readonly hasNoSpaceAlarm?: boolean;
   raftStatus(): RaftStatus;
   /** All nodes, this one first. */
   nodes(): readonly NodeEntry[];

@@ -1,4 +1,5 @@
 /** The `Cluster` implementation for a node that uses etcd. */
+import { hasAlarm } from "../store/etcd/alarms.ts";
 import type { Cluster, ClusterStats, RaftStatus } from "./cluster.ts";
 import type { ClusterEvent, NumberedEvent } from "./events/event.ts";
 import type { EventQuery } from "./events/event-log.ts";
@@ -46,6 +47,10 @@ export class EtcdCluster implements Cluster {
 
   get integrity() {
     return this.#components.integrity;
+  }
+
+  get hasNoSpaceAlarm(): boolean {
+    return hasAlarm(this.#options.monitor.current?.errors ?? [], "NOSPACE");
   }
 
   raftStatus(): RaftStatus {
