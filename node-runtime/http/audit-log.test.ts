@@ -180,7 +180,9 @@ test("names every successful deletion at any log level, even if there are many",
     const { body } = await send("POST", "/api/v1/tasks", { type: "work" });
     const cancel = `/api/v1/tasks/${(body as { id: string }).id}/cancel`;
     await send("POST", cancel, {});
-    expected.push(entry, cancel);
+    const purge = cancel.replace("cancel", "purge");
+    await call(url, purge, { method: "POST", headers: asAdmin });
+    expected.push(entry, cancel, purge);
   }
   assert.deepEqual(
     records.filter((record) => record["audit"] === true).map((record) => record["path"]),

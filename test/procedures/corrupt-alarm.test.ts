@@ -1,6 +1,6 @@
 /** etcd has detected corruption on one member: it rejects all writes, and only that member is unhealthy. */
 import assert from "node:assert/strict";
-import { test } from "node:test";
+import { test, type TestContext } from "node:test";
 import { raiseAlarm } from "../../node-runtime/cluster/testing/raise-alarm.ts";
 import { RunningCluster } from "../support/running-cluster.ts";
 import { until } from "../support/until.ts";
@@ -11,8 +11,14 @@ interface Member {
   healthy: boolean;
 }
 
-test("an alarm affects only its member's health, and clears when the member is removed", async (t) => {
-  const nodes = await RunningCluster.start(t, 3);
+// MAIF and Grape drain a member before they remove it, which needs writes.
+for (const system of ["coordinator", "maif", "grape"]) {
+  test(`${system}: an alarm affects only its member's health, and clears when the member is removed`, (t) =>
+    checkAlarm(t, system));
+}
+
+async function checkAlarm(t: TestContext, system: string): Promise<void> {
+  const nodes = await RunningCluster.start(t, 3, { system });
   await nodes.put("node-1", "probe", 1);
   const { members } = (await nodes.expectOk("node-1", "/api/v1/cluster/members")) as { members: Member[] };
   const third = members.find((member) => member.node_id === "node-3");
@@ -29,7 +35,7 @@ test("an alarm affects only its member's health, and clears when the member is r
     await nodes.readiness(id, ({ status, reasons }) => status === 200 && /differs/.test(reasons.join()));
     assert.equal((await nodes.request(id, "/api/v1/health")).status, 200, "a restart wouldn't help");
     assert.equal((await nodes.expectOk(id, "/api/v1/kv/probe"))["value"], 1);
-    const health = await until("the roll call has it", 30_000, async () => {
+    const health = await until("the member poll shows it", 30_000, async () => {
       const { quorum, reason } = (await nodes.expectOk(id, "/api/v1/cluster/health")) as {
         quorum: { healthy: number };
         reason: string | null;
@@ -61,4 +67,4 @@ test("an alarm affects only its member's health, and clears when the member is r
   await nodes.put("node-1", "after", 1);
   assert.equal((await nodes.expectOk("node-2", "/api/v1/cluster/integrity"))["status"], "consistent");
   await nodes.ready(["node-1", "node-2"]);
-});
+}
