@@ -29,11 +29,7 @@ async function createForTarget(name: string, args: StackArgs): Promise<Record<st
     tellLosses("kubernetes", args);
     return { ...(await (await loadAws()).joinRegions(name, args)) };
   }
-  // A different target is a different component, which would start without the data.
-  new FixedOptions(`${name}-target`, {
-    values: { "target.kind": args.target?.kind ?? "single-node" },
-    way: "To migrate, deploy a new stack and restore a backup into it.",
-  });
+  fixTarget(name, args);
   if (usesEks(args)) {
     const { cluster, eks } = await (await loadAws()).createEksRegion(name, args);
     return { ...getKubernetesOutputs(cluster), kubeconfig: eks.kubeconfig, natAddresses: eks.natAddresses };
@@ -106,4 +102,14 @@ function getAccessOutputs({
   backupPassword,
 }: Cluster): Record<string, unknown> {
   return { tryIt, access, adminToken, caCertificate, backupPassword };
+}
+
+/** A different target or platform is a different component, which would start without the data and delete the old one. */
+export function fixTarget(name: string, args: StackArgs): void {
+  const kind = args.target?.kind ?? "single-node";
+  const platform = kind === "kubernetes" && { "regions.list[].platform": usesEks(args) ? "eks" : "existing" };
+  new FixedOptions(`${name}-target`, {
+    values: { "target.kind": kind, ...platform },
+    way: "To migrate, deploy a new stack and restore a backup into it.",
+  });
 }

@@ -14,7 +14,7 @@ import {
 } from "@quorumkit/schema";
 import { unwrap as unwrapSchema } from "@quorumkit/schema/internal/kit/walk.ts";
 import { z } from "zod";
-import { createCluster } from "../../stacks/cluster.ts";
+import { createCluster, fixTarget } from "../../stacks/cluster.ts";
 import { captureRegistrations } from "./mocks.ts";
 import { readStackCluster } from "../support/stack-files.ts";
 import { root } from "../support/toolchain.ts";
@@ -49,6 +49,7 @@ async function register(wire: Properties): Promise<Resource[]> {
     const args = mapAt(argsFromWire(wire));
     // The stacks' program would contact Kubernetes.
     if (mapAt(args, "target")["kind"] !== "kubernetes") return createCluster("cluster", args as unknown as StackArgs);
+    fixTarget("cluster", args as unknown as StackArgs);
     const secret =
       args["regions"] === undefined ? {} : { regions: { secret: pulumi.secret("0123456789abcdef".repeat(4)) } };
     return new KubernetesCluster("cluster", layer(args, secret) as unknown as StackArgs);
@@ -143,6 +144,11 @@ const specChanges: [string, Properties, string | number | Properties][] = [
   ["regions.here", production, "us-east"],
   ["regions.list.[].name", production, replaceInProduction('"us-west"', '"pacific"')],
   ["regions.list.[].domain", production, replaceInProduction("us-west.internal", "west.internal")],
+  [
+    "regions.list.[].platform",
+    replaceInProduction('"name":"us-west"', '"name":"us-west","platform":"eks"'),
+    production,
+  ],
 ];
 
 for (const [option, before, change] of specChanges) {
@@ -161,7 +167,6 @@ const checkedLive = [
   "target.kubernetes.cloud",
   "target.kubernetes.storage_class",
   "regions.list.[].provider",
-  "regions.list.[].platform",
   "regions.list.[].machines.region",
 ];
 
