@@ -11,6 +11,7 @@ import { type DrillResult, type BackupStatus, getCopyStatuses, readBackupStatus,
 import type { RepositorySettings } from "./repository/location.ts";
 import type { LocationSurvey } from "./repository/survey.ts";
 import { type BackupOperation, FailureTracker } from "./writer/failures.ts";
+import { toRestoreTarget } from "./repository/record.ts";
 import { BackupScheduler } from "./writer/scheduler.ts";
 import type { RunningBackup } from "./writer/session.ts";
 import { describeBackupLag } from "./lag.ts";
@@ -92,7 +93,7 @@ export class BackupService {
       source,
       store,
       open: openStorage,
-      maker: { cluster, system, nodeId, version, now },
+      maker: { cluster, system, nodeId, version, now, getRestoreTarget: () => toRestoreTarget(config.current.restore) },
       failures: this.#failures,
     };
     const keeper = new BackupScheduler({

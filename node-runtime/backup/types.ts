@@ -109,6 +109,8 @@ export interface BackupRecord extends StateOwner, Timeline {
   /** The node that created the backup, and its release. */
   readonly nodeId: string;
   readonly version: string;
+  /** The point that `restore` selected in the node's config at the time, which proves that the option is a leftover. */
+  readonly restoreTarget?: string;
   /** First revision of a delta, or the image's revision for a full backup. */
   readonly fromRevision: number;
   readonly toRevision: number;
@@ -232,6 +234,7 @@ export interface BackupAuthor extends StateOwner {
   readonly nodeId: string;
   readonly version: string;
   readonly now: () => number;
+  readonly getRestoreTarget?: () => string | undefined;
 }
 
 export type BackupWriter = BackupAuthor & Timeline;

@@ -1,6 +1,6 @@
 /** The stored format of a backup record: JSON with snake_case keys. */
 import { randomBytes } from "node:crypto";
-import { checksumOf } from "@quorumkit/schema";
+import { checksumOf, type NodeConfig } from "@quorumkit/schema";
 import { z } from "zod";
 import { BackupError } from "../errors.ts";
 import type { BackupKind, BackupRecord, DatasetSnapshot } from "../types.ts";
@@ -45,6 +45,8 @@ const formatTwo = formatOne.extend({
   parent: z.string().nullable(),
   recorded_at: z.iso.datetime(),
   uncounted_milliseconds: z.int(),
+  // Releases that do not know this field ignore it.
+  restore_target: z.string().optional(),
 });
 
 const formatThree = formatTwo.extend({
@@ -55,6 +57,13 @@ const formatThree = formatTwo.extend({
     manifest: z.object({ name: z.string(), size_bytes: z.int().nonnegative(), stored_digest: hexDigest }),
   }),
 });
+
+/** Returns undefined unless the option selects a state before the latest. */
+export function toRestoreTarget(restore: NodeConfig["restore"]): string | undefined {
+  const { at = "latest", revision, versionsAt } = restore ?? {};
+  if (at === "latest" && (revision ?? versionsAt) === undefined) return undefined;
+  return JSON.stringify({ at, revision, versions_at: versionsAt });
+}
 
 /** Returns the fields shared by record files and API responses. The duration is omitted because its name differs. */
 export function recordFields(record: BackupRecord) {
@@ -88,6 +97,7 @@ export function encodeRecord(record: BackupRecord): Buffer {
     recorded_at: record.recordedAt.toISOString(),
     uncounted_milliseconds: record.uncountedMilliseconds,
     took_milliseconds: record.tookMilliseconds,
+    ...(record.restoreTarget !== undefined && { restore_target: record.restoreTarget }),
     ...(datasets && { datasets: encodeDatasets(datasets) }),
   };
   return Buffer.from(JSON.stringify({ ...fields, checksum: checksumOf(fields) }));
@@ -145,6 +155,7 @@ export function decodeRecord(id: string, bytes: Uint8Array): BackupRecord {
     parent: added?.parent ?? null,
     recordedAt: new Date(added?.recorded_at ?? fields.to_time),
     uncountedMilliseconds: added?.uncounted_milliseconds ?? 0,
+    ...(added?.restore_target !== undefined && { restoreTarget: added.restore_target }),
     kind: fields.kind,
     cluster: fields.cluster,
     system: fields.system,

@@ -156,7 +156,7 @@ export class ObjectStoreRepository implements BackupRepository {
   async #write(
     kind: BackupRecord["kind"],
     position: Position,
-    { cluster, system, timeline, generation, ancestors, nodeId, version, now }: BackupWriter,
+    { cluster, system, timeline, generation, ancestors, nodeId, version, now, getRestoreTarget }: BackupWriter,
     blocks: AsyncGenerator<Uint8Array>,
     summary: () => Pick<BackupRecord, "items" | "digest">,
   ): Promise<BackupRecord> {
@@ -181,11 +181,13 @@ export class ObjectStoreRepository implements BackupRepository {
       const datasets = await this.#datasets?.store(files, { timeline, verify: kind === "full", now, onFile });
       const tookMilliseconds = Math.max(0, now() - began);
       const owner = { cluster, system, timeline, generation, ancestors, nodeId, version };
+      const restoreTarget = getRestoreTarget?.();
       const record: BackupRecord = {
         ...(datasets === undefined ? { format: 2 } : { format: 3, datasets }),
         id,
         kind,
         ...owner,
+        ...(restoreTarget !== undefined && { restoreTarget }),
         ...position,
         ...summary(),
         ...stored,

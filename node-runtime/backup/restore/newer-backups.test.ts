@@ -72,6 +72,12 @@ describe("a leftover restore", () => {
     }
   });
 
+  test("is rejected if the cluster has kept running with the same target in its config", async () => {
+    await backUp("primary", 20, day(2), { ...testWriter, getRestoreTarget: () => '{"at":"latest","revision":10}' });
+    await assert.rejects(plan({ revision: 10 }), /newer backups/);
+    assert.equal((await plan({ revision: 11 })).revision, 11);
+  });
+
   test("is rejected if the newer backups are unreadable", async () => {
     const id = await backUp("primary", 11, day(1));
     await writeFile(join(directory, "primary", "orders", "delta", `${id}.json`), "corrupted");

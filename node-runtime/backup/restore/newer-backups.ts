@@ -9,7 +9,7 @@ import { BackupError } from "../errors.ts";
 import { lastBackup } from "../repository/chain.ts";
 import { listCopies, type RepositorySettings, storageDefaults } from "../repository/location.ts";
 import { openObjectStore, openRepository } from "../repository/open.ts";
-import { parseRecordId } from "../repository/record.ts";
+import { parseRecordId, toRestoreTarget } from "../repository/record.ts";
 import { hasOwner } from "../repository/timelines.ts";
 import type { BackupRecord, RestorePoint } from "../types.ts";
 import { revisionGap } from "./restore-data.ts";
@@ -102,9 +102,11 @@ async function findNewerBackups(planned: PlannedRestore, own: OwnLocation): Prom
     .filter(({ toRevision, toTime }) => toRevision > point.revision || toTime > lastBackup(point).toTime);
   if (later.length === 0) return [];
   const records = await readRecords(planned, own);
-  // PITR omits the rest of its timeline on purpose. So does `copied`, at the source.
+  const target = toRestoreTarget(restore);
+  // PITR omits the rest of its timeline on purpose, unless the cluster has kept running with that target in its config.
+  // `copied` does so too, at the source.
   const mayStopEarly =
-    restore.at !== "latest" || (restore.revision ?? restore.versionsAt) !== undefined || own.location === source;
+    target === undefined ? own.location === source : !later.some(({ id }) => records.get(id)?.restoreTarget === target);
   return later.filter(({ id, toRevision, toTime }) => {
     const record = records.get(id);
     const isAhead = !mayStopEarly && toRevision > point.revision;
