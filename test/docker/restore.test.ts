@@ -33,6 +33,7 @@ test("after losing everything but the bucket, four steps restore every key", asy
     target: { compose: { docker_host: engine.host, node_port: nodePort, start_timeout: "5m" } },
   });
   await scenario.fill(addresses[0] ?? "");
+  await scenario.rotatePassword();
 
   await loseHost();
   await scenario.loseState();

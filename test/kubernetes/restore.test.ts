@@ -16,6 +16,7 @@ test("after losing everything but the bucket, four steps restore every key", asy
     target: { kubernetes: { kubeconfig: kubernetes.kubeconfig, scheduling: { spread: "preferred" } } },
   });
   await scenario.fill(await scenario.address());
+  await scenario.rotatePassword();
 
   await kubernetes.kubectl("delete", "namespace", "orders");
   const policies = "validatingadmissionpolicies,validatingadmissionpolicybindings";

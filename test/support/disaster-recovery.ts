@@ -5,7 +5,10 @@ import { join } from "node:path";
 import type { TestContext } from "node:test";
 import { layer } from "@quorumkit/schema";
 import { parse } from "yaml";
+import { openRepository } from "../../node-runtime/backup/repository/open.ts";
+import { folderSettings } from "../../node-runtime/backup/repository/testing/fixtures.ts";
 import { tryRun } from "./command.ts";
+import { findCommands } from "./markdown.ts";
 import { type Changes, createProject, type Project } from "./pulumi-project.ts";
 import { root } from "./toolchain.ts";
 import { until } from "./until.ts";
@@ -58,10 +61,24 @@ export class DisasterRecovery {
   }
 
   /** Runs the commands under a heading, which must succeed. @returns their output */
-  async runSection(heading: string): Promise<string> {
+  runSection(heading: string): Promise<string> {
+    return this.#run(block(heading, "sh"));
+  }
+
+  /** Follows docs/key-rotation.md, and saves the new password. The old one must be revoked when `pulumi up` returns. */
+  async rotatePassword(): Promise<void> {
+    const password = (await readFile(join(this.project.directory, "backup-password.txt"), "utf8")).trim();
+    const settings = folderSettings(this.buckets.bucketFolder("acme-backups"), { password, create: false });
+    await (await openRepository(settings)).close();
+    await this.#run(`export PULUMI_SKIP_CONFIRMATIONS=true\n${findCommands("key-rotation", "-backup-password")}`);
+    await assert.rejects(openRepository(settings), { code: "backup-wrong-key" });
+    await this.runSection("Before you need it");
+  }
+
+  async #run(commands: string): Promise<string> {
     const { directory, environment } = this.project;
     const options = { cwd: directory, env: { ...process.env, ...environment }, timeout: 600_000 };
-    const { code, stdout, stderr } = await tryRun("sh", ["-ec", block(heading, "sh")], options);
+    const { code, stdout, stderr } = await tryRun("sh", ["-ec", commands], options);
     assert.equal(code, 0, stdout + stderr);
     return stdout + stderr;
   }

@@ -14,6 +14,7 @@ test("after losing everything but the bucket, four steps restore every key", asy
   const tunnel = await host.forward(8080);
   resources.defer(() => tunnel.close());
   await scenario.fill(tunnel.address);
+  await scenario.rotatePassword();
 
   const unit = "quorumkit-orders-1.service";
   const files = `/etc/systemd/system/${unit} /etc/quorumkit /opt/quorumkit /var/lib/quorumkit*`;
