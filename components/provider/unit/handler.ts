@@ -1,6 +1,6 @@
 /** `quorumkit:host:NodeUnit`: a node that runs as a systemd unit on a host reached over SSH. Its ID is `host/unit`. */
 import { basename } from "node:path";
-import { checksumOf, configChecksum, parseDuration, type NodeConfig, shellQuote } from "@quorumkit/schema";
+import { checksumOf, configChecksum, mapAt, parseDuration, type NodeConfig, shellQuote } from "@quorumkit/schema";
 import { waitForOwnRotations } from "../backup/password-rotation.ts";
 import { Claims, isOwnedBy, createOwnerRecord, parseOwner } from "../core/ownership.ts";
 import type { CheckFailure, Context, DiffResult, Handler, PreviewHandler, Properties } from "../core/handler.ts";
@@ -182,6 +182,8 @@ async function observeAndPlan(inputs: NodeUnitInputs, old: Properties, bundle: B
     answer: answer?.nodeId === wanted.node.id ? answer : undefined,
     // The unit names the runtime by its checksum, so a different unit file means a different runtime or different limits.
     runtime: remote.unitText === wantedUnit ? "current" : "outdated",
+    // The files on the host prove nothing: an interrupted update may have written them without a reload.
+    changedFiles: Object.keys(inputs.files ?? {}).filter((name) => inputs.files?.[name] !== mapAt(old, "files")[name]),
   };
   return { decision: planReconcile(recorded, observed, wanted), observed, places, remote, wantedUnit, answer };
 }
