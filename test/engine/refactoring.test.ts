@@ -115,7 +115,7 @@ test("a node keeps running after a forced replacement of its resource", async ()
   const pid = await nodeWith("a", "b");
   const { deployment } = (await stack.exportStack()) as { deployment: { resources: { urn: string }[] } };
   const children = deployment.resources.filter(({ urn }) => urn.includes("SingleNode$")).map(({ urn }) => urn);
-  assert.equal(children.length, 5);
+  assert.equal(children.length, 6);
   await stack.up({ replace: children });
   assert.equal(await nodeWith("a", "b"), pid);
 });
