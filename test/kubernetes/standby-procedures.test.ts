@@ -65,6 +65,14 @@ async function replaceMember(stack: KubernetesStack, pod: string): Promise<void>
   await untilAllowed("1");
 }
 
+/** For each system, an option that cannot change, and a change of it. */
+const migrations = {
+  maif: ["artifacts.storage.backend", { artifacts: { storage: { backend: "s3", s3: { bucket: "blocks" } } } }],
+  grape: ["system", { system: "maif" }],
+  coordinator: ["system", { system: "maif" }],
+  ollamamax: ["model_servers.placement", { model_servers: { placement: "beside", keep_models: false } }],
+} as const;
+
 for (const system of ["maif", "grape", "coordinator", "ollamamax"] as const) {
   test(system, async (t) => {
     const { name } = getWorkload(system);
@@ -77,6 +85,7 @@ for (const system of ["maif", "grape", "coordinator", "ollamamax"] as const) {
       backup: { enabled: true, storage },
       system,
       [name]: (await fixture.setUp?.(t, kubernetes.hostAddress)) ?? {},
+      ...(system === "ollamamax" && { model_servers: { placement: "external" } }),
       target: {
         kubernetes: {
           keep_data: false,
@@ -103,12 +112,9 @@ for (const system of ["maif", "grape", "coordinator", "ollamamax"] as const) {
     await load.write(30);
 
     await t.test("a change that abandons the data is rejected", async () => {
-      await stack.write(
-        system === "maif"
-          ? { artifacts: { storage: { backend: "s3", s3: { bucket: "blocks" } } } }
-          : { system: "maif" },
-      );
-      await assert.rejects(stack.stack.preview(), /(artifacts\.storage\.backend|system) cannot change/);
+      const [option, change] = migrations[system];
+      await stack.write(change);
+      await assert.rejects(stack.stack.preview(), new RegExp(`${option} cannot change`));
     });
 
     await t.test("rolling update", async (t) => {
