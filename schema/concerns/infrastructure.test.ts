@@ -114,7 +114,7 @@ describe("ranges and formats", () => {
     ["consensus.snapshot_threshold", 99, "snapshot_threshold must be between 100 and 1000000, got 99"],
     ["consensus.max_log_size", 5_000],
     ["consensus.max_batch_size", 129, "max_batch_size must be between 1 and 128, got 129"],
-    ["consensus.quota", "16Gi", "quota must be between 64Mi and 8Gi, got 16Gi"],
+    ["consensus.quota", "16Gi", "quota must be between 64Mi and 10Gi, got 16Gi"],
     ["consensus.endpoints", ["https://etcd-1:2379", "https://[fd00::1]:2379"]],
     ["storage.max_size", "100GB"],
     ["storage.retention_period", "30m", "retention_period must be between 1h0m0s and 87600h0m0s, got 30m"],
