@@ -75,3 +75,6 @@ export function measureCatchUp(
 
 /** How long a member may catch up or drain without progress. */
 export const catchUpStallMilliseconds = 180_000;
+
+/** Copies of each shard or block, unless the spec sets a number or the cluster has fewer members. */
+export const defaultReplicationFactor = 3;

@@ -74,9 +74,3 @@ export function hasReplicatedData({ keyspaces, datasets }: WorkloadData): boolea
 export function hasMemberCopies({ offload, datasets }: WorkloadData): boolean {
   return offload !== undefined || datasets.some((dataset) => "managed" in dataset);
 }
-
-/** Whether each member holds only a part of the data, so that no cluster can be rebuilt from one of them. */
-export function isSharded({ replicationFactor }: WorkloadData, config: NodeConfig): boolean {
-  const members = 1 + config.cluster.peers.filter(({ role }) => role === "member").length;
-  return (replicationFactor?.(config) ?? members) < members;
-}

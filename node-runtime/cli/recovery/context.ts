@@ -79,9 +79,13 @@ export function requireNode(config: NodeConfig, nodeId: string): void {
 /** @throws CommandError if the node is not a member of a multi-member cluster */
 export function requireCluster(config: NodeConfig): void {
   if (config.consensus.mode === "managed" && config.node.role === "member" && config.cluster.peers.length > 0) return;
+  const withoutPeers =
+    config.cluster.joinAddress === undefined
+      ? "is a single node without other members. To restore a backup, use quorumkit-node restore-data"
+      : "cannot check the other members, because its config has only cluster.join_address. List them in cluster.peers";
   const detail =
     config.cluster.peers.length === 0
-      ? `${config.node.id} is a single node without other members. To restore a backup, use quorumkit-node restore-data`
+      ? `${config.node.id} ${withoutPeers}`
       : `${config.node.id} is not a member with a managed etcd: run this command on a member`;
   throw new CommandError(detail, exitCode.failure);
 }

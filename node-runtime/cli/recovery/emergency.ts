@@ -1,6 +1,4 @@
 /** The local host's part of the emergency procedures `recover restart`, `split-brain` and `force-single`. */
-import { getWorkload } from "@quorumkit/schema/internal/workloads.ts";
-import { isSharded } from "@quorumkit/schema/internal/workloads/data.ts";
 import type { NodeConfig } from "@quorumkit/schema";
 import { isNewlyRestored, readLocalData } from "../../cluster/formation/records.ts";
 import { quorumSize } from "../../cluster/membership/quorum.ts";
@@ -12,6 +10,7 @@ import {
   startLocal,
   stopLocal,
 } from "../../fault-tolerance/reconciler/actions/local-node.ts";
+import { hasPartialData } from "../../fault-tolerance/reconciler/actions/member-data.ts";
 import {
   respondingNodes,
   type ClusterFacts,
@@ -172,7 +171,7 @@ export async function forceSingleCommand(options: ForceSingleOptions, output: Ou
       return;
     }
     requireQuorumLost(facts, options, config.cluster.name);
-    const isPartial = isSharded(getWorkload(config.system).data, config);
+    const isPartial = await hasPartialData(config);
     if (isPartial && options.acceptPartialData !== true) {
       throw new CommandError(
         `${config.node.id} has only a part of the data, because replication_factor is below the number of members. Nothing was changed. ` +

@@ -1,7 +1,6 @@
 /** `recover inspect` and `recover reset`. `quorumkit recover` runs them in one-off containers. */
-import { getWorkload } from "@quorumkit/schema/internal/workloads.ts";
-import { isSharded } from "@quorumkit/schema/internal/workloads/data.ts";
 import {
+  hasPartialData,
   inspectMemberData,
   type MemberData,
   scheduleReset,
@@ -22,7 +21,7 @@ export async function inspectCommand(options: CommonOptions, output: Output): Pr
             term: data.term,
             index: data.index,
             unchecked: data.unchecked,
-            ...(isSharded(getWorkload(config.system).data, config) && { partial: true }),
+            ...((await hasPartialData(config)) && { partial: true }),
           }
         : data;
     printResult(output, { ok: true, node_id: config.node.id, ...fields }, `${config.node.id}: ${describeData(data)}`);

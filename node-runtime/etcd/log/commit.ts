@@ -5,15 +5,7 @@
  */
 import { open, readdir } from "node:fs/promises";
 import { join } from "node:path";
-import {
-  crc32c,
-  parseVarintFields,
-  encodeFrame,
-  LogFile,
-  selectLogFiles,
-  recordTypes,
-  encodeVarint,
-} from "./record.ts";
+import { crc32c, findField, encodeFrame, readRecords, selectLogFiles, recordTypes, encodeVarint } from "./record.ts";
 
 /** The end of a file's records, and the state needed to append there. */
 interface LogTail {
@@ -33,7 +25,7 @@ export async function commitWholeLog(directory: string): Promise<number | undefi
   const end = await readTail(path);
   // A file without entries is named after the index of its first future entry.
   const last = end.index ?? Number.parseInt(name.slice(17, 33), 16) - 1;
-  const commit = end.state === undefined ? undefined : parseVarintFields(end.state).get(3);
+  const commit = findField(end.state, 3);
   if (end.state === undefined || commit === undefined) return undefined;
   if (commit.value >= last) return commit.value;
   const data = Buffer.concat([end.state.subarray(0, commit.start), Buffer.from(encodeVarint(last))]);
@@ -49,20 +41,11 @@ export async function commitWholeLog(directory: string): Promise<number | undefi
 }
 
 async function readTail(path: string): Promise<LogTail> {
-  const file = await LogFile.open(path);
-  const end: LogTail = { at: 0, crc: 0, state: undefined, index: undefined };
-  try {
-    for (;;) {
-      const framed = await file.readFrame(end.at);
-      if (framed === undefined || "beyond" in framed || framed.record === undefined) return end;
-      const { type, crc, data } = framed.record;
-      // A torn write is overwritten.
-      if (type !== recordTypes.checksum && crc32c(data, end.crc) !== crc) return end;
-      if (type === recordTypes.state) end.state = Uint8Array.from(data);
-      if (type === recordTypes.entry) end.index = parseVarintFields(data).get(3)?.value;
-      [end.at, end.crc] = [framed.end, crc];
-    }
-  } finally {
-    await file.close();
+  const tail: LogTail = { at: 0, crc: 0, state: undefined, index: undefined };
+  for await (const { type, crc, data, end } of readRecords(path)) {
+    if (type === recordTypes.state) tail.state = Uint8Array.from(data);
+    if (type === recordTypes.entry) tail.index = findField(data, 3)?.value;
+    [tail.at, tail.crc] = [end, crc];
   }
+  return tail;
 }

@@ -65,17 +65,32 @@ export function parseRecord(bytes: Buffer): LogRecord | undefined {
   return knownTypes.has(record.type) ? record : undefined;
 }
 
-/** Parses a message's varint fields and their offsets. Stops at the first field of another type. */
-export function parseVarintFields(bytes: Uint8Array): Map<number, { value: number; start: number }> {
-  const fields = new Map<number, { value: number; start: number }>();
-  for (let at = 0; at < bytes.length;) {
-    const tag = decodeVarint(bytes, at);
-    const value = tag === undefined || tag.value % 8 !== 0 ? undefined : decodeVarint(bytes, tag.end);
-    if (tag === undefined || value === undefined) break;
-    fields.set(tag.value / 8, { value: value.value, start: tag.end });
-    at = value.end;
+interface Field {
+  number: number;
+  /** The value of a varint, or the length of `bytes`. */
+  value: number;
+  /** Offset of `value` in the message. */
+  start: number;
+  bytes: Uint8Array | undefined;
+}
+
+/** Parses the varint and length-delimited fields of a protobuf message. Stops at the first field of another type. */
+export function parseFields(message: Uint8Array = new Uint8Array()): Field[] {
+  const fields: Field[] = [];
+  for (let at = 0; at < message.length;) {
+    const tag = decodeVarint(message, at);
+    const varint = tag && [0, 2].includes(tag.value % 8) ? decodeVarint(message, tag.end) : undefined;
+    if (tag === undefined || varint === undefined) break;
+    const { value, end } = varint;
+    const bytes = tag.value % 8 === 2 ? message.subarray(end, end + value) : undefined;
+    fields.push({ number: tag.value >> 3, value, start: tag.end, bytes });
+    at = end + (bytes?.length ?? 0);
   }
   return fields;
+}
+
+export function findField(message: Uint8Array | undefined, number: number): Field | undefined {
+  return parseFields(message).find((field) => field.number === number);
 }
 
 /** Encodes a record with its frame, as etcd writes it. */
@@ -186,5 +201,22 @@ export class LogFile {
     const { bytesRead } = await this.#file.read(chunk, 0, chunk.length, from);
     this.#chunk = chunk.subarray(0, bytesRead);
     this.#start = from;
+  }
+}
+
+/** Yields a file's records, each with the offset of the next one. A torn write ends them. */
+export async function* readRecords(path: string): AsyncGenerator<LogRecord & { end: number }> {
+  const file = await LogFile.open(path);
+  try {
+    for (let offset = 0, checksum = 0; ;) {
+      const framed = await file.readFrame(offset);
+      if (framed === undefined || "beyond" in framed || framed.record === undefined) return;
+      const { record, end } = framed;
+      if (record.type !== recordTypes.checksum && crc32c(record.data, checksum) !== record.crc) return;
+      yield { ...record, end };
+      [offset, checksum] = [end, record.crc];
+    }
+  } finally {
+    await file.close();
   }
 }

@@ -1,6 +1,7 @@
 /** The workload's options, converted to its internal units: milliseconds and bytes. */
 import { availableParallelism, totalmem } from "node:os";
 import { join } from "node:path";
+import { defaultReplicationFactor } from "@quorumkit/schema/internal/redundancy.ts";
 import { engineOfNode, type NodeConfig, parseDuration, parseSize, quotaOf } from "@quorumkit/schema";
 import { usesWeaviate } from "@quorumkit/schema/internal/workloads/vectors/engine.ts";
 import { computeIndexBudget } from "@quorumkit/schema/internal/workloads/vectors/memory.ts";
@@ -108,7 +109,7 @@ export function vectorSettings(config: NodeConfig): VectorSettings {
     },
     weaviate: {
       shards: vectors.shards.count,
-      replicationFactor: vectors.replicationFactor ?? 3,
+      replicationFactor: vectors.replicationFactor ?? defaultReplicationFactor,
       offloadAfter: parseDuration(vectors.weaviate.offloadAfter),
       maxBacklogBytes: quotaOf(config) / 8,
       memoryLimit: Math.max(memoryBudget, minWeaviateMemory),

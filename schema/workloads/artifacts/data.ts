@@ -1,3 +1,4 @@
+import { defaultReplicationFactor } from "../../redundancy.ts";
 import type { NodeConfig } from "../../node-config.ts";
 import type { WorkloadData } from "../data.ts";
 
@@ -27,6 +28,6 @@ export const data: WorkloadData = {
     },
   ],
   replicationFactor: ({ artifacts }) =>
-    artifacts.storage.backend === "s3" ? undefined : (artifacts.replicationFactor ?? 3),
+    artifacts.storage.backend === "s3" ? undefined : (artifacts.replicationFactor ?? defaultReplicationFactor),
   drillOptions: { garbage_collection: { enabled: false }, repair: { enabled: false } },
 };

@@ -1,3 +1,4 @@
+import { defaultReplicationFactor } from "../../redundancy.ts";
 import type { TypedWorkload } from "../definition.ts";
 import { data } from "./data.ts";
 import { artifactMetrics } from "./metrics.ts";
@@ -20,7 +21,7 @@ export const artifactsWorkload: TypedWorkload<typeof shape> = {
   regionOptions: ["artifacts.placement.specificRegions", "artifacts.placement.onPremisesRegions"],
   storesAllData,
   implicitValues: {
-    "artifacts.replicationFactor": ({ members }) => Math.min(3, members),
+    "artifacts.replicationFactor": ({ members }) => Math.min(defaultReplicationFactor, members),
     "artifacts.storage.directory": ({ dataDir }) => `${dataDir}/artifacts`,
   },
   clusterDefaults: ({ regions }) => {

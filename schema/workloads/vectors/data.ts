@@ -1,3 +1,4 @@
+import { defaultReplicationFactor } from "../../redundancy.ts";
 import type { WorkloadData } from "../data.ts";
 import { usesWeaviate } from "./engine.ts";
 
@@ -11,7 +12,8 @@ export const data: WorkloadData = {
   ],
   offload: { prefix: "vectors/documents/", isEnabled: usesWeaviate },
   datasets: [{ name: "vector-index", kind: "derived", backup: false, replication: "regional" }],
-  replicationFactor: (config) => (usesWeaviate(config) ? (config.vectors.replicationFactor ?? 3) : undefined),
+  replicationFactor: (config) =>
+    usesWeaviate(config) ? (config.vectors.replicationFactor ?? defaultReplicationFactor) : undefined,
   // A drill runs beside the real node, which needs the memory for its own graphs.
   drillOptions: { index: { type: "flat" } },
 };

@@ -1,3 +1,4 @@
+import { defaultReplicationFactor } from "../../redundancy.ts";
 import type { TypedWorkload } from "../definition.ts";
 import { data } from "./data.ts";
 import { weaviate } from "./engine.ts";
@@ -17,5 +18,5 @@ export const vectorsWorkload: TypedWorkload<typeof shape> = {
   routes,
   rules,
   clusterRules,
-  implicitValues: { "vectors.replicationFactor": ({ members }) => Math.min(3, members) },
+  implicitValues: { "vectors.replicationFactor": ({ members }) => Math.min(defaultReplicationFactor, members) },
 };

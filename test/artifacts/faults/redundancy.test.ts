@@ -106,3 +106,32 @@ test("quorum recovery refuses a member that has only some of the blocks", async 
   const accepted = await recover("force-single", "--no-start", "--yes", "--accept-partial-data");
   assert.equal(accepted.code, 0, accepted.errors);
 });
+
+test("quorum recovery counts the members that no config lists", async (t) => {
+  const config = { consensus: { snapshot_threshold: 100 } };
+  const cluster = await startMembers(t, 3, config);
+  const isPartial = async (id: string) => {
+    const { code, out, errors } = await runProcess("recover", "inspect", "--json", "--config", cluster.setup(id).file);
+    assert.equal(code, 0, errors);
+    return (JSON.parse(out) as { partial?: true }).partial === true;
+  };
+  const change = (route: string, body: object) =>
+    until(route, 60_000, () => cluster.expectOk("node-1", `/api/v1/cluster/${route}`, { method: "POST", body }));
+  assert.equal(await isPartial("node-1"), false);
+
+  const added = await cluster.cluster.addSetup();
+  await change("add-node", { node_id: added.id, address: `127.0.0.1:${added.ports.peer}` });
+  await added.write({ ...config, cluster: { peers: [], join_address: cluster.setup("node-1").url } });
+  cluster.launch(added.id);
+  await cluster.ready();
+  await until("node-1 has logged the new voter", 30_000, async () => (await isPartial("node-1")) || undefined);
+  await assert.rejects(isPartial(added.id), /List them in cluster\.peers/);
+
+  // After these writes, a snapshot has the membership.
+  for (let index = 0; index < 220; index += 1) {
+    await cluster.expectOk("node-1", "/api/v1/kv/counter", { method: "PUT", body: { index } });
+  }
+  assert.equal(await isPartial("node-1"), true);
+  await change("remove-node", { node_id: added.id });
+  assert.equal(await isPartial("node-1"), false);
+});

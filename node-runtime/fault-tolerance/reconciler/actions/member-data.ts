@@ -1,6 +1,7 @@
 /** Inspects and resets a member's data directory. Both work from another container that mounts the same volume. */
 import { basename, join } from "node:path";
 import type { NodeConfig } from "@quorumkit/schema";
+import { getWorkload } from "@quorumkit/schema/internal/workloads.ts";
 import { BackupError } from "../../../backup/errors.ts";
 import { type DataPaths, getDataPaths, findLeftovers } from "../../../backup/restore/data-paths.ts";
 import { requireStopped } from "../../../backup/restore/guard.ts";
@@ -9,6 +10,7 @@ import { ForeignDataError } from "../../../cluster/data-ownership.ts";
 import { isNewlyRestored, type LocalData, readLocalData } from "../../../cluster/formation/records.ts";
 import { checkLog } from "../../../etcd/log/check.ts";
 import { type LogPosition, readLogPosition } from "../../../etcd/log/position.ts";
+import { countLoggedVoters } from "../../../etcd/log/voters.ts";
 import { logDirectory } from "../../../etcd/plan.ts";
 import { checkEtcd, type FileCheck } from "../state/local.ts";
 import { exists } from "../../../common/files.ts";
@@ -41,6 +43,18 @@ export async function inspectMemberData(config: NodeConfig): Promise<MemberData>
   // The file has the ID in decimal, but the API reports it in hexadecimal.
   const clusterId = own.kind === "member" ? BigInt(own.member.clusterId).toString(16) : null;
   return { state: "intact", clusterId, ...position, ...unchecked };
+}
+
+/**
+ * Whether the member holds only some of the shards or blocks, so that no cluster can be rebuilt from it alone. The config
+ * omits members that joined later, and the log omits removed members, whose copies may not have been replaced yet.
+ */
+export async function hasPartialData(config: NodeConfig): Promise<boolean> {
+  const copies = getWorkload(config.system).data.replicationFactor?.(config);
+  const log = logDirectory(config.storage);
+  if (copies === undefined || !(await exists(log))) return false;
+  const configured = 1 + config.cluster.peers.filter(({ role }) => role === "member").length;
+  return copies < configured || copies < (await countLoggedVoters(log));
 }
 
 /**

@@ -1,5 +1,6 @@
 /** Decides which members store a blob, by rendezvous hashing: adding or losing a member moves only its own share. */
 import { hash } from "node:crypto";
+import { defaultReplicationFactor } from "@quorumkit/schema/internal/redundancy.ts";
 import type { Consistency } from "../../../store/store.ts";
 import type { ClusterNode, WorkloadContext } from "../../workload.ts";
 import { decode, type DrainRecord, keys, remove, unchanged } from "../layout.ts";
@@ -93,7 +94,7 @@ export class Topology {
     // With an external etcd, nothing lists the members that are down.
     if (replicationFactor !== undefined && consensus.mode === "external") return replicationFactor;
     const configured = [node, ...cluster.peers].filter(({ role }) => role === "member").length;
-    return Math.min(replicationFactor ?? 3, Math.max(1, configured, this.members.length));
+    return Math.min(replicationFactor ?? defaultReplicationFactor, Math.max(1, configured, this.members.length));
   }
 
   /** Copies that must be on disk before a write is acknowledged. */
