@@ -8,6 +8,7 @@ const complete = { missingCopies: 0, acceptsWrites: true };
 const kinds: Record<string, Partial<MemberView>> = {
   "+": {},
   "-": { state: "unready" },
+  r: { state: "unready", reachable: true },
   x: { state: "down" },
   s: { lagging: true },
   l: { voter: false },
@@ -26,6 +27,9 @@ function members(text: string): MemberView[] {
 const cases: [string, StopPolicy, string?][] = [
   ["+++", "planned"],
   ["-++", "planned"],
+  ["rr+", "planned"],
+  ["r-+", "planned", "1 of 3 members would be ready, but a quorum needs 2; not ready: n2"],
+  ["+r+", "planned", "1 of 3 members would be ready, but a quorum needs 2; not ready: n2"],
   ["xx+", "planned"],
   ["lx+", "planned"],
   ["+x+++", "planned"],
@@ -73,7 +77,7 @@ test("a planned stop keeps the quorum and the copies, and a forced stop names wh
       if (!decision.allowed) return;
       const voters = all.filter(({ voter }) => voter).length;
       assert.ok(others.filter((letter) => "+c!".includes(letter)).length >= quorumSize(voters));
-      assert.doesNotMatch(others.join(""), first === "+" ? /[m?w]/ : /[m?wxs-]/);
+      assert.doesNotMatch(others.join(""), first === "+" ? /[m?w]/ : /[m?wxsr-]/);
     }),
   );
 });

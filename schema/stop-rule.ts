@@ -6,6 +6,8 @@ export interface MemberView {
   readonly voter: boolean;
   /** Nothing can rely on a member that is `unready`, but unlike one that is `down`, it may still vote. */
   readonly state: "ready" | "unready" | "down";
+  /** Other members reach it, so it is known to vote even while it is `unready`. */
+  readonly reachable?: boolean | undefined;
   /** It is too far behind the leader's log to commit writes promptly. */
   readonly lagging?: boolean | undefined;
   readonly redundancy?: Redundancy | undefined;
@@ -36,7 +38,11 @@ export function decideStop(members: readonly MemberView[], ids: readonly string[
   if (stopping.length === 0) return { allowed: true };
 
   const others = members.filter(({ id }) => !ids.includes(id));
-  const unready = others.filter(({ state, lagging }) => state !== "ready" || lagging === true);
+  // An unready member provides no copies, only a vote, and a restart may be what repairs it.
+  const serves = stopping.some(({ state }) => state === "ready");
+  const unready = others.filter(
+    ({ state, reachable, lagging }) => lagging === true || (state !== "ready" && (serves || reachable !== true)),
+  );
   const names = unready.map(({ id, state }) => (state === "ready" ? `${id} (lagging)` : id));
   const suffix = unready.length === 0 ? "" : `; not ready: ${names.join(", ")}`;
   const voters = members.filter(({ voter }) => voter).length;
@@ -46,9 +52,7 @@ export function decideStop(members: readonly MemberView[], ids: readonly string[
     return reject(`${votes} of ${voters} members would be ready, but a quorum needs ${quorum}${suffix}`, false);
   }
 
-  // An unready member serves no copies, and a restart may be what repairs it.
-  const servesCopies = stopping.some(({ state }) => state === "ready");
-  if (!servesCopies || members.every(({ redundancy }) => redundancy === undefined)) return { allowed: true };
+  if (!serves || members.every(({ redundancy }) => redundancy === undefined)) return { allowed: true };
   if (unready.length > 0) return reject(`copies of the data are already unavailable${suffix}`, false);
   if (stopping.length > 1) return reject("only one member that holds copies of the data may stop at a time", false);
   const backlogs = others.flatMap(({ id, redundancy }) => describeBacklog(id, redundancy) ?? []);

@@ -3,7 +3,7 @@ import { describeBacklog } from "@quorumkit/schema/internal/redundancy.ts";
 import { decideStop, type MemberView, quorumSize, type StopDecision } from "@quorumkit/schema/internal/stop-rule.ts";
 import { rejectionNotePrefix } from "../core/handler.ts";
 import { poll } from "../core/requests.ts";
-import { isReady, isStandalone, isView, findAgreedLeader, probeMembers, type MemberStatus } from "./formation.ts";
+import { isReady, isStandalone, findAgreedLeader, probeMembers, type MemberStatus } from "./formation.ts";
 import type { LeaderApi } from "./leader-last.ts";
 import type { ClusterNode, NodeApi } from "./node-api.ts";
 import {
@@ -18,8 +18,6 @@ export type { WaitOptions };
 
 export interface RolloutMember extends Omit<MemberView, "state"> {
   ready: boolean;
-  /** Another member reaches it, so its vote counts even if it is not ready or does not respond to the provider. */
-  reachable?: boolean;
   rolls: boolean;
   /** It still counts towards the quorum, but the same update removes it from the cluster. */
   leaving: boolean;
@@ -70,12 +68,9 @@ function decideRestarts(members: readonly RolloutMember[]): StopDecision {
     ...member,
     state: member.ready ? "ready" : member.reachable === true ? "unready" : "down",
   }));
-  for (const [index, { id, ready, rolls, redundancy }] of members.entries()) {
+  for (const [index, { id, rolls, redundancy }] of members.entries()) {
     if (!rolls) continue;
-    // An unready member provides only a vote, which the other unready members provide too.
-    const countVote = (view: MemberView): MemberView =>
-      view.id !== id && view.state === "unready" ? { ...view, state: "ready" } : view;
-    const decision = decideStop(ready ? views : views.map(countVote), [id], getRestartPolicy(members.length));
+    const decision = decideStop(views, [id], getRestartPolicy(members.length));
     if (!decision.allowed || decision.risk !== undefined) return decision;
     views[index] = {
       id,
@@ -126,7 +121,6 @@ export function evaluateRollout(
   { nodes, rolling, leaving = [], gone = [], unreadyFirst = false }: RolloutRequest,
 ): RolloutAction {
   if (statuses.some(isStandalone)) return { kind: "nothing" };
-  const listed = statuses.flatMap(({ view }) => (isView(view) ? view.members : []));
   const members = toMemberViews(statuses)
     // A planned node that is not a member yet has no vote to lose.
     .filter(({ id, voter }) => voter && !gone.includes(id))
@@ -134,11 +128,9 @@ export function evaluateRollout(
       // A member that was added manually has no known address.
       const isPlanned = nodes.some(({ id }) => id === view.id);
       const ready = isPlanned && view.state === "ready";
-      const reachable = listed.some(({ id, unreachable }) => id === view.id && unreachable !== true);
       return {
         ...view,
         ready,
-        reachable,
         rolls: rolling.includes(view.id),
         leaving: !isPlanned || leaving.includes(view.id),
       };

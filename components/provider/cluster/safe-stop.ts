@@ -34,6 +34,7 @@ export function toMemberViews(statuses: readonly MemberStatus[]): MemberView[] {
       id,
       voter: listed.length === 0 || seen.some(({ voter }) => voter),
       state: ready ? "ready" : "unready",
+      reachable: seen.some(({ unreachable }) => unreachable !== true),
       lagging: seen.some(({ lagging }) => lagging),
       // The readiness probe omits the reason.
       redundancy: own === undefined ? seen[0]?.redundancy : { ...own, reason: seen[0]?.redundancy?.reason },

@@ -33,7 +33,9 @@ export function selectPodsToReplace(pods: readonly MemberPod[], leader: string |
   const views = pods.map((pod): MemberView => ({
     id: pod.id,
     voter: true,
-    state: pod.ready || (pod.up && pod.failing) ? "ready" : "down",
+    state: pod.ready ? "ready" : "unready",
+    // A pod that has only just started may not have joined yet.
+    reachable: pod.up && pod.failing,
   }));
   if (failing !== undefined && decideStop(views, [failing.id], "planned").allowed) return [failing.id];
   if (!pods.every(({ ready }) => ready)) return [];
