@@ -34,7 +34,7 @@ interface Resource {
   inputs: Properties;
 }
 
-const checkedTypes = /:(?:MembersBefore|NodeProcess|NodeUnit|NodeConfigFile|FixedOptions)$/;
+const checkedTypes = /:(?:MembersBefore|NodeProcess|NodeUnit|NodeConfigFile|FixedOptions|ClusterPreflight)$/;
 const offlineHandlers = toStateOnlyHandlers(handlers);
 const readStack = (stack: string) => readStackCluster(stack, { regions: true });
 const listMigrateOptions = (schema: z.ZodType) =>
@@ -138,11 +138,13 @@ const specChanges: [string, Properties, string | number | Properties][] = [
   ["target.single_node.systemd.host", systemd, "other.test"],
   ["target.local_cluster.port_step", readStack("dev-cluster"), 20],
   ["target.kubernetes.namespace", production, "other"],
+  ["target.kubernetes.cloud", production, "on_premises"],
   ["model_servers.placement", readStack("ollamamax-compose"), "external"],
   ["model_servers.placement", readStack("ollamamax-kubernetes"), "external"],
   ["regions.mode", production, withOption(readStackCluster("prod-us-west"), "backup.storage.bucket", "backups")],
   ["regions.here", production, "us-east"],
   ["regions.list.[].name", production, replaceInProduction('"us-west"', '"pacific"')],
+  ["regions.list.[].provider", production, replaceInProduction('"provider":"aws"', '"provider":"on_premises"')],
   ["regions.list.[].domain", production, replaceInProduction("us-west.internal", "west.internal")],
   [
     "regions.list.[].platform",
@@ -164,9 +166,7 @@ const checkedLive = [
   "target.compose.docker_host",
   "target.compose.subnet",
   "target.kubernetes.context",
-  "target.kubernetes.cloud",
   "target.kubernetes.storage_class",
-  "regions.list.[].provider",
   "regions.list.[].machines.region",
 ];
 

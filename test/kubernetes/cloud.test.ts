@@ -111,3 +111,8 @@ test("the backup job reaches the nodes through their Service", async () => {
   await stack.kubectl("create", "job", "backup-now", `--from=cronjob/${clusterName}-backup`);
   await stack.kubectl("wait", "job/backup-now", "--for=condition=Complete", "--timeout=120s");
 });
+
+test("the preview rejects another cloud", async () => {
+  await stack.write({ target: { kubernetes: { cloud: "azure" } } });
+  await assert.rejects(stack.stack.preview(), /cannot change from aws to azure/);
+});

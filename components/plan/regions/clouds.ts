@@ -114,7 +114,7 @@ export function isEks(spec: Pick<ClusterSpec, "target" | "regions">): boolean {
   return toProvider(getCloudSettings(spec).cloud) === "aws";
 }
 
-function toProvider(cloud: Cloud): Region["provider"] {
+export function toProvider(cloud: Cloud): NonNullable<Region["provider"]> {
   return cloud === "aws_auto_mode" ? "aws" : cloud;
 }
 

@@ -20,6 +20,18 @@ export async function checkLoadBalancerClasses(context: CheckContext): Promise<C
   return [...(await checkClassChanges(context)), ...(await checkGkeVersion(context))];
 }
 
+/**
+ * Without its cloud's annotations, a private load balancer becomes public. A cluster may adopt a cloud's defaults, though: the
+ * checks of its storage class and load balancer class cover that.
+ */
+export function rejectCloudChange(before: unknown, after: unknown): CheckFailure[] {
+  if (typeof before !== "string" || typeof after !== "string" || [after, "on_premises"].includes(before)) return [];
+  const reason =
+    `target.kubernetes.cloud, or the region's provider, cannot change from ${before} to ${after}, because the volumes and load balancers depend on it. ` +
+    "Fix: revert the change. To apply it, run pulumi destroy (keeps the data unless keep_data is false) and then pulumi up";
+  return [{ property: "cloudProvider", reason }];
+}
+
 const serviceSchema = z.object({ spec: z.object({ type: z.string(), loadBalancerClass: z.string().optional() }) });
 
 /** The API server would reject the change too, but only in the middle of the update. */

@@ -23,7 +23,7 @@ import {
   lookupKinds,
 } from "./discovery.ts";
 import { readStatefulSet } from "./objects.ts";
-import { checkLoadBalancerClasses } from "./preflight-cloud.ts";
+import { checkLoadBalancerClasses, rejectCloudChange } from "./preflight-cloud.ts";
 import { checkCsiDriver, checkEnvironment, environmentInputs } from "./preflight-environment.ts";
 import { refreshCommand } from "./refresh-command.ts";
 import { isForbidden, KubernetesError, unlessForbidden } from "./requests.ts";
@@ -66,6 +66,7 @@ const inputSchema = z.object({
     .default([]),
   pods: z.array(z.record(z.string(), z.unknown())).default([]),
   made: z.array(z.object({ apiVersion: z.string(), kind: z.string(), name: z.string() })).default([]),
+  cloudProvider: z.string().optional(),
   ...environmentInputs.shape,
   /** Identifies the Kubernetes cluster. Computed by the provider and recorded. */
   clusterUid: z.string().optional(),
@@ -105,12 +106,13 @@ export function preflight(connect: ConnectKubernetes, imageWaitMs = 50_000): Han
     ...standard,
     byState: {
       ...byState,
+      check: (_context, olds, news) => Promise.resolve(checkRecordedInputs(olds, news)),
       completeInputs: (_context, olds) => Promise.resolve(pickPreviousInputs(olds, "clusterUid")),
     },
     outputs: ["kubernetesVersion", "operator", "certManager"],
 
     async check({ urn, log, signal }, olds, news) {
-      const failures = checkInputs(inputSchema, news);
+      const failures = checkRecordedInputs(olds, news);
       const parsed = inputSchema.safeParse(news);
       // Nothing can be checked while some inputs are unknown; the update checks again.
       if (failures.length > 0 || !parsed.success) return failures;
@@ -164,6 +166,10 @@ export function preflight(connect: ConnectKubernetes, imageWaitMs = 50_000): Han
       return { ...inputs, ...(await observe(inputs)) };
     },
   };
+}
+
+function checkRecordedInputs(olds: Properties | undefined, news: Properties): CheckFailure[] {
+  return [...checkInputs(inputSchema, news), ...rejectCloudChange(olds?.["cloudProvider"], news["cloudProvider"])];
 }
 
 /**

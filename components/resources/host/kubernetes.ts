@@ -109,6 +109,8 @@ export interface KubernetesPreflightArgs {
   unpublishedImages?: pulumi.Input<{ name: string; option: string; alwaysPulled: boolean }[]>;
   /** Host names in reserved domains, such as example.com. New ones are rejected on a cloud. Default: none. */
   placeholderHosts?: pulumi.Input<{ name: string; option: string }[]>;
+  /** The cloud whose defaults the volumes and load balancers use. It can change only from `on_premises`, the default. */
+  cloudProvider?: pulumi.Input<string>;
   /** Services with a `loadBalancerClass`. On a cloud, a known class must have its controller. Default: none. */
   loadBalancers?: pulumi.Input<{ service: string; className: string }[]>;
   /** Host names that Services request from external-dns. New ones give a warning if it is not found. Default: none. */

@@ -325,6 +325,7 @@ function preflightArgs(plan: pulumi.Output<KubernetesPlan>): KubernetesPreflight
     made: inputs.made,
     unpublishedImages: inputs.unpublishedImages,
     placeholderHosts: inputs.placeholderHosts,
+    cloudProvider: inputs.cloudProvider,
     loadBalancers: inputs.loadBalancers,
     dnsNames: inputs.dnsNames,
     nodeSelector: inputs.nodeSelector,

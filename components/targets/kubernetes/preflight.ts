@@ -2,6 +2,7 @@
 import type * as pulumi from "@pulumi/pulumi";
 import { type ClusterSpec, clientTlsOf, mapAt, metricsOf } from "@quorumkit/schema";
 import { defaultImages } from "@quorumkit/schema/internal/concerns/default-images.ts";
+import { getCloudSettings, toProvider } from "../../plan/regions/clouds.ts";
 import { issuesNodeCertificates } from "../../plan/clustered.ts";
 import {
   balancerSubject,
@@ -121,6 +122,7 @@ interface PreflightInputs {
   made: { apiVersion: string; kind: string; name: string }[];
   unpublishedImages: { name: string; option: string; alwaysPulled: boolean }[];
   placeholderHosts: { name: string; option: string }[];
+  cloudProvider: string;
   loadBalancers: { service: string; className: string }[];
   dnsNames: string[];
   nodeSelector: Record<string, string>;
@@ -150,6 +152,7 @@ export function getPreflightInputs(plan: KubernetesPlan): PreflightInputs {
     ),
     unpublishedImages: findUnpublishedImages(pods),
     placeholderHosts: findPlaceholderHosts(spec),
+    cloudProvider: toProvider(getCloudSettings(spec).cloud),
     loadBalancers: services.flatMap(({ metadata, spec: service }) => {
       const className = mapAt(service)["loadBalancerClass"];
       return typeof className === "string" ? { service: metadata.name, className } : [];
