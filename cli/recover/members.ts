@@ -1,5 +1,5 @@
 /** Reads the status and the data of the members, and waits until the cluster is healthy. */
-import type { Redundancy } from "@quorumkit/schema/internal/redundancy.ts";
+import { describeRedundancyProblem, type Redundancy } from "@quorumkit/schema/internal/redundancy.ts";
 import { z } from "zod";
 import {
   followMembers,
@@ -89,10 +89,18 @@ export async function waitUntilHealthy(cluster: ClusterHandle, log: (line: strin
     signal,
     ({ probes }) => measure(probes),
   );
-  if (done) return;
-  throw new Error(
-    [`the cluster was not healthy after ${timeout / 1000} s without progress:`, ...seen.problems].join("\n  "),
-  );
+  const problems = done ? seen.probes.flatMap(listLostData) : seen.problems;
+  if (problems.length === 0) return;
+  const summary = done
+    ? "the procedure has finished and the cluster serves, but it is degraded:"
+    : `the cluster was not healthy after ${timeout / 1000} s without progress:`;
+  throw new Error([summary, ...problems].join("\n  "));
+}
+
+/** Data that no member has blocks no procedure, because waiting does not bring it back. */
+function listLostData({ node, view }: MemberProbe): string | [] {
+  const own = isView(view) ? view.members.find(({ id }) => id === node.id) : undefined;
+  return describeRedundancyProblem(node.id, own?.redundancy) ?? [];
 }
 
 /** @throws if a volume cannot be read, because it might contain the newest data */

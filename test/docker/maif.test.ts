@@ -7,9 +7,10 @@ import { pipeline } from "node:stream";
 import { after, before, test } from "node:test";
 import { assertPulled, pushFile } from "../support/artifact-files.ts";
 import { run } from "../support/command.ts";
-import { buildImages, type Docker, provideDocker } from "../support/docker.ts";
+import { buildImages, type Docker, nodeImage, provideDocker } from "../support/docker.ts";
 import { provideImages } from "../support/images.ts";
 import { freePorts } from "../support/ports.ts";
+import { RecoverScenario } from "../support/recover-scenario.ts";
 import { folderFor } from "../support/temporary.ts";
 import { root } from "../support/toolchain.ts";
 import { timed, until } from "../support/until.ts";
@@ -92,6 +93,31 @@ test("a rolling update replaces no second container until the first has its bloc
   await update;
   assert.notEqual(await compose.startedAt("maif-2"), second);
   await assertPulled(compose.balancer, [file]);
+});
+
+test("quorum recovery from a member with a part of the blocks needs --accept-partial-data", async (t) => {
+  const place = { name: "maif-compose", subnet: "10.213.98.0/24", gateway: "10.213.98.1" };
+  const compose = await ComposeStack.open(docker, place);
+  t.after(() => compose.remove());
+  await compose.up({ artifacts: { replication_factor: 2 } });
+  // Among this many blocks, some are almost certainly not on the survivor.
+  for (let index = 0; index < 24; index += 1) await pushFile(compose.balancer, `test/file-${index}`, 100_000);
+  const lost = ["maif-1", "maif-2"].map((name) => compose.container(name));
+  await docker.docker("kill", ...lost);
+  for (const container of lost) {
+    const options = ["--network", "none", "--volumes-from", container, "--entrypoint", "sh"];
+    await docker.docker("run", "--rm", ...options, nodeImage, "-c", "rm -rf /var/lib/quorumkit/*");
+  }
+  const scenario = await RecoverScenario.create(compose.stack);
+  const refused = await scenario.recover("quorum", "--yes");
+  assert.equal(refused.code, 1);
+  assert.match(refused.stderr, /maif-3 has only a part of the data/);
+
+  const { code, stdout, stderr } = await scenario.recover("quorum", "--yes", "--accept-partial-data");
+  assert.equal(code, 1, stdout);
+  assert.match(stderr, /the cluster serves, but it is degraded/);
+  t.diagnostic(stdout + stderr);
+  await assertPulled(compose.balancer, [await pushFile(compose.balancer, "test/after-recovery")]);
 });
 
 test("as a Swarm stack, it keeps its files if a member is lost", async (t) => {
