@@ -27,8 +27,10 @@ export async function fillStore({ stack, fixture }: Deployment, whileFull?: () =
   const keys = await fill(client, putKey);
   assert.ok(keys.length < maxWrites, "the store is full");
   await whileFull?.();
+  // An earlier release fills etcd up to its NOSPACE alarm, which only a defragmentation clears.
+  const timeout = whileFull === undefined ? 20_000 : 120_000;
   for (const { remove } of [...own, ...keys]) {
-    await until("a deletion succeeds", 120_000, async () => {
+    await until("a deletion succeeds", timeout, async () => {
       const { status, body } = await remove();
       return status < 300 || status === 404 || assert.fail(`${status} ${JSON.stringify(body)}`);
     });
