@@ -2,17 +2,18 @@ import assert from "node:assert/strict";
 import { test } from "node:test";
 import { describeShare, planPlacement } from "./placement.ts";
 
-/** Instances are letters, and a shard is the string of its replicas. */
+/** Instances are letters, and a shard is the string of its replicas. `y` and `z` have been removed. */
 function plan(shards: string[], active: string, ready: string, replicationFactor: number, behind = ""): string[] {
   const { steps, blocked } = planPlacement({
     shards: shards.map((replicas, at) => ({ className: "C", shard: `${at}`, replicas: replicas.split("") })),
     active: active.split(""),
+    existing: new Set("abcdx"),
     ready: new Set(ready),
     behind: new Set(behind),
     replicationFactor,
   });
   return [
-    ...steps.map((step) => `${step.type} ${step.source}${"target" in step ? step.target : ""}`),
+    ...steps.map((step) => `${step.type} ${"source" in step ? step.source : ""}${"target" in step ? step.target : ""}`),
     ...blocked.map(() => "blocked"),
   ];
 }
@@ -24,6 +25,11 @@ test("a member that is down keeps its replicas, and nothing is balanced meanwhil
 test("a lost replica is copied before it is removed", () => {
   assert.deepEqual(plan(["abx"], "abc", "abc", 3), ["COPY ac"]);
   assert.deepEqual(plan(["abxc"], "abc", "abc", 3), ["REMOVE x"]);
+});
+
+test("a shard starts empty only if none of its replicas can return", () => {
+  assert.deepEqual(plan(["yz", "xz", "bz"], "ab", "a", 2), ["CREATE a", "blocked", "blocked"]);
+  assert.deepEqual(plan(["yza"], "ab", "ab", 2), ["COPY ab"]);
 });
 
 test("a leaving member's replica moves, and is never the last one that is up when it is removed", () => {

@@ -11,6 +11,8 @@ export interface PlacementState {
   readonly shards: readonly ShardReplicas[];
   /** The instances that should hold replicas. One that is down keeps its replicas until its member is removed or replaced. */
   readonly active: readonly string[];
+  /** The instances in Weaviate's cluster. One that has been removed from it never returns. */
+  readonly existing: ReadonlySet<string>;
   readonly ready: ReadonlySet<string>;
   /** The instances whose replicas may lack documents. */
   readonly behind: ReadonlySet<string>;
@@ -21,6 +23,8 @@ export type Step = Omit<ShardReplicas, "replicas"> &
   (
     | { readonly type: "COPY" | "MOVE"; readonly source: string; readonly target: string }
     | { readonly type: "REMOVE"; readonly source: string }
+    /** An empty replica of a shard that has lost all of its replicas. */
+    | { readonly type: "CREATE"; readonly target: string }
   );
 
 export interface Plan {
@@ -59,7 +63,7 @@ export function describeShare(
   };
 }
 
-export function planPlacement({ shards, active, ready, behind, replicationFactor }: PlacementState): Plan {
+export function planPlacement({ shards, active, existing, ready, behind, replicationFactor }: PlacementState): Plan {
   const wanted = Math.min(replicationFactor, active.length);
   const isCurrent = (name: string): boolean => ready.has(name) && !behind.has(name);
   const load = new Map(active.map((name) => [name, 0]));
@@ -75,7 +79,7 @@ export function planPlacement({ shards, active, ready, behind, replicationFactor
   const add = (step: Step): void => {
     steps.push(step);
     if (step.type !== "REMOVE") addLoad(step.target, 1);
-    if (step.type !== "COPY") addLoad(step.source, -1);
+    if (step.type === "MOVE" || step.type === "REMOVE") addLoad(step.source, -1);
   };
   const settled: ShardReplicas[] = [];
   for (const each of shards) {
@@ -86,7 +90,10 @@ export function planPlacement({ shards, active, ready, behind, replicationFactor
       const sources = [...leaving, ...kept].filter((name) => ready.has(name));
       const source = sources.find(isCurrent) ?? sources[0];
       const target = findTarget(each);
-      if (source === undefined || target === undefined) blocked.push(each);
+      // Writes are applied in order, so one write to a lost shard would block all collections.
+      const isLost = !replicas.some((name) => existing.has(name));
+      if (isLost && target !== undefined) add({ ...shard, type: "CREATE", target });
+      else if (source === undefined || target === undefined) blocked.push(each);
       else add({ ...shard, type: leaving.includes(source) ? "MOVE" : "COPY", source, target });
     } else if (replicas.length > wanted) {
       const source = leaving[0] ?? kept.find((name) => !ready.has(name)) ?? byLoad(kept).at(-1) ?? "";

@@ -146,9 +146,10 @@ export class ReplicaMonitor {
     if (inputs === this.#shareInputs) return;
     const shares = await topology.readShares(local.name);
     let awaited = 0;
-    for (const [uid, { held, awaitedFraction }] of shares) {
-      const before = this.#shares.get(uid)?.held ?? held;
-      if (held.some((shard) => !before.includes(shard))) this.#state = "unknown";
+    for (const [uid, { held, awaitedFraction, hasLostShards }] of shares) {
+      const before = this.#shares.get(uid) ?? { held, hasLostShards };
+      const isRecreated = before.hasLostShards && !hasLostShards;
+      if (isRecreated || held.some((shard) => !before.held.includes(shard))) this.#state = "unknown";
       if (awaitedFraction === 0) continue;
       const count = counts.list().find(({ collection }) => collection.uid === uid)?.documents ?? 0;
       awaited += Math.max(1, Math.ceil(count * awaitedFraction));

@@ -220,6 +220,7 @@ export class Topology {
     const ready = new Set([...mirror.instances.values()].filter(isReady).map(({ name }) => name));
     return planPlacement({
       shards,
+      existing: new Set(mirror.instances.keys()),
       ready,
       behind: new Set(behind),
       active: this.#listActive(),
@@ -317,24 +318,26 @@ export class Topology {
   }
 
   async #start(step: Step): Promise<void> {
-    const { className: collection, shard, source, type } = step;
-    this.#deps.log.info(step, "changing the replicas of a shard");
-    this.#shards.delete(collection);
-    if (type === "REMOVE") {
-      const plan = {
+    const { log, mirror } = this.#deps;
+    const { className: collection, shard, type } = step;
+    const scale = (actions: object): Promise<unknown> =>
+      this.#rest("POST", "replication/scale", {
         planId: crypto.randomUUID(),
         collection,
-        shardScaleActions: { [shard]: { removeNodes: [source] } },
-      };
-      await this.#rest("POST", "replication/scale", plan);
-    } else
-      await this.#rest("POST", "replication/replicate", {
-        collection,
-        shard,
-        type,
-        sourceNode: source,
-        targetNode: step.target,
+        shardScaleActions: { [shard]: actions },
       });
+    log.info(step, "changing the replicas of a shard");
+    this.#shards.delete(collection);
+    if (type === "CREATE") {
+      log.error(step, "all replicas of a shard are lost, so it continues without its documents");
+      // The repair that follows lists the lost documents, and keeps the alert firing.
+      await recordCopy(mirror, step.target);
+      await scale({ addNodes: { [step.target]: "" } });
+    } else if (type === "REMOVE") await scale({ removeNodes: [step.source] });
+    else {
+      const transfer = { collection, shard, type, sourceNode: step.source, targetNode: step.target };
+      await this.#rest("POST", "replication/replicate", transfer);
+    }
   }
 
   async #remove({ name }: Instance): Promise<void> {
