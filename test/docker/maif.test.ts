@@ -116,7 +116,6 @@ test("quorum recovery from a member with a part of the blocks needs --accept-par
   const { code, stdout, stderr } = await scenario.recover("quorum", "--yes", "--accept-partial-data");
   assert.equal(code, 1, stdout);
   assert.match(stderr, /the cluster serves, but it is degraded/);
-  t.diagnostic(stdout + stderr);
   await assertPulled(compose.balancer, [await pushFile(compose.balancer, "test/after-recovery")]);
 });
 
