@@ -77,9 +77,9 @@ export function repairRoutes(parent: FastifyInstance, deps: AppDeps): void {
   let running: Promise<Checksum> | undefined;
   let index: z.input<typeof repairResponse>["index"];
   // The repair reads all documents, so it continues after the response.
-  const startIndexRepair = (): void => {
+  const startIndexRepair = (acceptPartialData: boolean): void => {
     const node = { node_id: deps.identity.nodeId };
-    const repair = deps.slot.workload.repairIndex?.();
+    const repair = deps.slot.workload.repairIndex?.(acceptPartialData);
     if (repair === undefined) return;
     index = { ...node, state: "running" };
     repair.then(
@@ -131,13 +131,19 @@ export function repairRoutes(parent: FastifyInstance, deps: AppDeps): void {
         description:
           "This request overwrites nothing. To repair a member that differs, replace it, so that it copies the state from the others. On system grape, the node that receives the request also repairs its search index from the store.",
         body: z
-          .strictObject({ repair_type: z.enum(["full_sync"], "must be full_sync").default("full_sync") })
+          .strictObject({
+            repair_type: z.enum(["full_sync"], "must be full_sync").default("full_sync"),
+            accept_partial_data: z
+              .boolean()
+              .optional()
+              .describe("On system grape, allow searches of the collections that have lost a shard"),
+          })
           .nullish(),
         response: { 200: repairResponse, ...problemResponses(400, 401, 403, 415, 503) },
       },
     },
-    async () => {
-      startIndexRepair();
+    async ({ body }) => {
+      startIndexRepair(body?.accept_partial_data === true);
       return { ...repairBody(await getCluster(deps).integrity.check()), index };
     },
   );

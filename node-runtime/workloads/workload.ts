@@ -186,7 +186,7 @@ export interface Workload {
   /** For the shard routes under `/admin`, which respond with 501 without it. */
   shards?(): Promise<ShardLayout>;
   /** Compares the node's derived data with the store and corrects it, for `POST /admin/cluster/repair`. */
-  repairIndex?(): Promise<{ checked: number; repaired: number }>;
+  repairIndex?(acceptPartialData?: boolean): Promise<{ checked: number; repaired: number }>;
   /** Serves the keyspace that the workload declares as offloaded. Undefined if this node has no engine for it. */
   readonly offload?: Offload | undefined;
   /** Moves the workload's data off a member before it is removed. @throws ApiProblem, for example `member-draining` */

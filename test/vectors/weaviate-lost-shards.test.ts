@@ -4,7 +4,7 @@ import { rm } from "node:fs/promises";
 import { test } from "node:test";
 import { runProcess } from "../backups/restore-support.ts";
 import { timed, until } from "../support/until.ts";
-import { assertFound, batchOf, GrapeCluster, seedsOf, untilRedundant } from "./grape-cluster.ts";
+import { assertFound, batchOf, documentOf, GrapeCluster, seedsOf, untilRedundant } from "./grape-cluster.ts";
 
 async function destroyDisks({ running }: GrapeCluster, ...ids: string[]): Promise<void> {
   for (const id of ids) await running.kill(id);
@@ -64,8 +64,19 @@ for (const [cause, replicas, loseShard] of [
     const [deleted, ...rewritten] = lost;
     assert.ok(rewritten.length > 0 && lost.length < 70, `${lost.length} documents are lost`);
 
+    const search = await client.send("POST", "search", { vector: documentOf(100).vector });
+    assert.equal(search.status, 503);
+    assert.match(JSON.stringify(search.body), /has lost a shard/);
+    if (loseShard === recoverQuorum) {
+      const accept = { method: "POST", body: { accept_partial_data: true } };
+      await cluster.running.expectOk("node-2", "/admin/cluster/repair", accept);
+      await assertFound(client, seedsOf(100, 100));
+      await assertHealth(/^degraded: .*documents are lost/);
+    }
+
     assert.ok((await client.send("DELETE", `documents/d${deleted}`)).status < 300);
     for (const seed of rewritten) await client.post("documents/batch", batchOf(seed, 1));
+    assert.equal((await cluster.repair("node-1")).state, "completed");
     await until("the cluster is healthy", 60_000, () => assertHealth(/^healthy/));
     await assertFound(
       cluster.client("node-2"),

@@ -43,7 +43,7 @@ export interface VectorEngine extends Pick<Workload, "shards" | "offload" | "dra
   /** @param exact false allows figures that are a few seconds old */
   stats(exact: boolean): Promise<IndexStats>;
   /** Compares every indexed document with the store, and corrects it. */
-  repair(): Promise<{ checked: number; repaired: number }>;
+  repair(acceptPartialData?: boolean): Promise<{ checked: number; repaired: number }>;
   /** A limit that another member has reached. */
   remoteShortage?(): Shortage | undefined;
   /** The state of the replicas on all members. */

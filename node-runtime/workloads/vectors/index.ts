@@ -68,7 +68,7 @@ export function createVectorsWorkload(context: WorkloadContext): Workload {
     redundancy: () => engine.redundancy?.() ?? { missingCopies: 0, acceptsWrites: true },
     activity: () => Promise.resolve(monitor.activity()),
     shards: () => monitor.shards(),
-    repairIndex: () => engine.repair(),
+    repairIndex: (acceptPartialData) => engine.repair(acceptPartialData),
     offload: engine.offload,
     drain: async (nodeId) => engine.drain?.(nodeId),
   };

@@ -19,6 +19,16 @@ export class Availability {
     });
   }
 
+  /** Like {@link require}, but also fails if an empty shard has replaced a lost one. */
+  async requireComplete(uid: string): Promise<void> {
+    await this.require(uid);
+    if (!this.#deps.mirror.incomplete.has(uid)) return;
+    throw new Error(
+      "the collection has lost a shard. Restore a backup, or write its documents again and POST /admin/cluster/repair. " +
+        "To search the remaining documents, set accept_partial_data in that request",
+    );
+  }
+
   /** @throws unless every shard of the collection has a replica that is up */
   async require(uid: string): Promise<void> {
     const { pool, mirror, settings } = this.#deps;

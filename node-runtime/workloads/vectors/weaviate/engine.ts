@@ -203,7 +203,10 @@ export class WeaviateEngine implements VectorEngine {
     return { collections: this.#counts.list(), diskBytes: (await this.#local?.measureDiskUsage()) ?? 0, events: [] };
   }
 
-  repair(): Promise<{ checked: number; repaired: number }> {
+  async repair(acceptPartialData = false): Promise<{ checked: number; repaired: number }> {
+    const { revision } = this;
+    if (acceptPartialData)
+      for (const uid of this.#deps.mirror.incomplete) await this.#reconciler.allowSearches(uid, revision);
     return this.#reconciler.repairAll(this.#deps.pool.ready, this.#stop.signal);
   }
 

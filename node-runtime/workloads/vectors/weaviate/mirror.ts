@@ -15,6 +15,8 @@ export class Mirror {
   readonly collectionsByUid = new Map<string, Collection>();
   /** By name. */
   readonly instances = new Map<string, records.Instance>();
+  /** The UIDs of the collections that have lost a shard. */
+  readonly incomplete = new Set<string>();
   secret: string | undefined;
   pendingMoves = 0;
   /** The revision at which `pendingMoves` was last set. */
@@ -111,7 +113,7 @@ export class Mirror {
       then: prefixes.map((prefix) => ({ operation: "range", prefix })),
     });
     const entries = results.flatMap((result) => (result.operation === "range" ? result.entries : []));
-    for (const map of [this.collections, this.collectionsByUid, this.instances]) map.clear();
+    for (const map of [this.collections, this.collectionsByUid, this.instances, this.incomplete]) map.clear();
     this.importer = undefined;
     for (const { key, value, modRevision } of entries)
       this.#set(key, value, key === records.suspectWritesKey ? modRevision : revision);
@@ -158,6 +160,10 @@ export class Mirror {
       const name = key.slice(records.instancesPrefix.length);
       if (value === undefined) this.instances.delete(name);
       else this.instances.set(name, JSON.parse(value) as records.Instance);
+    } else if (key.startsWith(records.incompletePrefix)) {
+      const uid = key.slice(records.incompletePrefix.length);
+      if (value === undefined) this.incomplete.delete(uid);
+      else this.incomplete.add(uid);
     } else if (key === records.progressKey && value !== undefined) {
       const { applied, backlogBytes, failure } = JSON.parse(value) as records.Progress;
       this.writeFailure = failure;

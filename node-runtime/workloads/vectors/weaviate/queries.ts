@@ -148,7 +148,7 @@ export class Queries {
   }
 
   async #run(uid: string, request: SearchRequest, timeout: number): Promise<SearchResult[]> {
-    await this.#availability.require(uid);
+    await this.#availability.requireComplete(uid);
     request.collection = toClassName(uid);
     request.consistency_level = "ONE";
     request.uses_127_api = true;

@@ -11,6 +11,7 @@ import { readEntries, replaceValues } from "./entries.ts";
 import type { ExpectedValue, ObjectStore, VersionedValue } from "./object-store.ts";
 import type { Version } from "./objects.ts";
 import { isReachable } from "./reachability.ts";
+import { incompletePrefix } from "./records.ts";
 
 /** `value` may be a reference. */
 export function toVersionedValue(entry: Entry): VersionedValue {
@@ -51,7 +52,9 @@ export class Reconciler {
     const total = { checked: 0, repaired: 0 };
     const losses: string[] = [];
     for (const collection of Array.from(this.#deps.mirror.collectionsByUid.values())) {
+      const startRevision = this.#deps.mirror.seen.value;
       const { checked, repaired, lost } = await this.#repair(collection, suspects, signal);
+      if (lost.length === 0) await this.allowSearches(collection.uid, startRevision);
       total.checked += checked;
       total.repaired += repaired;
       const examples = lost.slice(0, 10).map(({ id }) => JSON.stringify(id));
@@ -61,6 +64,17 @@ export class Reconciler {
     throw new Error(
       `no reachable replica has these documents: ${losses.join("; ")}. Start the members that are down, write or delete the documents, or restore a backup`,
     );
+  }
+
+  /** Lets searches of a collection that has lost a shard succeed, unless it has lost another one after this revision. */
+  async allowSearches(uid: string, revision: number): Promise<void> {
+    const { mirror, store } = this.#deps;
+    if (!mirror.incomplete.has(uid)) return;
+    const key = incompletePrefix + uid;
+    await store.txn({
+      compare: [{ key, target: "modRevision", operator: "<", value: revision + 1 }],
+      then: [{ operation: "delete", key }],
+    });
   }
 
   async #repair(

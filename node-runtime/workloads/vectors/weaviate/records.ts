@@ -13,6 +13,8 @@ export const progressKey = `${recordsPrefix}progress`;
 export const pendingMovesKey = `${recordsPrefix}pending-moves`;
 /** Written after a crash or a replica copy. Writes before its revision may be missing from an instance's indexes. */
 export const suspectWritesKey = `${recordsPrefix}suspect-writes`;
+/** Followed by the UID of a collection that has lost a shard. Its searches fail while the key exists. */
+export const incompletePrefix = `${recordsPrefix}incomplete/`;
 export const instancesPrefix = `${recordsPrefix}instances/`;
 
 /** A Weaviate process with one data directory. A member that has lost the directory registers a new instance. */

@@ -7,7 +7,7 @@ import type { WeaviateClient } from "./client.ts";
 import type { WeaviateDeps } from "./deps.ts";
 import { parseClassName, toClassName } from "./objects.ts";
 import { describeShare, type Plan, planPlacement, type Share, type ShardReplicas, type Step } from "./placement.ts";
-import { type Instance, instancesPrefix, pendingMovesKey } from "./records.ts";
+import { incompletePrefix, type Instance, instancesPrefix, pendingMovesKey } from "./records.ts";
 
 interface ClassDefinition {
   class: string;
@@ -318,7 +318,7 @@ export class Topology {
   }
 
   async #start(step: Step): Promise<void> {
-    const { log, mirror } = this.#deps;
+    const { log, mirror, store } = this.#deps;
     const { className: collection, shard, type } = step;
     const scale = (actions: object): Promise<unknown> =>
       this.#rest("POST", "replication/scale", {
@@ -330,6 +330,8 @@ export class Topology {
     this.#shards.delete(collection);
     if (type === "CREATE") {
       log.error(step, "all replicas of a shard are lost, so it continues without its documents");
+      const key = incompletePrefix + (parseClassName(collection) ?? "");
+      await store.txn({ then: [{ operation: "put", key, value: "" }] });
       // The repair that follows lists the lost documents, and keeps the alert firing.
       await recordCopy(mirror, step.target);
       await scale({ addNodes: { [step.target]: "" } });
