@@ -29,7 +29,13 @@ async function createForTarget(name: string, args: StackArgs): Promise<Record<st
     tellLosses("kubernetes", args);
     return { ...(await (await loadAws()).joinRegions(name, args)) };
   }
+  const outputs = await createNodes(name, args);
+  // Last, so that an update that is rejected before it creates anything does not fix the target.
   fixTarget(name, args);
+  return outputs;
+}
+
+async function createNodes(name: string, args: StackArgs): Promise<Record<string, unknown>> {
   if (usesEks(args)) {
     const { cluster, eks } = await (await loadAws()).createEksRegion(name, args);
     return { ...getKubernetesOutputs(cluster), kubeconfig: eks.kubeconfig, natAddresses: eks.natAddresses };
