@@ -3,6 +3,7 @@ import * as zlib from "node:zlib";
 import * as pulumi from "@pulumi/pulumi";
 import { anyArg, requirePlain } from "../../plan/args/plain.ts";
 import { offlinePreviewPrefix } from "../../plan/kubernetes-names.ts";
+import { BootstrapCheck } from "../../resources/host/backup.ts";
 import { type KubernetesConnection, KubernetesPreflight } from "../../resources/host/kubernetes.ts";
 import { connectKubernetes } from "../../provider/kubernetes/connection.ts";
 import { discover } from "../../provider/kubernetes/discovery.ts";
@@ -52,15 +53,20 @@ export async function discoverOrPreviewUnseen(connection: KubernetesConnection):
     if (!pulumi.runtime.isDryRun() || error instanceof DiscoveryTimeoutError) throw new pulumi.RunError(message);
     const what = "its version, storage classes, operators and running workloads are unknown";
     void pulumi.log.warn(`${offlinePreviewPrefix} ${what}. An update requires access to it: ${message}`);
-    return { args: {}, options: { transformations: [skipPreflight] } };
+    return { args: {}, options: { transformations: [skipLiveChecks] } };
   }
 }
 
-/** The preflight skips its checks while its connection is unknown. */
-const skipPreflight: pulumi.ResourceTransformation = ({ type, props, opts }) =>
-  type === KubernetesPreflight.__pulumiType
-    ? { props: { ...props, connection: pulumi.output(pulumi.unknown) }, opts }
-    : undefined;
+/** These resources skip their checks while the input that locates the cluster is unknown. */
+const connectionInputs: Readonly<Record<string, string>> = {
+  [KubernetesPreflight.__pulumiType]: "connection",
+  [BootstrapCheck.__pulumiType]: "members",
+};
+
+const skipLiveChecks: pulumi.ResourceTransformation = ({ type, props, opts }) => {
+  const input = connectionInputs[type];
+  return input === undefined ? undefined : { props: { ...props, [input]: pulumi.output(pulumi.unknown) }, opts };
+};
 
 /** The cluster may exist but does not respond. */
 class DiscoveryTimeoutError extends Error {}
