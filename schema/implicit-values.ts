@@ -31,7 +31,7 @@ export function engineOfNode({ consensus, cluster }: Pick<NodeConfig, "consensus
   return engineOf(consensus, 1 + cluster.peers.length + (cluster.joinAddress === undefined ? 0 : 1));
 }
 
-function countMembers({ node, cluster }: NodeConfig): number {
+export function countMembers({ node, cluster }: NodeConfig): number {
   return [node, ...cluster.peers].filter(({ role }) => role === "member").length;
 }
 

@@ -7,6 +7,7 @@ import {
   isView,
   type MemberStatus as MemberProbe,
   probeMembers,
+  listBacklogs,
   listUnmetConditions,
 } from "@quorumkit/components/internal/provider/cluster/formation.ts";
 import { nodeApi } from "@quorumkit/components/internal/provider/cluster/node-api.ts";
@@ -89,18 +90,13 @@ export async function waitUntilHealthy(cluster: ClusterHandle, log: (line: strin
     signal,
     ({ probes }) => measure(probes),
   );
-  const problems = done ? seen.probes.flatMap(listLostData) : seen.problems;
+  // Data that no member has blocks no procedure, because waiting does not bring it back.
+  const problems = done ? listBacklogs(seen.probes, describeRedundancyProblem) : seen.problems;
   if (problems.length === 0) return;
   const summary = done
     ? "the procedure has finished and the cluster serves, but it is degraded:"
     : `the cluster was not healthy after ${timeout / 1000} s without progress:`;
   throw new Error([summary, ...problems].join("\n  "));
-}
-
-/** Data that no member has blocks no procedure, because waiting does not bring it back. */
-function listLostData({ node, view }: MemberProbe): string | [] {
-  const own = isView(view) ? view.members.find(({ id }) => id === node.id) : undefined;
-  return describeRedundancyProblem(node.id, own?.redundancy) ?? [];
 }
 
 /** @throws if a volume cannot be read, because it might contain the newest data */

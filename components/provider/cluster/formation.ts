@@ -42,11 +42,11 @@ export function listUnmetConditions(statuses: readonly MemberStatus[]): string[]
 }
 
 /** Lists the members that are missing copies or do not accept writes. Pure. */
-export function listBacklogs(statuses: readonly MemberStatus[]): string[] {
+export function listBacklogs(statuses: readonly MemberStatus[], describe = describeBacklog): string[] {
   return statuses.flatMap(({ node, answer: response, view }) => {
     // Only the view has the reason, because the readiness probe is unauthenticated.
     const listed = isView(view) ? view.members.find(({ id }) => id === node.id) : undefined;
-    return describeBacklog(node.id, listed?.redundancy ?? response?.redundancy) ?? [];
+    return describe(node.id, listed?.redundancy ?? response?.redundancy) ?? [];
   });
 }
 

@@ -1,7 +1,7 @@
 /** Reads the position of the last entry in etcd's write-ahead log. Read-only, so etcd may be running. */
 import { readdir } from "node:fs/promises";
 import { join } from "node:path";
-import { findField, readRecords, selectLogFiles, recordTypes } from "./record.ts";
+import { readNumber, readRecords, selectLogFiles, recordTypes } from "./record.ts";
 
 /** Raft compares logs by term first, then by index. */
 export interface LogPosition {
@@ -22,7 +22,7 @@ export async function readLogPosition(directory: string): Promise<LogPosition | 
 async function readFilePosition(path: string): Promise<LogPosition | undefined> {
   let position: LogPosition | undefined;
   for await (const { type, data } of readRecords(path)) {
-    const field = (number: number): number => findField(data, number)?.value ?? 0;
+    const field = (number: number): number => readNumber(data, number);
     // raftpb.Entry. A later entry replaces conflicting ones, so the last one counts even if its index is lower.
     if (type === recordTypes.entry) position = { term: field(2), index: field(3) };
     // walpb.Snapshot. It is ahead of the entries if the member received it from the leader.

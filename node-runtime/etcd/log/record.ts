@@ -93,6 +93,11 @@ export function findField(message: Uint8Array | undefined, number: number): Fiel
   return parseFields(message).find((field) => field.number === number);
 }
 
+/** An absent varint field is 0. */
+export function readNumber(message: Uint8Array | undefined, number: number): number {
+  return findField(message, number)?.value ?? 0;
+}
+
 /** Encodes a record with its frame, as etcd writes it. */
 export function encodeFrame({ type, crc, data }: LogRecord): Buffer {
   const record = Buffer.from([

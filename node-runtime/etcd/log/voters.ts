@@ -1,7 +1,7 @@
 /** Reads the membership from etcd's write-ahead log, which needs neither a quorum nor a running etcd. */
 import { readdir } from "node:fs/promises";
 import { join } from "node:path";
-import { findField, parseFields, readRecords, recordTypes, selectLogFiles } from "./record.ts";
+import { findField, parseFields, readNumber, readRecords, recordTypes, selectLogFiles } from "./record.ts";
 
 /** Values of raftpb.EntryType and raftpb.ConfChangeType. The promotion of a learner is an `addNode` too. */
 const [confChangeEntry, addNode, removeNode] = [1, 0, 1];
@@ -31,8 +31,4 @@ export async function countLoggedVoters(directory: string): Promise<number> {
     if (type === removeNode) snapshot.voters.delete(id);
   }
   return snapshot.voters.size;
-}
-
-function readNumber(message: Uint8Array | undefined, field: number): number {
-  return findField(message, field)?.value ?? 0;
 }

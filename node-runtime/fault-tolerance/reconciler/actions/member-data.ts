@@ -1,6 +1,7 @@
 /** Inspects and resets a member's data directory. Both work from another container that mounts the same volume. */
 import { basename, join } from "node:path";
 import type { NodeConfig } from "@quorumkit/schema";
+import { countMembers } from "@quorumkit/schema/internal/implicit-values.ts";
 import { getWorkload } from "@quorumkit/schema/internal/workloads.ts";
 import { BackupError } from "../../../backup/errors.ts";
 import { type DataPaths, getDataPaths, findLeftovers } from "../../../backup/restore/data-paths.ts";
@@ -53,8 +54,7 @@ export async function hasPartialData(config: NodeConfig): Promise<boolean> {
   const copies = getWorkload(config.system).data.replicationFactor?.(config);
   const log = logDirectory(config.storage);
   if (copies === undefined || !(await exists(log))) return false;
-  const configured = 1 + config.cluster.peers.filter(({ role }) => role === "member").length;
-  return copies < configured || copies < (await countLoggedVoters(log));
+  return copies < countMembers(config) || copies < (await countLoggedVoters(log));
 }
 
 /**
