@@ -56,11 +56,17 @@ export function capture(command, args, options = {}) {
  * @returns {Promise<number>}
  */
 export function runInForeground(command, args, options = {}) {
-  // A terminal sends Ctrl-C to the child directly. Forwarding it would deliver it twice, and on a second SIGINT Pulumi exits
-  // without cleaning up.
+  // On a second SIGINT, Pulumi exits without cleaning up. A terminal sends Ctrl-C to the child directly, so it is not forwarded.
+  // Without a terminal, the signal may go to this process or to its group, so the child gets its own group.
   const onTerminal = process.stdin.isTTY || process.stdout.isTTY || process.stderr.isTTY;
+  let interruptedAt = 0;
   const forwardSignal = (/** @type {NodeJS.Signals} */ signal) => {
-    if (signal !== "SIGINT" || !onTerminal) child.kill(signal);
+    if (signal === "SIGINT") {
+      // npm forwards a signal that this process has also received through the group.
+      if (onTerminal || Date.now() - interruptedAt < 500) return;
+      interruptedAt = Date.now();
+    }
+    child.kill(signal);
   };
   const signals = /** @type {const} */ (["SIGINT", "SIGTERM", "SIGHUP"]);
   // Registered before the spawn, so that a signal can never kill this process and orphan the child.
@@ -68,6 +74,7 @@ export function runInForeground(command, args, options = {}) {
   const child = spawn(command, args, {
     cwd: options.cwd,
     env: options.env ?? process.env,
+    detached: !onTerminal && process.platform !== "win32",
     stdio: ["inherit", options.stdout ?? "inherit", "inherit"],
   });
   return new Promise((resolve, reject) => {
