@@ -117,3 +117,16 @@ test("reports an error in a shared spec once, with its location in that file", a
     "stacks/prod.yaml:3:1: error: members: members must be between 1 and 7, got 9\n\n1 error in 1 file.\n",
   );
 });
+
+test("warns about options that are not indented under the cluster, but not about other config", async () => {
+  const cluster = "  quorumkit:cluster: { name: orders, system: coordinator }";
+  write(
+    "stacks/Pulumi.dev.yaml",
+    `config:\n${cluster}\n  members: 5\n  shop:load_balancer: {}\n  other:backup: x\n  team: a\nbackup: {}\n`,
+  );
+  const { code, out } = await validate();
+  const warned = [...out.matchAll(/yaml:(\d+):\d+: warning: (\w+): this key is not indented/g)].map(
+    ([, line, name]) => `${line} ${name}`,
+  );
+  assert.deepEqual([code, warned], [0, ["3 members", "4 load_balancer", "7 backup"]]);
+});

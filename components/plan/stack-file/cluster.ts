@@ -45,7 +45,11 @@ export function readCluster(
   return {
     wire: layered.problems.length > 0 ? undefined : layered.wire,
     overrides,
-    problems: [...layered.problems, ...misread.map((problem) => ({ ...problem, ...locate(problem.path) }))],
+    problems: [
+      ...layered.problems,
+      ...misread.map((problem) => ({ ...problem, ...locate(problem.path) })),
+      ...(file?.strayOptions ?? []).map(strayOptionProblem),
+    ],
     locate,
   };
 }
@@ -105,6 +109,12 @@ function octalProblem({ path, value }: ParsedStack["octals"][number]): Problem {
     want: "no leading 0, or quotes if the value is a string",
     rule: "octal",
   };
+}
+
+function strayOptionProblem({ name, ...location }: ParsedStack["strayOptions"][number]): StackFileProblem {
+  const message = `this key is not indented under ${clusterKey}, so quorumkit ignores it`;
+  const want = "more indentation, or a different name if your own program reads the key";
+  return { severity: "warning", path: name, message, want, rule: "misindented", ...location };
 }
 
 export function missingCluster(config: Readonly<Record<string, unknown>>): Problem {

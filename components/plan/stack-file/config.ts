@@ -40,6 +40,8 @@ export interface ParsedStack {
   syntaxErrors: readonly SyntaxProblem[];
   /** Numbers in the cluster that Pulumi reads as octal: `07001` is 3585. */
   octals: readonly { path: string; value: number }[];
+  /** Keys that are named like cluster options, but stand under `config` or at the top level. */
+  strayOptions: readonly (Location & { name: string })[];
   /** Returns a scalar of the cluster as it is spelled in the file, or undefined if it is not written at that path. */
   getSource: (path: Path) => string | undefined;
   /** Returns the location of a path below a key. */
@@ -59,10 +61,19 @@ export function parseStackText(text: string, project = ""): ParsedStack {
       ? [{ path: formatPath(path), value: leaf }]
       : [];
   });
+  const parents = names.has(clusterKey) || names.has(specKey) ? [["config"], []] : [];
+  const strayOptions = parents.flatMap((parent) =>
+    Object.keys(mapAt(value, ...parent))
+      // Pulumi adds the project's namespace when it rewrites the file.
+      .map((key) => ({ key, name: key.startsWith(`${project}:`) ? key.slice(project.length + 1) : key }))
+      .filter(({ name }) => Object.hasOwn(clusterSpecSchema.shape, camelCase(name)))
+      .map(({ key, name }) => ({ name, ...locate("", [...parent, key]) })),
+  );
   return {
     config: Object.fromEntries([...names].map(([key, name]) => [key, written[name]])),
     syntaxErrors,
     octals,
+    strayOptions,
     getSource: (path) =>
       (tree.getIn(["config", getWrittenKey(clusterKey), ...path], true) as { source?: string } | undefined)?.source,
     locate: (key, path = "") => locate(path, ["config", getWrittenKey(key)]),
