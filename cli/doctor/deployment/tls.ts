@@ -4,8 +4,7 @@ import type { Finding } from "../checks.ts";
 import type { Handshake } from "./client.ts";
 import { type CheckContext, formatTime } from "./context.ts";
 
-/** `pulumi up` renews the kit's certificates within this time of their expiry. */
-const renewalWindow = 30 * 86_400_000;
+const warningWindow = 30 * 86_400_000;
 
 interface Expectation {
   /** The names that clients use. */
@@ -45,5 +44,5 @@ export function checkCertificate(
     return { name, state: "failed", found, fix };
   }
   const found = `valid for ${names.join(", ")} until ${formatTime(expiry)}, issued by ${issuer}`;
-  return expiry - now() < renewalWindow ? { name, state: "warning", found, fix: renew } : { name, state: "ok", found };
+  return expiry - now() < warningWindow ? { name, state: "warning", found, fix: renew } : { name, state: "ok", found };
 }

@@ -149,16 +149,16 @@ describe("update", () => {
     assert.equal(new X509Certificate(getCertificate(state, "node-2").certificate).checkIP("10.0.0.2"), "10.0.0.2");
   });
 
-  test("renews a certificate within 30 days of its expiry, and not earlier", async () => {
+  test("renews a certificate after a third of its lifetime, and not earlier", async () => {
     const before = await create(["node-1"]);
-    now = start + (365 - 31) * day;
+    now = start + 121 * day;
     assert.deepEqual(await handler.diff(context, "id", before, inputsFor(["node-1"])), { changes: [], notes: [] });
-    now = start + (365 - 29) * day;
+    now = start + 122 * day;
     const { changes, notes, state } = await change(before, inputsFor(["node-1"]));
     assert.deepEqual(changes, [{ path: 'issued["node-1"].ends', kind: "update", input: false }]);
     assert.match(
       notes[0] ?? "",
-      /^issues a certificate for node-1: its current certificate expires on \d{4}-\d\d-\d\d$/,
+      /^issues a certificate for node-1: its current certificate expires on \d{4}-\d\d-\d\d, and has passed a third of its lifetime$/,
     );
     const renewed = new X509Certificate(getCertificate(state, "node-1").certificate);
     assert.equal(Math.round((Date.parse(renewed.validTo) - now) / day), 365);

@@ -10,8 +10,8 @@ import type { KeyedCertificate } from "./ca.ts";
 
 const day = 86_400_000;
 
-/** A certificate is renewed when this much is left (in milliseconds), or a third of its validity if that is less. */
-const renewalWindow = 30 * day;
+/** The CA is renewed at the latest when this much is left. */
+const caRenewalWindow = 30 * day;
 
 /** The CA is renewed with the same key, so that all its certificates stay valid. */
 const caValidity = 3_650 * day;
@@ -124,18 +124,21 @@ function readOutputs(old: Properties): Outputs {
   return readInputs(outputSchema, old);
 }
 
-function planIssuance({ caCertificate, issued }: Outputs, { nodes, validity }: Inputs, now: number): IssuancePlan {
-  const window = Math.min(renewalWindow, parseDuration(validity) / 3);
+function planIssuance(
+  { caCertificate, certificates, issued }: Outputs,
+  { nodes, validity }: Inputs,
+  now: number,
+): IssuancePlan {
   const ids = new Set(nodes.map(({ id }) => id));
   const caTimeLeft = getExpiry(caCertificate) - now;
   return {
     // Certificates cannot outlive their CA, so it must remain valid for a full certificate lifetime.
-    renewAuthority: caTimeLeft <= Math.max(renewalWindow, parseDuration(validity)),
+    renewAuthority: caTimeLeft <= Math.max(caRenewalWindow, parseDuration(validity)),
     issue: nodes.flatMap((node): IssuancePlan["issue"] => {
-      const before = issued[node.id];
-      if (before === undefined) return [{ node, cause: "new" }];
+      const [before, current] = [issued[node.id], certificates[node.id]];
+      if (before === undefined || current === undefined) return [{ node, cause: "new" }];
       if (canonicalJson(before.hosts) !== canonicalJson(node.hosts)) return [{ node, cause: "hosts" }];
-      return Date.parse(before.ends) - now <= window ? [{ node, cause: "renewal" }] : [];
+      return now >= getRenewalTime(current.certificate) ? [{ node, cause: "renewal" }] : [];
     }),
     drop: Object.keys(issued).filter((id) => !ids.has(id)),
   };
@@ -154,7 +157,7 @@ function describePlan({ renewAuthority, issue, drop }: IssuancePlan, { caCertifi
     new: () => "",
     hosts: () => ", whose addresses have changed",
     renewal: (id: string) =>
-      `: its current certificate expires on ${issued[id]?.ends.slice(0, 10) ?? "an unknown date"}`,
+      `: its current certificate expires on ${issued[id]?.ends.slice(0, 10) ?? "an unknown date"}, and has passed a third of its lifetime`,
   };
   const end = new Date(getExpiry(caCertificate)).toISOString().slice(0, 10);
   return [
@@ -206,6 +209,12 @@ function loadCaModule() {
 /** Returns a certificate's expiry in milliseconds since the epoch. */
 function getExpiry(certificate: string): number {
   return new X509Certificate(certificate).validToDate.getTime();
+}
+
+/** Only an update renews certificates, so each update leaves them at least two thirds of their lifetime. */
+function getRenewalTime(certificate: string): number {
+  const { validFromDate: from, validToDate: to } = new X509Certificate(certificate);
+  return from.getTime() + (to.getTime() - from.getTime()) / 3;
 }
 
 /** Returns a non-secret identifier for a certificate. */

@@ -39,7 +39,7 @@ export interface IssuedCertificate {
 
 /**
  * Creates a CA and issues a certificate (ECDSA P-256, server and client) for each node. The next update renews a certificate
- * that expires within 30 days. Adding or removing nodes does not affect the other certificates. Keys are secret.
+ * after a third of its lifetime. Adding or removing nodes does not affect the other certificates. Keys are secret.
  */
 export class ClusterCertificates extends KitResource {
   static readonly __pulumiType = "quorumkit:security:ClusterCertificates";
