@@ -96,11 +96,7 @@ test("after the global stack, one update creates the platform, the witness and i
 
 test("a second update of either stack changes nothing", async () => {
   await succeed("prod-global", "preview", "--expect-no-changes");
-  // The readiness check runs again until the other witnesses exist.
-  assert.match(
-    await succeed(region, "preview"),
-    /MembersReady cluster-ready update[^]*Resources:\s+~ 1 to update\s+\d+ unchanged/,
-  );
+  assert.match(await succeed(region, "preview", "--expect-no-changes"), /warning: \S+ is waiting for/);
 });
 
 test("pulumi destroy deletes the Kubernetes objects, then the EKS cluster, then its NAT gateways, and keeps the VPC", async () => {

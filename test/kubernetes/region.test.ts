@@ -72,12 +72,15 @@ test("a region starts before any other exists, and reports the peers that its wi
   );
 });
 
-test("it accepts a write alone, and the preview says that there is no regional failover", async () => {
+test("it accepts a write alone, and the next preview is empty and says that there is no regional failover", async () => {
   const client = await createRegionClient(west);
   assert.equal((await client(regionChecks.primary, { open: true })).status, 200);
   assert.ok((await getOutput(west, "tryIt")).includes(regionChecks.readable));
   assert.equal((await client("/api/v1/kv/order", { value: "kept in both" })).status, 200);
-  assert.match((await west.stack.preview()).stdout, /us-west accepts writes, but there is no regional failover yet/);
+  assert.match(
+    (await west.stack.preview({ expectNoChanges: true })).stdout,
+    /us-west accepts writes, but there is no regional failover yet/,
+  );
 });
 
 test("doctor finds that it works, and warns that it has no failover", async (t) => {

@@ -219,7 +219,12 @@ export function membersReady({ connect, withNodes, api, pace }: MembersReadyDeps
         };
       }
       const lines = await withMonitor(inputs, async (monitor) => {
-        const { clusterId, lines } = await monitor.poll(signal, { nudge: false });
+        const { clusterId, lines, waiting } = await monitor.poll(signal, { nudge: false });
+        // The last update ended in this state, and only the stacks of the other regions can change it.
+        if (waiting.length > 0 && old["clusterId"] === "") {
+          for (const line of waiting) await context.log("warning", line);
+          return undefined;
+        }
         if (clusterId === undefined) return lines;
         // The ID changes with a restore, and when the other regions of a stretched cluster have joined.
         return old["clusterId"] === clusterId ? undefined : [];

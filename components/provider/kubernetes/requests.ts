@@ -1,10 +1,11 @@
 /** Requests to the Kubernetes API. */
 import type { RequestOptions } from "node:http";
+import { setTimeout as delay } from "node:timers/promises";
 import type { KubeConfig } from "@kubernetes/client-node";
 import { z } from "zod";
 import { mapAt, shellQuote } from "@quorumkit/schema";
 import { parseJson } from "@quorumkit/schema/internal/kit/json.ts";
-import { send } from "../core/requests.ts";
+import { type HttpResponse, send } from "../core/requests.ts";
 
 /** Requests by API path. objects.ts parses the objects. */
 export interface KubernetesRequests {
@@ -54,12 +55,30 @@ export class UnreachableError extends Error {
   override readonly name = "UnreachableError";
 }
 
+const transientStatuses = new Set([429, 500, 502, 503, 504]);
+
+const transientCodes = /^(?:ECONN|ETIMEDOUT|EPIPE|E(?:HOST|NET)UNREACH|ENOTFOUND|EAI_AGAIN|ABORT_ERR)/;
+
+/** Whether the API is overloaded, restarting or unreachable, as opposed to rejecting the request or the credentials. */
+export function isTransient(error: unknown): error is Error {
+  if (error instanceof KubernetesError) return transientStatuses.has(error.status);
+  if (error instanceof UnreachableError) return transientCodes.test(getCauseCode(error));
+  return error instanceof Error && isTransient(error.cause);
+}
+
+function getCauseCode(error: unknown): string {
+  return String(((error as Error).cause as NodeJS.ErrnoException | undefined)?.code);
+}
+
 /** An empty PartialObjectMetadataList has `items: null`. */
 const metadataListSchema = z.object({
   items: z.array(z.object({ metadata: z.object({ name: z.string() }) })).nullable(),
 });
 
 const timeoutMs = 10_000;
+
+/** Brief, because the caller decided on a state that gets stale. retries.ts repeats whole operations. */
+const retryPausesMs = [100, 300, 900];
 
 interface ApiRequest {
   method: string;
@@ -70,17 +89,12 @@ interface ApiRequest {
   accept?: string;
 }
 
-interface ApiResponse {
-  status: number;
-  text: string;
-}
-
 export function createRequests(
   config: KubeConfig,
   { server, context }: { server: string; context: string },
 ): KubernetesRequests {
-  const sendRequest = async (request: ApiRequest, signal: AbortSignal | undefined): Promise<ApiResponse> => {
-    let response: ApiResponse;
+  const sendOnce = async (request: ApiRequest, signal: AbortSignal | undefined): Promise<HttpResponse> => {
+    let response: HttpResponse;
     try {
       const options: RequestOptions = {};
       await config.applyToHTTPSOptions(options);
@@ -111,7 +125,20 @@ export function createRequests(
         `(${getApiMessage(response)}). Fix: log in again, or renew the credentials in the kubeconfig`,
     );
   };
-  const requireSuccess = (response: ApiResponse, { method, path }: ApiRequest): ApiResponse => {
+  const sendRequest = async (request: ApiRequest, signal: AbortSignal | undefined): Promise<HttpResponse> => {
+    const isRead = request.method === "GET";
+    for (const pauseMs of retryPausesMs) {
+      const response = await sendOnce(request, signal).catch((error: unknown) => {
+        if (!isRead || getCauseCode(error) !== "ECONNRESET") throw error;
+      });
+      // After any other error, a write may have been applied.
+      if (response && response.status !== 429 && !(isRead && transientStatuses.has(response.status))) return response;
+      const requestedMs = Number(response?.headers["retry-after"]) * 1_000;
+      await delay(Math.min(requestedMs || pauseMs, timeoutMs), undefined, { signal });
+    }
+    return sendOnce(request, signal);
+  };
+  const requireSuccess = (response: HttpResponse, { method, path }: ApiRequest): HttpResponse => {
     if (response.status < 300) return response;
     throw new KubernetesError(response.status, `${method} ${path}: ${getApiMessage(response)}`);
   };
@@ -162,7 +189,7 @@ export function createRequests(
   };
 }
 
-function getApiMessage({ status, text }: ApiResponse): string {
+function getApiMessage({ status, text }: HttpResponse): string {
   // A proxy may respond with an HTML page.
   const { message } = mapAt(parseJson(text));
   return typeof message === "string" && message !== "" ? message : `status ${status}`;

@@ -25,6 +25,9 @@ const { standard, byState, parseInputs, diffInputs } = createHandlerBase(
   ["namespace", "service"],
 );
 
+const routingDelay =
+  "A new load balancer can take 5 minutes to route, and resolvers can take 15 minutes to find a new DNS name";
+
 const serviceSchema = z.object({
   status: z.object({
     loadBalancer: z
@@ -67,6 +70,8 @@ export function serviceAddress(connect: ConnectKubernetes): Handler {
     if (host === undefined) {
       throw new Error(`Service ${namespace}/${service} does not exist. Fix: run ${refreshCommand(urn)}`);
     }
+    if (host !== "" && cloud !== undefined)
+      await log("info", `Service ${service} has the address ${host}. ${routingDelay}`);
     if (host !== "") return { ...inputs, host };
     const problem = `Service ${service} has no external address after ${patience}`;
     if (cloud !== undefined) {
