@@ -68,7 +68,9 @@ export function findChecksum(text, name) {
  */
 export async function downloadRelease(release, folder, onProgress) {
   if (release.archive.endsWith(".zst") && findOnPath("zstd").length === 0) {
-    throw new Error(`unpacking ${release.archive} requires zstd, which is not on PATH; install the package zstd`);
+    throw new Error(
+      `unpacking ${release.archive} requires zstd, which is not on PATH; install it: sudo apt-get install zstd`,
+    );
   }
   let checksums = "";
   await get(release.checksumsUrl, async (response) => {

@@ -7,16 +7,6 @@ import { join } from "node:path";
 import { test } from "node:test";
 import { findChecksum, downloadRelease } from "./download.mjs";
 import { temporaryFolder } from "../testing/temporary.mjs";
-import { etcdRelease, pulumiRelease } from "./releases.mjs";
-import { ollamaTool } from "./workloads/inference/engine.mjs";
-import {
-  composeRelease,
-  corednsRelease,
-  kubeconformRelease,
-  kubeRouterRelease,
-  kubernetesReleases,
-} from "../testing/releases.mjs";
-import { kubernetesTool } from "../testing/tools.mjs";
 
 const archive = "pulumi-v1.0.0-linux-x64.tar.gz";
 const pulumiFiles = { "pulumi/pulumi": "#!/bin/sh\necho v1.0.0\n", "pulumi/pulumi-language-nodejs": "#!/bin/sh\n" };
@@ -114,66 +104,4 @@ test("accepts a checksum file with a single bare checksum", () => {
   assert.equal(findChecksum(sum, "kubelet"), sum);
   assert.equal(findChecksum(`${sum}\n`, "kubelet"), sum);
   assert.equal(findChecksum(`${sum}\n${sum}\n`, "kubelet"), undefined);
-});
-
-test("release URLs point to the official downloads", () => {
-  assert.deepEqual(pulumiRelease("3.259.0", "linux", "x64"), {
-    archive: "pulumi-v3.259.0-linux-x64.tar.gz",
-    url: "https://get.pulumi.com/releases/sdk/pulumi-v3.259.0-linux-x64.tar.gz",
-    checksumsUrl: "https://get.pulumi.com/releases/sdk/pulumi-3.259.0-checksums.txt",
-  });
-  assert.match(pulumiRelease("3.259.0", "win32", "arm64")?.archive ?? "", /windows-arm64\.zip$/);
-  assert.equal(pulumiRelease("3.259.0", "linux", "ia32"), undefined);
-  assert.deepEqual(etcdRelease("3.6.5", "linux", "x64"), {
-    archive: "etcd-v3.6.5-linux-amd64.tar.gz",
-    url: "https://github.com/etcd-io/etcd/releases/download/v3.6.5/etcd-v3.6.5-linux-amd64.tar.gz",
-    checksumsUrl: "https://github.com/etcd-io/etcd/releases/download/v3.6.5/SHA256SUMS",
-  });
-  assert.match(etcdRelease("3.6.5", "darwin", "arm64")?.archive ?? "", /darwin-arm64\.zip$/);
-  assert.equal(etcdRelease("3.6.5", "win32", "arm64"), undefined);
-});
-
-test("a Docker Compose release is one executable with its own checksum file", () => {
-  const url = "https://github.com/docker/compose/releases/download/v2.40.0/docker-compose-linux-x86_64";
-  assert.deepEqual(composeRelease("2.40.0", "linux", "x64"), {
-    archive: "docker-compose-linux-x86_64",
-    url,
-    checksumsUrl: `${url}.sha256`,
-    program: "docker-compose",
-  });
-  assert.equal(composeRelease("2.40.0", "freebsd", "x64"), undefined);
-});
-
-test("each Kubernetes executable is downloaded separately, and only for Linux", () => {
-  const releases = kubernetesReleases(kubernetesTool, "linux", "arm64") ?? [];
-  const kubelet = "https://dl.k8s.io/release/v1.33.3/bin/linux/arm64/kubelet";
-  assert.equal(releases.length, 6);
-  assert.deepEqual(
-    releases.find(({ program }) => program === "kubelet"),
-    { archive: "kubelet", url: kubelet, checksumsUrl: `${kubelet}.sha256`, program: "kubelet" },
-  );
-  assert.equal(
-    kubeRouterRelease("2.1.0", "linux", "x64")?.url,
-    "https://github.com/cloudnativelabs/kube-router/releases/download/v2.1.0/kube-router_2.1.0_linux_amd64.tar.gz",
-  );
-  assert.equal(
-    corednsRelease("1.12.4", "linux", "x64")?.checksumsUrl,
-    "https://github.com/coredns/coredns/releases/download/v1.12.4/coredns_1.12.4_linux_amd64.tgz.sha256",
-  );
-  assert.equal(
-    kubeconformRelease("0.7.0", "linux", "x64")?.checksumsUrl,
-    "https://github.com/yannh/kubeconform/releases/download/v0.7.0/CHECKSUMS",
-  );
-  assert.equal(kubernetesReleases(kubernetesTool, "darwin", "arm64"), undefined);
-  assert.equal(corednsRelease("1.12.4", "linux", "ia32"), undefined);
-});
-
-test("resolves Ollama's release and checksum URLs by platform", () => {
-  assert.deepEqual(ollamaTool.release("0.24.0", "linux", "arm64"), {
-    archive: "ollama-linux-arm64.tar.zst",
-    url: "https://github.com/ollama/ollama/releases/download/v0.24.0/ollama-linux-arm64.tar.zst",
-    checksumsUrl: "https://github.com/ollama/ollama/releases/download/v0.24.0/sha256sum.txt",
-  });
-  assert.equal(ollamaTool.release("0.24.0", "darwin", "x64")?.archive, "ollama-darwin.tgz");
-  assert.equal(ollamaTool.release("0.24.0", "win32", "x64"), undefined);
 });

@@ -19,17 +19,17 @@ import { minimumGoVersion } from "./tools.mjs";
 
 /**
  * Gets a tool from the fastest source: the cache, its official release, conda-forge, or a Go build.
- * @param {Tool} tool @param {Release | Release[] | undefined | null} release null if no release can be verified
- * @param {string[]} [failures] why previous attempts failed
+ * @param {Tool} tool @param {string[]} [failures] why previous attempts failed
  * @returns {Promise<string>} the folder of its executables
  */
-export async function ensureTool(tool, release, failures = []) {
+export async function ensureTool(tool, failures = []) {
+  const release = resolveRelease(tool);
   const cached = [release && releaseDirectory(tool, release), condaFolder(tool)].find(
     (path) => path && existsSync(path),
   );
   const ready = cached || (await findCachedBuild(tool));
   if (ready) return ready;
-  const fromRelease = async () => (release === null ? {} : ensureDownloaded(tool, release));
+  const fromRelease = async () => (tool.release ? ensureDownloaded(tool) : {});
   const fromConda = () => ensureFromConda(tool);
   const reasons = [...failures];
   for (const install of tool.preferConda ? [fromConda, fromRelease] : [fromRelease, fromConda]) {
@@ -48,10 +48,10 @@ export async function ensureTool(tool, release, failures = []) {
 
 /**
  * Downloads a tool's official release, unless it or a build is cached.
- * @param {Tool} tool @param {Release | Release[] | undefined} release an array if each executable is published separately
- * @returns {Promise<InstallResult>}
+ * @param {Tool} tool @returns {Promise<InstallResult>}
  */
-export async function ensureDownloaded(tool, release) {
+export async function ensureDownloaded(tool) {
+  const release = resolveRelease(tool);
   if (!release) return { reason: `download: no ${tool.name} is published for ${process.platform} on ${process.arch}` };
   const folder = releaseDirectory(tool, release);
   if (existsSync(folder)) return { folder };
@@ -62,6 +62,11 @@ export async function ensureDownloaded(tool, release) {
       for (const part of [release].flat()) await downloadRelease(part, temporary, update);
     }),
   );
+}
+
+/** @param {Tool} tool @returns {Release | Release[] | undefined} its official release for this host */
+export function resolveRelease({ release, version }) {
+  return release?.(version, process.platform, process.arch);
 }
 
 /** @param {Tool} tool @param {Release | Release[]} release @returns {string} its folder in the cache */

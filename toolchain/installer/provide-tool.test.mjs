@@ -74,7 +74,7 @@ test("reuses an installed tool before trying a download", async (context) => {
       return "";
     },
   };
-  assert.equal(await ensureTool(dockerCliTool, release), folder);
+  assert.equal(await ensureTool({ ...dockerCliTool, release: () => release }), folder);
   assert.ok(!isAsked);
 });
 

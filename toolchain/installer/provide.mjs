@@ -6,6 +6,7 @@ import { fileURLToPath } from "node:url";
 import { publishDirectory, toolsDirectory } from "./cache.mjs";
 import {
   executableName,
+  findOnPath,
   hasLanguageHost,
   locateEngine,
   locateEtcd,
@@ -16,9 +17,8 @@ import {
 import { Problem } from "./problem.mjs";
 import { capture } from "./process.mjs";
 import { findCachedBuild, ensureBuilt, ensureDownloaded, ensureTool } from "./provide-tool.mjs";
-import { etcdRelease, pulumiRelease } from "./releases.mjs";
 import { logNote, startProgress, withProgress } from "./terminal.mjs";
-import { dockerPlugin, etcdTool, kubernetesPlugin, pulumiTool } from "./tools.mjs";
+import { craneTool, dockerPlugin, etcdTool, kubernetesPlugin, pulumiTool } from "./tools.mjs";
 import { engineTools } from "./workloads/index.mjs";
 
 /**
@@ -68,7 +68,7 @@ async function ensureCli(rejected) {
       : [await ensureBuilt(pulumiTool, [`${found.path} has no Node.js language host`])];
     return { cli: found.path, version: found.version, source, pluginFolders };
   }
-  const downloaded = await ensureDownloaded(pulumiTool, pulumiRelease(version, process.platform, process.arch));
+  const downloaded = await ensureDownloaded(pulumiTool);
   const folder = downloaded.folder ?? (await ensureBuilt(pulumiTool, [...rejected, downloaded.reason ?? ""]));
   const cli = join(folder, executableName("pulumi"));
   const origin = downloaded.folder ? "downloaded" : "built from its Go module";
@@ -81,13 +81,15 @@ async function ensureCli(rejected) {
  */
 async function ensurePlugin(cli, name) {
   const plugin = plugins[name];
-  if (locatePlugin(plugin.name, plugin.version)) return [];
+  // Pulumi starts the plugin that has the version of the project's SDK.
+  const version = findPackages(`@pulumi/${name}`, process.cwd())[0]?.version ?? plugin.version;
+  if (locatePlugin(plugin.name, version)) return [];
   const built = await findCachedBuild(plugin);
   if (built) return [built];
-  const progress = startProgress(`downloading ${plugin.name} ${plugin.version}`);
-  const { code, stderr } = await runPluginInstall(cli, [name, plugin.version]);
+  const progress = startProgress(`downloading ${plugin.name} ${version}`);
+  const { code, stderr } = await runPluginInstall(cli, [name, version]);
   if (code === 0) {
-    progress.succeed(`downloaded ${plugin.name} ${plugin.version} to ${join(pulumiHome(), "plugins")}`);
+    progress.succeed(`downloaded ${plugin.name} ${version} to ${join(pulumiHome(), "plugins")}`);
     return [];
   }
   progress.clear();
@@ -126,11 +128,10 @@ function runPluginInstall(cli, args) {
 export async function ensureEtcd(options = {}) {
   /** @type {string[]} */
   const rejected = [];
-  const { minorVersion, version } = etcdTool;
+  const { minorVersion } = etcdTool;
   const found = await locateEtcd({ ...options, minorVersion, onRejected: (message) => rejected.push(message) });
   if (found) return found;
-  const release = etcdRelease(version, process.platform, process.arch);
-  return join(await ensureTool(etcdTool, release, rejected), executableName("etcd"));
+  return join(await ensureTool(etcdTool, rejected), executableName("etcd"));
 }
 
 /** Finds, builds or downloads an engine. @param {EngineTool} tool @returns {Promise<string>} the executable */
@@ -139,8 +140,12 @@ export async function ensureEngine(tool) {
   const rejected = [];
   const found = await locateEngine(tool, { onRejected: (message) => rejected.push(message) });
   if (found) return found;
-  const release = tool.release(tool.version, process.platform, process.arch);
-  return join(await ensureTool(tool, release, rejected), executableName(tool.name));
+  return join(await ensureTool(tool, rejected), executableName(tool.name));
+}
+
+/** @returns {Promise<string>} the executable */
+export async function ensureCrane() {
+  return findOnPath("crane")[0] ?? join(await ensureTool(craneTool), executableName("crane"));
 }
 
 /**
@@ -148,7 +153,10 @@ export async function ensureEngine(tool) {
  * @param {string} version @returns {Promise<string>} the executable
  */
 export async function ensureNode(version) {
-  const found = findNodePackage(version, dirname(fileURLToPath(import.meta.url)));
+  const found = findPackages("node", dirname(fileURLToPath(import.meta.url)))
+    .filter((installed) => installed.version === version)
+    .map(({ folder }) => join(folder, "bin", "node"))
+    .find((file) => existsSync(file));
   if (found) return found;
   const name = `node-linux-${process.arch}`;
   const directory = join(toolsDirectory(), `${name}-${version}`);
@@ -172,10 +180,10 @@ export async function ensureNode(version) {
   }
 }
 
-/** @param {string} version @param {string} from @returns {string | undefined} the executable of the npm package `node` */
-function findNodePackage(version, from) {
-  const manifest = join(from, "node_modules", "node", "package.json");
-  const program = join(dirname(manifest), "bin", "node");
-  if (existsSync(program) && JSON.parse(readFileSync(manifest, "utf8")).version === version) return program;
-  return dirname(from) === from ? undefined : findNodePackage(version, dirname(from));
+/** @param {string} name @param {string} from @returns {{ folder: string, version: string }[]} its copies, the nearest first */
+function findPackages(name, from) {
+  const folder = join(from, "node_modules", name);
+  const manifest = join(folder, "package.json");
+  const here = existsSync(manifest) ? [{ folder, version: JSON.parse(readFileSync(manifest, "utf8")).version }] : [];
+  return dirname(from) === from ? here : [...here, ...findPackages(name, dirname(from))];
 }

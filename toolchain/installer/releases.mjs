@@ -1,13 +1,18 @@
-/** The download URLs of the tools' official releases. */
+/** The download URLs of the tools' official releases. Each cites the files of that project that determine the names. */
 
 /**
- * @typedef {(version: string, platform: string, architecture: string) => Release | undefined} ReleaseResolver takes the platform and
- * architecture names of `process`; returns undefined if no release is published
+ * @typedef {(version: string, platform: string, architecture: string) => Release | Release[] | undefined} ReleaseResolver takes
+ * the platform and architecture names of `process`; returns an array if each executable is published separately, and
+ * undefined if no release is published
  * @typedef {{ archive: string, url: string, checksumsUrl: string, program?: string }} Release if `program` is set, the
  * download is a bare executable, which is saved under that name
  */
 
-/** @type {ReleaseResolver} */
+/**
+ * pulumi/pulumi: `.goreleaser.yml` names the archive, `.github/workflows/sign.yml` writes the checksums, and `release.yml`
+ * uploads both.
+ * @type {ReleaseResolver}
+ */
 export const pulumiRelease = (version, platform, architecture) => {
   const systems = { linux: "linux", darwin: "darwin", win32: "windows" };
   const system = systems[/** @type {keyof typeof systems} */ (platform)];
@@ -17,7 +22,7 @@ export const pulumiRelease = (version, platform, architecture) => {
   return { archive, url: `${base}/${archive}`, checksumsUrl: `${base}/pulumi-${version}-checksums.txt` };
 };
 
-/** @type {ReleaseResolver} */
+/** etcd-io/etcd: `scripts/build-binary.sh` and `scripts/release.sh`. @type {ReleaseResolver} */
 export const etcdRelease = (version, platform, architecture) => {
   const published = {
     "linux-x64": "linux-amd64",
@@ -29,9 +34,35 @@ export const etcdRelease = (version, platform, architecture) => {
   const target = published[/** @type {keyof typeof published} */ (`${platform}-${architecture}`)];
   if (target === undefined) return undefined;
   const archive = `etcd-v${version}-${target}.${platform === "linux" ? "tar.gz" : "zip"}`;
-  const base = `https://github.com/etcd-io/etcd/releases/download/v${version}`;
-  return { archive, url: `${base}/${archive}`, checksumsUrl: `${base}/SHA256SUMS` };
+  return githubRelease("etcd-io/etcd", version, archive, "SHA256SUMS");
 };
+
+/** google/go-containerregistry: `.goreleaser.yml`. @type {ReleaseResolver} */
+export const craneRelease = (version, platform, architecture) => {
+  const system = { linux: "Linux", darwin: "Darwin", win32: "Windows" }[platform];
+  const cpu = { x64: "x86_64", arm64: "arm64" }[architecture];
+  if (system === undefined || cpu === undefined) return undefined;
+  return githubRelease(
+    "google/go-containerregistry",
+    version,
+    `go-containerregistry_${system}_${cpu}.tar.gz`,
+    "checksums.txt",
+  );
+};
+
+/** @param {string} repository @param {string} version @param {string} archive @param {string} checksums @returns {Release} */
+export function githubRelease(repository, version, archive, checksums = `${archive}.sha256`) {
+  const base = `https://github.com/${repository}/releases/download/v${version}`;
+  return { archive, url: `${base}/${archive}`, checksumsUrl: `${base}/${checksums}` };
+}
+
+/** @param {(version: string, goArch: "amd64" | "arm64") => Release | Release[]} resolve @returns {ReleaseResolver} */
+export function linuxRelease(resolve) {
+  return (version, platform, architecture) => {
+    const goArch = toLinuxGoArch(platform, architecture);
+    return goArch && resolve(version, goArch);
+  };
+}
 
 /** @param {string} platform @param {string} architecture @returns {"amd64" | "arm64" | undefined} */
 export function toLinuxGoArch(platform, architecture) {

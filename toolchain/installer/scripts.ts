@@ -25,7 +25,7 @@ export interface Scripts {
 export const toolchainDirectory = findToolchain(import.meta.dirname);
 
 export const { contentKey } = await load("cache.mjs");
-export const { ensureEngine, ensureEtcd, ensureNode } = await load("provide.mjs");
+export const { ensureCrane, ensureEngine, ensureEtcd, ensureNode } = await load("provide.mjs");
 export const { engineTools } = await load("workloads/index.mjs");
 export const { Problem, runMain } = await load("problem.mjs");
 export const { capture } = await load("process.mjs");

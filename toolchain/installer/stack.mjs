@@ -73,8 +73,8 @@ export async function stopStack({ project, stack, start, yes = false }) {
       step,
       section("Nothing was changed. These resources are protected:", protectedResources).join("\n"),
       [
-        `remove the protection: pulumi state unprotect --all --stack ${stack}`,
         `delete only the other resources: pulumi destroy --exclude-protected --stack ${stack}`,
+        `if you need neither their data nor their keys, remove the protection: pulumi state unprotect --all --stack ${stack}`,
       ],
     );
   }

@@ -70,7 +70,10 @@ export const auxiliaryKinds = [
     "quorumkit",
     "BootstrapCheck ClusterCertificates ClusterMembers ClusterPlace ClusterPreflight DockerHost",
   ),
-  ...qualifyKinds("quorumkit", "FixedOptions LeaderLast MembersReady NodeReady RandomToken"),
+  ...qualifyKinds(
+    "quorumkit",
+    "EndpointReady FixedOptions ImagePreflight LeaderLast MembersReady NodeReady RandomToken",
+  ),
   ...qualifyKinds("quorumkit", "PushedImages ServiceAddress ServiceFiles ServiceReady"),
   ...qualifyKinds(
     "kubernetes",

@@ -8,9 +8,11 @@
  * `fromModules` are copied next to the sources, which embed them;
  * `unoptimized` packages are compiled without optimization, to save build time
  * @typedef {{ name: string, version: string, builds: GoBuild[], install: string, condaPackages?: string[],
- * preferConda?: boolean, buildTime?: string }} Tool `condaPackages` are its packages on conda-forge; `preferConda` tries them
+ * release?: import("./releases.mjs").ReleaseResolver, preferConda?: boolean, buildTime?: string }} Tool `release` is omitted
+ * if no release has a checksum; `condaPackages` are its packages on conda-forge; `preferConda` tries them
  * before the official release; `buildTime` is announced before a build
  */
+import { craneRelease, etcdRelease, pulumiRelease } from "./releases.mjs";
 
 /**
  * Pulumi spends its time in gRPC, Protocol Buffers and the standard library, so only those are worth optimizing. Every build
@@ -32,6 +34,7 @@ export const pulumiTool = {
   name: "pulumi",
   version: "3.259.0",
   minimumVersion: "3.200.0",
+  release: pulumiRelease,
   builds: [
     {
       binary: "pulumi",
@@ -54,7 +57,7 @@ export const pulumiTool = {
 };
 
 /**
- * The Docker provider; its version is that of the npm package `@pulumi/docker`.
+ * The Docker provider; its version is the lowest that the range of `@pulumi/docker` allows.
  *
  * @type {Tool}
  */
@@ -66,7 +69,7 @@ export const dockerPlugin = {
 };
 
 /**
- * The Kubernetes provider; its version is that of the npm package `@pulumi/kubernetes`.
+ * The Kubernetes provider; its version is the lowest that the range of `@pulumi/kubernetes` allows.
  *
  * @type {Tool}
  */
@@ -99,12 +102,23 @@ export const etcdTool = {
   name: "etcd",
   version: "3.6.17",
   minorVersion: "3.6",
+  release: etcdRelease,
   builds: [
     { binary: "etcd", folder: "etcd", package: "go.etcd.io/etcd/server/v3" },
     { binary: "etcdctl", folder: "etcd", package: "go.etcd.io/etcd/etcdctl/v3" },
     { binary: "etcdutl", folder: "etcd", package: "go.etcd.io/etcd/etcdutl/v3" },
   ],
   install: "https://github.com/etcd-io/etcd/releases/tag/v3.6.17, or your package manager",
+};
+
+/** Copies images between registries without a Docker daemon. @type {Tool} */
+export const craneTool = {
+  name: "crane",
+  version: "0.21.6",
+  release: craneRelease,
+  builds: [],
+  condaPackages: ["crane=0.21.6"],
+  install: "brew install crane, or https://github.com/google/go-containerregistry/releases",
 };
 
 /**
@@ -118,7 +132,6 @@ export const etcdTool = {
  * @property {{ value: string, identifier: string }} [requestedBy] what a stack file or program contains if nodes run it. Without
  * it, the provider gets the executable when it starts a node that needs it
  * @property {boolean} [inNodeImage] the node image contains it
- * @property {import("./releases.mjs").ReleaseResolver} release
  * @typedef {Tool & EngineDetails} EngineTool `name` is that of the executable
  */
 

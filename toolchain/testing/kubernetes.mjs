@@ -8,7 +8,6 @@ import { locateKubernetes, getKubernetesOverride } from "./locate.mjs";
 import { Problem } from "../installer/problem.mjs";
 import { ensureTool } from "../installer/provide-tool.mjs";
 import { ensureEtcd } from "../installer/provide.mjs";
-import { corednsRelease, kubeconformRelease, kubernetesReleases, kubeRouterRelease } from "./releases.mjs";
 import { logNote, withProgress } from "../installer/terminal.mjs";
 import { minimumGoVersion } from "../installer/tools.mjs";
 import {
@@ -24,14 +23,13 @@ import {
 } from "./tools.mjs";
 
 /**
- * @typedef {import("../installer/releases.mjs").Release} Release
  * @typedef {Awaited<ReturnType<typeof ensureKubernetes>>} KubernetesPrograms
  * @typedef {"prometheus-operator" | "cert-manager" | "gateway-api" | "vertical-pod-autoscaler"} CrdProject
  */
 
 /** Returns the paths of the executables. Linux only. */
 export async function ensureKubernetes() {
-  const { platform, arch } = process;
+  const { platform } = process;
   if (platform !== "linux") {
     throw new Problem("Installing Kubernetes", `the test cluster requires Linux, but this is ${platform}`, [
       "run these tests on Linux, or in a Linux virtual machine",
@@ -40,8 +38,8 @@ export async function ensureKubernetes() {
   // Sequential, because each build uses all CPUs.
   const etcd = await ensureEtcd();
   const pod = await ensureClusterTool(podTool);
-  const router = await ensureClusterTool(kubeRouterTool, kubeRouterRelease(kubeRouterTool.version, platform, arch));
-  const dns = await ensureClusterTool(corednsTool, corednsRelease(corednsTool.version, platform, arch));
+  const router = await ensureClusterTool(kubeRouterTool);
+  const dns = await ensureClusterTool(corednsTool);
   const metrics = await ensureClusterTool(metricsServerTool);
   const kubernetes = await ensureControlPlane();
   return {
@@ -72,8 +70,7 @@ export async function ensurePrometheusAdapter() {
 
 /** @returns {Promise<string>} kubeconform, which validates manifests without a cluster */
 export async function ensureKubeconform() {
-  const release = kubeconformRelease(kubeconformTool.version, process.platform, process.arch);
-  return join(await ensureClusterTool(kubeconformTool, release), "kubeconform");
+  return join(await ensureClusterTool(kubeconformTool), "kubeconform");
 }
 
 /** @returns {Promise<string>} the folder of the core Kubernetes executables */
@@ -83,15 +80,12 @@ async function ensureControlPlane() {
   if (override) return override;
   const { minorVersion } = kubernetesTool;
   const found = await locateKubernetes({ minorVersion, programs, onRejected: logNote });
-  return found ?? ensureClusterTool(kubernetesTool, kubernetesReleases(kubernetesTool, process.platform, process.arch));
+  return found ?? ensureClusterTool(kubernetesTool);
 }
 
-/**
- * @param {import("../installer/tools.mjs").Tool} tool @param {Release | Release[] | null} [release]
- * @returns {Promise<string>} its folder
- */
-async function ensureClusterTool(tool, release = null) {
-  return getKubernetesOverride(tool.builds.map(({ binary }) => binary)) ?? ensureTool(tool, release);
+/** @param {import("../installer/tools.mjs").Tool} tool @returns {Promise<string>} its folder */
+async function ensureClusterTool(tool) {
+  return getKubernetesOverride(tool.builds.map(({ binary }) => binary)) ?? ensureTool(tool);
 }
 
 /** The Go module that pins the versions of the CRD sources, unless `list` names a different one. */

@@ -1,14 +1,13 @@
 /** Installs the tools that test phases need besides Debian packages, and builds the tests' environment. */
-import { join } from "node:path";
+import { delimiter, join } from "node:path";
 import process from "node:process";
 import { pinnedPath, programVariables, toolEnvironment } from "../installer/environment.mjs";
 import { executableName } from "../installer/locate.mjs";
 import { ensureCfnLint, ensureOpenTofu } from "./aws.mjs";
 import { ensureLanguageHosts } from "./language-hosts.mjs";
 import { locateCompose, locateDockerCli } from "./locate.mjs";
-import { ensureBuilt, ensureTool } from "../installer/provide-tool.mjs";
+import { ensureTool } from "../installer/provide-tool.mjs";
 import { ensurePrograms, ensureTools } from "../installer/provide.mjs";
-import { composeRelease } from "./releases.mjs";
 import { ensureSchemathesis } from "./schemathesis.mjs";
 import {
   actionlintTool,
@@ -19,11 +18,12 @@ import {
   jaegerTool,
   llamaServerTool,
   orasTool,
+  prometheusTool,
   versitygwTool,
 } from "./tools.mjs";
 import { ensureKubeconform, ensureKubernetes } from "./kubernetes.mjs";
 
-/** @typedef {"pulumi" | "docker" | "etcd" | "checker" | "compose" | "kubernetes" | "versitygw" | "jaeger" | "actionlint" | "oras" | "llama-server" | "conformance" | "opentofu" | "cfn-lint" | "schemathesis" | "language-hosts" | (string & {})} Need a tool, or the name of an engine */
+/** @typedef {"pulumi" | "docker" | "etcd" | "checker" | "compose" | "kubernetes" | "versitygw" | "jaeger" | "actionlint" | "oras" | "llama-server" | "conformance" | "opentofu" | "cfn-lint" | "prometheus" | "schemathesis" | "language-hosts" | (string & {})} Need a tool, or the name of an engine */
 
 /**
  * Finds, downloads or builds the tools.
@@ -43,11 +43,12 @@ export async function ensureNeeds(needs) {
     ...(needs.includes("llama-server") ? { QUORUMKIT_LLAMA_SERVER: await provideLlamaServer() } : {}),
     ...(needs.includes("conformance") ? { QUORUMKIT_OCI_CONFORMANCE: await ensureConformance() } : {}),
   };
-  const baseEnv = { ...process.env, ...programs };
+  const folders = needs.includes("prometheus") ? [await ensurePrometheus()] : [];
+  const baseEnv = { ...process.env, ...programs, PATH: [...folders, process.env.PATH].join(delimiter) };
   const plugins = /** @type {const} */ (["docker", "kubernetes"]).filter((name) => needs.includes(name));
   const env = needs.includes("pulumi")
     ? toolEnvironment(await ensureTools({ needs: plugins }), baseEnv)
-    : { ...baseEnv, PATH: pinnedPath(process.env) };
+    : { ...baseEnv, PATH: pinnedPath(baseEnv) };
   // The tests locate these again, so they need no variables.
   if (needs.includes("kubernetes")) await Promise.all([await ensureKubernetes(), await ensureKubeconform()]);
   if (needs.includes("language-hosts")) await ensureLanguageHosts();
@@ -59,61 +60,64 @@ export async function ensureNeeds(needs) {
 
 /** Returns QUORUMKIT_LINEARIZABILITY_CHECKER, or builds the linearizability checker. */
 export async function ensureChecker() {
-  return process.env.QUORUMKIT_LINEARIZABILITY_CHECKER || ensureBuiltExecutable(checkerTool);
+  return process.env.QUORUMKIT_LINEARIZABILITY_CHECKER || ensureExecutable(checkerTool);
 }
 
-/** Returns QUORUMKIT_VERSITYGW, or builds the S3 server for tests. */
+/** Returns QUORUMKIT_VERSITYGW, or installs the S3 server for tests. */
 export async function ensureVersitygw() {
-  return process.env.QUORUMKIT_VERSITYGW || ensureBuiltExecutable(versitygwTool);
+  return process.env.QUORUMKIT_VERSITYGW || ensureExecutable(versitygwTool);
+}
+
+/** @returns {Promise<string>} the folder of prometheus and promtool */
+export function ensurePrometheus() {
+  return ensureTool(prometheusTool);
 }
 
 /** Returns QUORUMKIT_JAEGER, or builds the trace collector for tests. */
 export async function ensureJaeger() {
-  return process.env.QUORUMKIT_JAEGER || ensureBuiltExecutable(jaegerTool);
+  return process.env.QUORUMKIT_JAEGER || ensureExecutable(jaegerTool);
 }
 
-/** Returns QUORUMKIT_ACTIONLINT, or builds the linter for GitHub workflows. */
+/** Returns QUORUMKIT_ACTIONLINT, or installs the linter for GitHub workflows. */
 export async function ensureActionlint() {
-  return process.env.QUORUMKIT_ACTIONLINT || ensureBuiltExecutable(actionlintTool);
+  return process.env.QUORUMKIT_ACTIONLINT || ensureExecutable(actionlintTool);
 }
 
 /** Returns QUORUMKIT_OCI_CONFORMANCE, or builds the OCI conformance suite. */
 export async function ensureConformance() {
-  return process.env.QUORUMKIT_OCI_CONFORMANCE || ensureBuiltExecutable(conformanceTool);
+  return process.env.QUORUMKIT_OCI_CONFORMANCE || ensureExecutable(conformanceTool);
 }
 
 /** Returns QUORUMKIT_ORAS, or installs or builds oras. */
 export async function ensureOras() {
-  return process.env.QUORUMKIT_ORAS || join(await ensureTool(orasTool, null), executableName(orasTool.name));
+  return process.env.QUORUMKIT_ORAS || ensureExecutable(orasTool);
 }
 
 /** Returns QUORUMKIT_LLAMA_SERVER, or installs llama.cpp's server. */
 export async function provideLlamaServer() {
-  const { name } = llamaServerTool;
-  return process.env.QUORUMKIT_LLAMA_SERVER || join(await ensureTool(llamaServerTool, null), executableName(name));
+  return process.env.QUORUMKIT_LLAMA_SERVER || ensureExecutable(llamaServerTool);
 }
 
-/** @param {import("../installer/tools.mjs").Tool} tool that is always built @returns {Promise<string>} the executable */
-async function ensureBuiltExecutable(tool) {
-  return join(await ensureBuilt(tool, []), executableName(tool.name));
+/** @param {import("../installer/tools.mjs").Tool} tool @returns {Promise<string>} the executable */
+async function ensureExecutable(tool) {
+  return join(await ensureTool(tool), executableName(tool.name));
 }
 
 /** Ensures a Docker Compose that runs standalone: `docker-compose config`. */
 async function ensureCompose() {
   /** @type {string[]} */
   const rejected = [];
-  const { minimumVersion, version } = composeTool;
+  const { minimumVersion } = composeTool;
   const found = await locateCompose({ minimumVersion, onRejected: (message) => rejected.push(message) });
   if (found) return found;
-  const release = composeRelease(version, process.platform, process.arch);
-  return join(await ensureTool(composeTool, release, rejected), executableName("docker-compose"));
+  return join(await ensureTool(composeTool, rejected), executableName("docker-compose"));
 }
 
-/** Ensures a Docker CLI with `docker stack config`. Docker's own downloads have no checksum, so they are not used. */
+/** Ensures a Docker CLI with `docker stack config`. */
 async function ensureDockerCli() {
   /** @type {string[]} */
   const rejected = [];
   const { minimumVersion } = dockerCliTool;
   const found = await locateDockerCli({ minimumVersion, onRejected: (message) => rejected.push(message) });
-  return found ?? join(await ensureTool(dockerCliTool, null, rejected), executableName("docker"));
+  return found ?? join(await ensureTool(dockerCliTool, rejected), executableName("docker"));
 }

@@ -154,23 +154,23 @@ export const parts = {
   },
   previews: { folders: ["cli/preview", "examples/pull-request"], needs: ["pulumi", "etcd", "actionlint"] },
   release: {
-    folders: [".github", "toolchain/release/publish", "toolchain/bin/release.mjs"],
+    folders: [".github", "toolchain/release/publish", "toolchain/bin/release.mjs", "toolchain/installer/releases.mjs"],
     needs: ["actionlint"],
-    debian: ["shellcheck", "docker.io", "docker-registry"],
+    debian: ["shellcheck", "docker.io", "docker-registry", "zstd"],
   },
   watching: {
     folders: ["test/dashboards", "alerts", "dashboards", "schema/metrics", "schema/workloads"],
-    needs: ["etcd"],
+    needs: ["etcd", "prometheus"],
     debian: [
-      ...["prometheus", "prometheus-alertmanager", "prometheus-node-exporter", "prometheus-nginx-exporter"],
+      ...["prometheus-alertmanager", "prometheus-node-exporter", "prometheus-nginx-exporter"],
       ...["nginx", "chromium"],
     ],
   },
   runbooks: {
     folders: ["docs/runbooks", "alerts/rules", "alerts/workloads"],
-    needs: ["etcd", "weaviate"],
+    needs: ["etcd", "weaviate", "prometheus"],
     debian: [
-      ...["prometheus", "prometheus-alertmanager", "prometheus-node-exporter", "prometheus-nginx-exporter"],
+      ...["prometheus-alertmanager", "prometheus-node-exporter", "prometheus-nginx-exporter"],
       ...["nginx", "curl", "jq", "openssl", "iproute2"],
     ],
     ownNetwork: true,
@@ -197,7 +197,7 @@ export const parts = {
     needs: ["pulumi", "etcd", "kubernetes", "ollama", "versitygw"],
     debian: [
       ...["containerd", "containernetworking-plugins", "iptables", "ipset", "conntrack", "iproute2"],
-      ...["docker.io", "debootstrap"],
+      ...["docker.io", "debootstrap", "docker-registry"],
     ],
   },
   systemd: {

@@ -1,5 +1,6 @@
 /** The pinned tools that only tests run. The modules under `go/` build them if no release can be downloaded. */
 import { fileURLToPath } from "node:url";
+import { githubRelease, linuxRelease } from "../installer/releases.mjs";
 import { pulumiDependencies } from "../installer/tools.mjs";
 
 /** @typedef {import("../installer/tools.mjs").Tool} Tool */
@@ -20,11 +21,16 @@ export const composeTool = {
       ldflags: "-X github.com/docker/compose/v2/internal.Version=v2.40.0",
     },
   ],
+  // docker/compose: `Dockerfile` and `.github/workflows/ci.yml`.
+  release: linuxRelease((version, arch) => ({
+    ...githubRelease("docker/compose", version, `docker-compose-linux-${arch === "amd64" ? "x86_64" : "aarch64"}`),
+    program: "docker-compose",
+  })),
   install: "https://docs.docker.com/compose/install, or your package manager",
   condaPackages: ["docker-compose=2.40"],
 };
 
-/** A Docker CLI with `docker stack config`, to validate the generated Swarm stack. @type {Tool & { minimumVersion: string }} */
+/** A Docker CLI with `docker stack config`, to validate the generated Swarm stack. Its downloads have no checksums. @type {Tool & { minimumVersion: string }} */
 export const dockerCliTool = {
   name: "docker-cli",
   version: "28.5.0",
@@ -94,19 +100,33 @@ export const languageHostsTool = {
   install: "go build in toolchain/testing/go/language-yaml and toolchain/installer/go/language-nodejs",
 };
 
+const kubernetesPrograms = [
+  "kube-apiserver",
+  "kube-controller-manager",
+  "kube-scheduler",
+  "kubelet",
+  "kube-proxy",
+  "kubectl",
+];
+
 /** The Kubernetes that tests start on this host. @type {Tool & { minorVersion: string }} */
 export const kubernetesTool = {
   name: "kubernetes",
   version: "1.33.3",
   minorVersion: "1.33",
-  builds: ["kube-apiserver", "kube-controller-manager", "kube-scheduler", "kubelet", "kube-proxy", "kubectl"].map(
-    (binary) => ({
-      binary,
-      folder: goModule("kubernetes"),
-      package: `k8s.io/kubernetes/cmd/${binary}`,
-      ldflags: ["gitVersion=v1.33.3", "gitMajor=1", "gitMinor=33"]
-        .map((setting) => `-X k8s.io/component-base/version.${setting}`)
-        .join(" "),
+  builds: kubernetesPrograms.map((binary) => ({
+    binary,
+    folder: goModule("kubernetes"),
+    package: `k8s.io/kubernetes/cmd/${binary}`,
+    ldflags: ["gitVersion=v1.33.3", "gitMajor=1", "gitMinor=33"]
+      .map((setting) => `-X k8s.io/component-base/version.${setting}`)
+      .join(" "),
+  })),
+  // kubernetes/release: `pkg/release/release.go`.
+  release: linuxRelease((version, arch) =>
+    kubernetesPrograms.map((program) => {
+      const url = `https://dl.k8s.io/release/v${version}/bin/linux/${arch}/${program}`;
+      return { archive: program, url, checksumsUrl: `${url}.sha256`, program };
     }),
   ),
   install: "https://kubernetes.io/releases/download, with the 1.33 binaries in one directory on PATH",
@@ -124,6 +144,15 @@ export const kubeRouterTool = {
       package: "github.com/cloudnativelabs/kube-router/v2/cmd/kube-router",
     },
   ],
+  // cloudnativelabs/kube-router: `.goreleaser.yml`.
+  release: linuxRelease((version, arch) =>
+    githubRelease(
+      "cloudnativelabs/kube-router",
+      version,
+      `kube-router_${version}_linux_${arch}.tar.gz`,
+      `kube-router_${version}_checksums.txt`,
+    ),
+  ),
   install:
     "https://github.com/cloudnativelabs/kube-router/releases/tag/v2.1.0, and put its directory in QUORUMKIT_KUBERNETES",
 };
@@ -133,10 +162,14 @@ export const corednsTool = {
   name: "coredns",
   version: "1.12.4",
   builds: [{ binary: "coredns", folder: goModule("coredns"), package: "." }],
+  // coredns/coredns: `Makefile.release`.
+  release: linuxRelease((version, arch) =>
+    githubRelease("coredns/coredns", version, `coredns_${version}_linux_${arch}.tgz`),
+  ),
   install: "https://github.com/coredns/coredns/releases/tag/v1.12.4, and put its directory in QUORUMKIT_KUBERNETES",
 };
 
-/** Reports the resource usage of the test cluster's pods and nodes. @type {Tool} */
+/** Reports the resource usage of the test cluster's pods and nodes. Its release has no checksums. @type {Tool} */
 export const metricsServerTool = {
   name: "metrics-server",
   version: "0.7.2",
@@ -198,6 +231,10 @@ export const kubeconformTool = {
       ldflags: "-X main.version=v0.7.0",
     },
   ],
+  // yannh/kubeconform: `.goreleaser.yml`.
+  release: linuxRelease((version, arch) =>
+    githubRelease("yannh/kubeconform", version, `kubeconform-linux-${arch}.tar.gz`, "CHECKSUMS"),
+  ),
   install: "https://github.com/yannh/kubeconform/releases/tag/v0.7.0, and put its directory in QUORUMKIT_KUBERNETES",
 };
 
@@ -213,6 +250,15 @@ export const versitygwTool = {
       ldflags: "-X main.Version=v1.8.0",
     },
   ],
+  // versity/versitygw: `.goreleaser.yaml`.
+  release: linuxRelease((version, arch) =>
+    githubRelease(
+      "versity/versitygw",
+      version,
+      `versitygw_v${version}_Linux_${arch === "amd64" ? "x86_64" : arch}.tar.gz`,
+      "checksums.txt",
+    ),
+  ),
   install: "https://github.com/versity/versitygw/releases/tag/v1.8.0, and put its path in QUORUMKIT_VERSITYGW",
 };
 
@@ -231,6 +277,26 @@ export const jaegerTool = {
   install: "go build in toolchain/testing/go/jaeger, and put its path in QUORUMKIT_JAEGER",
 };
 
+/** The Prometheus of the default image, and its promtool. @type {Tool} */
+export const prometheusTool = {
+  name: "prometheus",
+  version: "3.13.5",
+  builds: ["prometheus", "promtool"].map((binary) => ({
+    binary,
+    folder: goModule("prometheus"),
+    package: `github.com/prometheus/prometheus/cmd/${binary}`,
+    ldflags: "-X github.com/prometheus/common/version.Version=3.13.5",
+    // The SDKs of the other service discovery mechanisms are most of the code.
+    tags: ["remove_all_sd", "enable_dns_sd"],
+    unoptimized: ["k8s.io/...", "github.com/aws/...", "github.com/Azure/..."],
+  })),
+  // prometheus/promu: `cmd/tarball.go` and `cmd/checksum.go`.
+  release: linuxRelease((version, arch) =>
+    githubRelease("prometheus/prometheus", version, `prometheus-${version}.linux-${arch}.tar.gz`, "sha256sums.txt"),
+  ),
+  install: "https://github.com/prometheus/prometheus/releases/tag/v3.13.5",
+};
+
 /** Lints GitHub workflows. Only the tests of the examples need it. @type {Tool} */
 export const actionlintTool = {
   name: "actionlint",
@@ -238,6 +304,15 @@ export const actionlintTool = {
   builds: [
     { binary: "actionlint", folder: goModule("actionlint"), package: "github.com/rhysd/actionlint/cmd/actionlint" },
   ],
+  // rhysd/actionlint: `.goreleaser.yaml`.
+  release: linuxRelease((version, arch) =>
+    githubRelease(
+      "rhysd/actionlint",
+      version,
+      `actionlint_${version}_linux_${arch}.tar.gz`,
+      `actionlint_${version}_checksums.txt`,
+    ),
+  ),
   install: "https://github.com/rhysd/actionlint/releases/tag/v1.7.12, and put its path in QUORUMKIT_ACTIONLINT",
 };
 
@@ -260,6 +335,15 @@ export const orasTool = {
   name: "oras",
   version: "1.2.3",
   builds: [{ binary: "oras", folder: goModule("oras"), package: "oras.land/oras/cmd/oras" }],
+  // oras-project/oras: `.goreleaser.yml`.
+  release: linuxRelease((version, arch) =>
+    githubRelease(
+      "oras-project/oras",
+      version,
+      `oras_${version}_linux_${arch}.tar.gz`,
+      `oras_${version}_checksums.txt`,
+    ),
+  ),
   install: "https://github.com/oras-project/oras/releases/tag/v1.2.3, and put its path in QUORUMKIT_ORAS",
   condaPackages: ["oras=1.2.3"],
 };

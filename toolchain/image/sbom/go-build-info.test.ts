@@ -28,6 +28,7 @@ const modules = [
   "dep\tgo.etcd.io/bbolt\tv1.4.3\th1:dEadxpI6G79deX5prL3QRNP6JB8UxVkqo4UPnHaNXJo=",
   "dep\tgolang.org/x/net\tv0.38.0",
   "=>\tgolang.org/x/net\tv0.38.1\th1:vRMAPTMaeGqVhG5QyLJHqNDwecKTomGeqbnfZyKlBI8=",
+  "=>\t../api\t(devel)\t",
   "build\t-trimpath=true",
   "",
 ].join("\n");

@@ -56,7 +56,8 @@ function parseModules(text: string): Pick<GoBuildInfo, "path" | "modules"> {
   for (const [kind, name = "", version = ""] of text.split("\n").map((line) => line.split("\t"))) {
     if (kind === "path") path = name;
     else if (kind === "dep") modules.push({ name, version });
-    else if (kind === "=>") modules.splice(-1, 1, { name, version });
+    // In an official release, the modules of the same repository are replaced by folders, which have no name or version.
+    else if (kind === "=>" && !name.startsWith(".")) modules.splice(-1, 1, { name, version });
   }
   return { path, modules };
 }

@@ -1,4 +1,4 @@
-import { toLinuxGoArch } from "../../releases.mjs";
+import { githubRelease, toLinuxGoArch } from "../../releases.mjs";
 
 /**
  * Ollama. The conda-forge build runs on the CPU only; GPUs need the official release.
@@ -18,12 +18,11 @@ export const ollamaTool = {
   condaPackages: ["ollama=0.24.0=cpu*"],
   // The release is over a gigabyte, mostly GPU libraries.
   preferConda: true,
+  // ollama/ollama: `.github/workflows/release.yaml` and `scripts/build_darwin.sh`.
   release: (version, platform, architecture) => {
     const goArch = toLinuxGoArch(platform, architecture);
     const archive = platform === "darwin" ? "ollama-darwin.tgz" : goArch && `ollama-linux-${goArch}.tar.zst`;
-    if (archive === undefined) return undefined;
-    const base = `https://github.com/ollama/ollama/releases/download/v${version}`;
-    return { archive, url: `${base}/${archive}`, checksumsUrl: `${base}/sha256sum.txt` };
+    return archive === undefined ? undefined : githubRelease("ollama/ollama", version, archive, "sha256sum.txt");
   },
   install: "https://ollama.com/download, or your package manager",
 };

@@ -1,4 +1,4 @@
-import { toLinuxGoArch } from "../../releases.mjs";
+import { githubRelease, linuxRelease } from "../../releases.mjs";
 
 /**
  * Weaviate. It has no `--version` flag, so an executable on PATH is not used unless the variable names it.
@@ -13,12 +13,9 @@ export const weaviateTool = {
   minimumVersion: "1.33.18",
   inNodeImage: true,
   builds: [{ binary: "weaviate", folder: "weaviate", package: "github.com/weaviate/weaviate/cmd/weaviate-server" }],
-  release: (version, platform, architecture) => {
-    const goArch = toLinuxGoArch(platform, architecture);
-    if (goArch === undefined) return undefined;
-    const archive = `weaviate-v${version}-linux-${goArch}.tar.gz`;
-    const base = `https://github.com/weaviate/weaviate/releases/download/v${version}`;
-    return { archive, url: `${base}/${archive}`, checksumsUrl: `${base}/weaviate_${version}_checksums.txt` };
-  },
+  // weaviate/weaviate: `.github/workflows/release.yaml`.
+  release: linuxRelease((version, arch) =>
+    githubRelease("weaviate/weaviate", version, `weaviate-v${version}-linux-${arch}.tar.gz`),
+  ),
   install: "https://github.com/weaviate/weaviate/releases/tag/v1.33.18",
 };
