@@ -1,7 +1,7 @@
 # These are left out on purpose:
 # - Go modules: each must match its tool's version in a tools.mjs, and a module proxy does not serve all later versions completely.
 # - Python requirements: they are installed with --no-deps, so each file must be regenerated as a whole.
-# - Docker: the only base image is debian:bookworm-slim, a moving tag, so each release has Debian's latest fixes. Dependabot
+# - Docker: the only base image is debian:trixie-slim, a moving tag, so each release has Debian's latest fixes. Dependabot
 #   cannot read it either, because node-runtime/Dockerfile names it in an ARG.
 version: 2
 updates:
@@ -15,7 +15,7 @@ updates:
       npm:
         update-types: [minor, patch]
     ignore:
-      # These must equal the versions of the Pulumi CLI and its plugins in toolchain/installer/tools.mjs.
+      # In the lock file, these must equal the versions of the Pulumi CLI and its plugins in toolchain/installer/tools.mjs.
       - dependency-name: "@pulumi/pulumi"
       - dependency-name: "@pulumi/docker"
       - dependency-name: "@pulumi/kubernetes"

@@ -4,7 +4,7 @@ import { join } from "node:path";
 import { isDeepStrictEqual } from "node:util";
 import { layer, mapAt, readLocated } from "@quorumkit/schema";
 import { clusterKey } from "@quorumkit/components/internal/plan/stack-file/config.ts";
-import { buildImages, type ImagesResult } from "@quorumkit/toolchain/image/images.ts";
+import { provideImages, type ImagesResult } from "@quorumkit/toolchain/image/images.ts";
 import { type Architecture, type ImageTarget, imageTargets } from "@quorumkit/toolchain/image/names.ts";
 import { Problem } from "@quorumkit/toolchain/installer/scripts.ts";
 import { block } from "./options.ts";
@@ -29,7 +29,7 @@ type ImageOptions = Partial<Record<ImageTarget, string>>;
 const kubernetesOptions: ImageOptions = { node: "target.kubernetes.image", "load-balancer": "load_balancer.image" };
 
 /** Returns the report to print. `build` is replaceable in tests. @throws Problem with remedies */
-export async function runImages(options: ImagesOptions, directory: string, build = buildImages): Promise<string> {
+export async function runImages(options: ImagesOptions, directory: string, build = provideImages): Promise<string> {
   const { target, cache, push, stack: stacks = [], output } = options;
   if (push === undefined && stacks.length > 0) {
     throw new Problem("Setting the images", "--stack requires --push", ["add --push REGISTRY"]);

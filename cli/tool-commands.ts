@@ -78,10 +78,11 @@ export function addToolCommands(program: Command, { directory, print, warn }: Cl
     .command("images")
     .description(
       "Build the node image (which includes etcd) and the load balancer image with Docker, and optionally push them. " +
-        "Requires Linux, and builds for this host's CPU architecture. Each image contains a CycloneDX SBOM.",
+        "Requires Linux, and builds for this host's CPU architecture. Each image contains a CycloneDX SBOM. " +
+        "With --push, a released package copies the images of its release instead, which needs neither Docker nor Linux.",
     )
     .addOption(new Option("--target <target>", "build only this image").choices(imageTargets))
-    .option("--no-cache", "do not use the Docker build cache")
+    .option("--no-cache", "build without the Docker build cache, even in a released package")
     .option(
       "--push <registry>",
       "push to <registry>/node and <registry>/load-balancer with Docker's credentials, and print the digests",

@@ -14,7 +14,7 @@
 # earlier stages, where they get fixed owners, modes and times, and an image is made of nothing but those folders. The
 # layers of Debian change with the packages of the base, and those of nginx with what Debian's archive has; to keep both,
 # name the base by its digest, and an archive of one day: --build-arg BASE=debian@sha256:… --build-arg SNAPSHOT=20260901T000000Z
-ARG BASE=debian:bookworm-slim
+ARG BASE=debian:trixie-slim
 
 # What changes seldom: Debian, Node.js, etcd and the cluster engines, a layer each.
 FROM ${BASE} AS system
@@ -80,7 +80,7 @@ FROM ${BASE} AS load-balancer-system
 ARG SNAPSHOT=
 RUN if [ -n "$SNAPSHOT" ]; then \
       rm -f /etc/apt/sources.list.d/*; \
-      for suite in "debian/$SNAPSHOT bookworm" "debian-security/$SNAPSHOT bookworm-security"; do \
+      for suite in "debian/$SNAPSHOT trixie" "debian-security/$SNAPSHOT trixie-security"; do \
         echo "deb [check-valid-until=no] http://snapshot.debian.org/archive/$suite main"; \
       done > /etc/apt/sources.list; \
     fi \

@@ -40,6 +40,29 @@ jobs:
         env:
           TEST_SEED: ${{ inputs.seed }}
 
+  check:
+    name: ${{ matrix.check }} (${{ matrix.runner }})
+    strategy:
+      fail-fast: false
+      matrix:
+        include:
+          - { check: end-of-life, runner: ubuntu-24.04 }
+          - { check: downloads, runner: ubuntu-24.04 }
+          - { check: downloads, runner: ubuntu-24.04-arm }
+          - { check: downloads, runner: macos-15 }
+    runs-on: ${{ matrix.runner }}
+    timeout-minutes: 30
+    steps:
+      - uses: actions/checkout@3d3c42e5aac5ba805825da76410c181273ba90b1 # v7.0.1
+        with:
+          persist-credentials: false
+      - uses: actions/setup-node@820762786026740c76f36085b0efc47a31fe5020 # v7.0.0
+        with:
+          node-version: 24
+      - run: npm run check -- "$CHECK"
+        env:
+          CHECK: ${{ matrix.check }}
+
   system:
     name: ${{ matrix.part }} (seed ${{ needs.plan.outputs.seed }})
     needs: plan

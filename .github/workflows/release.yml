@@ -91,11 +91,6 @@ jobs:
         with:
           node-version: 24
           package-manager-cache: false
-      # Builds etcd and Weaviate if their releases cannot be downloaded.
-      - uses: actions/setup-go@b7ad1dad31e06c5925ef5d2fc7ad053ef454303e # v7.0.0
-        with:
-          go-version: "1.26"
-          cache: false
       - run: npm ci
       - name: Log in to the registry
         run: docker login --username "$GITHUB_ACTOR" --password-stdin "${REGISTRY%%/*}" <<< "$TOKEN"
@@ -106,6 +101,7 @@ jobs:
           ARCHITECTURE: ${{ matrix.architecture }}
           # An attestation would turn the image into an index, which `docker manifest` cannot add to another one.
           BUILDX_NO_DEFAULT_ATTESTATIONS: "1"
+      - run: npm run check -- compiled
       - name: Check that the images start
         run: xargs --arg-file dist/images.txt -I IMAGE docker run --rm --network none IMAGE --version
       - uses: actions/upload-artifact@bbbca2ddaa5d8feaa63e36b76fdaad77386f024f # v7.0.0
@@ -147,8 +143,32 @@ jobs:
         env:
           TOKEN: ${{ github.token }}
       - run: npm run release -- assemble "$REGISTRY"
+      # The package defaults to these images, and GitHub makes a new container package private.
+      - name: Check that the images are public
+        if: ${{ !github.event.repository.private }}
+        run: xargs --arg-file dist/release/images.txt -I IMAGE docker --config "$(mktemp -d)" manifest inspect IMAGE
       - name: Create the GitHub release
         run: gh release create "$GITHUB_REF_NAME" dist/release/* --verify-tag --generate-notes --prerelease="$PRERELEASE"
         env:
           GH_TOKEN: ${{ github.token }}
           PRERELEASE: ${{ contains(github.ref_name, '-') }}
+
+  npm:
+    needs: publish
+    if: vars.PUBLISH_TO_NPM == 'true'
+    runs-on: ubuntu-24.04
+    timeout-minutes: 10
+    permissions:
+      contents: read
+      id-token: write # trusted publishing and provenance
+    steps:
+      - uses: actions/setup-node@820762786026740c76f36085b0efc47a31fe5020 # v7.0.0
+        with:
+          node-version: 24
+          package-manager-cache: false
+      - run: gh release download "$GITHUB_REF_NAME" --repo "$GITHUB_REPOSITORY" --pattern 'quorumkit-*.tgz'
+        env:
+          GH_TOKEN: ${{ github.token }}
+      - run: npm publish ./quorumkit-*.tgz --provenance --access public --tag "$DIST_TAG"
+        env:
+          DIST_TAG: ${{ contains(github.ref_name, '-') && 'next' || 'latest' }}

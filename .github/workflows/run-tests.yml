@@ -66,3 +66,6 @@ jobs:
         env:
           PART: ${{ inputs.part }}
           TEST_SEED: ${{ inputs.seed }}
+      # Users have no Go. A failed job saves no cache, so the next run tries the download again.
+      - run: npm run check -- compiled
+        if: ${{ inputs.part && !cancelled() }}

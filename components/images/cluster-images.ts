@@ -1,4 +1,4 @@
-/** The images of a cluster, built and pushed by `pulumi up`. */
+/** The images of a cluster, pushed by `pulumi up`. */
 import * as pulumi from "@pulumi/pulumi";
 import { PushedImages, type PushedImagesArgs } from "../resources/host/images.ts";
 import { createInstanceCheck } from "../resources/host/resource-class.ts";
@@ -9,9 +9,9 @@ export type ClusterImagesArgs = PushedImagesArgs;
 const type = "quorumkit:images:ClusterImages";
 
 /**
- * Builds the node and load balancer images with Docker and pushes them to a registry, as `quorumkit images --push` does. It
- * pushes in the first update, and again if the registry or the version of quorumkit changes. Such an update, and its preview,
- * require Docker on a Linux host. A preview builds nothing. Deleting the component leaves the images in the registry.
+ * Pushes the node and load balancer images to a registry, as `quorumkit images --push` does: in the first update, and again
+ * if the registry or the version of quorumkit changes. A released package copies the images of its release. Any other package
+ * builds them, so such an update and its preview require Docker on Linux. Deleting the component leaves the images in the registry.
  *
  * ```typescript
  * const images = new ClusterImages("orders", { registry: "ghcr.io/acme/quorumkit" });

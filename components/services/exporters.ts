@@ -45,7 +45,7 @@ const collectors = [
 /** Kernel and container mount points, which hold no host file systems. */
 const excludedMountPoints = "^/(dev|proc|run|sys|var/lib/(docker|containerd|containers|kubelet)/.+)($|/)";
 
-/** Plans a node exporter. The flags work with versions 1.5 to 1.9. */
+/** Plans a node exporter. The flags work with versions 1.5 to 1.13. */
 export function planNodeExporter({ observability }: ExporterSpec): PlannedService {
   const port = metricsPorts.nodeExporter;
   return monitoringService({
@@ -77,7 +77,7 @@ export function planNodeExporter({ observability }: ExporterSpec): PlannedServic
 }
 
 /**
- * Plans the nginx exporter. The flags work with versions 0.11 to 1.4. The image has no command for a health check, so only
+ * Plans the nginx exporter. The flags work with versions 0.11 to 1.5. The image has no command for a health check, so only
  * Prometheus monitors it.
  */
 export function planNginxExporter({ observability }: ExporterSpec): PlannedService {

@@ -39,7 +39,7 @@ describe("a cluster's Grafana", () => {
     assert.deepEqual(grafana.temporary, [{ path: "/tmp", size: "64m" }]);
     assert.equal(grafana.healthCheck.command[0], "wget");
     assert.ok(grafana.healthCheck.command.at(-1)?.endsWith(":3000/api/health"));
-    assert.deepEqual(grafana.image, { name: "grafana/grafana:12.0.2", option: "observability.grafana.image" });
+    assert.deepEqual(grafana.image, { name: "grafana/grafana:12.4.9", option: "observability.grafana.image" });
   });
 
   test("is published on its own port and has a root URL", () => {

@@ -148,7 +148,7 @@ export interface GrafanaOptions extends GrafanaSources {
  * @throws RangeError if a dashboard uid is missing or duplicated, or if Grafana would expand a variable in the admin
  * credentials
  * @example
- * const image = { name: "grafana/grafana:12.0.2", option: "grafana.image" };
+ * const image = { name: "grafana/grafana:12.4.9", option: "grafana.image" };
  * const sources = { prometheusUrl: "http://prometheus:9090", scrapeInterval: "15s" };
  * const password = { from: "grafana-password" };
  * grafanaService({ ...sources, image, password, dashboards: [myDashboard], keepData: true });

@@ -20,6 +20,7 @@ import { LatencyTracker } from "./adaptive.ts";
 import { type BalancerMeter, listenForRequests, createBalancerMeter } from "./requests.ts";
 import { readBalancerConfig, type BalancerConfig } from "./config.ts";
 import { addIpv6Listeners, Nginx, NginxRefusedError, type NginxFiles } from "./nginx.ts";
+import { startNginxExporter } from "./nginx-exporter.ts";
 import type { NodeTls } from "./node-check.ts";
 import { NodeMonitor } from "./node-monitor.ts";
 import { parseSpanLine } from "./spans.ts";
@@ -151,6 +152,11 @@ export class Balancer {
     await this.#replaceTracer(config);
     const server = await startMetricsServer(this.#metrics, { ...metrics, externalMetrics: () => Promise.resolve("") });
     this.#cleanups.push(() => server.close());
+    // These are not in the config file, because an image of an earlier release would reject an unknown option.
+    const { NGINX_STATUS_URL: statusUrl, NGINX_METRICS_PORT: port } = process.env;
+    if (statusUrl !== undefined && port !== undefined) {
+      this.#cleanups.push((await startNginxExporter(statusUrl, { host: metrics.host, port: Number(port) })).close);
+    }
     await this.#monitor.start();
     await this.#nginx.start(this.#files());
     this.#applyLoop = new Loop({

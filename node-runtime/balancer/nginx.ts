@@ -28,6 +28,8 @@ const levels: Readonly<Record<string, ErrorRecord["level"]>> = {
 export function parseErrorLine(line: string): ErrorRecord {
   const match = /^(?:\S+ \S+ |nginx: )\[(\w+)\] (?:\d+#\d+: )?(.*)$/s.exec(line);
   const [, level = "", message = line] = match ?? [];
+  // The config also serves nginx 1.22, which has no other syntax.
+  if (message.startsWith('the "listen ... http2" directive is deprecated')) return { level: "debug", message };
   return { level: levels[level] ?? "error", message: withoutQueries(message) };
 }
 

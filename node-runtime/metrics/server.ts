@@ -14,6 +14,8 @@ import type { CertificateFiles } from "../tls/certificates.ts";
 import { reloadCertificatesOnChange, getSecureContextOptions } from "../tls/server-options.ts";
 import type { Metrics } from "./metrics.ts";
 
+type MetricsSource = Pick<Metrics, "contentType" | "text" | "renderSelected">;
+
 export interface MetricsServer {
   host: string;
   port: number;
@@ -43,7 +45,7 @@ const faultToleranceMetrics = Object.values(nodeMetrics).filter(({ name }) => na
 const drainMilliseconds = 2_000;
 
 export async function startMetricsServer(
-  metrics: Metrics,
+  metrics: MetricsSource,
   { host, port, tls, hostAllowlist, externalMetrics }: MetricsServerOptions,
 ): Promise<MetricsServer> {
   const server = createHttpServer(tls, (request, response) => {
@@ -82,7 +84,7 @@ function createHttpServer(tls: MetricsTls | undefined, listener: RequestListener
 }
 
 async function handleRequest(
-  metrics: Metrics,
+  metrics: MetricsSource,
   externalMetrics: MetricsServerOptions["externalMetrics"],
   request: IncomingMessage,
   response: ServerResponse,
@@ -105,7 +107,7 @@ async function handleRequest(
 }
 
 async function renderAllMetrics(
-  metrics: Metrics,
+  metrics: MetricsSource,
   externalMetrics: MetricsServerOptions["externalMetrics"],
 ): Promise<string> {
   const [own, others] = await Promise.all([metrics.text(), externalMetrics()]);

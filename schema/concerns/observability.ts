@@ -1,4 +1,5 @@
 /** Options for Prometheus, alerts, Alertmanager, Grafana and the exporters. None of them is part of a node config. */
+import { nginxExporterImage } from "./default-images.ts";
 import { z } from "zod";
 import { host, httpUrl, imageName } from "../kit/address.ts";
 import { duration } from "../kit/duration.ts";
@@ -29,7 +30,7 @@ const prometheus = section(
   },
   {
     enabled: enabled(true, "Deploys Prometheus with the cluster."),
-    image: image("prom/prometheus:v2.53.5", "Prometheus"),
+    image: image("prom/prometheus:v3.13.5", "Prometheus"),
     port: uiPort(9090, "the web UI"),
   },
 );
@@ -218,7 +219,7 @@ const alertmanager = section(
   { title: "Alertmanager", description: "The bundled Alertmanager, which groups alerts and sends notifications." },
   {
     enabled: enabled(true, "Deploys Alertmanager if Prometheus and alerting are enabled."),
-    image: image("prom/alertmanager:v0.28.1", "Alertmanager"),
+    image: image("prom/alertmanager:v0.35.0", "Alertmanager"),
     port: uiPort(9093, "the web UI"),
     groupBy: option(z.array(labelName()).max(16).default(["cluster", "alertname"]), {
       description: "Labels by which alerts are grouped into one notification, in addition to their severity.",
@@ -259,7 +260,7 @@ const grafana = section(
   { title: "Grafana", description: "The bundled Grafana, with dashboards that query the bundled Prometheus." },
   {
     enabled: enabled(true, "Deploys Grafana if Prometheus is enabled."),
-    image: image("grafana/grafana:12.0.2", "Grafana"),
+    image: image("grafana/grafana:12.4.9", "Grafana"),
     port: uiPort(3000, "the web UI"),
     adminUser: option(z.string().min(1).max(64).default("admin"), {
       description: "User name of the Grafana administrator. The account is created on the first start.",
@@ -302,12 +303,12 @@ export const observability = section(
     nodeExporter: exporter(
       "Node exporter",
       "Exports host metrics. Only Compose deploys it.",
-      "prom/node-exporter:v1.9.1",
+      "prom/node-exporter:v1.13.1",
     ).prefault({}),
     nginxExporter: exporter(
       "nginx exporter",
-      "Exports metrics of the load balancer's nginx.",
-      "nginx/nginx-prometheus-exporter:1.4.2",
+      "Exports metrics of the load balancer's nginx. On Kubernetes the load balancer exports them itself, unless you set a different image.",
+      nginxExporterImage,
     ).prefault({}),
   },
 );

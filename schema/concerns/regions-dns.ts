@@ -54,6 +54,12 @@ export const regionsDns = section(
         example: "Z0123456789ABCDEFGHIJ",
       },
     ),
+    certificate: option(z.enum(["kit", "acm"]).optional(), {
+      description:
+        "Issuer of the certificate that clients see. With acm, each region's Network Load Balancer presents a publicly trusted certificate, which AWS renews. That requires platform: eks. If unset or kit, load_balancer.tls applies.",
+      apply: "hot",
+      example: "kit",
+    }),
     nearest: option(z.record(dnsLabel(), dnsLabel()).default({}), {
       description: "Maps the name of each region that is not on AWS to the nearest AWS region.",
       apply: "hot",

@@ -33,6 +33,7 @@ export const exporterMetrics = {
   prometheusNotificationsDropped: counter(
     "prometheus_notifications_dropped_total",
     "Alerts that were dropped before they reached an Alertmanager.",
+    ["alertmanager"],
   ),
   alertmanagerConfigReload: gauge(
     "alertmanager_config_last_reload_successful",

@@ -1,6 +1,8 @@
 /** Validation rules between fault tolerance options. Rules that common presets violate are only warnings. */
+import { environmentPresets } from "../presets/environments.ts";
 import { parseDuration } from "../kit/duration.ts";
 import { wirePath } from "../kit/naming.ts";
+import { mapAt } from "../kit/maps.ts";
 import { valueAt } from "../kit/problems.ts";
 import type { SharedConfig } from "../sections.ts";
 import { type Rule, type Violation, violationIf } from "./rule.ts";
@@ -30,6 +32,18 @@ function atLeast({ longer, factor, shorter, message }: MinimumRatio) {
       want: `at least ${factor}x ${wirePath(shorter)} (${read(shorter)})`,
     });
   };
+}
+
+/** A node's config does not say which values came from a preset, and several presets have a ratio of 2. */
+function hasPresetIntervals({ faultTolerance: { selfHealing } }: SharedConfig): boolean {
+  return Object.values(environmentPresets).some((preset) => {
+    const { healing_interval: healing, monitoring_interval: monitoring } = mapAt(
+      preset,
+      "fault_tolerance",
+      "self_healing",
+    );
+    return healing === selfHealing.healingInterval && monitoring === selfHealing.monitoringInterval;
+  });
 }
 
 export const faultToleranceRules: readonly Rule<SharedConfig>[] = [
@@ -68,14 +82,17 @@ export const faultToleranceRules: readonly Rule<SharedConfig>[] = [
   {
     id: "healing-at-least-three-monitoring-intervals",
     severity: "warning",
-    description: "healing_interval should be at least 3x monitoring_interval.",
+    description: "healing_interval should be at least 3x monitoring_interval, unless both have the values of a preset.",
     reads: [`${base}.enabled`, `${base}.selfHealing`],
-    check: atLeast({
-      longer: ["selfHealing", "healingInterval"],
-      factor: 3,
-      shorter: ["selfHealing", "monitoringInterval"],
-      message: "healing_interval should be at least 3x monitoring_interval",
-    }),
+    check: (config) =>
+      hasPresetIntervals(config)
+        ? []
+        : atLeast({
+            longer: ["selfHealing", "healingInterval"],
+            factor: 3,
+            shorter: ["selfHealing", "monitoringInterval"],
+            message: "healing_interval should be at least 3x monitoring_interval",
+          })(config),
     counterexample: { fault_tolerance: { self_healing: { healing_interval: "50s", monitoring_interval: "25s" } } },
   },
   {

@@ -1,6 +1,6 @@
 /** Validation rules for the regions whose stacks create their EKS cluster (`platform: eks`). */
 import type { ClusterSpec } from "../cluster-spec.ts";
-import type { Region } from "../regions.ts";
+import { type Region, regionsWithData } from "../regions.ts";
 import { threeRegions } from "./region-examples.ts";
 import { inEachRegion, withMode } from "./region-modes.ts";
 import { type Rule, type Violation, violationIf } from "./rule.ts";
@@ -74,6 +74,30 @@ export const regionPlatformRules: readonly Rule<ClusterSpec>[] = [
     reads: ["regions.list"],
     check: ({ regions: { list } }) => inEachRegion(list, (region) => usesEks(region) && checkRegion(region)),
     counterexample: threeRegions("standby", [{ ...eksRegion, networks: ["10.1.0.0/24"] }], { regions: withDns }),
+  }),
+  withMode({
+    id: "acm-terminates-tls",
+    description:
+      "An ACM certificate requires platform: eks in all regions with data, and TLS on the load balancer without client certificates.",
+    reads: ["regions.list", "regions.dns", "loadBalancer.enabled", "loadBalancer.tls"],
+    check: ({ regions: { list, dns }, loadBalancer: { enabled, tls } }) => {
+      if (dns?.certificate !== "acm") return [];
+      const path = "regions.dns.certificate";
+      return [
+        ...violationIf(!regionsWithData({ list }).every(usesEks), {
+          path,
+          message: "only a region with platform: eks gets an ACM certificate, and clients must trust every region",
+          want: "kit, or platform: eks in all regions with data",
+        }),
+        ...violationIf(!enabled || !tls.enabled || tls.verifyPeer, {
+          path,
+          message:
+            "the Network Load Balancer terminates TLS, and connects to nginx with TLS but without a client certificate",
+          want: "kit, or load_balancer.tls enabled without verify_peer",
+        }),
+      ];
+    },
+    counterexample: threeRegions("standby", [], { regions: { dns: { ...withDns.dns, certificate: "acm" } } }),
   }),
   withMode({
     id: "eks-regions-use-their-own-cluster",

@@ -5,7 +5,7 @@
 import assert from "node:assert/strict";
 import { writeFileSync } from "node:fs";
 import { join } from "node:path";
-import { before, describe, it } from "node:test";
+import { describe, it } from "node:test";
 import { runbookBase } from "@quorumkit/alerts";
 import { dashboardsFor, listQueries } from "@quorumkit/dashboards";
 import { readClusterSpec, systemNames, systems } from "@quorumkit/schema";
@@ -14,9 +14,6 @@ import { sampleInput, createSample } from "../../alerts/testing/sample.ts";
 import { healthySeries } from "../../alerts/testing/scenario.ts";
 import { tryRun } from "../support/command.ts";
 import { temporaryFolder } from "../support/temporary.ts";
-import { ensureDebianPackages } from "../support/toolchain.ts";
-
-before(() => ensureDebianPackages(["prometheus"]));
 
 /** Length of the series in minutes. */
 const minutes = 20;

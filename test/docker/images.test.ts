@@ -151,7 +151,7 @@ test("the SBOM lists the image's packages, programs and modules, and is valid Cy
     /^pkg:generic\/etcdctl@3\.6\./,
     /^pkg:golang\/go\.etcd\.io\/bbolt@v1/,
     /^pkg:golang\/std@1\./,
-    /^pkg:deb\/debian\/libc6@2\.36/,
+    /^pkg:deb\/debian\/libc6@2\.41/,
     /^pkg:deb\/debian\/libstdc%2B%2B6@/,
   ]) {
     assert.ok(
@@ -175,7 +175,7 @@ test("the load balancer's SBOM lists nginx but not etcd", async () => {
   assert.deepEqual(listSchemaProblems(bom), []);
   const names = new Set(bom.components.map(({ name }) => name));
   assert.deepEqual(
-    ["nginx", "libssl3", "node", "etcd"].map((name) => names.has(name)),
+    ["nginx", "libssl3t64", "node", "etcd"].map((name) => names.has(name)),
     [true, true, true, false],
   );
 });

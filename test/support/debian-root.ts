@@ -8,7 +8,7 @@ import { join } from "node:path";
 import { run } from "./command.ts";
 import { cacheDirectory, ensureDebianPackages, publishDirectory, withLock } from "./toolchain.ts";
 
-const suite = "bookworm";
+const suite = "trixie";
 const mirror = "http://deb.debian.org/debian";
 
 /** Removes what Debian's own slim images omit. */
@@ -34,6 +34,15 @@ rm -f usr/sbin/policy-rc.d etc/ssh/ssh_host_* etc/machine-id
 : > etc/machine-id
 ${slim}`;
 
+/** Node.js 20 and its npm are the upstream builds. Debian's would add Python and the headers for native addons. */
+const addPrerequisites = `cp -a "$2/." "$1"
+cd "$1"
+export DEBIAN_FRONTEND=noninteractive
+chroot . apt-get -qq update
+chroot . apt-get -qq install --yes --no-install-recommends ca-certificates curl docker-cli jq
+npm install --global --prefix usr/local --ignore-scripts --no-audit --no-fund node-linux-${process.arch}@20.20.2 npm@10
+${slim}`;
+
 /** Unpacks packages from the archive without installing them or their dependencies. */
 const unpack = `cp -a "$2" "$1/.root"
 cd "$1"
@@ -45,7 +54,7 @@ for file in .root/debs/*.deb; do
 done
 rm -rf .root`;
 
-/** Returns the folder of a minimal Debian, like debian:bookworm-slim. Do not modify it. */
+/** Returns the folder of a minimal Debian, like debian:trixie-slim. Do not modify it. */
 export function provideBaseRoot(): Promise<string> {
   return provideRoot("base", debootstrap, () => Promise.resolve([]));
 }
@@ -53,6 +62,11 @@ export function provideBaseRoot(): Promise<string> {
 /** Returns the folder of a Debian host with systemd and an ssh server, but without Node.js or curl. */
 export function provideHostRoot(): Promise<string> {
   return provideRoot("host", `${debootstrap}\n${addHost}`, async () => [await provideBaseRoot()], addHost);
+}
+
+/** Returns the folder of a Debian host with only the prerequisites of the quick starts. Do not modify it. */
+export function provideUserRoot(): Promise<string> {
+  return provideRoot("user", addPrerequisites, async () => [await provideBaseRoot()]);
 }
 
 /** Returns a folder with the files of Debian packages, one subfolder per package. Do not modify it. */

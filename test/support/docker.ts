@@ -18,7 +18,7 @@ import { cacheDirectory, contentKey, ensureDebianPackages, publishDirectory } fr
 import { until } from "./until.ts";
 
 /** The image that the Dockerfiles start from. */
-export const baseImage = "debian:bookworm-slim";
+export const baseImage = "debian:trixie-slim";
 
 /** The images that node-runtime/Dockerfile builds, under the names that clusters expect. */
 export const { node: nodeImage, "load-balancer": loadBalancerImage } = imageNames();

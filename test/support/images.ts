@@ -1,7 +1,7 @@
 /**
  * Provides the third-party images that a cluster runs. They are pulled if a registry is reachable. Otherwise, stand-ins with
  * the same names and layout (entry point, paths, user) are built from Debian's packages of the same programs. Debian has no
- * Grafana, so its stand-in only validates its input (stand-ins/grafana.ts). Ollama is the real one, installed by toolchain/.
+ * Grafana, so its stand-in only validates its input (stand-ins/grafana.ts). Prometheus and Ollama come from toolchain/.
  */
 import { cpSync, existsSync, mkdirSync, readFileSync, realpathSync, statSync, writeFileSync } from "node:fs";
 import { dirname, join } from "node:path";
@@ -10,7 +10,7 @@ import { readClusterSpec } from "@quorumkit/schema";
 import { providePackageFiles } from "./debian-root.ts";
 import { baseImage, baseLayers, type Docker, ensureImage, loadOrBuildImages, provideBaseImage } from "./docker.ts";
 import { temporaryFolder } from "./temporary.ts";
-import { provideOllama, root } from "./toolchain.ts";
+import { ensurePrometheus, provideOllama, root } from "./toolchain.ts";
 
 /** The supporting services, named as in the cluster's options. */
 export const imageKinds = ["prometheus", "alertmanager", "grafana", "nodeExporter", "nginxExporter"] as const;
@@ -40,16 +40,15 @@ interface ImageRecipe {
 
 const grafana = join(import.meta.dirname, "stand-ins", "grafana.ts");
 const standInLabel = "quorumkit.stand-in";
-const busybox = "busybox/bin/busybox";
+const busybox = "busybox/usr/bin/busybox";
 /** Most official images are based on busybox, and health checks use its wget. */
 const wget = "RUN ln -s busybox /usr/bin/wget";
 
 const recipes: Readonly<Record<ImageKind, ImageRecipe>> = {
   prometheus: {
     packages: ["prometheus", "busybox"],
+    prepare: preparePrometheus,
     files: {
-      "usr/bin/prometheus": "prometheus/usr/bin/prometheus",
-      "usr/bin/promtool": "prometheus/usr/bin/promtool",
       "etc/prometheus/prometheus.yml": "prometheus/etc/prometheus/prometheus.yml",
       "usr/bin/busybox": busybox,
     },
@@ -98,8 +97,8 @@ const recipes: Readonly<Record<ImageKind, ImageRecipe>> = {
     packages: ["prometheus-nginx-exporter", "libc6"],
     files: {
       "usr/bin/nginx-prometheus-exporter": "prometheus-nginx-exporter/usr/bin/prometheus-nginx-exporter",
-      lib: "libc6/lib",
-      lib64: "libc6/lib64",
+      lib: "libc6/usr/lib",
+      lib64: "libc6/usr/lib64",
     },
     lines: ["EXPOSE 9113", "USER 1001:1001", 'ENTRYPOINT ["/usr/bin/nginx-prometheus-exporter"]'],
   },
@@ -204,6 +203,11 @@ async function buildStandIn({ docker }: Docker, name: string, recipe: ImageRecip
   ].join("\n");
   writeFileSync(join(folder.path, "Dockerfile"), dockerfile);
   await docker("build", "--quiet", "--tag", name, folder.path);
+}
+
+async function preparePrometheus(imageRoot: string): Promise<void> {
+  const folder = await ensurePrometheus();
+  for (const name of ["prometheus", "promtool"]) cpSync(join(folder, name), join(imageRoot, "usr/bin", name));
 }
 
 async function prepareOllama(imageRoot: string): Promise<void> {

@@ -1,15 +1,15 @@
 /**
- * Runs Debian's Prometheus, Alertmanager and exporters as local processes on loopback. Measured (2 cores): Prometheus
+ * Runs Prometheus, Alertmanager and exporters as local processes on loopback. Measured (2 cores): Prometheus
  * responds after 0.5 s, and the first scrape arrives one interval later.
  */
 import { spawn } from "node:child_process";
 import { once } from "node:events";
 import { mkdir, mkdtemp, rm, writeFile } from "node:fs/promises";
 import { tmpdir } from "node:os";
-import { dirname, join } from "node:path";
+import { basename, dirname, join } from "node:path";
 import type { TestContext } from "node:test";
 import { freePorts } from "./ports.ts";
-import { ensureDebianPackages } from "./toolchain.ts";
+import { ensureDebianPackages, ensurePrometheus } from "./toolchain.ts";
 import { until } from "./until.ts";
 
 /** In ms. */
@@ -103,7 +103,7 @@ export async function startPrometheus(
   files: Readonly<Record<string, string>> = {},
   flags: readonly string[] = [],
 ): Promise<RunningPrometheus> {
-  const program = await startInFolder(test, "prometheus", (location) => ({
+  const program = await startInFolder(test, join(await ensurePrometheus(), "prometheus"), (location) => ({
     files: { ...files, "prometheus.yml": config(location) },
     args: [
       `--config.file=${location.directory}/prometheus.yml`,
@@ -115,10 +115,11 @@ export async function startPrometheus(
 }
 
 /** Starts an Alertmanager with the given alertmanager.yml. It is stopped after the test. */
-export function startAlertmanager(
+export async function startAlertmanager(
   test: Pick<TestContext, "after">,
   config: string,
 ): Promise<RunningProgram & ProgramLocation> {
+  await ensureDebianPackages(["prometheus-alertmanager"]);
   return startInFolder(test, "prometheus-alertmanager", ({ directory }) => ({
     files: { "alertmanager.yml": config },
     args: [
@@ -129,14 +130,13 @@ export function startAlertmanager(
   }));
 }
 
-/** Starts a program from the Debian package of the same name, with its files in a new folder. */
+/** Starts a program with its files in a new folder. */
 async function startInFolder(
   test: Pick<TestContext, "after">,
   command: string,
   plan: (location: ProgramLocation) => { files: Readonly<Record<string, string>>; args: readonly string[] },
 ): Promise<RunningProgram & ProgramLocation> {
-  await ensureDebianPackages([command]);
-  const directory = await mkdtemp(join(tmpdir(), `quorumkit-${command}-`));
+  const directory = await mkdtemp(join(tmpdir(), `quorumkit-${basename(command)}-`));
   let stop = () => Promise.resolve();
   // Hooks may run in registration order, so stop the program here before removing its directory.
   test.after(async () => {

@@ -17,6 +17,7 @@ export {
   ensureConformance,
   ensureJaeger,
   ensureOras,
+  ensurePrometheus,
   ensureVersitygw,
   provideLlamaServer,
 } from "../../toolchain/testing/needs.mjs";

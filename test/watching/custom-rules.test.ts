@@ -18,7 +18,6 @@ import { planCompose } from "../../components/targets/compose/spec.ts";
 import { tryRun } from "../support/command.ts";
 import { startAlertmanager, startPrometheus } from "../support/prometheus.ts";
 import { folderFor } from "../support/temporary.ts";
-import { ensureDebianPackages } from "../support/toolchain.ts";
 import { until } from "../support/until.ts";
 import { startWebhook } from "../support/webhook.ts";
 
@@ -120,7 +119,6 @@ function acceptedVariants(samples: readonly string[], check: (text: string) => v
 }
 
 test("promtool accepts every expression and template that the validation accepts", async (t) => {
-  await ensureDebianPackages(["prometheus"]);
   const expressions = acceptedVariants([...validExpressions, ...invalidExpressions.map(([text]) => text)], checkPromql);
   const templates = acceptedVariants([...validTemplates, ...invalidTemplates.map(([text]) => text)], checkTemplate);
   t.diagnostic(`${expressions.length} expressions and ${templates.length} templates`);

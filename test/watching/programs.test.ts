@@ -6,13 +6,14 @@ import { before, describe, test, type TestContext } from "node:test";
 import { readClusterSpec, systemNames, type ClusterSpec } from "@quorumkit/schema";
 import fc from "fast-check";
 import { planAlertmanager } from "../../components/services/alertmanager.ts";
+import { startNginxExporter as startOwnExporter } from "../../node-runtime/balancer/nginx-exporter.ts";
 import { planNginxExporter, planNodeExporter, stubStatusUrl } from "../../components/services/exporters.ts";
 import { planCluster } from "../../components/plan/plan.ts";
 import type { PlannedService } from "../../components/plan/service.ts";
 import { planPrometheus, targetsByName } from "../../components/services/prometheus/service.ts";
 import { prometheusConfig } from "../../components/services/prometheus/config.ts";
 import { tryRun, run } from "../support/command.ts";
-import { startProgram, startPrometheus } from "../support/prometheus.ts";
+import { startNginxExporter, startProgram, startPrometheus } from "../support/prometheus.ts";
 import { freePorts } from "../support/ports.ts";
 import { ensureDebianPackages } from "../support/toolchain.ts";
 import { until } from "../support/until.ts";
@@ -104,7 +105,6 @@ async function startPlanned(
 
 before(() =>
   ensureDebianPackages([
-    "prometheus",
     "prometheus-alertmanager",
     "prometheus-node-exporter",
     "prometheus-nginx-exporter",
@@ -174,6 +174,23 @@ describe("as planned, the program starts and is healthy:", () => {
     assert.deepEqual(failed, []);
   });
 
+  test("the load balancer's own exporter has the nginx exporter's metrics, also if nginx is down", async (t) => {
+    const scrape = async (address: string) => (await (await fetch(`http://${address}/metrics`)).text()).split("\n");
+    const describeMetrics = (lines: string[]) =>
+      lines.filter((line) => /^(# TYPE nginx_(?!exporter)|nginx_(up|connections_(reading|writing)))/.test(line)).sort();
+    const scrapeOwn = async (url: string) => {
+      const { port, close } = await startOwnExporter(url, { host: "127.0.0.1", port: 0 });
+      t.after(close);
+      return describeMetrics(await scrape(`127.0.0.1:${port}`));
+    };
+    const url = `http://${await startStub(t)}/stub_status`;
+    assert.deepEqual(await scrapeOwn(url), describeMetrics(await scrape((await startNginxExporter(t, url)).address)));
+    assert.deepEqual(await scrapeOwn(`http://127.0.0.1:${(await freePorts(1))[0]}`), [
+      "# TYPE nginx_up gauge",
+      "nginx_up 0",
+    ]);
+  });
+
   test("the nginx exporter", async (t) => {
     const stub = await startStub(t);
     await startPlanned(t, "prometheus-nginx-exporter", planNginxExporter(spec), (flag) =>
@@ -200,7 +217,7 @@ test("a running Prometheus reloads rules on a signal, and keeps the old rules if
   await writeFile(join(prometheus.directory, file), ruleFile("test:after"));
   await prometheus.reload();
   assert.deepEqual(await names(), ["test:after"]);
-  await writeFile(join(prometheus.directory, file), ruleFile("not a name"));
+  await writeFile(join(prometheus.directory, file), ruleFile(""));
   await assert.rejects(prometheus.reload(), /keeps its old config/);
   assert.deepEqual(await names(), ["test:after"]);
 });

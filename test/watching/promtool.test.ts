@@ -2,16 +2,13 @@
 import assert from "node:assert/strict";
 import { writeFileSync } from "node:fs";
 import { join } from "node:path";
-import { before, describe, test } from "node:test";
+import { describe, test } from "node:test";
 import { systemNames } from "@quorumkit/schema";
 import type { AlertInput } from "@quorumkit/alerts";
 import { allAlertKeys, promtoolFiles } from "../../alerts/testing/promtool.ts";
 import { growingVolumesInput, regionInput, sampleInput, createSample } from "../../alerts/testing/sample.ts";
 import { tryRun } from "../support/command.ts";
 import { temporaryFolder } from "../support/temporary.ts";
-import { ensureDebianPackages } from "../support/toolchain.ts";
-
-before(() => ensureDebianPackages(["prometheus"]));
 
 /** Each system with all supporting services, a cluster with regions, and a single node, which has a different store. */
 const samples: Readonly<Record<string, AlertInput>> = {

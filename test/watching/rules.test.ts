@@ -2,7 +2,7 @@
 import assert from "node:assert/strict";
 import { writeFileSync } from "node:fs";
 import { join } from "node:path";
-import { before, describe, test } from "node:test";
+import { describe, test } from "node:test";
 import { alertInputOf, alertRules, rulesYaml, type AlertInput } from "@quorumkit/alerts";
 import { clusterSpecSchema, readClusterSpec, schemaAt, systemNames } from "@quorumkit/schema";
 import fc from "fast-check";
@@ -12,9 +12,6 @@ import { healthySeries, recordedNames, withoutOneNode } from "../../alerts/testi
 import { arbitraryFor } from "../../schema/testing/arbitrary.ts";
 import { tryRun } from "../support/command.ts";
 import { temporaryFolder } from "../support/temporary.ts";
-import { ensureDebianPackages } from "../support/toolchain.ts";
-
-before(() => ensureDebianPackages(["prometheus"]));
 
 /** Checks the rules of each input with promtool. */
 async function check(inputs: readonly AlertInput[]): Promise<void> {

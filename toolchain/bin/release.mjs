@@ -11,7 +11,8 @@ const help = `npm run release -- COMMAND: runs a step of the release workflow. S
 
   check TAG          check that TAG is "v" followed by the version in every package.json. In GitHub Actions, also print
                      registry=NAME, the repository's container registry
-  assemble REGISTRY  push the multi-arch manifests REGISTRY/IMAGE:VERSION, and write the release assets to dist/release
+  assemble REGISTRY  push the multi-arch manifests REGISTRY/IMAGE:VERSION, and write the release assets to dist/release.
+                     The package there defaults to these images
   --help             print this help
 
 assemble reads from dist/ what npm run build, sdks and docs:build wrote, and from dist/images-amd64 and dist/images-arm64 the
@@ -24,12 +25,13 @@ await runCommand({ name: "npm run release", help, positionals: true }, async (_v
       "list the options: npm run release -- --help",
     ]);
   }
+  const { GITHUB_SERVER_URL: server, GITHUB_REPOSITORY: repository } = process.env;
   if (command === "assemble") {
-    console.log((await assembleRelease(join(root, "dist"), readVersion(root), argument)).join("\n"));
+    const url = server && repository && `${server}/${repository}`;
+    console.log((await assembleRelease(join(root, "dist"), readVersion(root), argument, url)).join("\n"));
     return 0;
   }
   checkTag(root, argument);
-  const { GITHUB_SERVER_URL: server, GITHUB_REPOSITORY: repository } = process.env;
   if (server && repository) console.log(`registry=${getRegistry(server, repository)}`);
   return 0;
 });

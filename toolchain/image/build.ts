@@ -135,7 +135,7 @@ function toBuildProblem(name: string, output: string): Error {
   const reason = lines.slice(-12).join("\n");
   if (/pull access denied|registry-1\.docker\.io|failed to resolve source metadata|manifest unknown/.test(output)) {
     return new Problem(`Building ${name}`, reason, [
-      "if the registry is unreachable: import the base image debian:bookworm-slim with docker load",
+      "if the registry is unreachable: import the base image debian:trixie-slim with docker load",
       "check the Docker daemon's network and proxy settings, then run this again",
     ]);
   }

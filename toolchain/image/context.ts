@@ -15,6 +15,7 @@ import {
 import { tmpdir } from "node:os";
 import { dirname, join } from "node:path";
 import { pathToFileURL } from "node:url";
+import { releasedImages } from "@quorumkit/schema/internal/concerns/default-images.ts";
 import {
   Problem,
   contentKey,
@@ -73,6 +74,7 @@ export async function createBuildContext(folder: string, parts: string = package
 
 /** Identifies the code and the pinned versions that go into the images. It needs neither Docker nor Linux. */
 export async function getImageRevision(): Promise<string> {
+  if (releasedImages !== undefined) return contentKey([], Object.values(releasedImages));
   const folder = mkdtempSync(join(tmpdir(), "quorumkit-images-"));
   try {
     const { node } = await ensureImageParts(folder, packagedPartsDirectory);

@@ -1,14 +1,15 @@
-/** Builds and pushes the images, and describes the result. */
+/** Builds, pushes or copies the images, and describes the result. */
 import { mkdirSync, mkdtempSync, rmSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { join, relative } from "node:path";
 import process from "node:process";
+import { releasedImages } from "@quorumkit/schema/internal/concerns/default-images.ts";
 import { withProgress } from "../installer/scripts.ts";
 import { buildImage, checkDockerEngine, copyFromImage, hasImage, type BuiltImage } from "./build.ts";
 import { checkBuildHost } from "./build-host.ts";
 import { createBuildContext } from "./context.ts";
 import { type Architecture, imageNames, imageTargets, type ImageTarget } from "./names.ts";
-import { checkRegistryName, pushImage, type Registry } from "./push.ts";
+import { checkRegistryName, checkSourceImage, copyImage, pushImage, type Registry } from "./push.ts";
 
 export interface ImagesRequest {
   targets?: readonly ImageTarget[];
@@ -29,6 +30,33 @@ export interface ImagesResult {
   summary: string;
   /** The pushed images, by digest. */
   references: Partial<Record<ImageTarget, string>>;
+}
+
+/** Checks that this host can run {@link provideImages} with a registry. @throws Problem with remedies */
+export async function checkImageTools(architecture: Architecture): Promise<void> {
+  if (releasedImages === undefined) {
+    checkBuildHost(architecture);
+    await checkDockerEngine();
+  } else for (const source of Object.values(releasedImages)) await checkSourceImage(source);
+}
+
+/** Like {@link buildImages}, but a released package copies its images to the registry, unless the request is `fresh`. */
+export async function provideImages(request: ImagesRequest): Promise<ImagesResult> {
+  const { targets = imageTargets, registry, fresh = false } = request;
+  if (releasedImages === undefined || registry === undefined || fresh) return buildImages(request);
+  checkRegistryName(registry.name);
+  const references: ImagesResult["references"] = {};
+  for (const target of targets) {
+    const source = imageNames(releasedImages)[target];
+    await checkSourceImage(source);
+    references[target] = await withProgress(`copying ${source}`, () => copyImage(source, target, registry));
+  }
+  return {
+    summary: Object.values(references)
+      .map((reference) => `pushed  ${reference}`)
+      .join("\n"),
+    references,
+  };
 }
 
 export async function buildImages(request: ImagesRequest): Promise<ImagesResult> {
@@ -64,8 +92,8 @@ export async function buildImages(request: ImagesRequest): Promise<ImagesResult>
 
 /** Builds the images that a stack's containers need and that their engine lacks. @param text the stack file, or the program */
 export async function buildMissingImages(text: string): Promise<void> {
-  // A stack that names images supplies its own.
-  if (/\bimage["']?\s*:/.test(text)) return;
+  // A stack that names images supplies its own, and Docker pulls those of a release.
+  if (releasedImages !== undefined || /\bimage["']?\s*:/.test(text)) return;
   const host = /\bdocker_?host["']?\s*:\s*["']?([^\s"',}]+)/i.exec(text)?.[1] ?? "unix:///var/run/docker.sock";
   const required = /\bcompose\b|ComposeCluster/.test(text) ? imageTargets : (["node"] as const);
   const found = await Promise.all(required.map((target) => hasImage(imageNames()[target], host)));

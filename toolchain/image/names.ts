@@ -1,5 +1,5 @@
-/** The names of the built images, which are the defaults of the cluster options. */
-import { readClusterSpec } from "@quorumkit/schema";
+/** The names of the built images. */
+import { type KitImages, localImages } from "@quorumkit/schema/internal/concerns/default-images.ts";
 
 /** The build targets of node-runtime/Dockerfile. */
 export const imageTargets = ["node", "load-balancer"] as const;
@@ -8,8 +8,6 @@ export type ImageTarget = (typeof imageTargets)[number];
 export type Architecture = "amd64" | "arm64";
 
 /** For example `{ node: "quorumkit/node:0.1.0", … }`. */
-export function imageNames(): Record<ImageTarget, string> {
-  const { value } = readClusterSpec({ name: "images", system: "coordinator" });
-  if (value === undefined) throw new Error("the schema has no defaults");
-  return { node: value.target.compose.image, "load-balancer": value.loadBalancer.image };
+export function imageNames({ node, loadBalancer }: KitImages = localImages): Record<ImageTarget, string> {
+  return { node, "load-balancer": loadBalancer };
 }

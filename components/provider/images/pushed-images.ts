@@ -55,7 +55,7 @@ export function pushedImages(load: () => Promise<ImageTools>): Handler {
   const completeInputs = async () => ({ revision: await getRevision() });
   const diff: Handler["diff"] = (_context, _id, old, news) => {
     const changes = diffInputs(old, parseInputs(news));
-    return Promise.resolve({ changes, notes: changes.length > 0 ? ["builds and pushes the images"] : [] });
+    return Promise.resolve({ changes, notes: changes.length > 0 ? ["pushes the images of this version"] : [] });
   };
   const push = async ({ log }: Context, news: Properties): Promise<Properties> => {
     const inputs = parseInputs(news);
@@ -75,7 +75,7 @@ export function pushedImages(load: () => Promise<ImageTools>): Handler {
       const failures = await checkArguments(context, olds, news);
       if (failures.length > 0 || context.unknowns?.has("architecture")) return failures;
       const architecture = inputSchema.shape.architecture.parse(news["architecture"]);
-      // Any host may update a stack whose images are current. Otherwise, fail before the update creates anything.
+      // Any host may update a stack whose images are current. Otherwise, the preview already fails.
       const isCurrent =
         olds !== undefined &&
         olds["revision"] === (await getRevision()) &&
@@ -89,6 +89,27 @@ export function pushedImages(load: () => Promise<ImageTools>): Handler {
     },
 
     update: (context, _id, _old, news) => push(context, news),
+  };
+}
+
+/**
+ * `quorumkit:images:ImagePreflight`. PushedImages is checked only once its repositories exist. This runs its check of the
+ * host in a stack's first update, before anything is created.
+ */
+export function imagePreflight(load: () => Promise<ImageTools>): Handler {
+  const schema = inputSchema.pick({ architecture: true });
+  const base = createHandlerBase(schema, []);
+  return {
+    ...base.standard,
+    byState: base.byState,
+    async check(_context, olds, news) {
+      const failures = checkInputs(schema, news);
+      if (failures.length > 0 || olds !== undefined) return failures;
+      return toFailures(async () => (await load()).checkBuilder(base.parseInputs(news).architecture));
+    },
+    diff: base.byState.diff,
+    create: (_context, news) => Promise.resolve({ id: "preflight", state: news }),
+    update: (_context, _id, _old, news) => Promise.resolve(news),
   };
 }
 

@@ -1,8 +1,6 @@
 /** Adapts the toolchain's image build, which `quorumkit images --push` uses too, to the provider. */
-import { checkBuildHost } from "@quorumkit/toolchain/image/build-host.ts";
-import { checkDockerEngine } from "@quorumkit/toolchain/image/build.ts";
 import { getImageRevision } from "@quorumkit/toolchain/image/context.ts";
-import { buildImages } from "@quorumkit/toolchain/image/images.ts";
+import { checkImageTools, provideImages } from "@quorumkit/toolchain/image/images.ts";
 import { checkRegistryName } from "@quorumkit/toolchain/image/push.ts";
 import { sendProgressTo, withRemedies } from "@quorumkit/toolchain/installer/scripts.ts";
 import type { ImageTools } from "./pushed-images.ts";
@@ -20,14 +18,7 @@ export const imageTools: ImageTools = {
     }
   },
 
-  async checkBuilder(architecture) {
-    try {
-      checkBuildHost(architecture);
-      await checkDockerEngine();
-    } catch (error) {
-      rethrow(error);
-    }
-  },
+  checkBuilder: (architecture) => checkImageTools(architecture).catch(rethrow),
 
   getRevision: getImageRevision,
 
@@ -36,7 +27,7 @@ export const imageTools: ImageTools = {
     let logged = Promise.resolve();
     sendProgressTo({ write: (text) => (logged = logged.then(() => log("info", text.trim()))), interval: 60_000 });
     const credentials = username === undefined || password === undefined ? undefined : { username, password };
-    const { references } = await buildImages({ registry: { name: registry, credentials }, architecture }).catch(
+    const { references } = await provideImages({ registry: { name: registry, credentials }, architecture }).catch(
       rethrow,
     );
     const { node, "load-balancer": loadBalancer } = references;

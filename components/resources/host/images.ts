@@ -13,12 +13,12 @@ export interface PushedImagesArgs {
   username?: pulumi.Input<string>;
   /** The password or token of `username`. Secret. A new value does not cause a push. */
   password?: pulumi.Input<string>;
-  /** The CPU architecture of the hosts that run the images. The host that builds them must have it too. Default: `amd64`. */
+  /** The CPU architecture of the hosts that run the images. A host that builds them must have it too. Default: `amd64`. */
   architecture?: pulumi.Input<"amd64" | "arm64">;
 }
 
 /**
- * Builds and pushes the node and load balancer images, and does so again if the registry or the version of quorumkit
+ * Copies or builds and pushes the node and load balancer images, and does so again if the registry or the version of quorumkit
  * changes. Deleting it leaves the images in the registry.
  */
 export class PushedImages extends KitResource {
@@ -34,5 +34,22 @@ export class PushedImages extends KitResource {
   constructor(name: string, args: PushedImagesArgs, opts?: pulumi.CustomResourceOptions) {
     const outputs = { node: undefined, loadBalancer: undefined };
     super(PushedImages.__pulumiType, name, { ...outputs, ...args }, opts, ["username", "password"]);
+  }
+}
+
+/** Arguments of {@link ImagePreflight}. */
+export interface ImagePreflightArgs {
+  /** The CPU architecture of the hosts that run the images. */
+  architecture: pulumi.Input<"amd64" | "arm64">;
+}
+
+/** Rejects a stack's first update if this host cannot push the images. It exists only in the state. */
+export class ImagePreflight extends KitResource {
+  static readonly __pulumiType = "quorumkit:images:ImagePreflight";
+  static readonly get: Get<ImagePreflight, ImagePreflightArgs> = createGetter(ImagePreflight);
+  static override readonly isInstance = createInstanceCheck<ImagePreflight>(ImagePreflight.__pulumiType);
+
+  constructor(name: string, args: ImagePreflightArgs, opts?: pulumi.CustomResourceOptions) {
+    super(ImagePreflight.__pulumiType, name, { ...args }, opts);
   }
 }

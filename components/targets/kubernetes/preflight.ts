@@ -1,7 +1,7 @@
 /** Derives the inputs of the kit's own resources from a plan. Pure, apart from the use of Outputs. */
 import type * as pulumi from "@pulumi/pulumi";
 import { type ClusterSpec, clientTlsOf, mapAt, metricsOf } from "@quorumkit/schema";
-import { defaultImages } from "@quorumkit/schema/internal/concerns/default-images.ts";
+import { localImages } from "@quorumkit/schema/internal/concerns/default-images.ts";
 import { getCloudSettings, toProvider } from "../../plan/regions/clouds.ts";
 import { issuesNodeCertificates } from "../../plan/clustered.ts";
 import {
@@ -170,8 +170,8 @@ export function getPreflightInputs(plan: KubernetesPlan): PreflightInputs {
 function findUnpublishedImages(pods: readonly Record<string, unknown>[]): PreflightInputs["unpublishedImages"] {
   const containers = pods.flatMap((pod) => (pod["spec"] as { containers: Container[] }).containers);
   return [
-    { name: defaultImages.node, option: "target.kubernetes.image" },
-    { name: defaultImages.loadBalancer, option: "load_balancer.image" },
+    { name: localImages.node, option: "target.kubernetes.image" },
+    { name: localImages.loadBalancer, option: "load_balancer.image" },
   ].flatMap((image) => {
     const pulling = containers.filter(
       ({ image: name, imagePullPolicy }) => name === image.name && imagePullPolicy !== "Never",

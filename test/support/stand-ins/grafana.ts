@@ -132,7 +132,7 @@ function text(value: unknown): string | undefined {
 const server = createServer(({ url }, response) => {
   const { problems, ...found } = read();
   const responses: Record<string, [status: number, body: unknown]> = {
-    "/api/health": [problems.length === 0 ? 200 : 503, { database: "ok", version: "12.0.2", standIn: true, problems }],
+    "/api/health": [problems.length === 0 ? 200 : 503, { database: "ok", version: "12.4.9", standIn: true, problems }],
     "/api/provisioned": [200, { ...found, problems }],
   };
   const [status, body] = responses[url ?? ""] ?? [404, { message: "this stand-in for Grafana has no such page" }];

@@ -5,6 +5,7 @@ import { copyFileSync, existsSync, mkdirSync, readdirSync, readFileSync, rmSync,
 import { basename, dirname, join } from "node:path";
 import { Problem } from "../../installer/problem.mjs";
 import { checkManifestList, pushManifestList } from "./manifests.mjs";
+import { writeReleasedPackage } from "./package.mjs";
 
 const step = "Assembling the release";
 const architectures = ["amd64", "arm64"];
@@ -12,9 +13,10 @@ const targets = ["node", "load-balancer"];
 
 /**
  * Writes `dist/release`. It checks all inputs before it pushes anything.
- * @param {string} dist @param {string} version @param {string} registry @returns {Promise<string[]>} the published images
+ * @param {string} dist @param {string} version @param {string} registry @param {string} [repositoryUrl]
+ * @returns {Promise<string[]>} the published images
  */
-export async function assembleRelease(dist, version, registry) {
+export async function assembleRelease(dist, version, registry, repositoryUrl) {
   const assets = listAssets(version);
   const inputs = [...Object.values(assets), ...architectures.map((name) => `images-${name}/images.txt`)];
   const missing = inputs.filter((path) => !existsSync(join(dist, path)));
@@ -39,6 +41,8 @@ export async function assembleRelease(dist, version, registry) {
   const references = [];
   for (const list of lists) references.push(await pushManifestList(list));
   writeFileSync(join(output, "images.txt"), `${references.join("\n")}\n`);
+  const [node = "", loadBalancer = ""] = references;
+  writeReleasedPackage(join(dist, `quorumkit-${version}.tgz`), output, { node, loadBalancer }, repositoryUrl);
   writeChecksums(output);
   return references;
 }

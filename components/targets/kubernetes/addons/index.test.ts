@@ -83,16 +83,22 @@ test("load balancers are spread over nodes, and only the exporter in the same po
           { name: "http", containerPort: 80 },
           { name: "https", containerPort: 443 },
           { name: "metrics", containerPort: 9101 },
+          { name: "nginx", containerPort: 9113 },
         ],
       ],
-      ["nginx-exporter", [{ name: "nginx", containerPort: 9113 }]],
     ],
   );
-  assert.equal(pod.containers[1]?.args?.[0], "--nginx.scrape-uri=http://127.0.0.1:8088/stub_status");
-  assert.deepEqual(
-    (pod["topologySpreadConstraints"] as { topologyKey: string }[]).map(({ topologyKey }) => topologyKey),
-    ["topology.kubernetes.io/zone", "kubernetes.io/hostname"],
+  const withSidecar = planServices(
+    createLayout({ observability: { nginx_exporter: { image: "mirror.example/exporter:1" } } }),
   );
+  assert.equal(
+    getPodSpec(withSidecar, "load-balancer").containers[1]?.args?.[0],
+    "--nginx.scrape-uri=http://127.0.0.1:8088/stub_status",
+  );
+  assert.partialDeepStrictEqual(pod["topologySpreadConstraints"], [
+    { topologyKey: "topology.kubernetes.io/zone", whenUnsatisfiable: "ScheduleAnyway" },
+    { topologyKey: "kubernetes.io/hostname", whenUnsatisfiable: "DoNotSchedule", nodeTaintsPolicy: "Honor" },
+  ]);
   // 35 s for its own shutdown, plus 5 s for draining.
   assert.equal(pod["terminationGracePeriodSeconds"], 40);
   const { nodes } = parse(getObjectFields(objects, "load-balancer-config").data?.["balancer.yaml"] ?? "") as {

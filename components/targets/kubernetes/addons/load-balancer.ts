@@ -1,6 +1,7 @@
-/** The load balancers of a cluster, each with an nginx exporter sidecar. Pure. */
+/** The load balancers of a cluster. Pure. */
 import type { types } from "@pulumi/kubernetes";
 import type { ClusterSpec } from "@quorumkit/schema";
+import { nginxExporterImage } from "@quorumkit/schema/internal/concerns/default-images.ts";
 import { planNginxExporter, stubStatusUrl } from "../../../services/exporters.ts";
 import { planLoadBalancer, toBalancedNode } from "../../../services/load-balancer/load-balancer.ts";
 import type { PlannedService } from "../../../plan/service.ts";
@@ -53,7 +54,7 @@ export function planBalancers(layout: Layout): PlannedObject[] {
   const { spec } = layout;
   if (!spec.loadBalancer.enabled) return [];
   const component = "load-balancer";
-  const exporter = getEnabledServices(spec).nginxExporter === true ? [asNginxSidecar(planNginxExporter(spec))] : [];
+  const [balancer, ...sidecars] = withNginxExporter(spec, balancerService(layout));
   const budget = {
     maxUnavailable: 1,
     // An unready pod serves no traffic and must not block a node drain.
@@ -65,9 +66,9 @@ export function planBalancers(layout: Layout): PlannedObject[] {
   // Each pod in turn waits for its readiness gate, which can exceed Pulumi's default of ten minutes.
   const annotations = { "pulumi.com/timeoutSeconds": String((replicas + 1) * nlbRegistrationSeconds) };
   return [
-    ...planWorkload(layout, balancerService(layout), {
+    ...planWorkload(layout, balancer, {
       replicas,
-      sidecars: exporter,
+      sidecars,
       ...(usesNlb(spec) ? { drainSeconds: nlbDrainSeconds, annotations } : { drainSeconds }),
       // This Service is for metrics scraping. Clients use a separate one.
       headless: true,
@@ -89,11 +90,16 @@ function balancerService({ spec, plan }: Layout): PlannedService {
   };
 }
 
-function asNginxSidecar(exporter: PlannedService): PlannedService {
-  const own = `http://${status.address}:${status.port}/stub_status`;
-  return {
-    ...exporter,
-    command: exporter.command.map((argument) => argument.replace(stubStatusUrl, own)),
-    ports: exporter.ports.map((port) => ({ ...port, name: "nginx" })),
-  };
+/** A pod is not ready while a sidecar's image cannot be pulled. So there is a sidecar only if the spec chooses its image. */
+function withNginxExporter(spec: ClusterSpec, balancer: PlannedService): [PlannedService, ...PlannedService[]] {
+  if (getEnabledServices(spec).nginxExporter !== true) return [balancer];
+  const url = `http://${status.address}:${status.port}/stub_status`;
+  const port = { name: "nginx", port: metricsPorts.nginx };
+  const exporter = planNginxExporter(spec);
+  if (exporter.image.name === nginxExporterImage) {
+    const environment = { NGINX_STATUS_URL: { text: url }, NGINX_METRICS_PORT: { text: String(port.port) } };
+    return [{ ...balancer, environment, ports: [...balancer.ports, port] }];
+  }
+  const command = exporter.command.map((argument) => argument.replace(stubStatusUrl, url));
+  return [balancer, { ...exporter, command, ports: [port] }];
 }

@@ -23,12 +23,11 @@ interface PodOptions {
   environment?: readonly types.input.core.v1.EnvVar[];
   /** Seconds that a terminating pod keeps serving, because clients may still be routed to it. */
   drainSeconds?: number;
-  /** Whether to spread the pods across zones and Kubernetes nodes. */
-  spread?: boolean;
+  replicas: number;
 }
 
 export function podSpec(layout: Layout, options: PodOptions) {
-  const { component, services, volumes, drainSeconds = 0, spread = false } = options;
+  const { component, services, volumes, drainSeconds = 0, replicas } = options;
   const [{ user, temporary, stopTimeout }] = services;
   const { securityContext, ...confined } = restrictedPodSpec(user);
   const lowPort = services.some(({ ports }) => ports.some(({ port }) => port < 1024));
@@ -41,7 +40,7 @@ export function podSpec(layout: Layout, options: PodOptions) {
     },
     terminationGracePeriodSeconds: toSeconds(stopTimeout) + drainSeconds,
     ...pullSecrets(layout.spec),
-    ...(spread ? { topologySpreadConstraints: spreadConstraints(layout, component) } : {}),
+    ...(replicas > 1 ? { topologySpreadConstraints: spreadConstraints(layout, component, replicas) } : {}),
     containers: services.map((service, position) =>
       position === 0 ? mainContainer(layout, service, options) : container(layout, service),
     ),
@@ -109,15 +108,31 @@ function toProbes(check: PlannedService["healthCheck"]): {
   };
 }
 
-/** Spreads over zones, then Kubernetes nodes. It is best effort: two pods on one node are better than one pod. */
-function spreadConstraints({ spec }: Layout, component: PodComponent): types.input.core.v1.TopologySpreadConstraint[] {
-  return ["topology.kubernetes.io/zone", "kubernetes.io/hostname"].map((topologyKey) => ({
+/**
+ * Pods share a Kubernetes node only if there are fewer usable nodes than pods. EKS Auto Mode launches nodes on demand, and all
+ * pods would start on the first one, so there they wait for their own nodes, in at least two zones.
+ */
+function spreadConstraints(
+  { spec }: Layout,
+  component: PodComponent,
+  replicas: number,
+): types.input.core.v1.TopologySpreadConstraint[] {
+  const isAutoMode = spec.target.kubernetes.cloud === "aws_auto_mode";
+  const common = {
     maxSkew: 1,
-    topologyKey,
-    whenUnsatisfiable: "ScheduleAnyway",
     labelSelector: { matchLabels: selectorLabels(spec, component) },
     matchLabelKeys: ["pod-template-hash"],
-  }));
+  };
+  // Otherwise a failed, cordoned or control plane node would count as one that is still empty.
+  const required = { whenUnsatisfiable: "DoNotSchedule", nodeTaintsPolicy: "Honor" };
+  const perZone =
+    isAutoMode && spec.placement.zones.length > 1
+      ? { ...required, minDomains: 2 }
+      : { whenUnsatisfiable: "ScheduleAnyway" };
+  return [
+    { ...common, topologyKey: "topology.kubernetes.io/zone", ...perZone },
+    { ...common, topologyKey: "kubernetes.io/hostname", ...required, ...(isAutoMode && { minDomains: replicas }) },
+  ];
 }
 
 /** Requests are a fraction of the limits, because limits cover peak load and these programs are mostly idle. */

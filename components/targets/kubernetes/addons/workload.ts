@@ -61,7 +61,7 @@ export function planWorkload(layout: Layout, service: PlannedService, options: W
       ],
       environment: environment.variables,
       drainSeconds,
-      spread: replicas > 1,
+      replicas,
     }),
   };
   const before = [...files.objects, ...environment.objects];
