@@ -46,6 +46,7 @@ export {
   NodeUnit,
   type NodeUnitArgs,
 } from "./resources/host/nodes.ts";
+export { Provider } from "./resources/provider.ts";
 export { tellLosses } from "./resources/losses.ts";
 export * from "./functions.ts";
 export type { Plan, PlannedFile, PlannedNode } from "./plan/plan.ts";

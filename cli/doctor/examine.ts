@@ -2,6 +2,8 @@
 import { existsSync, readdirSync } from "node:fs";
 import { join } from "node:path";
 import { type EngineProgram, engineVariable } from "@quorumkit/schema/internal/workloads.ts";
+import { releasedImages } from "@quorumkit/schema/internal/concerns/default-images.ts";
+import { getAwsCliInstallCommand } from "@quorumkit/components/internal/plan/regions/clouds.ts";
 import { engine, type ExistingContainer } from "@quorumkit/components/internal/provider/docker/engine.ts";
 import { connectKubernetes } from "@quorumkit/components/internal/provider/kubernetes/connection.ts";
 import type { TargetPlan } from "../stack.ts";
@@ -58,6 +60,7 @@ export async function* examine(stack: ExaminedStack): AsyncGenerator<Finding> {
   yield* examinePrograms(needs, stack, env);
   const docker = needs.docker === undefined ? undefined : yield* examineDocker(needs.docker);
   if (needs.kubernetes !== undefined) yield await examineKubernetes(needs.kubernetes);
+  if (needs.eks !== undefined) yield* examineEksTools(needs.eks, stack, env);
   yield* examineHost(needs, stack, docker);
 }
 
@@ -110,6 +113,21 @@ async function* examinePrograms(
   if (needs.ssh !== undefined) {
     yield checkProgram("ssh", findOnPath("ssh", env)[0], [], `install an SSH client; the node runs on ${needs.ssh}`);
   }
+}
+
+async function* examineEksTools(
+  { pushesImages }: NonNullable<HostRequirements["eks"]>,
+  { project }: ExaminedStack,
+  env: NodeJS.ProcessEnv,
+): AsyncGenerator<Finding> {
+  const { findOnPath } = await loadScript("locate.mjs");
+  yield checkProgram("@pulumi/aws", findPackage("@pulumi/aws", project), [], "npm install @pulumi/aws@7");
+  yield checkProgram("AWS CLI", findOnPath("aws", env)[0], [], getAwsCliInstallCommand());
+  if (!pushesImages || releasedImages !== undefined) return;
+  const { checkImageTools } = await import("@quorumkit/toolchain/image/images.ts");
+  const finding = await examineProgram("Image build", "", () => checkImageTools("amd64").then(() => "Docker on Linux"));
+  // Only the first update and upgrades push the images.
+  yield finding.state === "missing" ? { ...finding, state: "warning" } : finding;
 }
 
 async function examineEngine(declared: EngineProgram, tools: string, env: NodeJS.ProcessEnv): Promise<Finding> {

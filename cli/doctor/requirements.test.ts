@@ -24,6 +24,7 @@ test("a single node needs its ports and a disk", async () => {
     engine: undefined,
     docker: undefined,
     kubernetes: undefined,
+    eks: undefined,
     ssh: undefined,
     dataDirectories: ["/state/data"],
     certificates: [],

@@ -1,6 +1,7 @@
 /** Derives a stack's requirements for the host that runs Pulumi. Pure. */
 import { coresOf, parseSize } from "@quorumkit/schema";
 import { findManagedEngine } from "@quorumkit/components/internal/plan/sidecar.ts";
+import { defaultImages } from "@quorumkit/schema/internal/concerns/default-images.ts";
 import type { EngineProgram } from "@quorumkit/schema/internal/workloads.ts";
 import { createsEks, isGlobal, type TargetPlan } from "../stack.ts";
 
@@ -20,6 +21,8 @@ export interface HostRequirements {
   docker: { host: string; images: string[] } | undefined;
   /** Set if the cluster runs on Kubernetes. */
   kubernetes: { kubeconfig?: string; context?: string } | undefined;
+  /** Set if the stack creates an EKS cluster. */
+  eks: { pushesImages: boolean } | undefined;
   /** The SSH destination for a systemd unit. */
   ssh: string | undefined;
   ports: RequiredPort[];
@@ -50,6 +53,12 @@ export function getRequirements(plan: TargetPlan): HostRequirements {
           ? { host: container.dockerHost, images: [container.image] }
           : undefined,
     kubernetes: kind === "kubernetes" && !isGlobal(spec) && !createsEks(spec) ? toConnection(kubernetes) : undefined,
+    eks: createsEks(spec)
+      ? {
+          pushesImages:
+            kubernetes.image === defaultImages.node || spec.loadBalancer.image === defaultImages.loadBalancer,
+        }
+      : undefined,
     ssh: runOn === "systemd" ? `${singleNode.systemd.sshUser}@${singleNode.systemd.host}` : undefined,
     ports: [
       ...(processes || runOn === "container" ? nodes : []).flatMap(({ endpoints }) =>

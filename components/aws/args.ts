@@ -1,5 +1,6 @@
 /** Validates the args of the AWS components. */
-import { type Problem, validate } from "@quorumkit/schema";
+import * as pulumi from "@pulumi/pulumi";
+import { describeProblem, type Problem, validate } from "@quorumkit/schema";
 import { z } from "zod";
 import { anyArg, requirePlain } from "../plan/args/plain.ts";
 import { isOutput, mustBePlain, problemsError } from "../plan/args/problems.ts";
@@ -15,6 +16,18 @@ export const awsRegion = z
 /** Creates a cross-field validation error. `path` uses config-file names; `want` is the fix. */
 export function createProblem(path: string, message: string, want: string): Problem {
   return { severity: "error", path, message, want, rule: "aws" };
+}
+
+export function createWarning(path: string, message: string, want: string): Problem {
+  return { ...createProblem(path, message, want), severity: "warning" };
+}
+
+/** Logs the warnings, and throws a single `pulumi.InputPropertiesError` that lists the errors. */
+export function reportProblems(subject: string, problems: readonly Problem[]): void {
+  for (const warning of problems.filter(({ severity }) => severity === "warning"))
+    void pulumi.log.warn(`${warning.path}: ${describeProblem(warning)}`);
+  const errors = problems.filter(({ severity }) => severity === "error");
+  if (errors.length > 0) throw problemsError(subject, errors, ({ path }) => path);
 }
 
 export interface ArgsModel<Args> {

@@ -1795,6 +1795,8 @@ export interface RegionsDnsArgs {
   createZone?: Input<boolean>;
   /** ID of the public hosted zone for the records. If it is set, the zone is not looked up by name. Apply mode: hot. Since 0.1.0. */
   zoneId?: Input<string>;
+  /** Issuer of the certificate that clients see. With acm, each region's Network Load Balancer presents a publicly trusted certificate, which AWS renews. That requires platform: eks. If unset or kit, load_balancer.tls applies. Apply mode: hot. Since 0.1.0. */
+  certificate?: Input<"kit" | "acm">;
   /** Maps the name of each region that is not on AWS to the nearest AWS region. Default: {}. Apply mode: hot. Since 0.1.0. */
   nearest?: Input<Record<string, Input<string>>>;
   /** TTL of the DNS records, in whole seconds. Default: "30s". Range: 1s to 60s. Apply mode: hot. Since 0.1.0. */
@@ -2011,7 +2013,7 @@ export interface ObservabilityArgs {
 export interface ObservabilityPrometheusArgs {
   /** Deploys Prometheus with the cluster. Only on target compose or kubernetes. Default: true. Apply mode: hot. Must not be an Output on: compose, kubernetes. Since 0.1.0. */
   enabled?: Input<boolean>;
-  /** Container image of Prometheus. It must be on the host or in a registry that the host can reach. Only on target compose or kubernetes. Default: "prom/prometheus:v2.53.5". Apply mode: rolling. Since 0.1.0. */
+  /** Container image of Prometheus. It must be on the host or in a registry that the host can reach. Only on target compose or kubernetes. Default: "prom/prometheus:v3.13.5". Apply mode: rolling. Since 0.1.0. */
   image?: Input<string>;
   /** Port on which the web UI is published: on the host with Compose, and on its Service on Kubernetes. Only on target compose or kubernetes. Default: 9090. Range: 1 to 65535. Apply mode: rolling. Since 0.1.0. */
   port?: Input<number>;
@@ -2095,7 +2097,7 @@ export interface ObservabilityAlertsRulesItemArgs {
 export interface ObservabilityAlertmanagerArgs {
   /** Deploys Alertmanager if Prometheus and alerting are enabled. Only on target compose or kubernetes. Default: true. Apply mode: hot. Must not be an Output on: compose, kubernetes. Since 0.1.0. */
   enabled?: Input<boolean>;
-  /** Container image of Alertmanager. It must be on the host or in a registry that the host can reach. Only on target compose or kubernetes. Default: "prom/alertmanager:v0.28.1". Apply mode: rolling. Since 0.1.0. */
+  /** Container image of Alertmanager. It must be on the host or in a registry that the host can reach. Only on target compose or kubernetes. Default: "prom/alertmanager:v0.35.0". Apply mode: rolling. Since 0.1.0. */
   image?: Input<string>;
   /** Port on which the web UI is published: on the host with Compose, and on its Service on Kubernetes. Only on target compose or kubernetes. Default: 9093. Range: 1 to 65535. Apply mode: rolling. Since 0.1.0. */
   port?: Input<number>;
@@ -2137,7 +2139,7 @@ export interface ObservabilityAlertmanagerReceiversItemArgs {
 export interface ObservabilityGrafanaArgs {
   /** Deploys Grafana if Prometheus is enabled. Only on target compose or kubernetes. Default: true. Apply mode: hot. Must not be an Output on: compose, kubernetes. Since 0.1.0. */
   enabled?: Input<boolean>;
-  /** Container image of Grafana. It must be on the host or in a registry that the host can reach. Only on target compose or kubernetes. Default: "grafana/grafana:12.0.2". Apply mode: rolling. Since 0.1.0. */
+  /** Container image of Grafana. It must be on the host or in a registry that the host can reach. Only on target compose or kubernetes. Default: "grafana/grafana:12.4.9". Apply mode: rolling. Since 0.1.0. */
   image?: Input<string>;
   /** Port on which the web UI is published: on the host with Compose, and on its Service on Kubernetes. Only on target compose or kubernetes. Default: 3000. Range: 1 to 65535. Apply mode: rolling. Since 0.1.0. */
   port?: Input<number>;
@@ -2153,14 +2155,14 @@ export interface ObservabilityGrafanaArgs {
 export interface ObservabilityNodeExporterArgs {
   /** Deploys the exporter. Only on target compose or kubernetes. Default: true. Apply mode: hot. Must not be an Output on: compose. Since 0.1.0. */
   enabled?: Input<boolean>;
-  /** Container image of the exporter. It must be on the host or in a registry that the host can reach. Only on target compose or kubernetes. Default: "prom/node-exporter:v1.9.1". Apply mode: rolling. Since 0.1.0. */
+  /** Container image of the exporter. It must be on the host or in a registry that the host can reach. Only on target compose or kubernetes. Default: "prom/node-exporter:v1.13.1". Apply mode: rolling. Since 0.1.0. */
   image?: Input<string>;
 }
 
-/** Exports metrics of the load balancer's nginx. */
+/** Exports metrics of the load balancer's nginx. On Kubernetes the load balancer exports them itself, unless you set a different image. */
 export interface ObservabilityNginxExporterArgs {
   /** Deploys the exporter. Only on target compose or kubernetes. Default: true. Apply mode: hot. Must not be an Output on: compose. Since 0.1.0. */
   enabled?: Input<boolean>;
-  /** Container image of the exporter. It must be on the host or in a registry that the host can reach. Only on target compose or kubernetes. Default: "nginx/nginx-prometheus-exporter:1.4.2". Apply mode: rolling. Since 0.1.0. */
+  /** Container image of the exporter. It must be on the host or in a registry that the host can reach. Only on target compose or kubernetes. Default: "nginx/nginx-prometheus-exporter:1.5.3". Apply mode: rolling. Since 0.1.0. */
   image?: Input<string>;
 }

@@ -52,6 +52,11 @@ export function issuesClientFacingCertificate(spec: ClusterSpec): boolean {
   return tls.enabled && tls.certFile === undefined && (clientTlsOf(spec) === "loadBalancer" || !spec.p2p.tls.enabled);
 }
 
+/** Whether clients see that certificate. With ACM, only the cloud's load balancer does. */
+export function clientsTrustKitCa(spec: ClusterSpec): boolean {
+  return issuesClientFacingCertificate(spec) && spec.regions.dns?.certificate !== "acm";
+}
+
 /** Returns a command for trying out the cluster. It trusts the kit's CA if the kit issues the certificates. */
 export function getTryItCommand(
   spec: ClusterSpec,
@@ -61,6 +66,6 @@ export function getTryItCommand(
 ): string {
   if (node === undefined || address === "") return "";
   // Runs in the project directory. Needs --stack if the stack is not selected.
-  const authority = issuesClientFacingCertificate(spec) ? "pulumi stack output caCertificate" : undefined;
+  const authority = clientsTrustKitCa(spec) ? "pulumi stack output caCertificate" : undefined;
   return formatTryItCommand(node.config, address, { ...options, authority });
 }

@@ -2,6 +2,7 @@
 import { bootstrapCheck } from "./backup/bootstrap-check.ts";
 import { inspectMembers } from "./backup/member-storage.ts";
 import { readBackups } from "./backup/read-backups.ts";
+import { endpointReady } from "./cloud/endpoint-ready.ts";
 import { fixedOptions } from "./cloud/fixed-options.ts";
 import { clusterMembers } from "./cluster/cluster-members.ts";
 import { leaderApi, leaderLast, inspectNode, type RolloutGates, withRolloutGate } from "./cluster/leader-last.ts";
@@ -13,13 +14,14 @@ import { dockerHost } from "./docker/docker-host.ts";
 import { engine } from "./docker/engine.ts";
 import { containers as signalled, serviceFiles } from "./docker/service-files.ts";
 import { containers, serviceReady } from "./docker/service-ready.ts";
-import { pushedImages } from "./images/pushed-images.ts";
+import { imagePreflight, pushedImages } from "./images/pushed-images.ts";
 import { connectKubernetes } from "./kubernetes/connection.ts";
 import { driftRepair } from "./kubernetes/drift-repair.ts";
 import { membersBefore } from "./kubernetes/members-before.ts";
 import { membersReady, pace } from "./kubernetes/members-ready.ts";
 import { withForwards } from "./kubernetes/members.ts";
 import { preflight } from "./kubernetes/preflight.ts";
+import { withRetries } from "./kubernetes/retries.ts";
 import { serviceAddress } from "./kubernetes/service-address.ts";
 import { clusterPlace } from "./process/cluster-place.ts";
 import { nodeProcess } from "./process/handler.ts";
@@ -32,6 +34,8 @@ const readyTimeoutMs = 10_000;
 
 const gates: RolloutGates = new Map();
 
+const loadImageTools = async () => (await import("./images/toolchain.ts")).imageTools;
+
 export const handlers: ReadonlyMap<string, Handler> = new Map([
   ["quorumkit:host:ClusterPlace", clusterPlace()],
   ["quorumkit:host:NodeProcess", nodeProcess()],
@@ -41,25 +45,27 @@ export const handlers: ReadonlyMap<string, Handler> = new Map([
   ["quorumkit:docker:DockerHost", dockerHost(engine, process.env)],
   ["quorumkit:docker:ServiceFiles", serviceFiles(signalled)],
   ["quorumkit:docker:ServiceReady", serviceReady(containers)],
-  ["quorumkit:images:PushedImages", pushedImages(async () => (await import("./images/toolchain.ts")).imageTools)],
+  ["quorumkit:images:PushedImages", pushedImages(loadImageTools)],
+  ["quorumkit:images:ImagePreflight", imagePreflight(loadImageTools)],
   ["quorumkit:security:RandomToken", randomToken],
   ["quorumkit:security:ClusterCertificates", clusterCertificates(Date.now)],
   ["quorumkit:backup:BootstrapCheck", bootstrapCheck({ inspectMembers, readBackups })],
+  ["quorumkit:cloud:EndpointReady", endpointReady()],
   ["quorumkit:cloud:FixedOptions", fixedOptions],
   ["quorumkit:cluster:ClusterMembers", clusterMembers(nodeApi)],
   [
     "quorumkit:cluster:LeaderLast",
     leaderLast({ connect: leaderApi, inspect: inspectNode, patience: readyTimeoutMs, gates }),
   ],
-  ["quorumkit:kubernetes:ClusterPreflight", preflight(connectKubernetes)],
-  ["quorumkit:kubernetes:DriftRepair", driftRepair(connectKubernetes)],
+  ["quorumkit:kubernetes:ClusterPreflight", withRetries(preflight(connectKubernetes))],
+  ["quorumkit:kubernetes:DriftRepair", withRetries(driftRepair(connectKubernetes))],
   [
     "quorumkit:kubernetes:MembersBefore",
-    membersBefore({ connect: connectKubernetes, withNodes: withForwards, api: nodeApi, now: Date.now }),
+    withRetries(membersBefore({ connect: connectKubernetes, withNodes: withForwards, api: nodeApi, now: Date.now })),
   ],
   [
     "quorumkit:kubernetes:MembersReady",
-    membersReady({ connect: connectKubernetes, withNodes: withForwards, api: nodeApi, pace }),
+    withRetries(membersReady({ connect: connectKubernetes, withNodes: withForwards, api: nodeApi, pace })),
   ],
-  ["quorumkit:kubernetes:ServiceAddress", serviceAddress(connectKubernetes)],
+  ["quorumkit:kubernetes:ServiceAddress", withRetries(serviceAddress(connectKubernetes))],
 ]);

@@ -2,7 +2,7 @@
 import * as pulumi from "@pulumi/pulumi";
 import type { ClusterSpec } from "@quorumkit/schema";
 import { describeListeners, type Listener, describeExposure } from "../plan/access.ts";
-import { generatesAdminToken, issuesClientFacingCertificate } from "../plan/credentials.ts";
+import { generatesAdminToken, clientsTrustKitCa } from "../plan/credentials.ts";
 import { generatedAdminToken, generatedBackupPassword } from "./children.ts";
 import type { ClusterCertificates, RandomToken } from "./host/keys.ts";
 
@@ -31,7 +31,7 @@ export function accessOutputs<Plan extends { spec: ClusterSpec }>(
     adminToken: generatedAdminToken(plan, keys.adminToken),
     backupPassword: generatedBackupPassword(plan, keys.backupPassword),
     caCertificate: plan.apply(({ spec }) =>
-      pulumi.output(issuesClientFacingCertificate(spec) ? keys.certificates?.caCertificate : undefined),
+      pulumi.output(clientsTrustKitCa(spec) ? keys.certificates?.caCertificate : undefined),
     ),
     access: (plan as pulumi.Output<unknown>).apply((planned) => {
       const listeners = getListeners(planned as Plan);

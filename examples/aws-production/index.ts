@@ -6,8 +6,8 @@ const spec = loadStack();
 
 async function createRegion() {
   const { cluster, eks } = await createEksRegion("orders", spec);
-  const { address, adminToken, caCertificate, backupPassword, tryIt } = cluster;
-  return { address, adminToken, caCertificate, backupPassword, tryIt, kubeconfig: eks.kubeconfig };
+  const { address, adminToken, backupPassword, tryIt } = cluster;
+  return { address, adminToken, backupPassword, tryIt, kubeconfig: eks.kubeconfig };
 }
 
 export default pulumi.getStack() === "global" ? await joinRegions("orders", spec) : await createRegion();

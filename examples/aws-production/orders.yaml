@@ -18,7 +18,8 @@ target: { kind: kubernetes }
 regions:
   mode: standby
   # A new zone for a subdomain, so the other records of your domain stay where they are.
-  dns: { host: api.orders.example.com, zone: orders.example.com, create_zone: true }
+  # Clients need no CA file for the ACM certificate, and AWS renews it.
+  dns: { host: api.orders.example.com, zone: orders.example.com, create_zone: true, certificate: acm }
   list:
     - name: us-west
       role: primary

@@ -2,6 +2,7 @@
 import assert from "node:assert/strict";
 import { setImmediate } from "node:timers/promises";
 import * as pulumi from "@pulumi/pulumi";
+import { getCertificateOutputs, lookUpAccount } from "@quorumkit/components/internal/aws/testing/account-limits.ts";
 import { eksLookup, regionsSecret } from "@quorumkit/components/internal/aws/testing/eks-account.ts";
 import { mockOutputs, recordResources, type RegisteredResource } from "../engine/mocks.ts";
 import { findTerraformType, type ProviderSchema, toCamelCase } from "./provider-schema.ts";
@@ -34,7 +35,8 @@ function getOutputs(schema: ProviderSchema, token: string, inputs: object, name:
   const computed = Object.entries(attributes)
     .filter(([, { type, computed }]) => computed === true && type === "string")
     .map(([key]): [string, string] => [toCamelCase(key), key.endsWith("arn") ? arn : `${name}-${key}`.slice(-60)]);
-  return { ...Object.fromEntries(computed), ...specialOutputs[token], ...inputs };
+  const special = token.endsWith(":Certificate") ? getCertificateOutputs({ ...inputs }) : specialOutputs[token];
+  return { ...Object.fromEntries(computed), ...special, ...inputs };
 }
 
 function revealSecrets(value: unknown): unknown {
@@ -90,7 +92,7 @@ export async function recordAws(
           : (specialOutputs[type] ?? mockOutputs(type, inputs, name)),
       (type, inputs) => {
         lookups.push({ type, name: "lookup", inputs });
-        return lookUp(type, inputs);
+        return lookUpAccount(type, inputs, { clusters: { "orders-us-east": "1.35" } }) ?? lookUp(type, inputs);
       },
     );
     await runToCompletion(program);

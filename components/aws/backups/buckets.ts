@@ -45,16 +45,24 @@ export function createBucket(
     { protect: true, dependsOn: [fixed] },
   );
   const location = { bucket: bucket.bucket, region };
-  const versioning = createChild(parent, BucketVersioning, ["versioning", which], {
-    ...location,
-    versioningConfiguration: { status: "Enabled" },
-  });
+  // The bucket outlives `pulumi destroy`, and must stay locked and private. Creating a setting again overwrites it.
+  const retained = { retainOnDelete: true };
+  const versioning = createChild(
+    parent,
+    BucketVersioning,
+    ["versioning", which],
+    {
+      ...location,
+      versioningConfiguration: { status: "Enabled" },
+    },
+    retained,
+  );
   const lock = createChild(
     parent,
     BucketObjectLockConfiguration,
     ["lock", which],
     { ...location, rule: { defaultRetention: { mode: "GOVERNANCE", days: lockDays } } },
-    { dependsOn: [versioning] },
+    { ...retained, dependsOn: [versioning] },
   );
   // Current versions never expire: the nodes track dependencies between backups and always keep the newest.
   const lifecycleRule = {
@@ -70,28 +78,40 @@ export function createBucket(
     BucketLifecycleConfiguration,
     ["lifecycle", which],
     { ...location, rules: [lifecycleRule] },
-    { dependsOn: [lock] },
+    { ...retained, dependsOn: [lock] },
   );
   const defaultEncryption =
     kmsKeyArn === undefined ? { sseAlgorithm: "AES256" } : { sseAlgorithm: "aws:kms", kmsMasterKeyId: kmsKeyArn };
-  const encryption = createChild(parent, BucketServerSideEncryptionConfiguration, ["encryption", which], {
-    ...location,
-    rules: [{ applyServerSideEncryptionByDefault: defaultEncryption }],
-  });
-  const publicAccessBlock = createChild(parent, BucketPublicAccessBlock, ["private", which], {
-    ...location,
-    blockPublicAcls: true,
-    blockPublicPolicy: true,
-    ignorePublicAcls: true,
-    restrictPublicBuckets: true,
-  });
+  const encryption = createChild(
+    parent,
+    BucketServerSideEncryptionConfiguration,
+    ["encryption", which],
+    {
+      ...location,
+      rules: [{ applyServerSideEncryptionByDefault: defaultEncryption }],
+    },
+    retained,
+  );
+  const publicAccessBlock = createChild(
+    parent,
+    BucketPublicAccessBlock,
+    ["private", which],
+    {
+      ...location,
+      blockPublicAcls: true,
+      blockPublicPolicy: true,
+      ignorePublicAcls: true,
+      restrictPublicBuckets: true,
+    },
+    retained,
+  );
   const policy = toPolicyDocument(tlsOnlyStatements(store));
   createChild(
     parent,
     BucketPolicy,
     ["bucket-policy", which],
     { ...location, policy },
-    { dependsOn: [publicAccessBlock] },
+    { ...retained, dependsOn: [publicAccessBlock] },
   );
   return [versioning, lock, encryption];
 }

@@ -14,6 +14,8 @@ import { tags } from "../tags.ts";
 import { createRole, ebsCsiServiceAccount } from "./roles.ts";
 import type { addonNames, ChildName, EksClusterArgs } from "./spec.ts";
 
+export const defaultMachineType = "m6i.large";
+
 /** Makes an IAM role an administrator of the cluster. */
 export function grantAdminAccess(
   parent: Parent<ChildName>,
@@ -77,7 +79,7 @@ function createNodeGroups(
   subnetIds: pulumi.Input<string>[],
   after: pulumi.Resource[],
 ): NodeGroup[] {
-  const { name, region, zones, machineType = "m6i.large", machinesPerZone = 1, machineRelease } = args;
+  const { name, region, zones, machineType = defaultMachineType, machinesPerZone = 1, machineRelease } = args;
   const role = createRole(parent, args, "nodes");
   // A new template version triggers a rolling update; setting these values on the group would replace the group.
   const template = createChild(parent, LaunchTemplate, ["machines"], {

@@ -3,17 +3,18 @@ import { SecurityGroup } from "@pulumi/aws/ec2/securityGroup.js";
 import { Cluster } from "@pulumi/aws/eks/cluster.js";
 import { SecurityGroupIngressRule } from "@pulumi/aws/vpc/securityGroupIngressRule.js";
 import * as pulumi from "@pulumi/pulumi";
-import { problemsError } from "../../plan/args/problems.ts";
+import type { Problem } from "@quorumkit/schema";
 import { hideSecrets } from "../../plan/args/secrets.ts";
 import { FixedOptions } from "../../resources/host/cloud.ts";
 import { createInstanceCheck } from "../../resources/host/resource-class.ts";
-import { requireComponentArgs } from "../args.ts";
+import { reportProblems, requireComponentArgs } from "../args.ts";
 import { createChild, afterCreated } from "../children.ts";
 import { tags } from "../tags.ts";
 import type { Parent } from "../../resources/children.ts";
-import { createNodesAndAddons, grantAdminAccess } from "./cluster-resources.ts";
+import { createNodesAndAddons, defaultMachineType, grantAdminAccess } from "./cluster-resources.ts";
 import { createKubeconfig } from "./kubeconfig.ts";
 import { createEgress, createVpc } from "./network.ts";
+import { checkEks } from "./preflight.ts";
 import { createRole } from "./roles.ts";
 import { type ChildName, childNames, type EksClusterArgs, type EksVpc, model } from "./spec.ts";
 import { checkZones } from "./zones.ts";
@@ -21,6 +22,9 @@ import { checkZones } from "./zones.ts";
 export type { EksClusterArgs };
 
 const type = "quorumkit:aws:EksCluster";
+
+/** This parent has already checked the account, for the pods that it will run. */
+export const platformType = "quorumkit:aws:EksPlatform";
 
 /** Inputs whose change makes AWS replace the cluster. Changes of name and region are rejected instead. */
 const replacementTriggers = [
@@ -80,8 +84,9 @@ export class EksCluster extends pulumi.ComponentResource {
     const { region, version, access, autoMode = false, publicAccessCidrs = [], deletionProtection = true } = given;
     // The network depends on `fixed`, so it waits for this check. A rejected input would repeat the error for every child.
     const zones = new Promise<string>((resolve) => {
-      void checkZones("zones", given, { parent: this }).then((problems) => {
-        if (problems.length > 0) throw problemsError(subject, problems, ({ path }) => path);
+      const account = createInstanceCheck(platformType)(opts?.parent) ? [] : checkAccount(given, { parent: this });
+      void Promise.all([checkZones("zones", given, { parent: this }), account]).then((problems) => {
+        reportProblems(subject, problems.flat());
         resolve(given.zones.join(", "));
       });
     });
@@ -164,6 +169,25 @@ export class EksCluster extends pulumi.ComponentResource {
       apiSecurityGroupId: this.apiSecurityGroupId,
     });
   }
+}
+
+/** Skips what depends on an Output. */
+async function checkAccount(args: EksClusterArgs, opts: pulumi.InvokeOptions): Promise<Problem[]> {
+  const { version, zones, autoMode = false, machineType = defaultMachineType, machinesPerZone = 1 } = args;
+  const perInstance = autoMode || typeof machineType !== "string" ? undefined : countStandardVcpus(machineType);
+  const cluster = {
+    ...args,
+    version: typeof version === "string" ? version : undefined,
+    vcpus: perInstance && perInstance * machinesPerZone * zones.length,
+    paths: { region: "region", version: "version" },
+  };
+  return (await checkEks(cluster, opts)).problems;
+}
+
+/** Returns undefined for the families that have a quota of their own, and for sizes below `large`. */
+function countStandardVcpus(machineType: string): number | undefined {
+  const [size, factor = "", extra] = /^[cdhimrtz]\d[\w-]*\.(\d*)(x)?large$/.exec(machineType) ?? [];
+  return size === undefined ? undefined : extra === undefined ? 2 : 4 * Number(factor || 1);
 }
 
 /** The group that EKS creates admits only the Kubernetes nodes. A rule in that group would also open the port on every pod. */

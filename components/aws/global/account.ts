@@ -1,6 +1,8 @@
 /** Checks that the AWS provider has what it needs to start. Reads only settings and files, and sends no request. */
 import { existsSync } from "node:fs";
+import { homedir } from "node:os";
 import { join } from "node:path";
+import * as pulumi from "@pulumi/pulumi";
 import type { Problem } from "@quorumkit/schema";
 import { createProblem } from "../args.ts";
 
@@ -8,6 +10,23 @@ export interface ProgramContext {
   config: Readonly<Record<string, string>>;
   env: Readonly<Record<string, string | undefined>>;
   home: string;
+}
+
+/** Options of `joinRegions` and `createEksRegion`. `config`, `env` and `home` default to those of the program. */
+export interface StackOptions extends Partial<ProgramContext> {
+  /** Explicit providers, for stacks with `pulumi:disable-default-providers`. Default: the stack's default providers. */
+  providers?: Providers;
+}
+
+export type Providers = Partial<Record<"aws" | "quorumkit", pulumi.ProviderResource>>;
+
+export function completeOptions(options: StackOptions): Required<StackOptions> {
+  return { config: pulumi.runtime.allConfig(), env: process.env, home: homedir(), providers: {}, ...options };
+}
+
+/** Returns the options of a lookup, or of a resource without a parent. */
+export function withProvider(provider: pulumi.ProviderResource | undefined): { provider?: pulumi.ProviderResource } {
+  return provider === undefined ? {} : { provider };
 }
 
 const credentialVariables = [
@@ -31,7 +50,8 @@ function hasCredentials({ config, env, home }: ProgramContext): boolean {
   );
 }
 
-export function checkAwsAccount(context: ProgramContext): Problem[] {
+export function checkAwsAccount(context: ProgramContext & StackOptions): Problem[] {
+  if (context.providers?.aws !== undefined) return [];
   const region = createProblem(
     "aws:region",
     "the AWS provider needs a region that is the same wherever Pulumi runs, although no bucket or DNS record depends on it",

@@ -1,20 +1,23 @@
 /** Creates the AWS resources of the global stack. */
-import { homedir } from "node:os";
 import * as pulumi from "@pulumi/pulumi";
-import { type ClusterSpec, describeProblem, type Problem, readClusterArgs } from "@quorumkit/schema";
+import { type ClusterSpec, readClusterArgs } from "@quorumkit/schema";
 import { healthCheckRule } from "@quorumkit/schema/internal/rules/regions-dns.ts";
 import { structuralArgs, requirePlain } from "../../plan/args/plain.ts";
 import { problemsError } from "../../plan/args/problems.ts";
 import type { StackArgs } from "../../plan/stack-file/stack-file.ts";
 import { FixedOptions } from "../../resources/host/cloud.ts";
+import { resolveOutput } from "../../resources/outputs.ts";
 import { requireOverrides } from "../../resources/planning.ts";
+import { reportProblems } from "../args.ts";
 import { BackupBucket } from "../backups/backup-bucket.ts";
 import { childNames as bucketChildren } from "../backups/spec.ts";
-import { checkFoundation, createFoundation } from "../platform/foundation.ts";
+import { describeCosts, getMonthlyCost } from "../costs.ts";
+import { checkFoundation, createFoundation, listEksRegions } from "../platform/foundation.ts";
+import { estimateRegion } from "../platform/requirements.ts";
 import { RegionRecords } from "../records/region-records.ts";
 import { childNames as recordChildren } from "../records/spec.ts";
 import { findImplicitZone } from "../records/zone.ts";
-import { checkAwsAccount, type ProgramContext } from "./account.ts";
+import { checkAwsAccount, completeOptions, type StackOptions, withProvider } from "./account.ts";
 import { type GlobalPlan, planGlobal } from "./plan.ts";
 
 /** The outputs of the global stack. */
@@ -37,31 +40,39 @@ export interface GlobalOutputs {
 }
 
 /**
- * Creates the AWS buckets in `regions.list[].backups` and the records in `regions.dns`, using the stack's default provider.
+ * Creates the AWS buckets in `regions.list[].backups` and the records in `regions.dns`.
  * For the regions with `platform: eks`, it also creates the VPCs, their peering and the shared secret.
  * Before creating anything, rejects with a single `pulumi.InputPropertiesError` that lists every problem.
  */
 export async function joinRegions(
   name: string,
   args: StackArgs,
-  surroundings: ProgramContext = { config: pulumi.runtime.allConfig(), env: process.env, home: homedir() },
+  surroundings: StackOptions = {},
 ): Promise<GlobalOutputs> {
+  const context = completeOptions(surroundings);
+  const { providers } = context;
   const subject = `the global stack ${pulumi.getStack()}`;
   requirePlain(subject, args, structuralArgs.global);
   const { overrides = {}, ...cluster } = args;
   requireOverrides(subject, overrides, [...bucketChildren, ...recordChildren]);
   const { buckets, records, places, spec } = await resolvePlan(subject, cluster, "check" in overrides);
   if (buckets.length === 0 && records === undefined) return { backups: {} };
-  throwIfProblems(subject, checkAwsAccount(surroundings));
-  throwIfProblems(subject, await checkFoundation(spec));
+  reportProblems(subject, checkAwsAccount(context));
+  reportProblems(subject, await checkFoundation(spec, context));
   // RegionRecords would report a missing zone option only after the buckets exist.
-  if (records !== undefined && (records.zone ?? records.zoneId) === undefined) await findImplicitZone(records.host);
+  if (records !== undefined && (records.zone ?? records.zoneId) === undefined)
+    await findImplicitZone(records.host, withProvider(providers.aws));
+  void pulumi.log.info(describeGlobalCosts(spec, { buckets, records }));
 
-  const fixed = new FixedOptions(`${name}-fixed`, {
-    values: { "aws:region": surroundings.config["aws:region"] ?? "", ...places },
-    way: "To move, add a region with a new name and its own stack, switch over to it, and destroy the old one.",
-  });
-  const options = { dependsOn: [fixed] };
+  const fixed = new FixedOptions(
+    `${name}-fixed`,
+    {
+      values: { ...(providers.aws === undefined && { "aws:region": context.config["aws:region"] ?? "" }), ...places },
+      way: "To move, add a region with a new name and its own stack, switch over to it, and destroy the old one.",
+    },
+    withProvider(providers.quorumkit),
+  );
+  const options = { dependsOn: [fixed], providers };
   const pickOverrides = (children: readonly string[]) =>
     Object.fromEntries(Object.entries(overrides).filter(([child]) => children.includes(child)));
   const created = buckets.map((planned) => {
@@ -103,22 +114,28 @@ async function resolvePlan(
   hasCustomChecks: boolean,
 ): Promise<GlobalPlan & { spec: ClusterSpec }> {
   // Secrets in a stack file are Outputs that resolve immediately.
-  const resolved = await new Promise((resolve) => pulumi.output(cluster).apply(resolve));
+  const resolved = await resolveOutput(pulumi.output(cluster));
   const read = readClusterArgs(resolved);
   const { value, errors, warnings } = read.value === undefined ? { ...read, value: undefined } : planGlobal(read.value);
   const failingChecks = read.warnings.filter(({ rule }) => rule === healthCheckRule.id);
   const [rejected, tolerated] = hasCustomChecks ? [[], failingChecks] : [failingChecks, []];
-  for (const warning of new Set([...warnings, ...tolerated]))
-    void pulumi.log.warn(`${warning.path}: ${describeProblem(warning)}`);
+  reportProblems(subject, [...new Set([...warnings, ...tolerated])]);
   if (value === undefined || read.value === undefined || rejected.length > 0)
-    throw toProblemsError(subject, [...errors, ...rejected]);
+    throw problemsError(subject, [...errors, ...rejected], ({ path }) => path);
   return { ...value, spec: read.value };
 }
 
-function throwIfProblems(subject: string, problems: readonly Problem[]): void {
-  if (problems.length > 0) throw toProblemsError(subject, problems);
-}
-
-function toProblemsError(subject: string, problems: readonly Problem[]): Error {
-  return problemsError(subject, problems, ({ path }) => path);
+function describeGlobalCosts(spec: ClusterSpec, { buckets, records }: Omit<GlobalPlan, "places">): string {
+  const regions = listEksRegions(spec);
+  const checksPerRegion = records?.readHost !== undefined && records.mode === "standby" ? 2 : 1;
+  const own = describeCosts("The global stack", {
+    "hosted zone": records?.createZone === true ? 1 : 0,
+    "health check": (records?.regions.length ?? 0) * checksPerRegion,
+    "monitored bucket replica": buckets.filter(({ copyTo }) => copyTo !== undefined).length,
+    secret: regions.length + regions.filter(({ name }) => buckets.some(({ of }) => of === name)).length,
+  });
+  const others = regions.map(
+    (region) => `${region.name} $${getMonthlyCost(estimateRegion(spec, region).quantities).toFixed(0)}`,
+  );
+  return others.length === 0 ? own : `${own}\nOnce they are deployed, the regions add: ${others.join(", ")}.`;
 }

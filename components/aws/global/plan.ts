@@ -1,9 +1,16 @@
 /** Plans the global stack's AWS resources from the shared spec alone: no regional stack is read or required. Pure. */
-import { type ClusterSpec, type Problem, type Region, regionsWithData, type Validation } from "@quorumkit/schema";
+import {
+  type ClusterSpec,
+  type Problem,
+  type Region,
+  regionsWithData,
+  type Validation,
+  without,
+} from "@quorumkit/schema";
 import { getWorkload } from "@quorumkit/schema/internal/workloads.ts";
 import { getNamespace } from "../../plan/kubernetes-names.ts";
 import { accountName } from "../../targets/kubernetes/nodes/objects.ts";
-import { awsRegion, createProblem } from "../args.ts";
+import { awsRegion, createProblem, createWarning } from "../args.ts";
 import { type BackupBucketArgs, prefixSchema, validateBucketName } from "../backups/spec.ts";
 import { validateGeoproximity, validateRecords, type RegionRecordsArgs } from "../records/spec.ts";
 
@@ -44,10 +51,6 @@ export function planGlobal(spec: ClusterSpec): Validation<GlobalPlan> {
 
 function getOptionPath({ spec }: PlanContext, region: Region, option: string): string {
   return `regions.list[${spec.regions.list.indexOf(region)}].${option}`;
-}
-
-function createWarning(path: string, message: string, want: string): Problem {
-  return { ...createProblem(path, message, want), severity: "warning" };
 }
 
 function validateAwsRegion({ problems }: PlanContext, path: string, awsRegionName: string): string {
@@ -137,7 +140,7 @@ function planRecords(context: PlanContext): RegionRecordsArgs | undefined {
   const { spec, problems } = context;
   const { dns, mode } = spec.regions;
   if (dns === undefined || mode === undefined) return undefined;
-  const { nearest, ...options } = dns;
+  const { nearest, ...options } = without(dns, ["certificate"]) as typeof dns;
   const served = regionsWithData(spec.regions);
   for (const name of Object.keys(nearest).filter((key) => !served.some((region) => region.name === key))) {
     problems.push(

@@ -8,7 +8,7 @@ import type { Region } from "@quorumkit/schema";
 import { ClusterImages } from "../../images/cluster-images.ts";
 import { createProvider } from "../../targets/kubernetes/kubernetes-cluster.ts";
 import { afterCreated, createChild, withoutOverrides } from "../children.ts";
-import { EksCluster } from "../eks/eks-cluster.ts";
+import { EksCluster, type EksClusterArgs, platformType } from "../eks/eks-cluster.ts";
 import { tags } from "../tags.ts";
 import type { Handoff, PlatformSettings } from "./handoff.ts";
 
@@ -18,6 +18,7 @@ interface EksPlatformArgs extends Pick<Handoff, "vpc" | "backupRoleArn"> {
   storageClass: string;
   /** False if the spec names all images. */
   pushImages: boolean;
+  credentials: EksClusterArgs["credentials"];
 }
 
 /** An EKS cluster in Auto Mode, with a storage class, network policies, the pods' IAM role, and the images in ECR. */
@@ -28,8 +29,12 @@ export class EksPlatform extends pulumi.ComponentResource {
   readonly kubeconfig: pulumi.Output<string>;
   readonly images: ClusterImages | undefined;
 
-  constructor(name: string, { settings, options, vpc, backupRoleArn, storageClass, pushImages }: EksPlatformArgs) {
-    super("quorumkit:aws:EksPlatform", name);
+  constructor(
+    name: string,
+    { settings, options, vpc, backupRoleArn, storageClass, pushImages, credentials }: EksPlatformArgs,
+    opts: pulumi.ComponentResourceOptions,
+  ) {
+    super(platformType, name, {}, opts);
     const parent = withoutOverrides(this, name);
     const { region, zones, network, namespace, serviceAccount } = settings;
     this.eks = new EksCluster(
@@ -43,6 +48,7 @@ export class EksPlatform extends pulumi.ComponentResource {
         autoMode: true,
         ...(options.version === undefined ? {} : { version: options.version }),
         publicAccessCidrs: options.apiNetworks,
+        ...(credentials && { credentials }),
         adminRoleArns: options.adminRoles,
         deletionProtection: options.deletionProtection,
       },
@@ -90,7 +96,7 @@ export class EksPlatform extends pulumi.ComponentResource {
         region,
         name: `${prefix}/${image}`,
         imageScanningConfiguration: { scanOnPush: true },
-        // The images can be built again, and ECR would otherwise block pulumi destroy.
+        // The images can be pushed again, and ECR would otherwise block pulumi destroy.
         forceDelete: true,
         tags,
       });

@@ -2,9 +2,11 @@ import assert from "node:assert/strict";
 import { test } from "node:test";
 import { valueAt } from "@quorumkit/schema";
 import type { StackArgs } from "../../plan/stack-file/stack-file.ts";
+import { resolveOutput } from "../../resources/outputs.ts";
 import { joinRegions } from "../global/join-regions.ts";
+import { lookUpAccount } from "../testing/account-limits.ts";
 import { account, afterGlobalStack, createEksArgs, eksLookup, regionsSecret } from "../testing/eks-account.ts";
-import { type ProgramRun, run } from "../testing/pulumi-mocks.ts";
+import { getRejection, type Lookup, type ProgramRun, run } from "../testing/pulumi-mocks.ts";
 import { createEksRegion } from "./eks-region.ts";
 
 const deploy = (args: StackArgs, lookup = afterGlobalStack(args)) =>
@@ -208,4 +210,55 @@ test("stops before it creates anything if the region could not work", async () =
   assert.match(await getError(createEksArgs()), /regions\.here: createEksRegion deploys one region/);
   const args = createEksArgs(here);
   assert.match(await getError(args, afterGlobalStack(args), { ...account, env: {} }), /no AWS credentials were found/);
+});
+
+test("a missing AWS CLI or a low quota stops the region and the global stack before their first resource", async () => {
+  const args = createEksArgs({ here: "west" });
+  const withoutCli = { ...account, env: { ...account.env, PATH: "/nonexistent" } };
+  const lookup: Lookup = (token, inputs) =>
+    lookUpAccount(token, inputs, { vcpus: 5 }) ?? afterGlobalStack(args)(token, inputs);
+  assert.match(await getError(args, undefined, withoutCli), /AWS CLI is not on PATH.*install/);
+  assert.match(await getError(args, lookup), /at least 8.*request-service-quota-increase/);
+  const errors = await getRejection(() => joinRegions("g", createEksArgs(), withoutCli), lookup);
+  assert.deepEqual(
+    errors.map((line) => line.split(":")[0]),
+    ["regions.list[0].platform", "regions.list[0].machines.region"],
+  );
+});
+
+test("the load balancer pods wait for instances of their own, and the update waits for the endpoint", () => {
+  const apart = { whenUnsatisfiable: "DoNotSchedule", minDomains: 2 };
+  const path = ["spec", "template", "spec", "topologySpreadConstraints"];
+  assert.partialDeepStrictEqual(valueAt(getResource("c-load-balancer").inputs, path), [apart, apart]);
+  assert.deepEqual(getResource("c-endpoint-ready").inputs["urls"], [
+    "https://west.kit.home.arpa",
+    "https://orders.kit.home.arpa",
+  ]);
+  assertDependsOn("c-endpoint-ready", ["c-ready", "c-public-dns-record"]);
+});
+
+test("with an ACM certificate, only the public load balancer terminates TLS, and clients need no CA", async () => {
+  const regions = { here: "west", dns: { host: "orders.kit.home.arpa", zoneId: "Z1", certificate: "acm" } };
+  const made = await deploy(createEksArgs(regions));
+  for (const host of ["west.kit.home.arpa", "orders.kit.home.arpa"]) {
+    const expected = { inputs: { name: `_token.${host}.`, zoneId: "Z1", allowOverwrite: true }, retainOnDelete: true };
+    assert.partialDeepStrictEqual(made.getResource(`c-endpoint-${host}-validation-record`), expected);
+  }
+  const position = (kind: string) => made.resources.findIndex(({ type }) => type.endsWith(`:${kind}`));
+  assert.ok(position("CertificateValidation") < position("EksPlatform"));
+  const terminating = made.resources.filter(
+    ({ type, inputs }) => type.endsWith(":Service") && JSON.stringify(inputs).includes("ssl-cert"),
+  );
+  assert.deepEqual(
+    terminating.map(({ name }) => name),
+    ["c-public"],
+  );
+  assert.partialDeepStrictEqual(valueAt(terminating[0]?.inputs, ["metadata", "annotations"]), {
+    "service.beta.kubernetes.io/aws-load-balancer-ssl-cert": "arn:aws:acm:us-west-2:111122223333:certificate/1",
+    "service.beta.kubernetes.io/aws-load-balancer-ssl-ports": "443",
+    "service.beta.kubernetes.io/aws-load-balancer-backend-protocol": "ssl",
+  });
+  assert.equal(await resolveOutput(made.result.cluster.caCertificate), undefined);
+  const foreign = createEksArgs(regions, [], { security: { tls: { names: ["orders.other.arpa"] } } });
+  assert.match(await getError(foreign), /cannot validate an ACM certificate for orders.other.arpa/);
 });

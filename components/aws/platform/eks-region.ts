@@ -1,15 +1,19 @@
 /** Deploys a region with `platform: eks`: its platform, the cluster on it, and its DNS records. */
-import { homedir } from "node:os";
 import { Record as DnsRecord } from "@pulumi/aws/route53/record.js";
 import * as pulumi from "@pulumi/pulumi";
 import { type ClusterSpec, type Problem, readClusterArgs, type Region, valueAt, without } from "@quorumkit/schema";
 import { requirePlain, structuralArgs } from "../../plan/args/plain.ts";
 import { problemsError } from "../../plan/args/problems.ts";
 import { hide } from "../../plan/args/secrets.ts";
+import { clientNames } from "../../plan/credentials.ts";
 import { getCloudSettings } from "../../plan/regions/clouds.ts";
-import { endpointHost, getCurrentRegion } from "../../plan/regions/hosts.ts";
+import { endpointHost, getCurrentRegion, regionHosts } from "../../plan/regions/hosts.ts";
 import type { StackArgs } from "../../plan/stack-file/stack-file.ts";
+import { EndpointReady } from "../../resources/host/cloud.ts";
+import { ImagePreflight } from "../../resources/host/images.ts";
 import type { KubernetesAddress } from "../../resources/host/kubernetes.ts";
+import { resolveOutput } from "../../resources/outputs.ts";
+import { findNetworkFilter } from "../../targets/kubernetes/addons/client-filters.ts";
 import type { Children } from "../../targets/kubernetes/children.ts";
 import {
   KubernetesCluster,
@@ -18,13 +22,16 @@ import {
 } from "../../targets/kubernetes/kubernetes-cluster.ts";
 import { getLocalVoters } from "../../targets/kubernetes/nodes/voters.ts";
 import { type KubernetesPlan, witnessPrefix } from "../../targets/kubernetes/plan.ts";
-import { createProblem } from "../args.ts";
+import { createProblem, reportProblems } from "../args.ts";
 import { createChild, withoutOverrides } from "../children.ts";
-import type { EksCluster } from "../eks/eks-cluster.ts";
-import { checkAwsAccount, type ProgramContext } from "../global/account.ts";
+import { describeCosts } from "../costs.ts";
+import type { EksCluster, EksClusterArgs } from "../eks/eks-cluster.ts";
+import { checkAwsAccount, completeOptions, type StackOptions, withProvider } from "../global/account.ts";
+import { EndpointCertificate } from "./certificate.ts";
 import { EksPlatform } from "./eks-platform.ts";
 import { getPlatformSettings, type Handoff, readHandoff } from "./handoff.ts";
 import { findPublicAddress } from "./public-address.ts";
+import { checkAwsCli, checkRegionAccount, estimateRegion, getRegionPath } from "./requirements.ts";
 
 /** A region that runs on its own EKS cluster. */
 export interface EksRegion {
@@ -34,36 +41,43 @@ export interface EksRegion {
   eks: EksCluster;
 }
 
+export interface EksRegionOptions extends StackOptions {
+  /** The profile and role of an explicit AWS provider, for the kubeconfig. Default: `aws:profile` and `aws:assumeRoles`. */
+  credentials?: EksClusterArgs["credentials"];
+}
+
 /** A first start includes launching the instances and the load balancers, and publishing their DNS names. */
 const startTimeout = "15m";
 
 /**
- * Creates the region `regions.here`, which must have `platform: eks`, using the stack's default AWS provider: an EKS cluster,
+ * Creates the region `regions.here`, which must have `platform: eks`: an EKS cluster,
  * the images in ECR, the cluster itself and its DNS records. The global stack ({@link joinRegions}) must be deployed first.
- * Invalid args are rejected before anything is created. **Its AWS resources have never been deployed to AWS.**
+ * Invalid args, missing tools and insufficient quotas are rejected before anything is created.
+ * **Its AWS resources have never been deployed to AWS.**
  */
 export async function createEksRegion(
   name: string,
   args: StackArgs,
-  surroundings: ProgramContext = { config: pulumi.runtime.allConfig(), env: process.env, home: homedir() },
+  surroundings: EksRegionOptions = {},
 ): Promise<EksRegion> {
+  const context = completeOptions(surroundings);
+  const { providers } = context;
   const subject = `the stack ${pulumi.getStack()}`;
   const reject = (problems: readonly Problem[]) => problemsError(subject, problems, ({ path }) => path);
   requirePlain(subject, args, [...structuralArgs.kubernetes, ...structuralArgs.global]);
   const options = without(args, ["overrides"]) as object;
   // Secrets in a stack file are Outputs that resolve immediately.
-  const resolved = await new Promise((resolve) => pulumi.output<object>(options).apply(resolve));
+  const resolved = await resolveOutput(pulumi.output<object>(options));
   const { value: spec, errors } = readClusterArgs(resolved, "kubernetes");
   if (spec === undefined) throw reject(errors);
   const region = getCurrentRegion(spec.regions);
   if (region?.platform !== "eks") {
     throw reject([createProblem("regions.here", "createEksRegion deploys one region", "a region with platform: eks")]);
   }
-  const accountProblems = checkAwsAccount(surroundings);
-  if (accountProblems.length > 0) throw reject(accountProblems);
+  reportProblems(subject, [...checkAwsAccount(context), ...checkAwsCli(spec, region, context)]);
 
   const settings = getPlatformSettings(spec, region);
-  const handoff = await readHandoff(settings);
+  const handoff = await readHandoff(settings, withProvider(providers.aws));
   const clusterArgs = (late: LateArgs) => completeArgs(args, handoff, late);
   const pending = pulumi.output(pulumi.unknown) as pulumi.Output<string>;
   const { shape } = prepareArgs(
@@ -71,31 +85,52 @@ export async function createEksRegion(
     clusterArgs({ kubeconfig: pending, images: { node: pending, loadBalancer: pending } }),
   );
   const hosts = listHosts(shape, region);
-  const problems = findProblems(spec, region, handoff, hosts);
-  if (problems.length > 0) throw reject(problems);
+  const { isNew, problems } = await checkRegionAccount(spec, region, context);
+  reportProblems(subject, [...findProblems(spec, region, handoff, hosts), ...problems]);
+  const apiNetworks = region.eks.apiNetworks ?? (await allowThisHost(getRegionPath(spec, region, "eks.api_networks")));
+  if (isNew || pulumi.runtime.isDryRun())
+    void pulumi.log.info(describeCosts(`The region ${region.name}`, estimateRegion(spec, region).quantities));
 
   const imageOptions = [
     ["target", "kubernetes", "image"],
     ["loadBalancer", "image"],
   ];
-  const platform = new EksPlatform(`${name}-platform`, {
-    settings,
-    options: {
-      ...region.eks,
-      apiNetworks: region.eks.apiNetworks ?? (await allowThisHost(getPath(spec, region, "eks.api_networks"))),
+  const pushImages = imageOptions.some((path) => valueAt(resolved, path) === undefined);
+  if (pushImages) {
+    const preflight = new ImagePreflight(
+      `${name}-image-preflight`,
+      { architecture: "amd64" },
+      withProvider(providers.quorumkit),
+    );
+    await resolveOutput(preflight.urn);
+  }
+  const certificate = createCertificate(name, spec, region, handoff, { providers });
+  if (certificate !== undefined && isNew)
+    void pulumi.log.info(
+      `ACM issues the certificate only once NS records delegate ${handoff.hostedZone.name} to Route 53. The update waits for that.`,
+    );
+  const annotations = await certificate?.getAnnotations(spec);
+  const platform = new EksPlatform(
+    `${name}-platform`,
+    {
+      settings,
+      options: { ...region.eks, apiNetworks },
+      vpc: handoff.vpc,
+      backupRoleArn: handoff.backupRoleArn,
+      storageClass: getCloudSettings(spec).storageClass ?? "gp3",
+      pushImages,
+      credentials: surroundings.credentials,
     },
-    vpc: handoff.vpc,
-    backupRoleArn: handoff.backupRoleArn,
-    storageClass: getCloudSettings(spec).storageClass ?? "gp3",
-    pushImages: imageOptions.some((path) => valueAt(resolved, path) === undefined),
-  });
+    { providers },
+  );
   const { kubeconfig, images, provider, eks } = platform;
   // Pods get their IAM role only if the association exists when they are created.
-  const cluster = new KubernetesCluster(name, clusterArgs({ kubeconfig, images }), {
-    providers: [provider],
-    dependsOn: [platform],
+  const cluster = new KubernetesCluster(name, clusterArgs({ kubeconfig, images, annotations }), {
+    providers: [provider, ...Object.values(providers)],
+    dependsOn: certificate === undefined ? [platform] : [platform, certificate],
   });
-  for (const host of hosts) createRecord(name, cluster, handoff.hostedZone.id, host);
+  const records = hosts.map((host) => createRecord(name, cluster, handoff.hostedZone.id, host));
+  waitForEndpoint(name, cluster, spec, region, records);
   return { cluster, eks };
 }
 
@@ -103,12 +138,13 @@ export async function createEksRegion(
 interface LateArgs {
   kubeconfig: pulumi.Output<string>;
   images: Record<"node" | "loadBalancer", pulumi.Output<string>> | undefined;
+  annotations?: Record<string, string> | undefined;
 }
 
 function completeArgs(
   args: StackArgs,
   { regionsSecret }: Handoff,
-  { kubeconfig, images }: LateArgs,
+  { kubeconfig, images, annotations }: LateArgs,
 ): KubernetesClusterArgs {
   // These sections contain options that must be plain, so they are not Outputs.
   const { target, loadBalancer, regions } = args as Pick<StackArgs, "target"> & {
@@ -119,15 +155,62 @@ function completeArgs(
     ...args,
     target: {
       ...target,
-      kubernetes: { startTimeout, ...(images && { image: images.node }), ...target?.kubernetes, kubeconfig },
+      kubernetes: {
+        startTimeout,
+        ...(images && { image: images.node }),
+        ...target?.kubernetes,
+        kubeconfig,
+        ...(annotations && {
+          annotations: { ...annotations, ...(target?.kubernetes?.annotations as object | undefined) },
+        }),
+      },
     },
     loadBalancer: { ...(images && { image: images.loadBalancer }), ...loadBalancer },
     regions: { ...regions, secret: hide(regionsSecret) as pulumi.Output<string> },
   };
 }
 
-function getPath({ regions }: ClusterSpec, region: Region, option: string): string {
-  return `regions.list[${regions.list.indexOf(region)}].${option}`;
+/** Creates the certificate if the region needs one. Its validation fails for a zone that is not delegated, so it comes first. */
+function createCertificate(
+  name: string,
+  spec: ClusterSpec,
+  region: Region,
+  { hostedZone }: Handoff,
+  opts: pulumi.ComponentResourceOptions,
+): EndpointCertificate | undefined {
+  if (spec.regions.dns?.certificate !== "acm" || region.role === "witness") return undefined;
+  const args = {
+    region: getPlatformSettings(spec, region).region,
+    zoneId: hostedZone.id,
+    hosts: listCertificateNames(spec),
+  };
+  return new EndpointCertificate(`${name}-endpoint`, args, opts);
+}
+
+function listCertificateNames(spec: ClusterSpec): string[] {
+  return [...new Set([...regionHosts(spec.regions), ...clientNames(spec)])];
+}
+
+/** If this host may not be admitted, the Service's address says how long the endpoint takes. */
+function waitForEndpoint(
+  name: string,
+  cluster: KubernetesCluster,
+  spec: ClusterSpec,
+  { endpoint, exposure, role }: Region,
+  records: pulumi.Resource[],
+): void {
+  const { address, ready } = cluster.resources;
+  const isOpen = exposure === "public" && spec.loadBalancer.enabled && findNetworkFilter(spec) === undefined;
+  if (address === undefined || endpoint === undefined || !isOpen) return;
+  const shared = new URL(endpoint);
+  shared.hostname = spec.regions.dns?.host ?? shared.hostname;
+  // The shared name needs a region that serves.
+  const urls = role === "primary" && spec.regions.mode === "standby" ? [endpoint, shared.origin] : [endpoint];
+  new EndpointReady(
+    `${name}-endpoint-ready`,
+    { loadBalancer: address.host, urls },
+    { parent: cluster, dependsOn: [ready, ...records] },
+  );
 }
 
 async function allowThisHost(option: string): Promise<string[]> {
@@ -173,17 +256,28 @@ function findProblems(spec: ClusterSpec, region: Region, handoff: Handoff, hosts
   const outside = hosts.filter(({ host }) => !host.endsWith(`.${zone}`));
   const problems = outside.map(({ host, option }) =>
     createProblem(
-      getPath(spec, region, option),
+      getRegionPath(spec, region, option),
       `${host} is not in the hosted zone of regions.dns`,
       `a subdomain of ${zone}`,
     ),
   );
+  const foreign = clientNames(spec).filter((host) => !`.${host}`.endsWith(`.${zone}`));
+  if (spec.regions.dns?.certificate === "acm" && foreign.length > 0) {
+    const message = `the stack cannot validate an ACM certificate for ${foreign.join(", ")}`;
+    problems.push(
+      createProblem(
+        "regions.dns.certificate",
+        message,
+        `kit, or only names in ${zone} in security.tls.names and load_balancer.server_name`,
+      ),
+    );
+  }
   const needsRole = enabled && region.role !== "witness" && storage.type === "s3" && storage.accessKeyId === undefined;
   if (needsRole && handoff.backupRoleArn === undefined) {
     const message =
       "the pods have no credentials for backup.storage, because the global stack creates a role only with a region's own bucket";
     const want = "a bucket name, or backup.storage.access_key_id";
-    problems.push(createProblem(getPath(spec, region, "backups.bucket"), message, want));
+    problems.push(createProblem(getRegionPath(spec, region, "backups.bucket"), message, want));
   }
   if ((spec.regions.secret ?? handoff.regionsSecret) !== handoff.regionsSecret) {
     const message = "the value differs from the global stack's, which all regions with platform: eks use";
@@ -203,7 +297,7 @@ function createRecord(
   cluster: KubernetesCluster,
   zoneId: string,
   { host, key, getAddress }: ServiceHost,
-): void {
+): DnsRecord {
   const target = pulumi.output(getAddress(cluster.resources)?.host ?? "").apply((address) => {
     if (address !== "") return address;
     throw new pulumi.RunError(
@@ -211,5 +305,5 @@ function createRecord(
     );
   });
   const record = { zoneId, name: host, type: "CNAME", ttl: 60, records: [target] };
-  createChild(withoutOverrides(cluster, name), DnsRecord, ["dns-record", key], record);
+  return createChild(withoutOverrides(cluster, name), DnsRecord, ["dns-record", key], record);
 }

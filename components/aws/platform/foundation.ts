@@ -11,16 +11,20 @@ import { SecretVersion } from "@pulumi/aws/secretsmanager/secretVersion.js";
 import * as pulumi from "@pulumi/pulumi";
 import type { ClusterSpec, Problem, Region } from "@quorumkit/schema";
 import { findPlaceholderHosts } from "../../plan/placeholder-hosts.ts";
+import type { Parent } from "../../resources/children.ts";
 import { FixedOptions } from "../../resources/host/cloud.ts";
 import { RandomToken } from "../../resources/host/keys.ts";
 import { createProblem } from "../args.ts";
 import type { BackupBucket } from "../backups/backup-bucket.ts";
 import { afterCreated, createChild, withoutOverrides } from "../children.ts";
 import { createVpc } from "../eks/network.ts";
+import { toWarnings } from "../eks/preflight.ts";
 import type { EksVpc } from "../eks/spec.ts";
 import { checkZones } from "../eks/zones.ts";
+import { type Providers, type StackOptions, withProvider } from "../global/account.ts";
 import { tags } from "../tags.ts";
 import { getHandoffName, getPlatformSettings, type PlatformSettings } from "./handoff.ts";
+import { checkAwsCli, checkRegionAccount, getRegionPath } from "./requirements.ts";
 
 interface GlobalResources {
   zoneId: pulumi.Output<string>;
@@ -28,16 +32,30 @@ interface GlobalResources {
   buckets: readonly { of: string; component: BackupBucket }[];
 }
 
+export function listEksRegions({ regions }: ClusterSpec): Region[] {
+  return regions.list.filter(({ platform }) => platform === "eks");
+}
+
 /** These problems would otherwise appear only after the buckets and the VPCs exist, and those cannot be changed. */
-export async function checkFoundation(spec: ClusterSpec): Promise<Problem[]> {
-  const zoneChecks = spec.regions.list.flatMap((region, index) =>
-    region.platform === "eks" ? [checkZones(`regions.list[${index}].zones`, getPlatformSettings(spec, region))] : [],
-  );
-  if (zoneChecks.length === 0) return [];
+export async function checkFoundation(spec: ClusterSpec, context: StackOptions): Promise<Problem[]> {
+  const checks = listEksRegions(spec).map(async (region) => {
+    const [zones, { isNew, problems }] = await Promise.all([
+      checkZones(
+        getRegionPath(spec, region, "zones"),
+        getPlatformSettings(spec, region),
+        withProvider(context.providers?.aws),
+      ),
+      checkRegionAccount(spec, region, context),
+    ]);
+    // The first region comes next. The others can wait for a quota increase.
+    const isNext = isNew && region.role === "primary";
+    return [...zones, ...(isNext ? [...checkAwsCli(spec, region, context), ...problems] : toWarnings(problems))];
+  });
+  if (checks.length === 0) return [];
   const placeholders = findPlaceholderHosts(spec).map(({ name, option }) =>
     createProblem(option, `${name} is in a reserved domain`, "a domain that you control"),
   );
-  return [...placeholders, ...(await Promise.all(zoneChecks)).flat()];
+  return [...placeholders, ...(await Promise.all(checks)).flat()];
 }
 
 /** Returns the outputs for the global stack. Creates nothing if no region has `platform: eks`. */
@@ -45,20 +63,29 @@ export function createFoundation(
   name: string,
   spec: ClusterSpec,
   { zoneId, buckets }: GlobalResources,
-  options: pulumi.ComponentResourceOptions,
+  options: { dependsOn: pulumi.Resource[]; providers: Providers },
 ): { regionsSecret?: pulumi.Output<string> } {
-  const regions = spec.regions.list.filter(({ platform }) => platform === "eks");
+  const { providers } = options;
+  const regions = listEksRegions(spec);
   if (regions.length === 0) return {};
   warnAboutExistingClusters(spec);
   const given = spec.regions.secret === undefined ? {} : { given: pulumi.secret(spec.regions.secret) };
   const { token: regionsSecret } = new RandomToken(`${name}-regions-secret`, given, {
-    protect: regions.some(({ eks }) => eks.deletionProtection),
+    ...withProvider(providers.quorumkit),
+    // The backups outlive the stack, and their password is derived from it.
+    protect: spec.backup.enabled || buckets.length > 0 || regions.some(({ eks }) => eks.deletionProtection),
   });
-  const hostedZone = { id: zoneId, name: getZoneOutput({ zoneId }).name };
+  const hostedZone = { id: zoneId, name: getZoneOutput({ zoneId }, withProvider(providers.aws)).name };
 
   const foundations = regions
     .map((region) => {
       const bucket = buckets.find(({ of }) => of === region.name)?.component;
+      if (bucket !== undefined)
+        storeWithBackups(
+          withoutOverrides(bucket, `${name}-${region.name}`),
+          getPlatformSettings(spec, region),
+          regionsSecret,
+        );
       // `bucket` resolves after Object Lock and replication are set up. Backups that are written earlier would get neither.
       const backupRoleArn = bucket?.bucket.apply(() => bucket.roleArn);
       return new RegionFoundation(
@@ -73,10 +100,29 @@ export function createFoundation(
     .sort((a, b) => (a.regionName < b.regionName ? -1 : 1));
   for (const [index, requester] of foundations.entries()) {
     for (const accepter of foundations.slice(index + 1)) {
-      new RegionPeering(`${name}-${requester.regionName}-to-${accepter.regionName}`, requester, accepter);
+      new RegionPeering(`${name}-${requester.regionName}-to-${accepter.regionName}`, requester, accepter, providers);
     }
   }
   return { regionsSecret };
+}
+
+/** Keeps the secret for as long as the bucket, so that the backups can be decrypted without the Pulumi state. */
+function storeWithBackups(
+  parent: Parent<string>,
+  settings: PlatformSettings,
+  secretString: pulumi.Output<string>,
+): void {
+  const { region, bucket } = settings;
+  const description = `regions.secret, from which the password of the backups in ${bucket} is derived`;
+  const secret = { region, name: `${getHandoffName(settings)}/regions-secret`, description, tags };
+  const { id: secretId } = createChild(parent, Secret, ["backup-secret"], secret, { protect: true });
+  createChild(
+    parent,
+    SecretVersion,
+    ["backup-secret-version"],
+    { region, secretId, secretString },
+    { retainOnDelete: true },
+  );
 }
 
 /** A region's VPC, and the secret that passes it to the region's stack together with `shared`. */
@@ -112,7 +158,8 @@ class RegionFoundation extends pulumi.ComponentResource {
       parent,
       Secret,
       ["secret"],
-      { region, name: getHandoffName(settings), description, tags },
+      // A recovery window would reserve the name, and block a second deployment. The content can be recreated.
+      { region, name: getHandoffName(settings), description, recoveryWindowInDays: 0, tags },
       { dependsOn: [fixed] },
     );
     const secretString = pulumi.secret(afterCreated(routing, pulumi.jsonStringify({ settings, vpc, ...shared })));
@@ -134,8 +181,13 @@ class RegionFoundation extends pulumi.ComponentResource {
 
 /** Connects the private subnets of two VPCs. */
 class RegionPeering extends pulumi.ComponentResource {
-  constructor(name: string, requester: RegionFoundation, accepter: RegionFoundation) {
-    super("quorumkit:aws:RegionPeering", name, {}, { protect: requester.isProtected && accepter.isProtected });
+  constructor(name: string, requester: RegionFoundation, accepter: RegionFoundation, providers: Providers) {
+    super(
+      "quorumkit:aws:RegionPeering",
+      name,
+      {},
+      { providers, protect: requester.isProtected && accepter.isProtected },
+    );
     const parent = withoutOverrides(this, name);
     const nameTags = { ...tags, Name: `${requester.settings.name} to ${accepter.settings.name}` };
     const connection = createChild(parent, VpcPeeringConnection, ["peering"], {

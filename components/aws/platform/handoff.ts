@@ -45,11 +45,11 @@ export function getHandoffName({ name }: PlatformSettings): string {
 }
 
 /** @throws pulumi.RunError if the global stack has not been deployed with these settings */
-export async function readHandoff(settings: PlatformSettings): Promise<Handoff> {
+export async function readHandoff(settings: PlatformSettings, opts: pulumi.InvokeOptions): Promise<Handoff> {
   const { region } = settings;
   const secretId = getHandoffName(settings);
   const fix = "Fix: run pulumi up for the global stack first, with the same spec and AWS account";
-  const { secretString } = await getSecretVersion({ region, secretId }).catch((error: unknown) => {
+  const { secretString } = await getSecretVersion({ region, secretId }, opts).catch((error: unknown) => {
     throw new pulumi.RunError(
       `cannot read the secret ${secretId} in ${region}, which the global stack creates. ${fix}. The cause: ${(error as Error).message}`,
     );

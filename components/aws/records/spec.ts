@@ -7,7 +7,7 @@ import type { Override } from "../../plan/args/overrides.ts";
 import { type ArgsModel, awsRegion, createProblem } from "../args.ts";
 import { formatCoordinates, type RegionLocation } from "./geoproximity.ts";
 
-export const childNames = ["zone", "check", "record", "alias"] as const;
+export const childNames = ["zone", "soa", "check", "record", "alias"] as const;
 
 export type ChildName = (typeof childNames)[number];
 
@@ -63,7 +63,7 @@ export const timingSchema = z
 
 const schema = dns
   .unwrap()
-  .omit({ nearest: true })
+  .omit({ certificate: true, nearest: true })
   .extend({
     mode: mode.unwrap(),
     regions: z

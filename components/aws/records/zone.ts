@@ -1,5 +1,6 @@
 /** Finds or creates the hosted zone. A zone is created only on request, because a new zone hides all records of its domain. */
 import { getZone, type GetZoneArgs, type GetZoneResult } from "@pulumi/aws/route53/getZone.js";
+import { Record as DnsRecord } from "@pulumi/aws/route53/record.js";
 import { Zone } from "@pulumi/aws/route53/zone.js";
 import * as pulumi from "@pulumi/pulumi";
 import type { Parent } from "../../resources/children.ts";
@@ -28,7 +29,11 @@ export function getZoneId(options: ZoneOptions, opts?: pulumi.InvokeOptions): pu
 export function provideZone(parent: Parent<ChildName>, options: ZoneOptions): HostedZone {
   const { host, zone, zoneId, createZone } = options;
   const opts = { parent: parent.component };
-  if (createZone === true && zone !== undefined) return manageZone(parent, zone, { [explicitTag]: "true" });
+  if (createZone === true && zone !== undefined) {
+    const created = manageZone(parent, zone, { [explicitTag]: "true" });
+    shortenNegativeCaching(parent, created);
+    return created;
+  }
   if (zone !== undefined || zoneId !== undefined) return { zoneId: getZoneId(options, opts), nameServers: [] };
   const name = getParentDomain(host);
   const kept = getZoneId(options, opts).apply((id) => {
@@ -50,6 +55,16 @@ function manageZone(
 ): Zone {
   const args = { name, enableAcceleratedRecovery: true, tags: { ...tags, ...extraTags } };
   return createChild(parent, Zone, ["zone"], args, { ...options, protect: true });
+}
+
+/**
+ * Health checks and other regions ask for a region's names before they exist. Resolvers remember that for the TTL of the SOA
+ * record, which is 15 minutes by default. The other values are Route 53's defaults. The record cannot be deleted.
+ */
+function shortenNegativeCaching(parent: Parent<ChildName>, { zoneId, name, primaryNameServer }: Zone): void {
+  const value = pulumi.interpolate`${primaryNameServer}. awsdns-hostmaster.amazon.com. 1 7200 900 1209600 86400`;
+  const record = { zoneId, name, type: "SOA", ttl: 60, records: [value], allowOverwrite: true };
+  createChild(parent, DnsRecord, ["soa"], record, { retainOnDelete: true });
 }
 
 async function findNamedZone(name: string, opts?: pulumi.InvokeOptions): Promise<string> {

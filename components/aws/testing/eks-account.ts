@@ -1,14 +1,16 @@
 /** A mock AWS account for EksCluster and the regions with `platform: eks`. */
 import assert from "node:assert/strict";
+import { join } from "node:path";
 import { readClusterArgs } from "@quorumkit/schema";
 import type { StackArgs } from "../../plan/stack-file/stack-file.ts";
 import type { ProgramContext } from "../global/account.ts";
 import { getPlatformSettings, type Handoff } from "../platform/handoff.ts";
+import { lookUpAccount } from "./account-limits.ts";
 import type { Lookup } from "./pulumi-mocks.ts";
 
 export const account: ProgramContext = {
   config: { "aws:region": "us-west-2" },
-  env: { AWS_ACCESS_KEY_ID: "none" },
+  env: { AWS_ACCESS_KEY_ID: "none", PATH: join(import.meta.dirname, "../../../test/support/stand-ins/aws") },
   home: "/nonexistent",
 };
 
@@ -37,7 +39,7 @@ export function eksLookup(secrets: Readonly<Record<string, string>> = {}): Looku
           secretString: secrets[`${region}/${text["secretId"] ?? ""}`] ?? assert.fail("couldn't find resource"),
         };
       default:
-        return assert.fail(`unexpected lookup: ${token}`);
+        return lookUpAccount(token, args) ?? assert.fail(`unexpected lookup: ${token}`);
     }
   };
 }

@@ -3,8 +3,10 @@ import assert from "node:assert/strict";
 import * as pulumi from "@pulumi/pulumi";
 import type { RegisterResourceRequest } from "@pulumi/pulumi/proto/resource_pb.js";
 import { mockOutputs, recordResources, type RegisteredResource } from "../../../test/engine/mocks.ts";
+import { getCertificateOutputs } from "./account-limits.ts";
 
 interface RecordedOptions {
+  retainOnDelete: boolean;
   protect: boolean;
   ignoreChanges: string[];
   importId: string;
@@ -27,10 +29,11 @@ export interface ProgramRun<Result> {
 
 function getMockOutputs(type: string, inputs: unknown, name: string): Record<string, unknown> {
   if (type.startsWith("quorumkit:")) return mockOutputs(type, inputs, name);
+  if (type === "aws:acm/certificate:Certificate") return getCertificateOutputs(inputs as Record<string, unknown>);
   const outputs: Record<string, Record<string, unknown>> = {
     "aws:iam/role:Role": { name, arn: `${name}-arn` },
     "aws:sns/topic:Topic": { arn: `${name}-arn` },
-    "aws:route53/zone:Zone": { zoneId: "ZMADE", nameServers: ["ns.example.net"] },
+    "aws:route53/zone:Zone": { zoneId: "ZMADE", nameServers: ["ns.example.net"], primaryNameServer: "ns.example.net" },
     "aws:ec2/eip:Eip": { allocationId: `${name}-allocation`, publicIp: "198.51.100.1" },
     "aws:ecr/repository:Repository": { repositoryUrl: `ecr.example/${String((inputs as { name?: string }).name)}` },
     "aws:ec2/launchTemplate:LaunchTemplate": { latestVersion: 2 },
@@ -71,6 +74,7 @@ export async function run<Result>(program: () => Result, lookup = rejectLookup):
   monitor.registerResource = (request, done) => {
     options.set(request.getName(), {
       protect: request.getProtect() === true,
+      retainOnDelete: request.getRetainondelete() === true,
       ignoreChanges: request.getIgnorechangesList(),
       importId: request.getImportid(),
       needs: request.getDependenciesList().map((urn) => urn.split("::").at(-1) ?? ""),

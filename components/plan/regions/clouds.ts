@@ -28,6 +28,7 @@ interface CloudSettings extends CloudDefaults {
 }
 
 const aws = "service.beta.kubernetes.io/aws-load-balancer-";
+export { aws as awsAnnotationPrefix };
 
 /** Annotations that both the AWS Load Balancer Controller and EKS Auto Mode read. */
 export const nlbAnnotations = {
@@ -148,4 +149,10 @@ export function withCloudDefaults(spec: ClusterSpec, region?: Region): ClusterSp
   const { cloud, exposure, storageClass } = getCloudSettings(spec, region);
   const effective = { cloud, exposure, ...(storageClass === undefined ? {} : { storageClass }) };
   return { ...spec, target: { ...spec.target, kubernetes: { ...spec.target.kubernetes, ...effective } } };
+}
+
+export function getAwsCliInstallCommand(platform: string = process.platform): string {
+  if (platform === "darwin") return "brew install awscli";
+  if (platform === "win32") return "winget install Amazon.AWSCLI";
+  return 'curl -fsSLo awscli.zip "https://awscli.amazonaws.com/awscli-exe-linux-$(uname -m).zip" && unzip -q awscli.zip && sudo ./aws/install';
 }

@@ -6,6 +6,7 @@ import type { PlannedService, ServicePlan } from "../../plan/service.ts";
 import { override, type Parent } from "../children.ts";
 import type { PlacementOutputs } from "../host/cluster.ts";
 import { DockerHost, type DockerHostArgs } from "../host/docker.ts";
+import { knownOrUndefined } from "../outputs.ts";
 import type { DockerChildName, Host } from "./context.ts";
 
 /** Files that the spec refers to are copied. All other host paths are mounted at a different path. */
@@ -72,6 +73,7 @@ export function checkHost(parent: Parent<"host">, args: DockerHostArgs): Host {
   const { name, component } = parent;
   const { dockerHost } = args;
   const given = component.getProvider("docker:index/container:Container") as docker.Provider | undefined;
+  // A preview reports a provider's unset inputs as unknown.
   const provided =
     given === undefined
       ? {}
@@ -86,12 +88,6 @@ export function checkHost(parent: Parent<"host">, args: DockerHostArgs): Host {
   const provider =
     given ?? new docker.Provider(`${name}-docker`, { host: dockerHost }, { parent: component, dependsOn: [check] });
   return { check, provider, dockerHost };
-}
-
-/** Returns a provider's input, or undefined if it was not set. A preview reports unset inputs as unknown. */
-function knownOrUndefined(value: pulumi.Output<string | undefined>): pulumi.Output<string | undefined> {
-  const { isKnown } = value as pulumi.Output<string | undefined> & { isKnown: Promise<boolean> };
-  return pulumi.output(isKnown.then((known) => (known ? value : undefined)));
 }
 
 /** Returns an image's current id. The image resource keeps the id from its last update, even after a rebuild. */

@@ -23,3 +23,22 @@ export class FixedOptions extends KitResource {
     super(FixedOptions.__pulumiType, name, { ...args }, opts);
   }
 }
+
+/** Arguments of {@link EndpointReady}. */
+export interface EndpointReadyArgs {
+  /** The host name or address of the cloud's load balancer. */
+  loadBalancer: pulumi.Input<string>;
+  /** The URLs that clients use. The first one has the load balancer's scheme and port. */
+  urls: pulumi.Input<string[]>;
+}
+
+/** Waits until a new load balancer routes requests, and warns about URLs that do not work yet. It exists only in the state. */
+export class EndpointReady extends KitResource {
+  static readonly __pulumiType = "quorumkit:cloud:EndpointReady";
+  static readonly get: Get<EndpointReady, EndpointReadyArgs> = createGetter(EndpointReady);
+  static override readonly isInstance = createInstanceCheck<EndpointReady>(EndpointReady.__pulumiType);
+
+  constructor(name: string, args: EndpointReadyArgs, opts?: pulumi.CustomResourceOptions) {
+    super(EndpointReady.__pulumiType, name, { ...args }, opts);
+  }
+}

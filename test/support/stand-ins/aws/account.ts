@@ -27,7 +27,7 @@ export async function createStubAccount(
   await mkdir(directory);
   const write = (name: string, value: object) =>
     writeFile(join(directory, name), JSON.stringify(value), { mode: 0o600 });
-  for (const name of ["config", "operations"]) await writeFile(join(directory, name), "");
+  for (const name of ["config", "operations", "hosts"]) await writeFile(join(directory, name), "");
   if (kubeconfig !== undefined) {
     const config = new KubeConfig();
     config.loadFromFile(kubeconfig);
