@@ -2,6 +2,9 @@
 # Grape on a local Kubernetes cluster (kind, k3d, minikube): three members. It uses the current context of your kubeconfig
 # unless you set target.kubernetes.context.
 config:
+  # Otherwise the default Kubernetes provider deletes and recreates the nodes' config to change it.
+  kubernetes:enableConfigMapMutable: true
+  kubernetes:enableSecretMutable: true
   quorumkit:cluster:
     name: grape
     system: grape

@@ -3,6 +3,9 @@
 # local cluster (kind, k3d, minikube). `pulumi up --stack ollamamax-kubernetes` uses the current context of your
 # kubeconfig. Set target.kubernetes.context before you share this stack.
 config:
+  # Otherwise the default Kubernetes provider deletes and recreates the nodes' config to change it.
+  kubernetes:enableConfigMapMutable: true
+  kubernetes:enableSecretMutable: true
   quorumkit:cluster:
     name: ollamamax
     system: ollamamax

@@ -3,6 +3,9 @@
 # target.kubernetes.context before you share this stack. Set regions.secret before the first update; a preview prints the command.
 # With platform: eks in prod.yaml, set neither.
 config:
+  # Otherwise the default Kubernetes provider deletes and recreates the nodes' config to change it.
+  kubernetes:enableConfigMapMutable: true
+  kubernetes:enableSecretMutable: true
   # Used only with platform: eks.
   aws:region: us-west-2
   quorumkit:spec: prod.yaml

@@ -74,7 +74,11 @@ test("extends package.json and .gitignore and leaves other files unchanged", asy
   assert.equal(code, 0);
   const manifest = JSON.parse(read("package.json")) as Record<string, unknown>;
   assert.equal(manifest["name"], "mine");
-  assert.deepEqual(manifest["dependencies"], { "@pulumi/pulumi": "^3.200.0", ...dependencies });
+  assert.deepEqual(manifest["dependencies"], {
+    "@pulumi/docker": "^4.11.2",
+    "@pulumi/pulumi": "^3.200.0",
+    ...dependencies,
+  });
   assert.match(read("package.json"), /^\{\n {4}"name"/);
   assert.equal(read(".gitignore"), "dist\nnode_modules/\n");
   assert.equal(read("README.md"), "mine\n");

@@ -35,7 +35,8 @@ function completeManifest(
   const known = { ...before.dependencies, ...before.devDependencies };
   const missing = (wanted: Dependencies) =>
     Object.fromEntries(Object.entries(wanted).filter(([dependency]) => known[dependency] === undefined));
-  const needed = missing({ "@pulumi/pulumi": "^3.200.0", quorumkit });
+  // Otherwise npm would choose version 5 of the Docker provider, with which no test has deployed.
+  const needed = missing({ "@pulumi/docker": "^4.11.2", "@pulumi/pulumi": "^3.200.0", quorumkit });
   const neededDev = missing(devDependencies);
   const added = [...Object.keys(needed), ...Object.keys(neededDev)];
   if (added.length === 0) return { manifest: before, added };

@@ -74,11 +74,16 @@ runtime:
 `;
 }
 
+const kubernetesConfig = `  # Otherwise the default Kubernetes provider deletes and recreates the nodes' config to change it.
+  kubernetes:enableConfigMapMutable: true
+  kubernetes:enableSecretMutable: true
+`;
+
 function stackFile({ name, system, target }: ProjectPlan): string {
   const options = templates[target].options.map((line) => `    ${line}\n`).join("");
   return `# yaml-language-server: $schema=node_modules/quorumkit/dist/kit/schema/generated/stack.schema.json
 config:
-  quorumkit:cluster:
+${target === "kubernetes" ? kubernetesConfig : ""}  quorumkit:cluster:
     name: ${name}
     system: ${system}
 ${options}`;

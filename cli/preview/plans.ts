@@ -21,7 +21,7 @@ import {
   specKey,
 } from "@quorumkit/components/internal/plan/stack-file/config.ts";
 import type { StackFileProblem } from "@quorumkit/components/internal/plan/stack-file/shared-spec.ts";
-import { readStack, type StackSource, type TargetPlan } from "../stack.ts";
+import { isGlobal, readStack, type StackSource, type TargetPlan } from "../stack.ts";
 import { type ClusterEvaluation, evaluateClusters, formatList, type NodeChange, type NodeOption } from "./clusters.ts";
 import { compareNamed } from "./engine/monitoring-changes.ts";
 import { minimalPreview, unknownFindings, type Finding, type StackPreview, summarize } from "./report.ts";
@@ -103,6 +103,10 @@ function describeProblem({ file, line, column, path, message }: StackFileProblem
   return `Line ${line}, column ${column}${file === undefined ? "" : ` of ${file}`}: ${path === "" ? "" : `${path}: `}${message}`;
 }
 
+/** The sections of a shared spec that no resource of the global stack depends on. */
+const regionalOptions =
+  /^(?:api|consensus|fault_tolerance|gc|monitoring|network|observability|p2p|recovery|resources|security|storage|tasks)\./;
+
 /** Evaluates the effect of an update on nodes that run according to the previous plan. */
 function comparePlans(before: TargetPlan, after: TargetPlan): ClusterEvaluation {
   const only = (finding: Finding, options: ClusterEvaluation["options"] = []): ClusterEvaluation => {
@@ -128,7 +132,9 @@ function comparePlans(before: TargetPlan, after: TargetPlan): ClusterEvaluation 
   const changed = listChanges(clusterSpecSchema, before.spec, after.spec).map(({ path }) => path);
   const counts = nodes.some(({ fate }) => fate === "starts" || fate === "leaves") ? ["members", "gateways"] : [];
   const evaluatedOptions = [...counts, ...evaluation.options.map(({ option }) => option)];
-  const others = changed.filter((path) => !evaluatedOptions.includes(path));
+  const others = changed.filter(
+    (path) => !evaluatedOptions.includes(path) && !(isGlobal(after.spec) && regionalOptions.test(path)),
+  );
   const deletions = staying
     .flatMap(([old, now]) => listDataDeletions(old, now))
     .map((reason): Finding => ({ verdict: "deletes-data", reason }));

@@ -38,7 +38,7 @@ export interface PreviewResult {
   secrets: string[];
 }
 
-/** Previews a stack that has a file. `baseline` is used only if Docker or Kubernetes is unreachable. */
+/** Previews a stack that has a file. `baseline` is used only if Docker, Kubernetes or AWS is unreachable. */
 export async function previewStackFile(
   file: StackFile,
   baseline: Baseline,

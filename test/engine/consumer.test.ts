@@ -8,6 +8,7 @@ import { version as releaseVersion } from "@quorumkit/schema/internal/version.ts
 import { run } from "../support/command.ts";
 import { createConsumerProject, createRepository, packKit, type ConsumerProject } from "../support/packed-kit.ts";
 import { freePorts } from "../support/ports.ts";
+import { root } from "../support/toolchain.ts";
 
 let folder: string;
 /** Arguments for `npm install`. */
@@ -141,6 +142,71 @@ for (const [version, source, format] of [
   });
 }
 
+for (const version of ["10", "12"]) {
+  test(`from a git URL by pnpm ${version}`, async (t) => {
+    const project = await createConsumerProject({
+      ...esm,
+      "index.ts": await program(),
+      "pnpm-workspace.yaml": "dangerouslyAllowAllBuilds: true\n",
+    });
+    t.after(project.remove);
+    await project.run("npx", "--yes", `pnpm@${version}`, "add", sources["git URL"]);
+    assert.equal(await project.run("node", "--print", 'require("quorumkit").SingleNode.name'), "SingleNode\n");
+  });
+}
+
+for (const [docker, kubernetes] of [
+  ["4.11.2", "4.25.0"],
+  ["5", "4"],
+]) {
+  test(`shares the project's @pulumi/docker ${docker} and @pulumi/kubernetes ${kubernetes}`, async (t) => {
+    // An SDK drops the args that it does not know, so this compares what it sends with what this repository's SDKs send.
+    const text = `
+import * as pulumi from "@pulumi/pulumi";
+import { ComposeCluster, KubernetesCluster } from "quorumkit";
+await pulumi.runtime.setMocks({
+  newResource: ({ type, name, inputs }) => {
+    if (/^(docker|kubernetes):/.test(type)) console.log(type, name, Object.keys(inputs).sort().join());
+    return { id: name, state: inputs };
+  },
+  call: () => ({}),
+}, "project", "stack", true);
+new ComposeCluster("a", { name: "a", system: "coordinator", members: 3, target: { kind: "compose" } });
+new KubernetesCluster("b", { name: "b", system: "coordinator", members: 3, target: { kind: "kubernetes" } });
+`;
+    const project = await createConsumerProject({ ...esm, "index.ts": text });
+    t.after(project.remove);
+    await project.run("npm", "install", "--save-exact", `@pulumi/docker@${docker}`, `@pulumi/kubernetes@${kubernetes}`);
+    await install(project, sources.tarball);
+    for (const name of ["docker", "kubernetes"]) assert.equal(await countSdkCopies(project, name), 1);
+    await project.run("npx", "tsc", "-p", ".");
+    const own = await run(process.execPath, ["--input-type=module"], {
+      cwd: root,
+      input: text.replace('"quorumkit"', '"@quorumkit/components"'),
+    });
+    assert.match(own, /:Container [^]*:StatefulSet |:StatefulSet [^]*:Container /);
+    assert.deepEqual((await project.run("node", "index.ts")).split("\n").sort(), own.split("\n").sort());
+  });
+}
+
+test("a running node moves to an explicit provider, with the default providers disabled", async (t) => {
+  const text = await program();
+  const project = await createConsumerProject({ ...esm, "index.ts": text });
+  t.after(() => project.pulumi("destroy", "--yes", "--skip-preview").finally(project.remove));
+  await install(project, sources.tarball);
+  await succeed(project.pulumi("stack", "init", "test"));
+  await succeed(project.pulumi("up", "--yes", "--skip-preview"));
+  await succeed(project.pulumi("config", "set", "--path", "pulumi:disable-default-providers[0]", "*"));
+  const explicit = text
+    .replace("{ SingleNode }", "{ Provider, SingleNode }")
+    .replace("});", '}, { providers: [new Provider("kit")] });');
+  await writeFile(join(project.directory, "index.ts"), explicit);
+  assert.match(
+    await succeed(project.pulumi("up", "--yes", "--skip-preview")),
+    /Resources:\s+\+ 1 created\s+\d+ unchanged/,
+  );
+});
+
 test("quorumkit/aws compiles and loads if @pulumi/aws is installed", async () => {
   const text =
     'import { BackupBucket, EksCluster } from "quorumkit/aws";\nconsole.log(BackupBucket.name, EksCluster.name);';
@@ -229,9 +295,9 @@ export const address = node.address;
   }
 });
 
-async function countSdkCopies({ directory }: ConsumerProject): Promise<number> {
+async function countSdkCopies({ directory }: ConsumerProject, name = "pulumi"): Promise<number> {
   const lock = JSON.parse(await readFile(join(directory, "package-lock.json"), "utf8")) as { packages: object };
-  return Object.keys(lock.packages).filter((path) => path.endsWith("node_modules/@pulumi/pulumi")).length;
+  return Object.keys(lock.packages).filter((path) => path.endsWith(`node_modules/@pulumi/${name}`)).length;
 }
 
 test("works with the Automation API, an inline program, the newest SDK and a custom Pulumi home", async () => {

@@ -25,6 +25,32 @@ const cases: [string, { events?: EngineEvent[]; complaint?: string }, Verdict, s
     "Pulumi.prod.yaml has 1 problem:\n  line 3",
   ],
   [
+    "a host without AWS credentials",
+    {
+      events: [
+        diagnostic(
+          "error",
+          "pulumi.InputPropertiesError: the stack has 1 problem:\n  aws:profile: no AWS credentials were found",
+        ),
+      ],
+    },
+    "unknown",
+    "This host has no access to the AWS account.",
+  ],
+  [
+    "a mistake on a host without AWS credentials",
+    {
+      events: [
+        diagnostic(
+          "error",
+          "pulumi.InputPropertiesError: 2 problems:\n  aws:region: unset\n  no AWS credentials were found",
+        ),
+      ],
+    },
+    "refused",
+    /aws:region/,
+  ],
+  [
     "a region that was previewed without its cluster",
     { events: [diagnostic("warning", `${offlinePreviewPrefix} its version`)] },
     "unknown",

@@ -9,7 +9,7 @@ import { describeStep, isKitResource } from "./steps.ts";
 export interface Failure {
   verdict: Verdict;
   reason: string;
-  /** Whether the only problem is that Docker or Kubernetes is unreachable. Every preview of their resources contacts them. */
+  /** Whether the only problem is that Docker, Kubernetes or AWS is unreachable. Every preview of their resources contacts them. */
   unreachable?: true;
 }
 
@@ -48,7 +48,15 @@ const startupErrors: readonly [RegExp, Verdict, (stack: string) => string][] = [
 
 const noKubernetes = "The Kubernetes cluster is unreachable from this host.";
 
+/** These rejections are about the host that runs the preview, not about the change. */
+const missingAwsSetup = /no AWS credentials were found|the AWS CLI is not on PATH/;
+
+const noAws = "This host has no access to the AWS account.";
+
 const unreachable: readonly [RegExp, string][] = [
+  [missingAwsSetup, noAws],
+  // The credentials of a state backend in S3 do not admit the lookups.
+  [/\b(?:AccessDenied|UnauthorizedOperation|ExpiredToken|No valid credential sources found)/, noAws],
   [/Error pinging Docker server|Cannot connect to the Docker daemon/, "Docker is unreachable from this host."],
   [/^target\.kubernetes\.\w+: .*Fix: |Kubernetes cluster is unreachable/s, noKubernetes],
 ];
@@ -107,7 +115,10 @@ function describeSource(urn: string): string {
 /** Extracts the kit's own input validation errors, which mask secrets. */
 function extractRejection(urn: string, message: string): string[] {
   const [, problems] = /^pulumi\.InputPropertiesError: (.*)$/s.exec(message.trim()) ?? [];
-  if (problems !== undefined) return [problems.trim()];
+  if (problems !== undefined) {
+    const [, ...lines] = problems.trim().split("\n");
+    return lines.length > 0 && lines.every((line) => missingAwsSetup.test(line)) ? [] : [problems.trim()];
+  }
   // The engine prefixes the reason with the value.
   const [, reason] = isKitResource({ urn }) ? (/ has a problem: (.*)$/s.exec(message.trim()) ?? []) : [];
   return reason === undefined ? [] : [reason];

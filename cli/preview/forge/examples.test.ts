@@ -60,7 +60,7 @@ test("GitHub: the workflows always run, have minimal permissions and use pinned 
   assert.ok(preview && drift);
   assert.deepEqual(preview.on, { pull_request: null, merge_group: null });
   assert.deepEqual(preview.permissions, { contents: "read", "pull-requests": "write", statuses: "write" });
-  assert.deepEqual(drift.permissions, { contents: "read", issues: "write" });
+  assert.deepEqual(drift.permissions, { contents: "read", issues: "write", "id-token": "write" });
   const steps = [preview, drift].flatMap(({ jobs }) => Object.values(jobs).flatMap((job) => job.steps));
   for (const action of steps.flatMap(({ uses }) => uses ?? [])) assert.match(action, /@[0-9a-f]{40}$/);
 });

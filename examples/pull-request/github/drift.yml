@@ -9,6 +9,7 @@ on:
 permissions:
   contents: read
   issues: write
+  id-token: write # only for AWS_ROLE_ARN
 
 concurrency: drift
 
@@ -27,6 +28,12 @@ jobs:
         with:
           pulumi-version: 3.259.0
       - run: npm ci
+      # For the AWS stacks. The runner must also be in eks.api_networks: see docs/pull-requests.md.
+      - uses: aws-actions/configure-aws-credentials@254c19bd240aabef8777f48595e9d2d7b972184b # v6
+        if: vars.AWS_ROLE_ARN
+        with:
+          role-to-assume: ${{ vars.AWS_ROLE_ARN }}
+          aws-region: us-east-1
       - name: Look for drift
         # Exit code 3 means drift, which the issue reports. Any other non-zero code means that the check failed.
         run: npx quorumkit preview --drift --comment github || test $? -eq 3

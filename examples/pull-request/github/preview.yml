@@ -42,7 +42,8 @@ jobs:
         env:
           MERGED_WITH: ${{ github.event.merge_group.base_sha || 'HEAD^1' }}
           GITHUB_TOKEN: ${{ github.token }}
-          # The state backend and its passphrase. A preview needs no other credentials, and forks get neither.
+          # The state backend and its passphrase. Forks get neither. For a stack whose Docker host, Kubernetes cluster or
+          # AWS account this job cannot reach, the preview compares the stack files.
           PULUMI_BACKEND_URL: ${{ vars.PULUMI_BACKEND_URL }}
           PULUMI_ACCESS_TOKEN: ${{ secrets.PULUMI_ACCESS_TOKEN }}
           PULUMI_CONFIG_PASSPHRASE: ${{ secrets.PULUMI_CONFIG_PASSPHRASE }}

@@ -13,6 +13,7 @@ export function publishedManifest(): Record<string, unknown> {
   const isLegacyPackage = ([name]: [string, string]) => name.startsWith("@quorumkit/");
   return {
     ...Object.fromEntries(published),
+    // The provider SDKs are peers and also dependencies, because Yarn does not install missing peers.
     dependencies: Object.fromEntries(needed.filter((dependency) => !isLegacyPackage(dependency))),
     // pnpm 10 cannot resolve folders inside a package, and installs nothing if such a dependency is required.
     optionalDependencies: Object.fromEntries(needed.filter(isLegacyPackage)),

@@ -12,7 +12,10 @@ if (process.env.npm_command === "pack") {
   process.exit(1);
 }
 
-if (process.env.npm_package_resolved) {
+// pnpm and Yarn do not say that they are preparing a dependency. The repository itself is installed only with npm.
+const isOtherManager = /^(?:pnpm|yarn)\//.test(process.env.npm_config_user_agent ?? "");
+
+if (process.env.npm_package_resolved || isOtherManager) {
   const build = fileURLToPath(new URL("build.ts", import.meta.url));
   // This is the repository's pinned Node.js, which npm puts first on PATH.
   execFileSync("node", [build, "--unpacked"], { stdio: "inherit" });
