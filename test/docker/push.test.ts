@@ -1,7 +1,5 @@
 /** `quorumkit images --push` and ClusterImages from the packed package, against a registry on loopback that requires a password. */
 import assert from "node:assert/strict";
-import { spawn } from "node:child_process";
-import { once } from "node:events";
 import { existsSync, readFileSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
 import { after, before, test } from "node:test";
@@ -9,8 +7,9 @@ import { run, tryRun } from "../support/command.ts";
 import { type Docker, provideBaseImage, provideDocker } from "../support/docker.ts";
 import { type ConsumerProject, createConsumerProject, packKit } from "../support/packed-kit.ts";
 import { freePorts } from "../support/ports.ts";
+import { startRegistry } from "../support/registry.ts";
+import { releaseKit } from "../support/released-kit.ts";
 import { ensureEtcd } from "../support/toolchain.ts";
-import { until } from "../support/until.ts";
 
 /** The registry has two accounts, so that the password can change between updates, as it does with ECR. */
 const passwords = { first: "the-first-password", second: "the-second-password" };
@@ -50,37 +49,14 @@ before(async () => {
   resources.defer(() => project.remove());
   const DOCKER_CONFIG = join(project.directory, ".docker");
   Object.assign(project.env, { DOCKER_HOST: docker.host, DOCKER_CONFIG, QUORUMKIT_ETCD: await ensureEtcd() });
-  [host = "", closedHost = ""] = (await freePorts(2)).map((port) => `127.0.0.1:${port}`);
-  const [tarball] = await Promise.all([packKit(), provideBaseImage(docker), startRegistry()]);
+  host = await startRegistry(resources, { passwords });
+  closedHost = `127.0.0.1:${(await freePorts(1))[0]}`;
+  const [tarball] = await Promise.all([packKit(), provideBaseImage(docker)]);
   await project.run("npm", "install", "--no-audit", "--no-fund", "--prefer-offline", tarball);
   await project.run("pulumi", "stack", "init", "images");
 });
 
 after(() => resources.disposeAsync());
-
-async function startRegistry(): Promise<void> {
-  const [accounts, file] = [join(project.directory, "htpasswd"), join(project.directory, "registry.json")];
-  const entries = Object.entries(passwords).map(([name, input]) => run("htpasswd", ["-niB", name], { input }));
-  writeFileSync(accounts, (await Promise.all(entries)).join(""));
-  const config = {
-    version: "0.1",
-    storage: { filesystem: { rootdirectory: join(project.directory, "..", "registry") } },
-    http: { addr: host },
-    auth: { htpasswd: { realm: "test", path: accounts } },
-  };
-  writeFileSync(file, JSON.stringify(config));
-  const registry = spawn("setpriv", ["--pdeathsig", "TERM", "docker-registry", "serve", file], { stdio: "ignore" });
-  const closed = once(registry, "close");
-  resources.defer(async () => {
-    registry.kill();
-    await closed;
-  });
-  await until(
-    "the registry responds",
-    30_000,
-    async () => (await fetch(`http://${host}/v2/`)).status === 401 || undefined,
-  );
-}
 
 async function runInProject(command: string, args: string[], env: NodeJS.ProcessEnv = {}) {
   const options = { cwd: project.directory, env: { ...project.env, ...env }, timeout: 900_000 };
@@ -194,4 +170,40 @@ test("after an upgrade of the package, an update pushes new images", async () =>
   assert.notEqual(node, previous.node);
   assert.notEqual(loadBalancer, previous.loadBalancer);
   assert.match(await project.run("docker", "run", "--rm", "--network", "none", node, "--version"), /^99\.0\.0/);
+});
+
+test("a released package copies its images without a Docker daemon, and Compose pulls them", async (t) => {
+  const release = await releaseKit(resources, docker);
+  await project.run("npm", "install", "--no-audit", "--no-fund", "--prefer-offline", release.tarball);
+  const env = { DOCKER_HOST: `unix://${join(project.directory, "no-docker.sock")}` };
+  const wrong = await pulumi(["up", "--yes", "--skip-preview"], "second", { ...env, PASSWORD: "a-wrong-password" });
+  assert.match(wrong.text, /unauthorized.*set username and password/is);
+  assert.ok(!wrong.text.includes("a-wrong-password"));
+  const { code, text } = await pulumi(["up", "--yes"], "second", env);
+  assert.equal(code, 0, text);
+  const digest = release.images.node.split("@")[1];
+  const { node } = await readOutputs();
+  assert.equal(node, `${host}/pulumi/node@${digest}`);
+  assert.match(await project.run("docker", "run", "--rm", "--network", "none", node, "--version"), /^\d+\.\d+\.\d+\+/);
+  const copied = await runInProject("npx", ["quorumkit", "images", "--push", `${host}/copy`, "--stack", "prod"], env);
+  assert.ok(readStackFile().includes(`${host}/copy/node@${digest}`), copied.text);
+
+  const [httpPort, port] = await freePorts(2);
+  const cluster = {
+    ...{ name: "released", system: "coordinator", api: { port }, loadBalancer: { httpPort } },
+    observability: { prometheus: { enabled: false } },
+    target: { kind: "compose", compose: { dockerHost: docker.host, keepData: false } },
+  };
+  writeFileSync(
+    join(project.directory, "index.js"),
+    `new (require("quorumkit").ComposeCluster)("released", ${JSON.stringify(cluster)});`,
+  );
+  t.after(() => project.run("npx", "quorumkit", "stop", "--stack", "images"));
+  const started = await runInProject("npx", ["quorumkit", "start", "--stack", "images"]);
+  assert.equal(started.code, 0, started.text);
+  assert.doesNotMatch(started.text, /building/);
+  assert.ok((await project.run("pulumi", "stack", "export")).includes(release.images.loadBalancer));
+  const write = { method: "PUT", body: "1", headers: { "content-type": "application/json" } };
+  assert.equal((await fetch(`http://127.0.0.1:${httpPort}/api/v1/kv/order`, write)).status, 200);
+  await project.run("pulumi", "preview", "--expect-no-changes");
 });

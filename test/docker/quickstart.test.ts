@@ -1,8 +1,9 @@
-/** The Docker quick start, exactly as it is written, on the tests' Docker daemon. */
+/** The Docker quick start, exactly as it is written, on a host that has only its prerequisites. */
 import { test } from "node:test";
 import { provideBaseImage, provideDocker } from "../support/docker.ts";
 import { provideImages } from "../support/images.ts";
 import { runPage } from "../support/quickstart.ts";
+import { publishTools, startUserHost } from "../support/user-host.ts";
 
 test("compose: three members accept writes while one is stopped", async (t) => {
   const docker = await provideDocker();
@@ -10,12 +11,11 @@ test("compose: three members accept writes while one is stopped", async (t) => {
   // Docker would pull these. The page builds quorumkit's own images.
   await provideBaseImage(docker);
   await provideImages(docker);
+  const userHost = await startUserHost(t);
+  await publishTools(userHost, "docker");
   await runPage(t, "docs/quickstart/compose.md", {
-    hostNetwork: true,
-    env: { DOCKER_HOST: docker.host },
-    // The page's prerequisite for a daemon with a different socket. Without it, no step runs.
-    setUp: `sed -i 's|^      kind: compose$|&\\n      compose: { docker_host: "${docker.host}" }|' stacks/Pulumi.coordinator-compose.yaml
-      grep docker_host stacks/Pulumi.coordinator-compose.yaml`,
+    userHost,
+    setUp: `ln -s ${docker.host.replace("unix://", "")} /var/run/docker.sock`,
     tearDown: "npm run stop -- --stack coordinator-compose",
   });
 });

@@ -1,12 +1,17 @@
-/** The commands of the README, exactly as they are written. Needs the npm registry, and the default ports on localhost. */
+/** The commands of the README, exactly as they are written, each section in a fresh clone on Node.js 20. Needs the npm registry. */
 import { test } from "node:test";
 import { runPage } from "../support/quickstart.ts";
+import { publishTools, startUserHost } from "../support/user-host.ts";
 
-test("a node starts and stores a key, and the package deploys a cluster from another repository", async (t) => {
-  await runPage(t, "README.md", {
-    // CI runs this command itself.
-    filter: ({ commands }) => !commands.startsWith("npm test "),
-    hostNetwork: true,
-    tearDown: "if [ -f Pulumi.dev.yaml ]; then npx --no quorumkit stop; else npm run stop; fi",
+for (const section of ["Quick start", "Use it from another repository"]) {
+  test(section, async (t) => {
+    const userHost = await startUserHost(t);
+    await publishTools(userHost, "docker");
+    await runPage(t, "README.md", {
+      // CI runs `npm test` itself.
+      filter: ({ heading, commands }) => heading === section && !commands.startsWith("npm test "),
+      userHost,
+      tearDown: "if [ -f Pulumi.dev.yaml ]; then npx --no quorumkit stop; else npm run stop; fi",
+    });
   });
-});
+}

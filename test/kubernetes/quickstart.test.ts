@@ -1,5 +1,9 @@
-/** The Kubernetes quick starts, exactly as they are written. Only `kind` is a stand-in, because its node image needs a registry. */
-import { dirname, join } from "node:path";
+/**
+ * The Kubernetes quick starts, exactly as they are written, on a host that has only their prerequisites. Only `kind` is a
+ * stand-in, because its node image needs a registry.
+ */
+import { copyFileSync } from "node:fs";
+import { join } from "node:path";
 import { after, before, test, type TestContext } from "node:test";
 import { ensureKubernetes } from "../../toolchain/testing/kubernetes.mjs";
 import { type Docker, provideBaseImage, provideDocker } from "../support/docker.ts";
@@ -7,6 +11,7 @@ import { imageKinds } from "../support/images.ts";
 import { startKubernetes } from "../support/kubernetes/cluster.ts";
 import { containerdSocket } from "../support/kubernetes/containerd.ts";
 import { runPage } from "../support/quickstart.ts";
+import { publishTools, startUserHost } from "../support/user-host.ts";
 
 let docker: Docker;
 
@@ -29,10 +34,12 @@ async function runQuickStart(t: TestContext, name: string): Promise<void> {
     "delete cluster --name quorumkit") rm "$KUBECONFIG" ;;
     *) echo "the stand-in does not support: kind $*" >&2; exit 2 ;;
   esac`;
+  const userHost = await startUserHost(t);
+  await publishTools(userHost, "kubernetes");
+  copyFileSync((await ensureKubernetes()).kubectl, join(userHost.root, "usr/local/bin/kubectl"));
   await runPage(t, join("docs", "quickstart", `${name}.md`), {
-    hostNetwork: true,
+    userHost,
     env: { DOCKER_HOST: docker.host },
-    path: [dirname((await ensureKubernetes()).kubectl)],
     standIns: { kind },
   });
 }

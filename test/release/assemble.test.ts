@@ -1,16 +1,13 @@
 /** Assembles a release from small build outputs, with the Docker CLI and a registry on loopback. */
 import assert from "node:assert/strict";
-import { spawn } from "node:child_process";
 import { createHash } from "node:crypto";
-import { once } from "node:events";
 import { existsSync, mkdirSync, readdirSync, readFileSync, rmSync, writeFileSync } from "node:fs";
 import { dirname, join } from "node:path";
 import { after, before, test, type TestContext } from "node:test";
 import { assembleRelease } from "../../toolchain/release/publish/assets.mjs";
 import { run } from "../support/command.ts";
-import { freePorts } from "../support/ports.ts";
+import { startRegistry } from "../support/registry.ts";
 import { folderFor, temporaryFolder } from "../support/temporary.ts";
-import { until } from "../support/until.ts";
 
 const mediaType = (name: string) => `application/vnd.docker.${name}+json`;
 const digestOf = (text: string) => `sha256:${createHash("sha256").update(text).digest("hex")}`;
@@ -21,17 +18,7 @@ let host: string;
 before(async () => {
   const { path } = resources.use(temporaryFolder());
   process.env["DOCKER_CONFIG"] = join(path, "docker");
-  host = `127.0.0.1:${(await freePorts(1))[0]}`;
-  const config = { version: "0.1", storage: { inmemory: {} }, http: { addr: host } };
-  writeFileSync(join(path, "registry.json"), JSON.stringify(config));
-  const command = ["--pdeathsig", "TERM", "docker-registry", "serve", join(path, "registry.json")];
-  const registry = spawn("setpriv", command, { stdio: "ignore" });
-  const closed = once(registry, "close");
-  resources.defer(async () => {
-    registry.kill();
-    await closed;
-  });
-  await until("the registry responds", 30_000, async () => (await fetch(`http://${host}/v2/`)).ok || undefined);
+  host = await startRegistry(resources);
 });
 
 after(() => resources.disposeAsync());
@@ -57,9 +44,16 @@ async function createDist(t: TestContext, version: string, created = "2026-01-01
     mkdirSync(dirname(join(dist, path)), { recursive: true });
     writeFileSync(join(dist, path), text);
   };
-  for (const path of [`quorumkit-${version}.tgz`, "sdks/python/pyproject.toml", "sdks/go/go.mod", "docs/index.html"]) {
+  for (const path of [
+    "package/dist/kit/schema/concerns/default-images.js",
+    "sdks/python/pyproject.toml",
+    "sdks/go/go.mod",
+    "docs/index.html",
+  ]) {
     write(path);
   }
+  write("package/package.json", JSON.stringify({ name: "quorumkit", version }));
+  await run("tar", ["-czf", `quorumkit-${version}.tgz`, "package"], { cwd: dist });
   for (const architecture of ["amd64", "arm64"]) {
     const references: string[] = [];
     for (const target of ["node", "load-balancer"]) {
@@ -78,7 +72,7 @@ function fetchList(target: string, version: string): Promise<Response> {
 
 test("pushes one manifest list per image, and writes the assets with their checksums", async (t) => {
   const dist = await createDist(t, "1.0.0");
-  const references = await assembleRelease(dist, "1.0.0", `${host}/kit`);
+  const references = await assembleRelease(dist, "1.0.0", `${host}/kit`, "https://git.example/acme/kit");
   for (const [index, target] of ["node", "load-balancer"].entries()) {
     const text = await (await fetchList(target, "1.0.0")).text();
     assert.equal(references[index], `${host}/kit/${target}:1.0.0@${digestOf(text)}`);
@@ -90,6 +84,15 @@ test("pushes one manifest list per image, and writes the assets with their check
   assert.deepEqual([checked.length, readdirSync(cwd).length], [9, 10]);
   const read = (name: string) => readFileSync(join(cwd, name), "utf8");
   assert.equal(read("images.txt"), `${references.join("\n")}\n`);
+  const readPacked = async (path: string): Promise<unknown> =>
+    JSON.parse(await run("tar", ["-xOf", "quorumkit-1.0.0.tgz", `package/${path}`], { cwd }));
+  assert.deepEqual(await readPacked("dist/kit/schema/concerns/released-images.json"), {
+    node: references[0],
+    loadBalancer: references[1],
+  });
+  assert.partialDeepStrictEqual(await readPacked("package.json"), {
+    repository: { url: "git+https://git.example/acme/kit.git" },
+  });
   assert.equal(read("quorumkit-node-1.0.0-arm64.cdx.json"), "images-arm64/quorumkit-node.cdx.json");
   assert.equal(await run("tar", ["-tf", "quorumkit-sdk-go-1.0.0.tar.gz"], { cwd }), "go/\ngo/go.mod\n");
 });

@@ -11,6 +11,7 @@ import { matchesOutput, readSteps, type Step } from "./markdown.ts";
 import { copyCheckout } from "./packed-kit.ts";
 import { folderFor } from "./temporary.ts";
 import { ensureTools, root } from "./toolchain.ts";
+import type { UserHost } from "./user-host.ts";
 
 export interface PageOptions {
   /** Selects the steps to run. Default: all. */
@@ -26,6 +27,8 @@ export interface PageOptions {
   env?: NodeJS.ProcessEnv;
   /** By default, root gets a network namespace, where the page's ports are free. Docker and Kubernetes need the host's. */
   hostNetwork?: boolean;
+  /** Runs the page on this host, in a clone without packages. It shares the network of the real host. */
+  userHost?: UserHost;
 }
 
 /**
@@ -36,11 +39,11 @@ export interface PageOptions {
 export async function runPage(t: TestContext, page: string, options: PageOptions = {}): Promise<void> {
   const steps = readSteps(page).filter(options.filter ?? (() => true));
   assert.ok(
-    steps.some(({ output }) => output !== undefined),
+    steps.length > 0 && readSteps(page).some(({ output }) => output !== undefined),
     `${page} shows no output to check`,
   );
   const home = folderFor(t);
-  const [cwd, env] = await Promise.all([createClone(home), createEnvironment(home, options)]);
+  const [cwd, env] = await Promise.all([createClone(home, options), createEnvironment(home, options)]);
   const file = (index: number, stream: "out" | "err") => join(home, `step-${index}.${stream}`);
   const script = [
     // Files, unlike pipes, do not keep the test waiting for a process that a step leaves in the background.
@@ -53,7 +56,10 @@ export async function runPage(t: TestContext, page: string, options: PageOptions
   ].join("\n");
   // SIGTERM, unlike the SIGKILL of tryRun, lets the shell tear down.
   const shell = ["timeout", "40m", "bash", "-c", script];
-  const [program = "", ...args] = [...(options.hostNetwork === true ? [] : ownNetworkPrefix), ...shell];
+  const [program = "", ...args] = [
+    ...(options.userHost?.prefix ?? (options.hostNetwork === true ? [] : ownNetworkPrefix)),
+    ...shell,
+  ];
   const { code } = await tryRun(program, args, { cwd, env, timeout: 45 * 60_000 });
 
   const problems = steps.flatMap(({ heading, commands, output }, index) => {
@@ -67,10 +73,11 @@ export async function runPage(t: TestContext, page: string, options: PageOptions
   assert.equal(code, 0, readFileSync(join(home, "shell.log"), "utf8"));
 }
 
-/** The clone has its packages already. test/engine/newcomer.test.ts covers their installation. */
-async function createClone(home: string): Promise<string> {
+/** The clone has its packages already, except on a user's host. */
+async function createClone(home: string, { userHost }: PageOptions): Promise<string> {
   const clone = join(home, "quorumkit");
   await Promise.all([copyCheckout(clone), ensurePackages(), ensureTools()]);
+  if (userHost !== undefined) return clone;
   // With a symlink, the workspace packages would resolve to this checkout instead of the clone.
   const copy = 'cp -a --link "$1" "$2" 2>/dev/null || { rm -rf "$2" && cp -a "$1" "$2"; }';
   for (const folder of globSync("{,*/}node_modules", { cwd: root })) {
@@ -86,9 +93,10 @@ async function createEnvironment(home: string, options: PageOptions): Promise<No
   for (const [name, script] of Object.entries(options.standIns ?? {})) {
     await writeFile(join(bin, name), `#!/bin/bash\nset -euo pipefail\n${script}\n`, { mode: 0o755 });
   }
-  const inherited = (process.env["PATH"] ?? "").split(delimiter).filter((folder) => !folder.includes("node_modules"));
+  const base = options.userHost?.env ?? process.env;
+  const inherited = (base["PATH"] ?? "").split(delimiter).filter((folder) => !folder.includes("node_modules"));
   return {
-    ...process.env,
+    ...base,
     PATH: [bin, ...(options.path ?? []), ...inherited].join(delimiter),
     AWS_EC2_METADATA_DISABLED: "true",
     KUBECONFIG: join(home, "kubeconfig"),

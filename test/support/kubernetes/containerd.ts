@@ -54,7 +54,7 @@ export async function startContainerd(machine: SimulatedHost, { data, pods }: Co
   const config = join(machine.folder, "containerd.toml");
   const networks = join(machine.folder, "networks");
   mkdirSync(networks, { recursive: true });
-  writeFileSync(config, configText(data, networks));
+  writeFileSync(config, configText(data, networks, join(machine.folder, "registries")));
   if (pods !== undefined) writeFileSync(join(networks, "10-pods.conflist"), JSON.stringify(podNetwork(pods)));
   const program = machine.launch("containerd", ["containerd", "--config", config]);
   try {
@@ -73,13 +73,20 @@ export async function importImages(machine: SimulatedHost, file: string): Promis
   await machine.run(["ctr", "--address", containerdSocket, "--namespace", "k8s.io", "images", "import", file]);
 }
 
+/** Lets the host pull from a registry over plain HTTP. */
+export function allowRegistry(machine: SimulatedHost, host: string): void {
+  const folder = join(machine.folder, "registries", host);
+  mkdirSync(folder, { recursive: true });
+  writeFileSync(join(folder, "hosts.toml"), `[host."http://${host}"]\n`);
+}
+
 /** Adds a tag to an image, to simulate a new release. */
 export async function tagImage(machine: SimulatedHost, image: string, name: string): Promise<void> {
   const qualified = [image, name].map((each) => (/^[^/]+\.[^/]+\//.test(each) ? each : `docker.io/${each}`));
   await machine.run(["ctr", "--address", containerdSocket, "--namespace", "k8s.io", "images", "tag", ...qualified]);
 }
 
-function configText(data: string, networks: string): string {
+function configText(data: string, networks: string, registries: string): string {
   return `version = 2
 root = "${data}"
 state = "/run/containerd"
@@ -91,6 +98,8 @@ state = "/run/containerd"
   [plugins."io.containerd.grpc.v1.cri".cni]
     bin_dir = "/usr/lib/cni"
     conf_dir = "${networks}"
+  [plugins."io.containerd.grpc.v1.cri".registry]
+    config_path = "${registries}"
 `;
 }
 
