@@ -17,7 +17,6 @@ import { startRegistry } from "../support/registry.ts";
 import { releaseKit } from "../support/released-kit.ts";
 import { createStubAccount } from "../support/stand-ins/aws/account.ts";
 import { root } from "../support/toolchain.ts";
-import { until } from "../support/until.ts";
 import { startS3Server } from "../support/versitygw.ts";
 import { ensureCrane } from "../../toolchain/installer/provide.mjs";
 
@@ -95,6 +94,7 @@ before(async () => {
     text
       .replaceAll("example.com", "kit.home.arpa")
       // The S3 server accepts only requests that are signed for us-east-1.
+      .replaceAll("us-east-1", "us-east-2")
       .replaceAll("us-west-2", "us-east-1")
       .replaceAll(/ +backups: .*\n/g, "")
       .replaceAll(
@@ -126,11 +126,10 @@ test("all pods run the release's images from ECR, and the load balancers run apa
 });
 
 test("after both stacks are destroyed, a second deployment restores the encrypted backup", async () => {
-  const countBackups = async () => (await curl("backups")).split('"kind":"full"').length;
-  await until("the first backup exists", 120_000, async () => (await countBackups()) > 1 || undefined);
-  const earlier = await countBackups();
-  await until("a backup starts", 60_000, () => curl("backups", "--json '{}'"));
-  await until("the backup is complete", 120_000, async () => (await countBackups()) > earlier || undefined);
+  // The first request may join a backup that began before the write.
+  await curl("backups", "-X POST");
+  await curl("backups", "-X POST");
+  assert.match(await curl("backups"), /"encrypted":true/);
   await shell("pulumi destroy --stack us-west --yes --skip-preview");
   await shell("pulumi destroy --stack global --yes --skip-preview --exclude-protected");
   assert.equal(await kubernetes.kubectl("get", "pvc", "--all-namespaces", "--output=name"), "");

@@ -3,14 +3,40 @@ import { Certificate } from "@pulumi/aws/acm/certificate.js";
 import { CertificateValidation } from "@pulumi/aws/acm/certificateValidation.js";
 import { Record as DnsRecord } from "@pulumi/aws/route53/record.js";
 import * as pulumi from "@pulumi/pulumi";
-import type { ClusterSpec } from "@quorumkit/schema";
+import type { ClusterSpec, Region } from "@quorumkit/schema";
+import { clientNames } from "../../plan/credentials.ts";
 import { awsAnnotationPrefix as aws } from "../../plan/regions/clouds.ts";
+import { regionHosts } from "../../plan/regions/hosts.ts";
 import { knownOrUndefined, resolveOutput } from "../../resources/outputs.ts";
 import { createChild, withoutOverrides } from "../children.ts";
 import { tags } from "../tags.ts";
+import { getPlatformSettings, type Handoff } from "./handoff.ts";
+
+/** Creates the certificate if the region needs one, and waits until it is issued. */
+export async function requestCertificate(
+  name: string,
+  {
+    spec,
+    region,
+    handoff: { hostedZone },
+    isNew,
+  }: { spec: ClusterSpec; region: Region; handoff: Handoff; isNew: boolean },
+  opts: pulumi.ComponentResourceOptions,
+): Promise<{ annotations?: Record<string, string>; resources: pulumi.Resource[] }> {
+  if (spec.regions.dns?.certificate !== "acm" || region.role === "witness") return { resources: [] };
+  const hosts = [...new Set([...regionHosts(spec.regions), ...clientNames(spec)])];
+  const args = { region: getPlatformSettings(spec, region).region, zoneId: hostedZone.id, hosts };
+  const certificate = new EndpointCertificate(`${name}-endpoint`, args, opts);
+  if (isNew)
+    void pulumi.log.info(
+      `ACM issues the certificate once NS records delegate ${hostedZone.name} to Route 53`,
+      certificate,
+    );
+  return { annotations: await certificate.getAnnotations(spec), resources: [certificate] };
+}
 
 /** A certificate that is validated by DNS. ACM renews it for as long as the validation records exist. */
-export class EndpointCertificate extends pulumi.ComponentResource {
+class EndpointCertificate extends pulumi.ComponentResource {
   /** Resolves once the certificate is issued. */
   readonly arn: pulumi.Output<string>;
 

@@ -1,5 +1,4 @@
 /** Deploys a region with `platform: eks`: its platform, the cluster on it, and its DNS records. */
-import { Record as DnsRecord } from "@pulumi/aws/route53/record.js";
 import * as pulumi from "@pulumi/pulumi";
 import { type ClusterSpec, type Problem, readClusterArgs, type Region, valueAt, without } from "@quorumkit/schema";
 import { requirePlain, structuralArgs } from "../../plan/args/plain.ts";
@@ -7,28 +6,22 @@ import { problemsError } from "../../plan/args/problems.ts";
 import { hide } from "../../plan/args/secrets.ts";
 import { clientNames } from "../../plan/credentials.ts";
 import { getCloudSettings } from "../../plan/regions/clouds.ts";
-import { endpointHost, getCurrentRegion, regionHosts } from "../../plan/regions/hosts.ts";
+import { getCurrentRegion } from "../../plan/regions/hosts.ts";
 import type { StackArgs } from "../../plan/stack-file/stack-file.ts";
-import { EndpointReady } from "../../resources/host/cloud.ts";
 import { ImagePreflight } from "../../resources/host/images.ts";
-import type { KubernetesAddress } from "../../resources/host/kubernetes.ts";
 import { resolveOutput } from "../../resources/outputs.ts";
-import { findNetworkFilter } from "../../targets/kubernetes/addons/client-filters.ts";
-import type { Children } from "../../targets/kubernetes/children.ts";
 import {
   KubernetesCluster,
   type KubernetesClusterArgs,
   prepareArgs,
 } from "../../targets/kubernetes/kubernetes-cluster.ts";
-import { getLocalVoters } from "../../targets/kubernetes/nodes/voters.ts";
-import { type KubernetesPlan, witnessPrefix } from "../../targets/kubernetes/plan.ts";
 import { createProblem, reportProblems } from "../args.ts";
-import { createChild, withoutOverrides } from "../children.ts";
 import { describeCosts } from "../costs.ts";
 import type { EksCluster, EksClusterArgs } from "../eks/eks-cluster.ts";
 import { checkAwsAccount, completeOptions, type StackOptions, withProvider } from "../global/account.ts";
-import { EndpointCertificate } from "./certificate.ts";
+import { requestCertificate } from "./certificate.ts";
 import { EksPlatform } from "./eks-platform.ts";
+import { createRecord, listHosts, type ServiceHost, waitForEndpoint } from "./endpoints.ts";
 import { getPlatformSettings, type Handoff, readHandoff } from "./handoff.ts";
 import { findPublicAddress } from "./public-address.ts";
 import { checkAwsCli, checkRegionAccount, estimateRegion, getRegionPath } from "./requirements.ts";
@@ -104,12 +97,8 @@ export async function createEksRegion(
     );
     await resolveOutput(preflight.urn);
   }
-  const certificate = createCertificate(name, spec, region, handoff, { providers });
-  if (certificate !== undefined && isNew)
-    void pulumi.log.info(
-      `ACM issues the certificate only once NS records delegate ${handoff.hostedZone.name} to Route 53. The update waits for that.`,
-    );
-  const annotations = await certificate?.getAnnotations(spec);
+  // Its validation fails for a zone that is not delegated, so it precedes everything that is billed.
+  const { annotations, resources } = await requestCertificate(name, { spec, region, handoff, isNew }, { providers });
   const platform = new EksPlatform(
     `${name}-platform`,
     {
@@ -127,7 +116,7 @@ export async function createEksRegion(
   // Pods get their IAM role only if the association exists when they are created.
   const cluster = new KubernetesCluster(name, clusterArgs({ kubeconfig, images, annotations }), {
     providers: [provider, ...Object.values(providers)],
-    dependsOn: certificate === undefined ? [platform] : [platform, certificate],
+    dependsOn: [platform, ...resources],
   });
   const records = hosts.map((host) => createRecord(name, cluster, handoff.hostedZone.id, host));
   waitForEndpoint(name, cluster, spec, region, records);
@@ -170,49 +159,6 @@ function completeArgs(
   };
 }
 
-/** Creates the certificate if the region needs one. Its validation fails for a zone that is not delegated, so it comes first. */
-function createCertificate(
-  name: string,
-  spec: ClusterSpec,
-  region: Region,
-  { hostedZone }: Handoff,
-  opts: pulumi.ComponentResourceOptions,
-): EndpointCertificate | undefined {
-  if (spec.regions.dns?.certificate !== "acm" || region.role === "witness") return undefined;
-  const args = {
-    region: getPlatformSettings(spec, region).region,
-    zoneId: hostedZone.id,
-    hosts: listCertificateNames(spec),
-  };
-  return new EndpointCertificate(`${name}-endpoint`, args, opts);
-}
-
-function listCertificateNames(spec: ClusterSpec): string[] {
-  return [...new Set([...regionHosts(spec.regions), ...clientNames(spec)])];
-}
-
-/** If this host may not be admitted, the Service's address says how long the endpoint takes. */
-function waitForEndpoint(
-  name: string,
-  cluster: KubernetesCluster,
-  spec: ClusterSpec,
-  { endpoint, exposure, role }: Region,
-  records: pulumi.Resource[],
-): void {
-  const { address, ready } = cluster.resources;
-  const isOpen = exposure === "public" && spec.loadBalancer.enabled && findNetworkFilter(spec) === undefined;
-  if (address === undefined || endpoint === undefined || !isOpen) return;
-  const shared = new URL(endpoint);
-  shared.hostname = spec.regions.dns?.host ?? shared.hostname;
-  // The shared name needs a region that serves.
-  const urls = role === "primary" && spec.regions.mode === "standby" ? [endpoint, shared.origin] : [endpoint];
-  new EndpointReady(
-    `${name}-endpoint-ready`,
-    { loadBalancer: address.host, urls },
-    { parent: cluster, dependsOn: [ready, ...records] },
-  );
-}
-
 async function allowThisHost(option: string): Promise<string[]> {
   const address = await findPublicAddress(option);
   void pulumi.log.info(
@@ -220,33 +166,6 @@ async function allowThisHost(option: string): Promise<string[]> {
       "If the last update ran from a different address, previews fail until you run pulumi up --skip-preview",
   );
   return [`${address}/32`];
-}
-
-/** A DNS name, and the load balancer that it points to. */
-interface ServiceHost {
-  host: string;
-  option: "endpoint" | "domain";
-  /** The key of its Service. */
-  key: string;
-  getAddress: (resources: Children) => KubernetesAddress | undefined;
-}
-
-function listHosts(plan: KubernetesPlan, region: Region): ServiceHost[] {
-  const listVoters = (part: KubernetesPlan, prefix: string, select: (all: Children) => Children | undefined) =>
-    getLocalVoters(part).map(({ host }, index): ServiceHost => ({
-      host,
-      option: "domain",
-      key: `${prefix}voter-${index + 1}`,
-      getAddress: (resources) => select(resources)?.voterAddresses[index],
-    }));
-  const host = region.role === "witness" ? undefined : endpointHost(region);
-  const endpoint: ServiceHost[] =
-    host === undefined ? [] : [{ host, option: "endpoint", key: "public", getAddress: ({ address }) => address }];
-  return [
-    ...endpoint,
-    ...listVoters(plan, "", (resources) => resources),
-    ...(plan.witness === undefined ? [] : listVoters(plan.witness, witnessPrefix, ({ witness }) => witness)),
-  ];
 }
 
 function findProblems(spec: ClusterSpec, region: Region, handoff: Handoff, hosts: readonly ServiceHost[]): Problem[] {
@@ -286,24 +205,4 @@ function findProblems(spec: ClusterSpec, region: Region, handoff: Handoff, hosts
     );
   }
   return problems;
-}
-
-/**
- * The record does not wait for the members, which need it to become ready. The name of an internal load balancer resolves
- * everywhere, to private addresses, so a record in the public zone serves all peered VPCs.
- */
-function createRecord(
-  name: string,
-  cluster: KubernetesCluster,
-  zoneId: string,
-  { host, key, getAddress }: ServiceHost,
-): DnsRecord {
-  const target = pulumi.output(getAddress(cluster.resources)?.host ?? "").apply((address) => {
-    if (address !== "") return address;
-    throw new pulumi.RunError(
-      `EKS created no load balancer for ${host}. Fix: find the cause with kubectl describe services --all-namespaces, and run pulumi up again`,
-    );
-  });
-  const record = { zoneId, name: host, type: "CNAME", ttl: 60, records: [target] };
-  return createChild(withoutOverrides(cluster, name), DnsRecord, ["dns-record", key], record);
 }
