@@ -6,18 +6,13 @@ import { kit, libraries, root } from "./paths.ts";
 /** npm warns about scripts in an installed package. */
 const repositoryOnlyFields = ["private", "workspaces", "scripts", "devDependencies", "allowScripts"];
 
+/**
+ * The provider SDKs are peers and also dependencies, because Yarn does not install missing peers. The former package names are
+ * optional, because pnpm 10 cannot resolve folders inside a package.
+ */
 export function publishedManifest(): Record<string, unknown> {
   const manifest = JSON.parse(readFileSync(join(root, "package.json"), "utf8")) as Record<string, unknown>;
-  const published = Object.entries(manifest).filter(([field]) => !repositoryOnlyFields.includes(field));
-  const needed = Object.entries(manifest["dependencies"] as Record<string, string>);
-  const isLegacyPackage = ([name]: [string, string]) => name.startsWith("@quorumkit/");
-  return {
-    ...Object.fromEntries(published),
-    // The provider SDKs are peers and also dependencies, because Yarn does not install missing peers.
-    dependencies: Object.fromEntries(needed.filter((dependency) => !isLegacyPackage(dependency))),
-    // pnpm 10 cannot resolve folders inside a package, and installs nothing if such a dependency is required.
-    optionalDependencies: Object.fromEntries(needed.filter(isLegacyPackage)),
-  };
+  return Object.fromEntries(Object.entries(manifest).filter(([field]) => !repositoryOnlyFields.includes(field)));
 }
 
 /**
