@@ -7,7 +7,7 @@ import { createConsumerProject, type ConsumerProject, packKit } from "../support
 import { ensureEtcd, ensureTools, root } from "../support/toolchain.ts";
 
 /** The argument of `pulumi package add`. */
-export const providerPath = "./node_modules/quorumkit/dist/kit/components/provider/pulumi-resource-quorumkit";
+export const providerPath = "./node_modules/quorumkit/dist/kit/components/provider";
 
 /** Disposing of it removes its files. */
 export interface Project extends ConsumerProject, AsyncDisposable {

@@ -18,7 +18,7 @@ export async function buildPrograms(): Promise<void> {
     copyToKit(files);
   }
   for (const file of ["cli/quorumkit.mjs", "policy/analyzer.mjs"]) chmodSync(join(kit, file), 0o755);
-  // Projects of earlier releases name the folder. `pulumi install` then looks for this name, as it does not know the package's yet.
+  // Given a folder, `pulumi package add` and `pulumi install` look for this name, because they don't know the package's yet.
   const launcher = join(kit, "components", "provider", "pulumi-resource-");
   cpSync(`${launcher}quorumkit`, launcher);
 }
