@@ -106,12 +106,11 @@ before(async () => {
 
 after(() => resources.disposeAsync());
 
-test("the shared name accepts a write as soon as the first region is up, and the next preview is empty", async (t) => {
+test("the shared name accepts a write as soon as the first region is up, and the next preview is empty", async () => {
   await shell("npx quorumkit start --stack global");
   const text = await shell("npx quorumkit start --stack us-west");
-  t.diagnostic(text.slice(text.indexOf("Diagnostics:")));
   assert.match(text, /us-west costs about \$\d+ a month/);
-  assert.doesNotMatch(text, /do not work from this host|--cacert/);
+  assert.doesNotMatch(text, /do not work from this host|--cacert|exited prematurely/);
   assert.match(await curl("kv/order", `-X PUT --json '"kept"'`), /mod_revision/);
   await shell("pulumi preview --stack us-west --expect-no-changes");
   assert.doesNotMatch(await kubectl("logs", "orders-1"), /should be at least/);

@@ -4,6 +4,7 @@
  */
 import { readFile } from "node:fs/promises";
 import { join } from "node:path";
+import { setTimeout as delay } from "node:timers/promises";
 import { promisify } from "node:util";
 import * as grpc from "@grpc/grpc-js";
 import emptyMessages from "google-protobuf/google/protobuf/empty_pb.js";
@@ -19,6 +20,8 @@ import { type Context, type DiffResult, type Handler, type PropertyChange, rejec
 import { createSecretRedactor, unknownValue, unwrap, wrap, type Unwrapped } from "./values.ts";
 
 type Struct = InstanceType<typeof structMessages.Struct>;
+
+const flushMs = 250;
 
 /** The package schema. `npm run generate` writes it. */
 export const schemaFile = join(import.meta.dirname, "..", "..", "generated", "provider-schema.json");
@@ -43,9 +46,13 @@ export async function serve(handlers: ReadonlyMap<string, Handler>, args: readon
   const shutDown = () => {
     components.stop();
     // Rejects new calls and lets in-flight calls respond.
-    server.tryShutdown(() => {
-      void calls.finished().then(() => process.exit());
+    const closed = new Promise((resolve) => {
+      server.tryShutdown(resolve);
     });
+    // The engine's connection does not always close, so the last responses get only a moment to be sent.
+    void Promise.race([closed, calls.finished().then(() => delay(flushMs))])
+      .then(() => calls.finished())
+      .then(() => process.exit());
   };
   // The engine interrupts its plugins when it is done, and kills those still running after 5 seconds.
   process.on("SIGINT", shutDown).on("SIGTERM", shutDown);
