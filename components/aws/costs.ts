@@ -18,7 +18,7 @@ const prices = {
   secret: 0.4,
 };
 
-const basis = "list prices of us-east-1 in December 2026";
+const basis = "list prices of us-east-1 in June 2026";
 
 export const extendedSupportSurcharge = 0.5 * hoursPerMonth;
 
