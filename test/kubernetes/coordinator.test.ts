@@ -141,13 +141,14 @@ test("the backup job writes a backup to the bucket, and a node lists it", async 
     stack.kubectl("wait", "job/backup-now", "--for=condition=Complete", "--timeout=120s"),
   );
   t.diagnostic((await stack.kubectl("logs", "job/backup-now")).trim());
-  const stored = readdirSync(buckets.bucketFolder(bucket), { recursive: true }).map(String);
   const member = `${clusterName}-1`;
   const command = ["quorumkit-node", "backups", ...configArguments(member), "--json"];
   const { backups, encrypted } = JSON.parse(await stack.kubectl("exec", member, "--", ...command)) as {
     backups: { id: string }[];
     encrypted: boolean;
   };
+  // Read after the list, because incremental backups continue.
+  const stored = readdirSync(buckets.bucketFolder(bucket), { recursive: true }).map(String);
   assert.equal(encrypted, true);
   assert.ok(backups.length > 0);
   for (const { id } of backups) {
