@@ -77,10 +77,13 @@ const rules = {
   "no-undeclared-dependency": importRule(({ file, specifier, target }) => {
     if (target !== undefined || isBuiltin(specifier)) return undefined;
     const name = specifier.split("/", specifier.startsWith("@") ? 2 : 1).join("/");
-    const { dependencies, peerDependencies, devDependencies } = manifests.get(findWorkspace(file));
+    const { dependencies, optionalDependencies, peerDependencies, devDependencies } = manifests.get(
+      findWorkspace(file),
+    );
     // The release build does not ship, so it may use development dependencies.
     const declared = {
       ...dependencies,
+      ...optionalDependencies,
       ...peerDependencies,
       ...(file.startsWith("toolchain/release/") && devDependencies),
     };
