@@ -32,6 +32,8 @@ chroot . apt-get -qq update
 chroot . apt-get -qq install --yes --no-install-recommends systemd systemd-sysv dbus openssh-server sudo
 rm -f usr/sbin/policy-rc.d etc/ssh/ssh_host_* etc/machine-id
 : > etc/machine-id
+# A container cannot load kernel modules.
+ln -s /dev/null etc/systemd/system/systemd-modules-load.service
 ${slim}`;
 
 /** Node.js 20 and its npm are the upstream builds. Debian's would add Python and the headers for native addons. */
