@@ -1931,14 +1931,20 @@ export interface LoadBalancerRateLimitsCredentialArgs {
 
 /** Connection limits of the load balancer. */
 export interface LoadBalancerConnectionsArgs {
-  /** Maximum number of connections per worker process (nginx worker_connections). Only on target compose or kubernetes. Default: 1024. Range: 64 to 1000000. Unit: connections. Apply mode: hot. Since 0.1.0. */
+  /** Maximum number of connections per worker process for short requests. nginx's worker_connections is this plus two for each permitted long poll, stream and transfer. Only on target compose or kubernetes. Default: 1024. Range: 64 to 1000000. Unit: connections. Apply mode: hot. Since 0.1.0. */
   perWorker?: Input<number>;
   /** Number of idle keep-alive connections to the nodes. Only on target compose or kubernetes. Default: 64. Range: 0 to 10000. Unit: connections. Apply mode: hot. Since 0.1.0. */
   keepAlive?: Input<number>;
-  /** Maximum number of connections per client address. 0 means no limit. Only on target compose or kubernetes. Default: 256. Range: 0 to 100000. Unit: connections. Apply mode: hot. Since 0.1.0. */
+  /** Maximum number of concurrent requests per client address. It applies separately to short requests, long polls, streams, uploads and admin requests. 0 means no limit. Only on target compose or kubernetes. Default: 256. Range: 0 to 100000. Unit: connections. Apply mode: hot. Since 0.1.0. */
   perClient?: Input<number>;
-  /** Maximum number of connections to one node. It applies separately to reads, writes and requests that are retried after another node failed. 0 means no limit. Only on target compose or kubernetes. Default: 200. Range: 0 to 100000. Unit: connections. Apply mode: hot. Since 0.1.0. */
+  /** Maximum number of connections to one node. It applies separately to short reads, short writes, uploads, admin requests and requests that are retried after another node failed. If all nodes are at the limit, requests get status 503. 0 means no limit. Only on target compose or kubernetes. Default: 200. Range: 0 to 100000. Unit: connections. Apply mode: hot. Since 0.1.0. */
   perNode?: Input<number>;
+  /** Maximum number of concurrent task claims on one load balancer. Excess requests get status 429. Only on target compose or kubernetes. Default: 6000. Range: 1 to 65535. Unit: requests. Apply mode: rolling. Since 0.1.0. */
+  longPolls?: Input<number>;
+  /** Maximum number of concurrent watches and model requests on one load balancer. Excess requests get status 429. Only on target compose or kubernetes. Default: 2000. Range: 1 to 65535. Unit: requests. Apply mode: rolling. Since 0.1.0. */
+  streams?: Input<number>;
+  /** Maximum number of concurrent uploads, downloads and document batches on one load balancer. Excess requests get status 429. Only on target compose or kubernetes. Default: 3000. Range: 1 to 65535. Unit: requests. Apply mode: rolling. Since 0.1.0. */
+  transfers?: Input<number>;
 }
 
 /** HTTPS for clients, with the ciphers in security.tls. */

@@ -84,6 +84,7 @@ export class Balancer {
     this.#nginx = new Nginx(config.nginx, this.#log);
     this.#meter = createBalancerMeter(this.#metrics, {
       nodes: () => this.#settings.config.nodes.map(({ id }) => id),
+      passesCheck: (id) => this.#monitor.passesCheck(id),
       routing: () => this.#monitor.routing,
       reads: () => this.#planReads(),
       certificateExpiry: () => this.#certificates?.notAfter,

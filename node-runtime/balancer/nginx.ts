@@ -7,6 +7,7 @@ import { createInterface, type Interface } from "node:readline";
 import type { Logger } from "pino";
 import { resolveListenHost } from "../common/networks.ts";
 import { describeError } from "../config/file.ts";
+import { OldWorkers } from "./old-workers.ts";
 
 interface ErrorRecord {
   level: "debug" | "warn" | "error" | "fatal";
@@ -118,13 +119,21 @@ export class Nginx {
     const errorLog = createInterface(child.stderr as NonNullable<typeof child.stderr>);
     this.#errorLog = errorLog;
     errorLog.once("close", () => (this.#errorLog = undefined));
+    const oldWorkers = new OldWorkers();
     errorLog.on("line", (line) => {
+      // nginx logs this for every request that it sheds. The access log has them too.
+      if (line.includes(" no live upstreams while ")) return;
       const { level, message } = parseErrorLine(line);
       this.#log[level]({ program: "nginx" }, message);
+      for (const pid of oldWorkers.observe(message)) {
+        this.#log.warn({ worker: pid }, "too many workers remain from earlier reloads; stopping the least active one");
+        signalIfRunning(pid, "SIGTERM");
+      }
     });
     this.#exit = new Promise((resolve) => {
       child.once("exit", (code, signal) => {
-        killProcessGroup(child);
+        // Workers whose master was killed would otherwise run forever and hold the ports.
+        if (child.pid !== undefined) signalIfRunning(-child.pid, "SIGKILL");
         resolve(code === null ? `on ${signal ?? "a signal"}` : `with code ${code}`);
       });
     });
@@ -209,12 +218,10 @@ export class Nginx {
   }
 }
 
-/** Workers whose master was killed would otherwise run forever and hold the ports. */
-function killProcessGroup({ pid }: ChildProcess): void {
-  if (pid === undefined) return;
+function signalIfRunning(pid: number, signal: NodeJS.Signals): void {
   try {
-    process.kill(-pid, "SIGKILL");
+    process.kill(pid, signal);
   } catch {
-    // No process is left in the group, which is the normal case.
+    // It has already exited.
   }
 }

@@ -80,6 +80,7 @@ export class NodeChecker {
   readonly #addresses = new AddressCache();
   readonly #http = new HttpAgent({ keepAlive: true });
   readonly #https: HttpsAgent;
+  #isClosed = false;
 
   /** @param timeout for all requests of one check together, in ms */
   constructor(timeout: number, { authority: ca }: NodeTls) {
@@ -91,29 +92,31 @@ export class NodeChecker {
   }
 
   /** Never rejects. */
-  async check(node: BalancedNode): Promise<CheckResult> {
-    const signal = AbortSignal.timeout(this.#timeout);
+  async check(node: BalancedNode, timeout: number = this.#timeout): Promise<CheckResult> {
+    const signal = AbortSignal.timeout(timeout);
     try {
       // nginx gets the checked address, because one unresolvable name would make it reject the entire config.
-      const address = await withTimeout(this.#addresses.get(node.host), this.#timeout);
+      const address = await withTimeout(this.#addresses.get(node.host), timeout);
       const ready = await this.#getJson(node, address, "/api/v1/ready", signal);
       const parsed = readyResponse.safeParse(ready.body);
       if (!parsed.success) return failed(`invalid readiness response: status ${ready.status}`);
       if (parsed.data.node_id !== node.id)
         return failed(`a different node (${parsed.data.node_id}) responds at this address`);
       if (ready.status !== 200 || !parsed.data.ready) {
-        return { outcome: "not-ready", reason: parsed.data.reasons.join("; ") };
+        return { outcome: "not-ready", address, reason: parsed.data.reasons.join("; ") };
       }
       const { leader, term } = parsed.data;
       if (leader !== undefined && term !== undefined) return { outcome: "ready", address, leader, term };
       return { outcome: "ready", address, ...(await this.#fetchLeadership(node, address, signal)) };
     } catch (error) {
-      if (signal.aborted) return failed(`no response within ${this.#timeout} ms`);
+      if (signal.aborted)
+        return { outcome: "failed", refused: false, timedOut: true, reason: `no response within ${timeout} ms` };
       return failed(describeError(error), definitiveErrors.has((error as NodeJS.ErrnoException).code));
     }
   }
 
   close(): void {
+    this.#isClosed = true;
     this.#http.destroy();
     this.#https.destroy();
   }
@@ -143,7 +146,8 @@ export class NodeChecker {
         : httpRequest({ ...options, agent: this.#http });
       request.on("error", (error: NodeJS.ErrnoException) => {
         // The node had already closed this reused connection, which does not indicate a failure.
-        if (request.reusedSocket && error.code === "ECONNRESET") resolve(this.#getJson(node, address, path, signal));
+        if (!this.#isClosed && request.reusedSocket && error.code === "ECONNRESET")
+          resolve(this.#getJson(node, address, path, signal));
         else reject(error);
       });
       request.on("response", (response) => {

@@ -1,4 +1,5 @@
 /** Checks each node periodically and independently of the others. */
+import { isDeepStrictEqual } from "node:util";
 import { parseDuration } from "@quorumkit/schema";
 import type { Logger } from "pino";
 import { Loop } from "../common/loop.ts";
@@ -9,6 +10,7 @@ import {
   type NodeState,
   type CheckResult,
   applyCheck,
+  applySlowCheck,
   initialNodeState,
 } from "./routing.ts";
 import { NodeChecker, type NodeTls } from "./node-check.ts";
@@ -24,10 +26,16 @@ interface NodeMonitorOptions {
   after?: NodeMonitor | undefined;
 }
 
+/** How much longer than health_check.timeout a node may take, and still count as slow instead of gone. */
+const slowCheckMilliseconds = 4_000;
+
 export class NodeMonitor {
   readonly #options: NodeMonitorOptions;
   readonly #checker: NodeChecker;
   readonly #states = new Map<string, NodeState>();
+  /** The nodes with a pending slow check. */
+  readonly #slowChecks = new Set<string>();
+  #isFailingOpen = false;
   #loops: Loop[] = [];
   #routing: Routing = { ready: [], leader: null };
 
@@ -43,6 +51,10 @@ export class NodeMonitor {
 
   get routing(): Routing {
     return this.#routing;
+  }
+
+  passesCheck(id: string): boolean {
+    return this.#states.get(id)?.up === true;
   }
 
   /** Returns undefined if the node is not monitored or its address has changed. */
@@ -79,11 +91,12 @@ export class NodeMonitor {
 
   async close(): Promise<void> {
     await Promise.all(this.#loops.map((loop) => loop.close()));
+    this.#slowChecks.clear();
     this.#checker.close();
   }
 
   async #check(node: BalancedNode): Promise<void> {
-    const { config, log, onCheck, onChange } = this.#options;
+    const { config, log, onCheck } = this.#options;
     const result = await this.#checker.check(node);
     onCheck(node.id, result.outcome);
     const before = this.#states.get(node.id) ?? initialNodeState;
@@ -93,16 +106,31 @@ export class NodeMonitor {
       if (after.up) log.info({ backend: node.id }, "node added to the rotation");
       else log.warn({ backend: node.id, reason: after.reason }, "node removed from the rotation");
     }
+    this.#updateRouting();
+    if (!after.up && result.outcome === "failed" && result.timedOut === true) void this.#checkSlowly(node);
+  }
+
+  async #checkSlowly(node: BalancedNode): Promise<void> {
+    if (this.#slowChecks.has(node.id)) return;
+    this.#slowChecks.add(node.id);
+    const timeout = parseDuration(this.#options.config.healthCheck.timeout) + slowCheckMilliseconds;
+    const result = await this.#checker.check(node, timeout);
+    if (!this.#slowChecks.delete(node.id)) return;
+    this.#states.set(node.id, applySlowCheck(this.#states.get(node.id) ?? initialNodeState, result));
+    this.#updateRouting();
+  }
+
+  #updateRouting(): void {
+    const { config, log, onChange } = this.#options;
     const routing = computeRouting(config.nodes, this.#states);
     const previous = this.#routing;
     this.#routing = routing;
     if (routing.leader !== previous.leader) log.info({ leader: routing.leader }, "leader changed; rerouting writes");
-    if (!isSameRouting(routing, previous)) onChange();
+    const failing = routing.ready.filter(({ id }) => !this.passesCheck(id)).map(({ id }) => id);
+    if (failing.length > 0 && !this.#isFailingOpen) {
+      log.warn({ backends: failing }, "too few nodes pass their health check; routing to nodes that fail it");
+    }
+    this.#isFailingOpen = failing.length > 0;
+    if (!isDeepStrictEqual(routing, previous)) onChange();
   }
-}
-
-function isSameRouting(a: Routing, b: Routing): boolean {
-  const serialize = ({ ready, leader }: Routing) =>
-    JSON.stringify([leader, ready.map(({ id, address }) => [id, address])]);
-  return serialize(a) === serialize(b);
 }

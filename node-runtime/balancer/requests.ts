@@ -53,7 +53,8 @@ export function parseRequestLine(line: string, classes: ReadonlyMap<string, Rout
   return {
     kind: kinds.has(kind) || kind === routeClass?.kind ? kind : "other",
     status,
-    seconds: streams.has(route) || routeClass?.streaming !== undefined ? undefined : Number(seconds),
+    seconds:
+      streams.has(route) || (routeClass?.streaming ?? routeClass?.pool) !== undefined ? undefined : Number(seconds),
     // nginx writes `502, 200` within an upstream group and `502 : 200` across groups.
     furtherNodes: (nodes.match(/[,:]/g) ?? []).length,
     limited: limits.split(",").includes("REJECTED"),
@@ -77,6 +78,7 @@ function parseAttempts(fields: readonly string[]): Attempt[] {
 
 interface MeterSources {
   nodes: () => readonly string[];
+  passesCheck: (node: string) => boolean;
   routing: () => Routing;
   reads: () => ReadPlan;
   /** Whether there is a client-facing certificate, and when it expires. */
@@ -94,8 +96,7 @@ export interface BalancerMeter {
 export function createBalancerMeter(metrics: Metrics, sources: MeterSources): BalancerMeter {
   metrics.gauge(registry.backendReady, (gauge) => {
     gauge.reset();
-    const { ready } = sources.routing();
-    for (const node of sources.nodes()) gauge.set({ node_id: node }, ready.some(({ id }) => id === node) ? 1 : 0);
+    for (const node of sources.nodes()) gauge.set({ node_id: node }, sources.passesCheck(node) ? 1 : 0);
   });
   metrics.gauge(registry.backendLeads, (gauge) => {
     gauge.reset();

@@ -2,7 +2,14 @@ import assert from "node:assert/strict";
 import { test } from "node:test";
 import fc from "fast-check";
 import type { BalancedNode } from "./config.ts";
-import { computeRouting, type NodeState, type CheckResult, applyCheck, initialNodeState } from "./routing.ts";
+import {
+  computeRouting,
+  type NodeState,
+  type CheckResult,
+  applyCheck,
+  applySlowCheck,
+  initialNodeState,
+} from "./routing.ts";
 
 const nodes: BalancedNode[] = ["a", "b", "c"].map((id) => ({
   id,
@@ -22,7 +29,7 @@ function toStates(views: readonly View[]): Map<string, NodeState> {
       const view = views[index];
       const observation =
         view === undefined
-          ? ({ outcome: "not-ready", reason: "" } as const)
+          ? ({ outcome: "not-ready", address: "10.0.0.1", reason: "" } as const)
           : ({ outcome: "ready", address: `10.0.0.${index}`, ...view } as const);
       return [id, applyCheck(initialNodeState, observation, thresholds)];
     }),
@@ -74,8 +81,8 @@ test("the chosen leader is ready, and no ready node reports a later term", () =>
 
 const thresholds = { failureThreshold: 3, recoveryThreshold: 2 };
 const ready: CheckResult = { outcome: "ready", address: "10.0.0.1", leader: "node-1", term: 1 };
-const notReady: CheckResult = { outcome: "not-ready", reason: "draining" };
-const timedOut: CheckResult = { outcome: "failed", refused: false, reason: "no answer" };
+const notReady: CheckResult = { outcome: "not-ready", address: "10.0.0.1", reason: "draining" };
+const timedOut: CheckResult = { outcome: "failed", refused: false, timedOut: true, reason: "no answer" };
 const refused: CheckResult = { outcome: "failed", refused: true, reason: "nobody listens" };
 
 function after(...results: CheckResult[]): NodeState {
@@ -84,7 +91,7 @@ function after(...results: CheckResult[]): NodeState {
 
 test("marks a node up if its first check succeeds", () => {
   assert.equal(after(ready).up, true);
-  assert.deepEqual(after(ready).answer, ready);
+  assert.deepEqual(after(ready).response, ready);
 });
 
 test("tolerates several timeouts, but no not-ready response or refused connection", () => {
@@ -103,7 +110,7 @@ test("a node that was down needs several consecutive successes", () => {
   assert.equal(after(notReady, ready).up, false);
 });
 
-test("a node is up exactly if it has a ready result, and the thresholds apply", () => {
+test("a node is up only if it has a ready result, and the thresholds apply", () => {
   const results = fc.array(fc.constantFrom(ready, notReady, timedOut, refused), { maxLength: 40 });
   const bounds = fc.record({
     failureThreshold: fc.integer({ min: 1, max: 5 }),
@@ -114,7 +121,7 @@ test("a node is up exactly if it has a ready result, and the thresholds apply", 
       let state = initialNodeState;
       for (const [index, result] of all.entries()) {
         state = applyCheck(state, result, limits);
-        assert.equal(state.up, state.answer !== undefined);
+        if (state.up) assert.equal(state.response?.outcome, "ready");
         const seen = all.slice(0, index + 1);
         const run = (outcome: string) => seen.length - 1 - seen.findLastIndex((other) => other.outcome !== outcome);
         if (run("ready") >= limits.recoveryThreshold) assert.equal(state.up, true);
@@ -123,4 +130,24 @@ test("a node is up exactly if it has a ready result, and the thresholds apply", 
       }
     }),
   );
+});
+
+test("routes to the best nodes that there are", () => {
+  const up = () => after(ready);
+  const slow = () => after(ready, timedOut, timedOut, timedOut);
+  const silent = () => applySlowCheck(slow(), timedOut);
+  const slowSinceStart = () => applySlowCheck(after(timedOut), ready);
+  const withoutQuorum = () => after(notReady);
+  const gone = () => after(ready, refused, timedOut);
+  const route = (...states: (() => NodeState)[]) => {
+    const routing = computeRouting(nodes, new Map(states.map((state, at) => ["abc".charAt(at), state()])));
+    return routing.ready.map(({ id }) => id).join("") + (routing.isLastResort === true ? "!" : "");
+  };
+  assert.equal(route(up, up, slow), "ab");
+  assert.equal(route(up, slow, slow), "abc");
+  assert.equal(route(up, silent, silent), "a");
+  assert.equal(route(slow, slowSinceStart, withoutQuorum), "ab");
+  assert.equal(route(silent, gone, withoutQuorum), "c!");
+  assert.equal(route(silent, silent, gone), "ab!");
+  assert.equal(route(gone, gone, gone), "!");
 });

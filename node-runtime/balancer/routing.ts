@@ -5,21 +5,23 @@ export type CheckResult =
   /** The node accepts requests. `leader` is null if it knows no leader, and undefined if it does not report one. */
   | { outcome: "ready"; address: string; leader: string | null | undefined; term: number }
   /** The node reports that it is not ready. */
-  | { outcome: "not-ready"; reason: string }
+  | { outcome: "not-ready"; address: string; reason: string }
   /** No valid response. `refused` means that nothing listens at the address, so waiting will not help. */
-  | { outcome: "failed"; refused: boolean; reason: string };
+  | { outcome: "failed"; refused: boolean; timedOut?: boolean; reason: string };
 
 export interface NodeState {
   /** Whether the node has been checked at all. */
   asked: boolean;
-  /** Whether it receives requests. */
+  /** Whether it passes its checks. */
   up: boolean;
   /** Consecutive failures. */
   failures: number;
   /** Consecutive successes. */
   successes: number;
-  /** The latest ready result; undefined while the node is down. */
-  answer: Extract<CheckResult, { outcome: "ready" }> | undefined;
+  /** The latest response, even a late one. Undefined if the node is known to be gone from its address. */
+  response: Exclude<CheckResult, { outcome: "failed" }> | undefined;
+  /** Since that response, a check with a long timeout has timed out too. */
+  silent: boolean;
   reason: string;
 }
 
@@ -33,7 +35,8 @@ export const initialNodeState: NodeState = {
   up: false,
   failures: 0,
   successes: 0,
-  answer: undefined,
+  response: undefined,
+  silent: false,
   reason: "not checked yet",
 };
 
@@ -45,16 +48,19 @@ export function applyCheck(state: NodeState, result: CheckResult, thresholds: Th
   if (result.outcome === "ready") {
     const successes = state.successes + 1;
     const up = state.up || !state.asked || successes >= thresholds.recoveryThreshold;
-    return up
-      ? { asked: true, up, failures: 0, successes, answer: result, reason: "" }
-      : { ...state, failures: 0, successes };
+    return { asked: true, up, failures: 0, successes, response: result, silent: false, reason: up ? "" : state.reason };
   }
-  const failures = state.failures + 1;
-  const definitive = result.outcome === "not-ready" || result.refused;
-  if (state.up && !definitive && failures < thresholds.failureThreshold) {
-    return { ...state, failures, successes: 0 };
-  }
-  return { asked: true, up: false, failures, successes: 0, answer: undefined, reason: result.reason };
+  const failed = { ...state, asked: true, failures: state.failures + 1, successes: 0 };
+  const down = { ...failed, up: false, reason: result.reason };
+  if (result.outcome === "not-ready") return { ...down, response: result, silent: false };
+  if (state.up && !result.refused && failed.failures < thresholds.failureThreshold) return failed;
+  return result.timedOut === true ? down : { ...down, response: undefined };
+}
+
+/** Returns the state after a check with a long timeout, which tells a slow node from one that is gone. */
+export function applySlowCheck(state: NodeState, result: CheckResult): NodeState {
+  if (state.up) return state;
+  return result.outcome === "failed" ? { ...state, silent: true } : { ...state, response: result, silent: false };
 }
 
 /** A node that receives requests, with the address at which it responded. */
@@ -63,9 +69,24 @@ export interface ReadyNode extends BalancedNode {
 }
 
 export interface Routing {
+  /** The nodes that receive requests. */
   ready: readonly ReadyNode[];
-  /** ID of the ready node that is the leader, or null if none is known. */
+  /** ID of the one among them that is the leader, or null if none is known. */
   leader: string | null;
+  /** None of them reports that it is ready. */
+  isLastResort?: boolean;
+}
+
+/** Routing fails open: a health check may move requests to a better node, but never to none. */
+function selectNodes(all: readonly NodeState[]): { selected: NodeState[]; isLastResort: boolean } {
+  const known = all.filter(({ response }) => response !== undefined);
+  const responding = known.filter(({ silent }) => !silent);
+  const ready = responding.filter(({ response }) => response?.outcome === "ready");
+  const up = ready.filter((state) => state.up);
+  // Like Envoy's panic threshold: if most nodes are slow, their load would overwhelm the others.
+  if (ready.length > 0) return { selected: 2 * up.length < ready.length ? ready : up, isLastResort: false };
+  // A node without a quorum still serves stale reads and its status.
+  return { selected: responding.length > 0 ? responding : known, isLastResort: true };
 }
 
 /**
@@ -73,16 +94,17 @@ export interface Routing {
  * unknown or not ready, writes go to any ready node, which forwards them.
  */
 export function computeRouting(nodes: readonly BalancedNode[], states: ReadonlyMap<string, NodeState>): Routing {
+  const { selected, isLastResort } = selectNodes([...states.values()]);
   const ready: ReadyNode[] = [];
   let latest: { leader: string | null; term: number } = { leader: null, term: -1 };
   for (const node of nodes) {
-    const lastReady = states.get(node.id)?.answer;
-    if (lastReady === undefined) continue;
-    ready.push({ ...node, address: lastReady.address });
-    const { leader, term } = lastReady;
-    if (leader === undefined) continue;
+    const response = selected.find((state) => state === states.get(node.id))?.response;
+    if (response === undefined) continue;
+    ready.push({ ...node, address: response.address });
+    if (response.outcome !== "ready" || response.leader === undefined) continue;
+    const { leader, term } = response;
     // Within a term, a node that knows the leader wins over one that does not yet.
     if (term > latest.term || (term === latest.term && latest.leader === null)) latest = { leader, term };
   }
-  return { ready, leader: ready.some(({ id }) => id === latest.leader) ? latest.leader : null };
+  return { ready, leader: ready.some(({ id }) => id === latest.leader) ? latest.leader : null, isLastResort };
 }

@@ -16,6 +16,7 @@ const methods: Readonly<Record<Strategy, string | undefined>> = {
 };
 
 const maxTries = 3;
+const maxLeaderPolls = 200;
 
 /** nginx does not allow backup servers with these strategies. */
 const hashStrategies: ReadonlySet<Strategy> = new Set(["ip_hash", "consistent_hash"]);
@@ -51,24 +52,49 @@ export function renderUpstreams(routing: Routing, settings: Settings, levels: La
   const reads = planReads(routing, settings, levels);
   // Any ready node can forward a write to the leader, so hashing would have no benefit.
   const forwarding = strategy === "round_robin" ? strategy : "least_connections";
+  const limit = settings.upstreams.connectionsPerNode;
+  const others = followers.length > 0 ? followers : ready;
+  const limits = { limit, backupLimit: limit };
+  const readers = { strategy: reads.method, nodes: withIntegerWeights(reads.nodes), backups: ready, ...limits };
+  const writers: Group = {
+    strategy: forwarding,
+    nodes: leaders.length > 0 ? leaders : ready,
+    backups: others,
+    ...limits,
+  };
+  // Each group counts its own connections. nginx.conf limits the long-lived requests that use the unlimited groups.
+  const added: Record<string, Group> = {
+    unlimited_readers: { ...readers, limit: 0, backupLimit: 0 },
+    // Claims on one node do not conflict, so they are spread only if there are many.
+    unlimited_leader: { ...writers, backups: ready, limit: maxLeaderPolls, backupLimit: 0 },
+    uploads: writers,
+    admin: writers,
+  };
+  const groups = { readers, leader: writers, followers: { ...writers, nodes: others, backups: ready }, ...added };
+  const define = (name: string, value: string | number): string[] => [
+    `map "" $${name} {`,
+    `    default ${value};`,
+    "}",
+  ];
   return [
     "# Written by the balancer.",
-    `map "" $ready_nodes {`,
-    `    default ${ready.length};`,
-    "}",
+    ...define("ready_nodes", routing.isLastResort === true ? 0 : ready.length),
+    ...define("routed_nodes", ready.length),
+    ...Object.keys(added).flatMap((name) => define(`group_${name}`, name)),
     // At most one try per node. Otherwise nginx would return 502 instead of the last node's response.
     `proxy_next_upstream_tries ${Math.min(maxTries, Math.max(1, ready.length))};`,
-    ...upstreamBlock("readers", reads.method, withIntegerWeights(reads.nodes), ready, settings),
-    ...upstreamBlock(
-      "leader",
-      forwarding,
-      leaders.length > 0 ? leaders : ready,
-      followers.length > 0 ? followers : ready,
-      settings,
-    ),
-    ...upstreamBlock("followers", forwarding, followers.length > 0 ? followers : ready, ready, settings),
+    ...Object.entries(groups).flatMap(([name, group]) => upstreamBlock(name, group, settings)),
     "",
   ].join("\n");
+}
+
+interface Group {
+  strategy: Strategy;
+  nodes: readonly ReadyNode[];
+  backups: readonly ReadyNode[];
+  /** Connections per node. 0 means no limit. */
+  limit: number;
+  backupLimit: number;
 }
 
 /**
@@ -78,24 +104,24 @@ export function renderUpstreams(routing: Routing, settings: Settings, levels: La
  */
 function upstreamBlock(
   name: string,
-  strategy: Strategy,
-  nodes: readonly ReadyNode[],
-  backups: readonly ReadyNode[],
+  { strategy, nodes, backups, limit, backupLimit }: Group,
   { upstreams, healthCheck }: Settings,
 ): string[] {
-  const { keepAlive, keepAliveTimeout, connectionsPerNode } = upstreams;
+  const { keepAlive, keepAliveTimeout } = upstreams;
   const { failureThreshold, failTimeout } = healthCheck;
   const method = methods[strategy];
   const hashes = hashStrategies.has(strategy);
-  const maxConns = connectionsPerNode > 0 ? ` max_conns=${connectionsPerNode}` : "";
+  const maxConns = (count: number): string => (count > 0 ? ` max_conns=${count}` : "");
   const failures = hashes
     ? "max_fails=0"
     : `max_fails=${failureThreshold} fail_timeout=${Math.max(1, Math.ceil(parseDuration(failTimeout) / 1_000))}s`;
   const lines = [
     `zone ${name} 256k;`,
     ...(method === undefined ? [] : [method]),
-    ...nodes.map((node) => `server ${formatAddress(node)} weight=${node.weight} ${failures}${maxConns};`),
-    ...(hashes ? [] : backups.map((node) => `server ${formatAddress(node)} backup max_fails=0${maxConns};`)),
+    ...nodes.map((node) => `server ${formatAddress(node)} weight=${node.weight} ${failures}${maxConns(limit)};`),
+    ...(hashes
+      ? []
+      : backups.map((node) => `server ${formatAddress(node)} backup max_fails=0${maxConns(backupLimit)};`)),
     // A group must not be empty. It is never used while no node is ready.
     ...(nodes.length === 0 ? ["server 127.0.0.1:1 down;"] : []),
     ...(keepAlive > 0

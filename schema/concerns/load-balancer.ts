@@ -135,11 +135,19 @@ const rateLimits = section(
   },
 );
 
+const longLived = (defaultValue: number, requests: string) =>
+  option(z.int().min(1).max(65_535).default(defaultValue), {
+    description: `Maximum number of concurrent ${requests} on one load balancer. Excess requests get status 429.`,
+    unit: "requests",
+    apply: "rolling",
+  });
+
 const connections = section(
   { title: "Connections", description: "Connection limits of the load balancer." },
   {
     perWorker: option(z.int().min(64).max(1_000_000).default(1_024), {
-      description: "Maximum number of connections per worker process (nginx worker_connections).",
+      description:
+        "Maximum number of connections per worker process for short requests. nginx's worker_connections is this plus two for each permitted long poll, stream and transfer.",
       unit: "connections",
       apply: "hot",
     }),
@@ -149,16 +157,20 @@ const connections = section(
       apply: "hot",
     }),
     perClient: option(z.int().min(0).max(100_000).default(256), {
-      description: "Maximum number of connections per client address. 0 means no limit.",
+      description:
+        "Maximum number of concurrent requests per client address. It applies separately to short requests, long polls, streams, uploads and admin requests. 0 means no limit.",
       unit: "connections",
       apply: "hot",
     }),
     perNode: option(z.int().min(0).max(100_000).default(200), {
       description:
-        "Maximum number of connections to one node. It applies separately to reads, writes and requests that are retried after another node failed. 0 means no limit.",
+        "Maximum number of connections to one node. It applies separately to short reads, short writes, uploads, admin requests and requests that are retried after another node failed. If all nodes are at the limit, requests get status 503. 0 means no limit.",
       unit: "connections",
       apply: "hot",
     }),
+    longPolls: longLived(6_000, "task claims"),
+    streams: longLived(2_000, "watches and model requests"),
+    transfers: longLived(3_000, "uploads, downloads and document batches"),
   },
 );
 

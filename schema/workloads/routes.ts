@@ -1,6 +1,9 @@
 /** Metadata about a workload's HTTP routes, for the load balancer, the SLOs and the API documents. */
 import type { ClusterSpec } from "../cluster-spec.ts";
 
+/** Requests that hold a connection for long. Each pool has a limit of the same name in `load_balancer.connections`. */
+export type LongLivedPool = "longPolls" | "streams" | "transfers";
+
 /** How the load balancer proxies one class of requests. */
 export interface RouteClass {
   /** The `kind` label in the load balancer's metrics and access log. */
@@ -13,6 +16,10 @@ export interface RouteClass {
    * `never`: not even after a connection error. Only this keeps nginx from resending a small PUT whose connection broke.
    */
   retry: "never" | "unsent" | "idempotent";
+  /** Default: the class shares the capacity of short requests. */
+  pool?: LongLivedPool;
+  /** By default, excess requests get 429. With either value, `connections.per_client` and `per_node` do not apply. */
+  rateLimit?: "exempt" | "delayed";
   /** Which directions are not buffered. Streams are left out of the load balancer's latency histogram. */
   streaming?: "response" | "both";
   /** The idle timeout while sending or reading. Default: `load_balancer.timeouts.send` and `read`. */

@@ -54,7 +54,7 @@ test("reads go to all ready nodes, and writes and admin calls to the leader", as
   await moved("node-2");
 });
 
-test("a node gets no requests while it is not ready, and the response is 503 if no node is ready", async (t) => {
+test("a node gets no requests while it is not ready, unless no node is, and /health then fails", async (t) => {
   const nodes = await StubNode.startAll(t, 2);
   const [first, second] = nodes as [StubNode, StubNode];
   const balanced = await startBalancer(t, { backends: nodes.map(({ backend }) => backend), loadBalancer: quick });
@@ -75,11 +75,15 @@ test("a node gets no requests while it is not ready, and the response is 503 if 
   });
   assert.equal(none.headers.get("retry-after"), "1");
   assert.equal((await expectProblem(none))["code"], "not-ready");
+  assert.equal((await fetch(`${url}/a`)).status, 200);
+  await Promise.all(nodes.map((node) => node.close()));
+  await until("no node is left", 5_000, async () => (await fetch(`${url}/a`)).status === 503 || undefined);
   for (const method of ["GET", "PUT", "POST"]) {
     const problem = await expectProblem(await fetch(`${url}/api/v1/kv/a`, { method }));
     assert.deepEqual([problem["status"], problem["outcome"]], [503, "not-applied"]);
   }
   first.ready = true;
+  await first.listen();
   await until("node-1 is asked again", 5_000, async () => ((await fetch(`${url}/health`)).ok ? true : undefined));
   assert.equal(await respondingNode(`${url}/a`), "node-1");
 });

@@ -1,5 +1,7 @@
 /** Rate and connection limits per client address and per credential (which is never logged), and the search cache. */
+import { getRouteClasses } from "@quorumkit/schema/internal/routes.ts";
 import type { ClusterSpec } from "@quorumkit/schema";
+import { listLongLivedPools } from "./pools.ts";
 import { block, bytes, quotePath, seconds } from "./syntax.ts";
 
 type Spec = Pick<ClusterSpec, "loadBalancer">;
@@ -7,46 +9,67 @@ type Spec = Pick<ClusterSpec, "loadBalancer">;
 /** The highest limit that nginx accepts. */
 const maxConnectionLimit = 65_535;
 
-/** Returns directives for the http block. */
-export function limitZones({ loadBalancer }: Spec): string[] {
-  const { rateLimits, connections } = loadBalancer;
-  const size = bytes(rateLimits.zoneSize);
+/** containerd waits 30 s for a response. */
+const maxDelaySeconds = 20;
+
+/** Returns directives for the http block. nginx rejects a reload that changes a zone's key, so a new key needs a new name. */
+export function limitZones(spec: Pick<ClusterSpec, "loadBalancer" | "system">): string[] {
+  return [...rateZones(spec), ...connectionZones(spec)];
+}
+
+function rateZones({ loadBalancer: { rateLimits } }: Spec): string[] {
+  if (!rateLimits.enabled) return [];
   const zone = (name: "api" | "search" | "credential", key: string) =>
-    `limit_req_zone ${key} zone=${name}:${size} rate=${rateLimits[name].requestsPerSecond}r/s;`;
+    `limit_req_zone ${key} zone=${name}_rate:${bytes(rateLimits.zoneSize)} rate=${rateLimits[name].requestsPerSecond}r/s;`;
   return [
-    ...(rateLimits.enabled
-      ? [
-          // An IPv6 client has a whole /64, so the key is the first 8 of the 16 bytes.
-          ...block("map $binary_remote_addr $client_network", [
-            `"~(?s)^(?<first_half>.{8}).{8}$" $first_half;`,
-            "default $binary_remote_addr;",
-          ]),
-          zone("api", "$client_network"),
-          zone("search", "$client_network"),
-          zone("credential", "$credential_hash"),
-          "limit_req_status 429;",
-          // A limited request is not an error, and the access log also records it.
-          "limit_req_log_level info;",
-        ]
-      : []),
-    ...(connections.perClient > 0
-      ? [
-          `limit_conn_zone $binary_remote_addr zone=connections:${size};`,
-          `limit_conn connections ${Math.min(connections.perClient, maxConnectionLimit)};`,
-          "limit_conn_status 429;",
-          "limit_conn_log_level info;",
-        ]
-      : []),
+    // An IPv6 client has a whole /64, so the key is the first 8 of the 16 bytes.
+    ...block("map $binary_remote_addr $client_network", [
+      `"~(?s)^(?<first_half>.{8}).{8}$" $first_half;`,
+      "default $binary_remote_addr;",
+    ]),
+    ...block("map $credential_hash $credential_key", [`"" "";`, "default $request_pool$credential_hash;"]),
+    zone("api", "$request_pool$client_network"),
+    zone("search", "$client_network"),
+    zone("credential", "$credential_key"),
+    "limit_req_status 429;",
+    // A limited request is not an error, and the access log also records it.
+    "limit_req_log_level info;",
+  ];
+}
+
+/** A request whose key is empty is not counted. */
+function connectionZones(spec: Pick<ClusterSpec, "loadBalancer" | "system">): string[] {
+  const { rateLimits, connections } = spec.loadBalancer;
+  const zone = (name: string, size: string, limit: number): string[] => [
+    `limit_conn_zone $${name}_key zone=${name}:${size};`,
+    `limit_conn ${name} ${Math.min(limit, maxConnectionLimit)};`,
+  ];
+  const clientKeys = [`exempt "";`, `delayed "";`, "default $request_pool$binary_remote_addr;"];
+  return [
+    ...block("map $request_pool $clients_key", clientKeys),
+    ...(connections.perClient > 0 ? zone("clients", bytes(rateLimits.zoneSize), connections.perClient) : []),
+    ...[...listLongLivedPools(spec)].flatMap(([pool, routes]) => [
+      ...block(`map $request_route $${pool}_key`, [...routes.map((route) => `${route} 1;`), `default "";`]),
+      ...zone(pool, "512k", connections[pool]),
+    ]),
+    "limit_conn_status 429;",
+    "limit_conn_log_level info;",
   ];
 }
 
 /** Returns directives for a location block. */
-export function limitLines({ loadBalancer }: Spec, route: string): string[] {
+export function limitLines(
+  { loadBalancer, system }: Pick<ClusterSpec, "loadBalancer" | "system">,
+  route: string,
+): string[] {
   const { rateLimits } = loadBalancer;
-  if (!rateLimits.enabled) return [];
+  const mode = getRouteClasses(system).get(route)?.rateLimit;
+  if (!rateLimits.enabled || mode === "exempt") return [];
   const limit = (name: "api" | "search" | "credential") => {
-    const { burst } = rateLimits[name];
-    return `limit_req zone=${name}${burst > 0 ? ` burst=${burst} nodelay` : ""};`;
+    const { burst, requestsPerSecond } = rateLimits[name];
+    const queue = mode === "delayed" ? maxDelaySeconds * requestsPerSecond : 0;
+    const excess = burst + queue > 0 ? ` burst=${burst + queue}` : "";
+    return `limit_req zone=${name}_rate${excess}${burst > 0 ? ` delay=${burst}` : ""};`;
   };
   return [limit(route === "search" ? "search" : "api"), limit("credential")];
 }

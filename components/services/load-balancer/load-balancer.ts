@@ -5,6 +5,7 @@ import { apiEndpoint } from "../../plan/endpoints.ts";
 import type { PlannedNode } from "../../plan/plan.ts";
 import { balancerName, type PlannedService, type ServicePort, type ServiceReload } from "../../plan/service.ts";
 import { configDirectory, nodeAccount } from "../../resources/containers.ts";
+import { countLongLivedRequests, countWorkerConnections } from "./pools.ts";
 import { nginxConfig, workers } from "./nginx-config.ts";
 import { type WebUi, webUiUsers } from "./web-uis.ts";
 import { type BalancedNode, type BalancerLayout, resolveLayout } from "./topology.ts";
@@ -75,8 +76,10 @@ export function balancerConfig(
   });
 }
 
-/** Memory for the processes themselves. */
-const programMebibytes = 256;
+/** Memory for the processes themselves, including the workers that finish their streams after a reload. */
+const programMebibytes = 384;
+/** With TLS on both sides. */
+const requestsPerMebibyte = 16;
 
 /** The default per-process limit on Linux (fs.nr_open). */
 const maxOpenFiles = 1_048_576;
@@ -108,6 +111,7 @@ export function planLoadBalancer(
   const { loadBalancer } = spec;
   const reload: ServiceReload = watches ? { kind: "watches" } : { kind: "signal", signal: "SIGHUP" };
   const temporary = temporaryDirectories(spec, layout);
+  const requestMebibytes = Math.ceil(countLongLivedRequests(spec) / requestsPerMebibyte);
   const { tracing } = spec.monitoring;
   const secrecy = tracing.enabled && tracing.headers !== undefined ? { secret: true } : {};
   const service = {
@@ -124,10 +128,13 @@ export function planLoadBalancer(
     healthCheck: healthCheck(layout),
     limits: {
       cpu: String(workers),
-      memory: `${temporary.reduce((sum, { mebibytes }) => sum + mebibytes, programMebibytes)}Mi`,
+      memory: `${temporary.reduce((sum, { mebibytes }) => sum + mebibytes, programMebibytes + requestMebibytes)}Mi`,
     },
-    // A request uses two connections: one to the client and one to the node.
-    openFiles: Math.min(maxOpenFiles, Math.max(16_384, 2 * loadBalancer.connections.perWorker)),
+    // A short request may also have a file for its body.
+    openFiles: Math.min(
+      maxOpenFiles,
+      Math.max(16_384, countWorkerConnections(spec) + loadBalancer.connections.perWorker),
+    ),
     // Slightly longer than the balancer waits for in-flight requests.
     stopTimeout: "35s",
     aliases: [],

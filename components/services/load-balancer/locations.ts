@@ -1,6 +1,7 @@
 /** The nginx locations, one per route. */
 import type { ClusterSpec } from "@quorumkit/schema";
 import { getRouteClasses, getRouteTable, type RouteClass } from "@quorumkit/schema/internal/workloads.ts";
+import { chooseUpstream } from "./pools.ts";
 import { cacheLines, limitLines } from "./limits.ts";
 import type { BalancedNode, BalancerLayout } from "./topology.ts";
 import { errorPages, problemLocations } from "./problems.ts";
@@ -19,12 +20,12 @@ import { block, bytes, milliseconds, quotePath } from "./syntax.ts";
 
 const streamIdleTimeout = "1h";
 
-/** The balancer sets this variable in the upstreams file. */
+/** Health checks from outside must fail if no node is ready, although other requests are still routed. */
 const requireReadyNode = block("if ($ready_nodes = 0)", ["return 503;"]);
 
 /** Forwards the request to its route's named location. */
 const toRoute = [
-  ...requireReadyNode,
+  ...block("if ($routed_nodes = 0)", ["return 503;"]),
   // The file does not exist, so nginx falls through to the named location.
   "root /var/empty;",
   "try_files /nothing @$request_route;",
@@ -34,27 +35,29 @@ const toRoute = [
 export function locations(spec: ClusterSpec, nodes: readonly BalancedNode[], layout: BalancerLayout): string[] {
   const readers = proxyPass("readers", nodes);
   const leader = proxyPass("leader", nodes);
+  const unlimitedReaders = proxyPass("$group_unlimited_readers", nodes);
+  const admin = proxyPass("$group_admin", nodes);
   const searchTimeout = spec.loadBalancer.timeouts.search;
   return [
     ...block("location /", toRoute),
     ...bodyLimitLocations(spec),
-    ...healthLocation(spec, readers),
+    ...healthLocation(spec, unlimitedReaders),
     ...metricsLocation(spec, layout),
     ...route(spec, "read", [...retryReads(spec), readers]),
     ...route(spec, "stream", [
       ...retryReads(spec),
       "proxy_buffering off;",
       `proxy_read_timeout ${milliseconds(streamIdleTimeout)};`,
-      readers,
+      unlimitedReaders,
     ]),
     ...route(spec, "search", [...retryWrites(spec), ...idleTimeouts(searchTimeout), ...cacheLines(spec), readers]),
     ...[...getRouteClasses(spec.system)].flatMap(([name, routeClass]) =>
-      route(spec, name, [...classLines(spec, routeClass), routeClass.upstream === "leader" ? leader : readers]),
+      route(spec, name, [...classLines(spec, routeClass), proxyPass(chooseUpstream(routeClass), nodes)]),
     ),
     ...route(spec, "write", [...retryWrites(spec), leader]),
     ...route(spec, "once", [...onceLines(), leader]),
-    ...route(spec, "admin", [...adminLines(spec), ...onceLines(), leader]),
-    ...regionLocations(spec, readers, leader),
+    ...route(spec, "admin", [...adminLines(spec), ...onceLines(), admin]),
+    ...regionLocations(spec, unlimitedReaders, admin),
     ...block("location @other", [...limitLines(spec, "other"), "return 405;"]),
     ...unsentLocation(spec, nodes),
     ...problemLocations(responseHeaders(spec), spec),
@@ -78,7 +81,7 @@ function regionLocations(spec: ClusterSpec, readers: string, leader: string): st
   if (!isStandby(spec)) return [];
   return [
     // Not rate-limited, like /health. Here a healthy node may respond with 503.
-    ...block("location @check", [...proxiedHeaders(spec), ...retryUnsent(spec), readers]),
+    ...block("location @check", [...requireReadyNode, ...proxiedHeaders(spec), ...retryUnsent(spec), readers]),
     // A switchover must not be retried and streams its progress for minutes. The replication stream never ends.
     ...route(spec, "regions", [neverRetry, "proxy_buffering off;", ...idleTimeouts(streamIdleTimeout), leader]),
   ];

@@ -1,5 +1,6 @@
 /** Generates the part of the nginx config that does not change when nodes join or leave. Pure. */
 import type { ClusterSpec } from "@quorumkit/schema";
+import { countWorkerConnections, poolMaps } from "./pools.ts";
 import { cacheZone, credentialMaps, limitZones } from "./limits.ts";
 import { type BalancedNode, type BalancerLayout, resolveLayout } from "./topology.ts";
 import { webUiMaps, webUiServers, webUiUsers } from "./web-uis.ts";
@@ -66,9 +67,6 @@ function logLines(spec: Pick<ClusterSpec, "loadBalancer" | "monitoring">, layout
 /** The number of worker processes. It equals the container's CPU limit, which nginx cannot detect. */
 export const workers = 2;
 
-/** How long a replaced worker keeps serving streams. Each reload leaves old workers running until their streams end. */
-const workerShutdownSeconds = 300;
-
 /** Returns the content of nginx.conf. It includes the upstreams file, which the balancer writes. */
 export function nginxConfig(
   spec: ClusterSpec,
@@ -81,10 +79,9 @@ export function nginxConfig(
     "daemon off;",
     `pid ${quotePath("the run directory", `${layout.runDirectory}/nginx.pid`)};`,
     `worker_processes ${workers};`,
-    `worker_shutdown_timeout ${workerShutdownSeconds}s;`,
     "error_log stderr warn;",
     "pcre_jit on;",
-    ...block("events", [`worker_connections ${spec.loadBalancer.connections.perWorker};`]),
+    ...block("events", [`worker_connections ${countWorkerConnections(spec)};`]),
     ...block("http", httpLines(spec, nodes, layout)),
   ];
   return `${lines.join("\n")}\n`;
@@ -98,6 +95,7 @@ function httpLines(spec: ClusterSpec, nodes: readonly BalancedNode[], layout: Ba
     ...requestIdMap(),
     ...credentialMaps(spec),
     ...routeMaps(spec),
+    ...poolMaps(spec),
     ...balanceKey(spec),
     ...problemMaps(spec),
     ...tracingLines(spec, layout),
@@ -125,6 +123,7 @@ function baseDirectives({ loadBalancer }: ClusterSpec, layout: BalancerLayout): 
     "sendfile off;",
     "tcp_nodelay on;",
     "variables_hash_max_size 2048;",
+    "variables_hash_bucket_size 128;",
     "map_hash_bucket_size 512;",
     "map_hash_max_size 4096;",
     "server_names_hash_bucket_size 512;",

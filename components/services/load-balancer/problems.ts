@@ -70,7 +70,7 @@ export const problems: readonly Problem[] = [
     status: 429,
     code: "too-many-requests",
     title: "Too many requests",
-    detail: "the rate limit for this client address or credential was exceeded",
+    detail: "a limit in load_balancer.rate_limits or load_balancer.connections was exceeded",
     retryAfter: 1,
   },
   {
@@ -113,21 +113,34 @@ export const problems: readonly Problem[] = [
   },
 ];
 
+/** nginx reports it as 502, with the name of the upstream group instead of an address. */
+const overloaded: Problem = {
+  status: 503,
+  code: "overloaded",
+  title: "The nodes are overloaded",
+  detail: "all nodes are at their limit of requests (load_balancer.connections.per_node); try again later",
+  outcome: true,
+};
+
 /**
  * Defines `$outcome`: whether the failed request may have been applied, with the same values as the nodes use. If it is
  * unknown, only a read can determine it.
  */
 export function problemMaps(spec: Pick<ClusterSpec, "system">): string[] {
-  // The bytes sent to each node that was tried, or `-` if there was no connection.
-  const outcome = block("map $upstream_bytes_sent $outcome", [`"~[1-9]" unknown;`, "default not-applied;"]);
+  // The bytes sent to each node that was tried, or `-` if there was no connection. A retry changes it.
+  const outcome = block("map $upstream_bytes_sent $outcome", [
+    "volatile;",
+    `"~[1-9]" unknown;`,
+    "default not-applied;",
+  ]);
   const { errorField: field, errorDocument } = getWorkload(spec.system).routes ?? {};
-  const contentType =
-    errorDocument === undefined
-      ? []
-      : block("map $request_path $error_type", [
-          `"~^${errorDocument.path}" application/json;`,
-          "default application/problem+json;",
-        ]);
+  const contentType = [
+    ...block("map $request_path $error_type", [
+      ...(errorDocument === undefined ? [] : [`"~^${errorDocument.path}" application/json;`]),
+      "default application/problem+json;",
+    ]),
+    ...block("map $upstream_addr $overloaded_type", [`"~[a-z]$" $error_type;`, `default "";`]),
+  ];
   if (field === undefined) return [...outcome, ...contentType];
   const wrapper = (side: "open" | "close"): string[] =>
     block(`map $request_path $error_${side}`, [`"~^${field.path}" '${field[side]}';`, `default "";`]);
@@ -139,7 +152,8 @@ export function errorPages(except: readonly number[] = []): string[] {
   return problems
     .filter(({ status }) => !except.includes(status))
     .flatMap(({ status, internal = [], early }) => [
-      `error_page ${status} ${problemLocationName(status, early === true)};`,
+      // `=` lets the location choose the status.
+      `error_page ${status} ${status === 502 ? "= " : ""}${problemLocationName(status, early === true)};`,
       ...internal.map((code) => `error_page ${code} =${status} ${problemLocationName(status, early === true)};`),
     ]);
 }
@@ -154,7 +168,11 @@ export function problemLocations(headers: readonly string[], spec?: Pick<Cluster
     const { status, retryAfter, early } = problem;
     const detail =
       (spec !== undefined && status === 413 ? describeBodyLimits(spec.system) : undefined) ?? problem.detail;
-    const respond = (body: string): string => `return ${status} '${body.replaceAll("'", "\\'")}';`;
+    const respond = (body: string, code = status): string => `return ${code} '${body.replaceAll("'", "\\'")}';`;
+    const ifOverloaded = (type: string, body: string): string[] =>
+      status === 502 && spec !== undefined
+        ? block(`if ($overloaded_type = ${type})`, [respond(body, overloaded.status)])
+        : [];
     return block(`location ${early === true ? "= " : ""}${problemLocationName(status, early === true)}`, [
       ...(early === true ? ["internal;"] : []),
       // `default_type` accepts no variable.
@@ -163,11 +181,18 @@ export function problemLocations(headers: readonly string[], spec?: Pick<Cluster
         : [`default_type "";`, "add_header Content-Type $error_type always;"]),
       ...headers,
       ...(retryAfter === undefined ? [] : [`add_header Retry-After ${retryAfter} always;`]),
+      ...ifOverloaded("application/problem+json", formatProblemDocument(overloaded, errorField !== undefined)),
       ...(errorDocument === undefined
         ? []
-        : block("if ($error_type = application/json)", [
-            respond(JSON.stringify(errorDocument.format(status, detail))),
-          ])),
+        : [
+            ...ifOverloaded(
+              "application/json",
+              JSON.stringify(errorDocument.format(overloaded.status, overloaded.detail)),
+            ),
+            ...block("if ($error_type = application/json)", [
+              respond(JSON.stringify(errorDocument.format(status, detail))),
+            ]),
+          ]),
       respond(formatProblemDocument({ ...problem, detail }, errorField !== undefined)),
     ]);
   });

@@ -1,13 +1,11 @@
 /** Directives for proxying a request to a node. */
 import { parseDuration, type ClusterSpec } from "@quorumkit/schema";
+import type { Upstream } from "./pools.ts";
 import type { BalancedNode, BalancerLayout } from "./topology.ts";
 import { milliseconds, quotePath } from "./syntax.ts";
 import { traceHeaders } from "./tracing.ts";
 
 type Spec = Pick<ClusterSpec, "loadBalancer">;
-
-/** The upstream groups, which the balancer rewrites at runtime. */
-type Upstream = "readers" | "leader" | "followers";
 
 export function proxyPass(upstream: Upstream, nodes: readonly BalancedNode[]): string {
   return `proxy_pass ${nodes.some(({ secure }) => secure) ? "https" : "http"}://${upstream};`;

@@ -97,7 +97,7 @@ function redirectLocations(spec: ClusterSpec, nodes: readonly BalancedNode[]): s
 function healthOnlyLocations(spec: ClusterSpec, nodes: readonly BalancedNode[], otherwise: string[]): string[] {
   return [
     ...block("location /", otherwise),
-    ...healthLocation(spec, proxyPass("readers", nodes)),
+    ...healthLocation(spec, proxyPass("$group_unlimited_readers", nodes)),
     ...problemLocations(responseHeaders(spec), spec),
   ];
 }

@@ -3,7 +3,7 @@ import type { RouteClass, WorkloadRoutes } from "../routes.ts";
 const contentPath = "/(?:v2|api/v1/artifacts)/";
 
 /** Any node can continue an upload, but only the one that received the earlier chunks has their running digest. */
-const upload: RouteClass = {
+const write: RouteClass = {
   kind: "write",
   upstream: "leader",
   retry: "unsent",
@@ -16,6 +16,19 @@ const upload: RouteClass = {
     description: "artifacts.max_artifact_size",
   },
 };
+
+/** containerd retries a 429 at once, and gives up after five attempts. */
+const pull: RouteClass = {
+  kind: "read",
+  upstream: "any",
+  retry: "idempotent",
+  streaming: "response",
+  rateLimit: "delayed",
+};
+
+/** Requests for manifests and names, which transfer no blob. */
+const metadataPath =
+  "/(?:v2/(?:_catalog|.+/(?:manifests|tags|referrers)/[^/]+)?$|api/v1/artifacts/.+/-/(?:tags|versions|retention))";
 
 /** The OCI specification has no codes for server errors. Docker's clients know `UNAVAILABLE` and `UNKNOWN`. */
 const errorCodes: Readonly<Record<number, string>> = {
@@ -33,15 +46,20 @@ function formatError(status: number, message: string): object {
 export const routes: WorkloadRoutes = {
   table: {
     classes: {
-      upload,
+      upload: { ...write, pool: "transfers" },
       // A second attempt would fail its own precondition, or find that its upload no longer exists.
-      put: { ...upload, retry: "never" },
-      download: { kind: "read", upstream: "any", retry: "idempotent", streaming: "response" },
+      put: { ...write, pool: "transfers", retry: "never" },
+      publish: { ...write, retry: "never" },
+      download: { ...pull, pool: "transfers" },
+      lookup: pull,
     },
     matches: [
+      { methods: ["PUT"], path: metadataPath, class: "publish" },
+      { methods: ["GET"], path: metadataPath, class: "lookup" },
+      { methods: ["HEAD"], path: contentPath, class: "lookup" },
       { methods: ["PUT"], path: contentPath, class: "put" },
       { methods: ["POST", "PATCH"], path: contentPath, class: "upload" },
-      { methods: ["GET", "HEAD"], path: contentPath, class: "download" },
+      { methods: ["GET"], path: contentPath, class: "download" },
     ],
   },
   errorDocument: { path: "/v2/", format: formatError },

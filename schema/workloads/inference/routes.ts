@@ -11,6 +11,7 @@ const methods = ["POST", "DELETE", "HEAD"] as const;
 const streamed = {
   kind: "inference",
   upstream: "any",
+  pool: "streams",
   streaming: "response",
   timeout: (spec: ClusterSpec): string => spec.loadBalancer.timeouts.inference,
 } as const;
@@ -32,6 +33,7 @@ export const routes: WorkloadRoutes = {
       blobs: {
         ...streamed,
         retry: "unsent",
+        pool: "transfers",
         streaming: "both",
         maxBody: { size: (spec) => spec.storage.maxSize, path: blobsPath, description: "storage.max_size for blobs" },
       },

@@ -1,6 +1,7 @@
 import type { TypedWorkload } from "../definition.ts";
 import { taskMetrics } from "./metrics.ts";
 import { tasks } from "./options.ts";
+import { table } from "./routes.ts";
 import { rules } from "./rules.ts";
 import { system } from "./system.ts";
 import { data } from "./data.ts";
@@ -11,7 +12,7 @@ const shape = { name: "tasks", system, options: tasks, metrics: taskMetrics } as
 export const tasksWorkload: TypedWorkload<typeof shape> = {
   ...shape,
   data,
-  routes: { untimed: ["/api/(v1/)?tasks/claim"], openApiFile: "openapi.json" },
+  routes: { table, untimed: ["/api/(v1/)?tasks/claim"], openApiFile: "openapi.json" },
   rules,
   queue: { metric: taskMetrics.tasks, labels: { status: "pending" }, scope: "cluster" },
 };
