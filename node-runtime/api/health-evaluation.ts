@@ -1,12 +1,12 @@
 /** Evaluates the node's health in one place, so that probes, status and metrics always agree. */
 import { backupConflict } from "@quorumkit/schema";
+import { getPeerProblems, isShared, slow } from "../fault-tolerance/reconciler/plan/peers.ts";
 import type { BackupService } from "../backup/service.ts";
 import { readBackupStatus } from "../backup/status.ts";
 import { clockCheck } from "../cluster/clock-skew.ts";
 import type { ClusterHandle } from "../cluster/cluster.ts";
 import { redundancyCheck } from "../cluster/membership/member-views.ts";
 import { type LiveConfig, getRedactedReloadError } from "../config/live-config.ts";
-import type { WorkloadSlot } from "./deps.ts";
 import { StoreClosedError } from "../store/errors.ts";
 import type { StoreStatus } from "../store/store.ts";
 import type { HealthCheck } from "../common/health-check.ts";
@@ -14,6 +14,7 @@ import { stuckMilliseconds, type EventLoopMonitor } from "../common/event-loop.t
 import type { CertificateSet } from "../tls/certificates.ts";
 import type { DeferredStore } from "../store/deferred-store.ts";
 import { withTimeout } from "../common/phases.ts";
+import type { WorkloadSlot } from "./deps.ts";
 import type { NodeState } from "./node-state.ts";
 
 interface HealthSources {
@@ -93,20 +94,22 @@ export async function evaluateReadiness(sources: HealthSources): Promise<{ ready
 }
 
 /**
- * Evaluates liveness, which fails only if a restart would help. A full queue, a full disk or a drain does not fail it.
- * Neither does corruption: the node would not start again, and the readable data would become unavailable.
+ * Evaluates liveness, which fails only if a restart would help. A full queue, a full disk or a drain does not fail it,
+ * nor does an overload of all members. Neither does corruption:
+ * the node would not start again, and the readable data would become unavailable.
  */
 export async function evaluateLiveness(
   sources: HealthSources,
 ): Promise<{ alive: boolean; status: HealthCheck["status"]; reasons: string[] }> {
   const { state, loop } = sources;
   const fatal: string[] = [];
+  const warnings: string[] = [];
   if (loop.stuck) {
-    fatal.push(
+    const peers = getPeerProblems(sources.config.current.node.id, sources.cluster?.current?.nodes() ?? []);
+    (isShared([slow], peers) ? warnings : fatal).push(
       `the event loop is stuck: the mean delay is ${Math.round(loop.delay.meanMilliseconds)} ms (limit: ${stuckMilliseconds} ms)`,
     );
   }
-  const warnings: string[] = [];
   if (state.phase === "ready") {
     const probe = await probeStore(sources);
     if (probe.state === "failed")

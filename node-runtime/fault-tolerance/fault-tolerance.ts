@@ -1,15 +1,17 @@
 /** The node's fault tolerance subsystem. Every part can be reconfigured, enabled or disabled at runtime. */
+import { setTimeout as delay } from "node:timers/promises";
 import { parseDuration, quotaOf, type Change } from "@quorumkit/schema";
 import type { Logger } from "pino";
 import { DisruptionBudget } from "../cluster/disruption-budget.ts";
 import { Retrier } from "../common/retrier.ts";
+import { slow } from "./reconciler/plan/peers.ts";
 import { adaptableOptions, ConfigAdapter, type StabilityFacts } from "./adaptation.ts";
 import { Detection, detectionSettings } from "./detection/detection.ts";
 import { getHeartbeats } from "./detection/suspicions.ts";
 import { UsageMeter } from "./detection/usage.ts";
 import { RemediationActions } from "./reconciler/actions/remediation-actions.ts";
 import { SelfHealing } from "./reconciler/self-healing.ts";
-import { FactsReader } from "./reconciler/state/health-facts.ts";
+import { FactsReader, isLoopSlow } from "./reconciler/state/health-facts.ts";
 import type { HealingResult } from "./reconciler/types.ts";
 import { CheckpointFile } from "./learning.ts";
 import { pointInterval } from "./performance.ts";
@@ -19,6 +21,9 @@ import { faultToleranceSettings, type FaultToleranceSettings } from "./settings.
 import { Overrides } from "./switch.ts";
 import { type FaultToleranceSources, signalNames } from "./types.ts";
 import { PassiveMonitors } from "./monitors.ts";
+
+/** One window of a member's event loop monitor, and one heartbeat of its presence record. */
+const peerReportMilliseconds = 9_000;
 
 type TaskName = "healing" | "learning" | "redundancy" | "tracking" | "adaptation" | "checkpoint";
 
@@ -41,6 +46,7 @@ export class FaultTolerance {
   /** Counted since the last adaptation round. */
   #attempts = 0;
   #nodeFailures = 0;
+  #slowUntil = 0;
   #unsubscribe: (() => void) | undefined;
 
   /** Nothing runs until `start` is called. */
@@ -98,6 +104,13 @@ export class FaultTolerance {
 
   get detection(): Detection {
     return this.#detection;
+  }
+
+  /** For the presence record. Health checks are too far apart to see every stall of the event loop. */
+  reportProblems(): string[] {
+    const now = performance.now();
+    if (isLoopSlow(this.#sources.loop.delay)) this.#slowUntil = now + 3 * peerReportMilliseconds;
+    return [...new Set([...this.healing.problems, ...(now < this.#slowUntil ? [slow] : [])])].sort();
   }
 
   /** Requires an open store. Never rejects: if the checkpoint is unreadable, learning starts from scratch. */
@@ -167,17 +180,22 @@ export class FaultTolerance {
 
   #createHealing(): SelfHealing {
     const { nodeId, meter, now, store, cluster, engine } = this.#sources;
+    const facts = new FactsReader({
+      ...this.#sources,
+      samples: () => this.#detection.collector.samples(),
+      detection: () => this.#detection.view(),
+    });
     return new SelfHealing({
       nodeId,
       meter,
       now,
       log: this.#log,
       budget: this.budget,
-      facts: new FactsReader({
-        ...this.#sources,
-        samples: () => this.#detection.collector.samples(),
-        detection: () => this.#detection.view(),
-      }),
+      facts,
+      awaitPeers: async (signal) => {
+        await delay(peerReportMilliseconds, undefined, { signal }).catch(() => undefined);
+        return facts.readPeers();
+      },
       actions: new RemediationActions(this.#sources),
       settings: () => this.#settings,
       elapsed: () => performance.now(),

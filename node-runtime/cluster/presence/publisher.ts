@@ -96,6 +96,7 @@ interface PresenceSources {
   keys: NonNullable<PresenceRecord["keys"]>;
   /** Whether the node has been notified of an upcoming stop. */
   stopping: boolean;
+  problems?: string[];
 }
 
 export function createPresenceRecord({
@@ -107,6 +108,7 @@ export function createPresenceRecord({
   redundancy,
   keys,
   stopping,
+  problems = [],
 }: PresenceSources): PresenceRecord {
   const host = node.address ?? api.host;
   const port = tlsPortOf(api) ?? api.port;
@@ -127,6 +129,7 @@ export function createPresenceRecord({
     ready,
     ...(redundancy && { redundancy: toRedundancyReport(redundancy) }),
     keys,
+    ...(problems.length > 0 ? { problems } : {}),
     ...(stopping ? { stopping } : {}),
   };
 }

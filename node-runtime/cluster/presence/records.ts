@@ -25,6 +25,8 @@ export const presenceRecord = z.object({
   redundancy: redundancyReport.optional(),
   /** The credentials that it accepts and presents, by kind, as non-secret names. Earlier releases omit this. */
   keys: z.record(z.string(), z.object({ accepts: z.array(z.string()), shows: z.string() })).optional(),
+  /** What self-healing has found on the node, such as `slow` or `memory`. */
+  problems: z.array(z.string()).optional(),
   /** The node has been notified of an upcoming stop but has not begun to shut down. */
   stopping: z.boolean().optional(),
   /** Set in the last write of a graceful shutdown. A crashed node cannot set it. */

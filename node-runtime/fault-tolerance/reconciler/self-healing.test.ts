@@ -25,6 +25,7 @@ const etcdHangs: HealthFacts = {
   hollow: false,
   leads: false,
   otherVoters: 2,
+  peers: new Map([["node-2", []]]),
   predictions: [],
   suspicions: [],
 };
@@ -75,6 +76,7 @@ interface Options {
   run?: () => Promise<string>;
   store?: BudgetStore | null;
   recoveryTimeout?: number;
+  laterPeers?: HealthFacts["peers"];
   /** `fault_tolerance.self_healing`, as in a config file. */
   selfHealing?: object;
 }
@@ -102,6 +104,7 @@ function setUp({
   const healing = new SelfHealing({
     nodeId: "node-1",
     facts: { read: () => Promise.resolve(facts) },
+    awaitPeers: () => Promise.resolve(options.laterPeers ?? facts.peers),
     actions: {
       run: ({ action }) => {
         done.push(action);

@@ -4,6 +4,7 @@ import type { HealingMeter, HealingEvent } from "../../metrics/healing-meter.ts"
 import { HealingOutcomes } from "../learning.ts";
 import type { FaultToleranceSettings } from "../settings.ts";
 import type { SignalName } from "../types.ts";
+import { findBetterPeer, listProblems } from "./plan/peers.ts";
 import { acquireDisruption, type DisruptionGuardOptions } from "./guards.ts";
 import { findCandidates, planHealing, type TargetHistory } from "./plan/healing.ts";
 import { type ActionOutcome, type AdmittedAction, Reconciler, RefusedError } from "./reconciler.ts";
@@ -21,6 +22,8 @@ import {
 
 export interface SelfHealingOptions extends DisruptionGuardOptions {
   readonly facts: { read: () => Promise<HealthFacts> };
+  /** Waits until the other members have had time to report what this node has just observed. */
+  readonly awaitPeers: (signal: AbortSignal) => Promise<HealthFacts["peers"]>;
   readonly actions: { run: (candidate: Candidate, signal: AbortSignal) => Promise<string> };
   readonly meter: HealingMeter;
   readonly settings: () => FaultToleranceSettings;
@@ -66,6 +69,7 @@ export class SelfHealing extends Reconciler<NodeState, HealingAction> {
   readonly #restartingSince = new Map<string, number>();
   #results: HealingResult[] = [];
   #health: HealthScore | null = null;
+  #problems: readonly string[] = [];
   #lowest: number | null = null;
   #attempt: Promise<unknown> | undefined;
   #stop = new AbortController();
@@ -79,6 +83,10 @@ export class SelfHealing extends Reconciler<NodeState, HealingAction> {
   /** Null before the first round, and while self-healing is off. */
   get health(): HealthScore | null {
     return this.#health;
+  }
+
+  get problems(): readonly string[] {
+    return this.#problems;
   }
 
   /** The latest attempts, newest first. */
@@ -120,6 +128,7 @@ export class SelfHealing extends Reconciler<NodeState, HealingAction> {
     for (const state of [this.#history, this.#logged, this.#refusals, this.#restartingSince]) state.clear();
     this.#results = [];
     this.#health = null;
+    this.#problems = [];
     this.#lowest = null;
   }
 
@@ -128,6 +137,7 @@ export class SelfHealing extends Reconciler<NodeState, HealingAction> {
     const health = healthScore(facts);
     if (signal?.aborted !== true) {
       this.#health = health;
+      this.#problems = listProblems(facts, health, this.#options.settings().healing.threshold);
       this.#lowest = Math.min(this.#lowest ?? 1, health.score);
     }
     return { facts, health };
@@ -157,6 +167,7 @@ export class SelfHealing extends Reconciler<NodeState, HealingAction> {
     const { healing, recoveryTimeout } = settings();
     const { target, disruptive } = getActionKind(candidate.action);
     const stop = this.#stop.signal;
+    const successor = target === "leadership" ? await this.#chooseSuccessor(stop) : undefined;
     const signal = AbortSignal.any([stop, AbortSignal.timeout(recoveryTimeout)]);
     const guard = { ...this.#options, rollCall: () => raceAbort(rollCall(), signal) };
     const durations = { holdMilliseconds: recoveryTimeout, restMilliseconds: healing.interval };
@@ -169,14 +180,23 @@ export class SelfHealing extends Reconciler<NodeState, HealingAction> {
       const record = target in supervised ? undefined : meter.track(target);
       record?.recordFailure();
       record?.recordStart();
-      const detail = await raceAbort(actions.run(candidate, signal), signal).catch((error: unknown) => {
-        if (stop.aborted) throw new Error("the node is stopping, or self-healing was switched off");
-        throw signal.aborted ? new Error("it took longer than fault_tolerance.recovery_timeout") : error;
-      });
+      const detail = await raceAbort(actions.run({ ...candidate, successor }, signal), signal).catch(
+        (error: unknown) => {
+          if (stop.aborted) throw new Error("the node is stopping, or self-healing was switched off");
+          throw signal.aborted ? new Error("it took longer than fault_tolerance.recovery_timeout") : error;
+        },
+      );
       record?.recordServing();
       return detail;
     };
     return { run, release };
+  }
+
+  async #chooseSuccessor(stop: AbortSignal): Promise<string> {
+    const own = this.#problems;
+    const successor = findBetterPeer(own, await this.#options.awaitPeers(stop));
+    if (successor === undefined || stop.aborted) throw new RefusedError("cooldown", "no other member is doing better");
+    return successor;
   }
 
   protected record(candidate: HealingAction, outcome: ActionOutcome): void {

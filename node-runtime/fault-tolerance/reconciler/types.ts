@@ -64,6 +64,8 @@ export interface HealthFacts {
   readonly leads: boolean;
   /** Number of other healthy voters. */
   readonly otherVoters: number;
+  /** The problems of the other voters, by node ID. */
+  readonly peers: ReadonlyMap<string, readonly string[]>;
   readonly predictions: readonly Prediction[];
   readonly suspicions: readonly Suspicion[];
 }
@@ -113,6 +115,8 @@ export interface Candidate {
   readonly cause: "health" | "limit" | "prediction" | "hollow";
   readonly score: number;
   readonly reason: string;
+  /** The member that is to become the leader. */
+  readonly successor?: string | undefined;
 }
 
 /** Rejections by the node's own planner. */

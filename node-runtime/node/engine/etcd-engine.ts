@@ -1,8 +1,8 @@
 /** The engine of a clustered node: a managed or external etcd, the store on top of it, and the cluster. */
 import { readFile } from "node:fs/promises";
-import { getRedundancy } from "../../api/deps.ts";
 import { type NodeConfig, parseDuration, parseSize } from "@quorumkit/schema";
 import type { Logger } from "pino";
+import { getRedundancy } from "../../api/deps.ts";
 import { etcdSource } from "../../backup/writer/etcd-source.ts";
 import { offloadedSource } from "../../backup/writer/offloaded-source.ts";
 import { DisruptionBudget } from "../../cluster/disruption-budget.ts";
@@ -107,6 +107,7 @@ async function open(node: NodeComponents, cleanup: CleanupStack): Promise<Engine
         ready: state.phase === "ready",
         redundancy: getRedundancy(deps),
         keys: deps.keys.describe(),
+        problems: deps.faultTolerance.reportProblems(),
         stopping: state.stopAnnounced(deps.now()),
       }),
     peerAt: (address) =>

@@ -76,8 +76,8 @@ export class RemediationActions {
       return `the database shrank from ${before.size} to ${after.size} bytes`;
     },
     "collect-garbage": () => Promise.resolve(`resident memory shrank by ${collectGarbage()} bytes`),
-    "move-leadership": () => this.#moveLeadership(),
-    "fail-over": () => this.#moveLeadership(),
+    "move-leadership": ({ successor }) => this.#moveLeadership(successor),
+    "fail-over": ({ successor }) => this.#moveLeadership(successor),
   };
 
   async #compact(kept: number): Promise<string> {
@@ -90,10 +90,11 @@ export class RemediationActions {
     return `compacted the history up to revision ${target}`;
   }
 
-  async #moveLeadership(): Promise<string> {
+  async #moveLeadership(successor: string | undefined): Promise<string> {
     const cluster = this.#sources.cluster();
     if (cluster === undefined) throw new Error("the node has not joined its cluster yet");
-    const { moved, leader } = await cluster.membership.transferLeadership();
+    if (cluster.raftStatus().role !== "leader") return "the leader has already changed";
+    const { moved, leader } = await cluster.membership.transferLeadership(successor);
     if (!moved) throw new Error("no other member could become the leader");
     return `${leader.nodeId ?? leader.id} is now the leader`;
   }

@@ -4,8 +4,8 @@ import fc from "fast-check";
 import { strategies, type Strategy } from "../../settings.ts";
 import type { Prediction } from "../../types.ts";
 import { actionKinds, getActionKind, type ActionName, type Candidate, type HealthFacts } from "../types.ts";
-import { findCandidates, planHealing, type PlanInput, type TargetHistory } from "./healing.ts";
 import { healthScore } from "../state/health-facts.ts";
+import { findCandidates, planHealing, type PlanInput, type TargetHistory } from "./healing.ts";
 
 const calm: HealthFacts = {
   at: 0,
@@ -21,6 +21,7 @@ const calm: HealthFacts = {
   hollow: false,
   leads: true,
   otherVoters: 2,
+  peers: new Map([["node-2", []]]),
   predictions: [],
   suspicions: [],
 };

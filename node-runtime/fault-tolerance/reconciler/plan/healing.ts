@@ -15,6 +15,7 @@ import {
   type Rejection,
   restartAction,
 } from "../types.ts";
+import { findBetterPeer, isShared, listProblems, slow } from "./peers.ts";
 
 interface PlanSettings {
   /** Minimum time between attempts on one target, in ms. */
@@ -139,16 +140,17 @@ export function findCandidates(facts: HealthFacts, health: HealthScore, settings
       reason: "most of the database file is unused (fragmentation)",
     });
   }
-  const usable = found.filter(({ action }) => applies(action, facts));
+  const problems = listProblems(facts, health, threshold);
+  const usable = found.filter(({ action }) => applies(action, facts, problems));
   usable.sort((left, right) => left.score - right.score);
   return usable.filter(({ action }, index) => usable.findIndex((other) => other.action === action) === index);
 }
 
-function applies(action: ActionName, facts: HealthFacts): boolean {
+function applies(action: ActionName, facts: HealthFacts, problems: readonly string[]): boolean {
   switch (action) {
     case "move-leadership":
     case "fail-over":
-      return facts.leads && facts.otherVoters > 0;
+      return facts.leads && facts.otherVoters > 0 && findBetterPeer(problems, facts.peers) !== undefined;
     case "reclaim-space":
       return facts.noSpace && facts.leads;
     case "compact":
@@ -157,8 +159,16 @@ function applies(action: ActionName, facts: HealthFacts): boolean {
     case "defragment":
       return !facts.noSpace && (facts.reclaimable ?? 0) >= minReclaimableRatio;
     default:
-      return true;
+      return !isEngineOverloaded(getActionKind(action).target, facts);
   }
+}
+
+/** After this long, an unresponsive engine counts as hung even if the other members are no better. */
+const maxOverloadMilliseconds = 120_000;
+
+function isEngineOverloaded(name: string, { engines, peers }: HealthFacts): boolean {
+  const engine = engines[name];
+  return engine?.state === "silent" && engine.milliseconds < maxOverloadMilliseconds && isShared([name, slow], peers);
 }
 
 function describeCheck({ name, reason }: CheckScore): string {

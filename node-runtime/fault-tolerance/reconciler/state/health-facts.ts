@@ -10,6 +10,7 @@ import {
   signalNames,
   type SignalSample,
 } from "../../types.ts";
+import { getPeerProblems } from "../plan/peers.ts";
 import type { CheckName, CheckScore, HealthFacts, HealthScore, ComponentState } from "../types.ts";
 
 interface FactSources extends Pick<FaultToleranceSources, "nodeId" | "engine" | "engines" | "loop" | "now"> {
@@ -66,9 +67,14 @@ export class FactsReader {
       ...database,
       leads: cluster?.raftStatus().role === "leader",
       otherVoters: voters.filter(({ member, healthy }) => healthy && member.nodeId !== nodeId).length,
+      peers: this.readPeers(),
       predictions: view.predictions,
       suspicions: view.suspicions,
     };
+  }
+
+  readPeers(): HealthFacts["peers"] {
+    return getPeerProblems(this.#sources.nodeId, this.#sources.engine()?.cluster?.nodes() ?? []);
   }
 
   async #store(): Promise<Pick<HealthFacts, "storeProblem" | "commitMilliseconds">> {
@@ -171,6 +177,10 @@ const stuckMilliseconds = 5_000;
 
 /** Predictions and suspicions lower the score by at most this much, because this node has not failed yet. */
 const maxWarningPenalty = 0.25;
+
+export function isLoopSlow({ meanMilliseconds, maximumMilliseconds }: HealthFacts["loop"]): boolean {
+  return meanMilliseconds > scales.loopMean.from || maximumMilliseconds > scales.loopMaximum.from;
+}
 
 export function healthScore(facts: HealthFacts): HealthScore {
   const { loop, commitMilliseconds, signals, predictions, suspicions } = facts;
