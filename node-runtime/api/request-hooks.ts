@@ -1,78 +1,16 @@
 /** Hooks that run first for each request: they set the request ID header, record metrics, and admit or reject it. */
 import { parseDuration } from "@quorumkit/schema";
-import type { FastifyInstance, FastifyReply, FastifyRequest, RouteOptions } from "fastify";
-import { allowSignedRequests, isSigned } from "../cluster/peer-auth/peer-authenticator.ts";
-import { getRouteAccess, type Guard } from "../http/access/guard.ts";
-import { getPrincipalLimits } from "../http/access/principal-limits.ts";
-import type { Principal } from "../http/access/keyring.ts";
+import type { FastifyInstance, RouteOptions } from "fastify";
+import { allowSignedRequests } from "../cluster/peer-auth/peer-authenticator.ts";
+import { getRouteAccess } from "../http/access/guard.ts";
 import { OpenRequests } from "../http/access/open-requests.ts";
-import { type Quota, quotaExceeded, type Quotas } from "../http/access/quotas.ts";
 import { ActiveRequests } from "../http/active-requests.ts";
 import { ConnectionLimiter } from "../http/connection-limiter.ts";
 import { Deadlines, provideClientSignal } from "../http/deadlines.ts";
 import { ApiProblem, type ProblemCode } from "../http/problem.ts";
 import { requestIdHeader } from "../http/request.ts";
+import { RequestAdmission } from "./request-admission.ts";
 import type { AppDeps } from "./deps.ts";
-
-/** Admits a request: applies the rate limit of its address, authenticates it and charges its quota. */
-class RequestAdmission {
-  readonly #guard: Guard;
-  readonly #quotas: Quotas;
-  readonly #now: () => number;
-  readonly #open: OpenRequests;
-
-  constructor({ guard, quotas, now }: { guard: Guard; quotas: Quotas; now: () => number }, open: OpenRequests) {
-    this.#open = open;
-    this.#guard = guard;
-    this.#quotas = quotas;
-    this.#now = now;
-  }
-
-  /**
-   * Returns undefined if the request is admitted immediately, so the hot path allocates no promise. @throws ApiProblem (or
-   * rejects with it) if the request is denied; store errors if the quota cannot be counted
-   */
-  admit(request: FastifyRequest, reply: FastifyReply): Promise<void> | undefined {
-    const { config } = request.routeOptions;
-    this.#guard.requireAllowedHost(request);
-    if (config.always !== true) this.#guard.limitAddress(request);
-    // The peer authenticator verifies the signature once the body has arrived, before the route runs.
-    if (config.peers === true && isSigned(request)) return undefined;
-    // A path without a route needs no authorization.
-    const principal = this.#guard.admit(request, config.access ?? "public", config.permission);
-    return principal instanceof Promise
-      ? principal.then((found) => this.#enter(found, request, reply))
-      : this.#enter(principal, request, reply);
-  }
-
-  #enter(principal: Principal | undefined, request: FastifyRequest, reply: FastifyReply): Promise<void> | undefined {
-    const { config } = request.routeOptions;
-    if (config.stream === true || config.endsWithHolder === true) {
-      this.#open.track(request, reply, principal?.expiresAt);
-    }
-    if (principal === undefined) return undefined;
-    request.holderLimits = getPrincipalLimits(principal);
-    const kind = config.quota;
-    const limit = kind === undefined ? undefined : principal.quotas[kind];
-    return kind === undefined || limit === undefined
-      ? undefined
-      : this.#chargeQuota({ key: principal.name, kind, limit }, reply);
-  }
-
-  #chargeQuota(quota: Quota, reply: FastifyReply): Promise<void> | undefined {
-    const at = this.#now();
-    const settle = (taken: boolean): void => {
-      if (!taken) throw quotaExceeded(quota, this.#quotas.resetsAt(), this.#now());
-      reply.raw.once("close", () => {
-        if (reply.raw.statusCode >= 400) this.#quotas.refund(quota, at);
-      });
-    };
-    const taken = this.#quotas.take(quota);
-    if (taken instanceof Promise) return taken.then(settle);
-    settle(taken);
-    return undefined;
-  }
-}
 
 /** Adds the hook that every request passes through. This is the hot path: avoid promises and allocations. */
 export function registerRequestHooks(app: FastifyInstance, deps: AppDeps): void {
@@ -80,7 +18,7 @@ export function registerRequestHooks(app: FastifyInstance, deps: AppDeps): void 
   const deadlines = new Deadlines(app, parseDuration(deps.config.current.api.requestTimeout));
   const connections = new ConnectionLimiter(deps.config.current.network.maxConcurrentConnections);
   const open = new OpenRequests(deps.guard, deps.now);
-  const admission = new RequestAdmission(deps, open);
+  const admission = new RequestAdmission(deps, open, connections);
   const active = new ActiveRequests();
   app.decorate("activeRequests", active);
   app.decorateRequest("holder", null);

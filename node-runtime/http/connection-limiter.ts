@@ -9,13 +9,44 @@ import { ApiProblem } from "./problem.ts";
 
 export const reservedConnections = 256;
 
+/** The other connections are for short requests. */
+const longLivedShare = 0.75;
+
+/** Closes the connection, because a rejected client would otherwise keep one of those that short requests need. */
+export function tooManyOpen(detail: string): ApiProblem {
+  const headers = { "retry-after": "5", connection: "close" };
+  return new ApiProblem("overloaded", detail, { headers, members: { outcome: "not-applied" } });
+}
+
 /** Tracks the connections of a server that may stay open. */
 export class ConnectionLimiter {
   readonly #limit: number;
   readonly #kept = new Set<Socket>();
 
+  readonly #longLived = new Set<FastifyReply>();
+
   constructor(limit: number) {
     this.#limit = limit;
+  }
+
+  /** Counts a long poll, stream or transfer. @throws ApiProblem `overloaded` if they have used up their share */
+  admitLongLived(request: FastifyRequest, reply: FastifyReply): void {
+    const { stream, waits, untimed, access } = request.routeOptions.config;
+    const isLongLived = waits === true || ((stream === true || untimed === true) && access !== "admin");
+    if (isLongLived && request.method !== "HEAD") this.hold(reply);
+  }
+
+  /** Counts any request as long-lived. Idempotent. @throws ApiProblem `overloaded` */
+  hold(reply: FastifyReply): void {
+    if (reply.raw.closed || this.#longLived.has(reply)) return;
+    const limit = Math.floor(this.#limit * longLivedShare);
+    if (this.#longLived.size >= limit) {
+      throw tooManyOpen(
+        `${limit} long polls, streams and transfers are open, which is the limit (three quarters of network.max_concurrent_connections)`,
+      );
+    }
+    this.#longLived.add(reply);
+    reply.raw.once("close", () => this.#longLived.delete(reply));
   }
 
   /** @throws ApiProblem `overloaded` if only reserved connections are left and the request may not use them */
@@ -30,12 +61,8 @@ export class ConnectionLimiter {
     }
     // Set on the raw response, because some routes bypass Fastify.
     reply.raw.setHeader("connection", "close");
-    const { always, access, peers, waits } = request.routeOptions.config;
-    if (waits !== true && (always === true || access === "admin" || peers === true)) return;
-    const detail = `too many connections: the limit is ${this.#limit} (network.max_concurrent_connections)`;
-    throw new ApiProblem("overloaded", detail, {
-      headers: { "retry-after": "5" },
-      members: { outcome: "not-applied" },
-    });
+    const { always, access, peers, waits, rateLimit } = request.routeOptions.config;
+    if (waits !== true && (always === true || access === "admin" || peers === true || rateLimit === "exempt")) return;
+    throw tooManyOpen(`too many connections: the limit is ${this.#limit} (network.max_concurrent_connections)`);
   }
 }

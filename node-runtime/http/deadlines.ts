@@ -4,7 +4,7 @@
  */
 import type { FastifyInstance, FastifyReply, FastifyRequest } from "fastify";
 import { InFlightList, type InFlightEntry } from "../common/in-flight.ts";
-import { onTerminate } from "./access/open-requests.ts";
+import { onTerminate, terminateRequest } from "./access/open-requests.ts";
 import { ApiProblem } from "./problem.ts";
 
 const sweepIntervalMs = 1_000;
@@ -52,7 +52,9 @@ export class Deadlines {
       this.#inFlight.remove(entry);
       if (reply.sent) continue;
       const detail = `the request exceeded api.request_timeout (${this.#limit} ms); a write may or may not have been applied`;
-      void reply.send(new ApiProblem("deadline-exceeded", detail));
+      const problem = new ApiProblem("deadline-exceeded", detail);
+      void reply.send(problem);
+      terminateRequest(reply, problem);
     }
   }
 }
@@ -102,11 +104,18 @@ const maximumDelay = 1_000;
  */
 export function registerLoadShedding(app: FastifyInstance, delay: () => number): void {
   app.addHook("onRequest", (request, _reply, done) => {
-    const accepted = delay() <= maximumDelay || request.routeOptions.config.always === true;
+    const accepted = delay() <= maximumDelay || isExemptFromShedding(request);
     if (accepted) done();
     else
       done(
-        new ApiProblem("overloaded", "the node is overloaded; try again later", { headers: { "retry-after": "2" } }),
+        new ApiProblem("overloaded", "the node is overloaded; try again later", {
+          headers: { "retry-after": "2" },
+          members: { outcome: "not-applied" },
+        }),
       );
   });
+}
+
+function isExemptFromShedding({ routeOptions: { config } }: FastifyRequest): boolean {
+  return config.always === true || config.rateLimit === "exempt";
 }

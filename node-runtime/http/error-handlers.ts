@@ -193,6 +193,8 @@ const unloggedCodes: ReadonlySet<string> = new Set<ProblemCode>([
   "not-ready",
   "shutting-down",
   "no-primary",
+  // A log line for each shed request would add to the load.
+  "overloaded",
 ]);
 
 /** Converts the error of a request to a problem, and logs it if it is the node's failure. */

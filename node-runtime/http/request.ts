@@ -21,6 +21,11 @@ declare module "fastify" {
     endsWithHolder?: boolean;
     /** Exempt from api.request_timeout. Its duration does not reflect the node's latency. */
     untimed?: boolean;
+    /**
+     * By default, a request above a rate limit gets 429. `delayed`: it waits instead. `exempt`: it continues work that was
+     * already admitted, so neither rate limits nor load shedding apply unless its client keeps failing.
+     */
+    rateLimit?: "delayed" | "exempt";
     /** False for POST routes that only read, or that nodes call constantly: only rejections are audited. */
     audited?: boolean;
     /** Served even before the node is ready, and while it drains or is overloaded. */

@@ -4,10 +4,11 @@ import type { IncomingHttpHeaders } from "node:http";
 import { setTimeout as delay } from "node:timers/promises";
 import type { FastifyInstance } from "fastify";
 import { createNetworkCheck, type NetworkCheck } from "../common/networks.ts";
+import { ApiProblem } from "./problem.ts";
 
 /** Container addresses are reused, so an address that no longer resolves loses trust within seconds. */
 const refreshMilliseconds = 5_000;
-/** If DNS fails, a name's last addresses stay trusted for this long. */
+/** If a name no longer exists, its last addresses stay trusted for this long. If DNS fails, they stay until it responds. */
 const maxStaleMs = 10_000;
 const lookupTimeoutMs = 2_000;
 /** The pause between two lookups that unknown addresses trigger. */
@@ -36,6 +37,8 @@ export class TrustedProxies {
   readonly #untrusted = new Map<string, number>();
   readonly #timer: NodeJS.Timeout;
   #trusted: NetworkCheck;
+  /** Whether the latest lookup of some name ended without a result. */
+  #isIncomplete = false;
   #running: Promise<void> | undefined;
   #next: Promise<void> | undefined;
 
@@ -59,6 +62,7 @@ export class TrustedProxies {
   /**
    * Resolves once it is known whether a forwarded request comes from a proxy, or returns undefined if that is already known.
    * A new address waits for a lookup that starts after its request, because one in progress may miss it.
+   * @throws ApiProblem (as a rejection) if DNS fails, because a proxy must not be mistaken for a client
    */
   verify({ headers, socket }: ForwardedRequest): Promise<void> | undefined {
     const { remoteAddress: address } = socket;
@@ -66,6 +70,13 @@ export class TrustedProxies {
     if ((this.#untrusted.get(address) ?? 0) > this.#now()) return undefined;
     return this.refresh().then(() => {
       if (this.trusts(address)) return;
+      if (this.#isIncomplete) {
+        const detail = `cannot tell whether ${address} is in api.trusted_proxies, because a DNS lookup failed`;
+        throw new ApiProblem("not-ready", detail, {
+          headers: { "retry-after": "1" },
+          members: { outcome: "not-applied" },
+        });
+      }
       if (this.#untrusted.size >= maxUntrusted) this.#untrusted.clear();
       this.#untrusted.set(address, this.#now() + refreshMilliseconds);
     });
@@ -110,16 +121,19 @@ export class TrustedProxies {
       throw new Error("the DNS lookup timed out");
     });
     timeout.catch(() => undefined);
+    let isIncomplete = false;
     await Promise.all(
       [...this.#resolved].map(async ([name, before]) => {
         try {
           this.#resolved.set(name, { addresses: await Promise.race([this.#resolve(name), timeout]), at: this.#now() });
-        } catch {
-          if (before.at + maxStaleMs <= this.#now()) this.#resolved.set(name, { addresses: [], at: before.at });
+        } catch (error) {
+          if ((error as NodeJS.ErrnoException).code !== "ENOTFOUND") isIncomplete = true;
+          else if (before.at + maxStaleMs <= this.#now()) this.#resolved.set(name, { addresses: [], at: before.at });
         }
       }),
     );
     limit.abort();
+    this.#isIncomplete = isIncomplete;
     this.#trusted = createNetworkCheck([
       ...this.#networks,
       ...[...this.#resolved.values()].flatMap(({ addresses }) => addresses),
@@ -136,7 +150,7 @@ export function registerTrustedProxies(app: FastifyInstance, proxies: TrustedPro
     };
     const verifying = proxies.verify(request.raw);
     if (verifying === undefined) pinAddress();
-    else void verifying.then(pinAddress);
+    else verifying.then(pinAddress, request.routeOptions.config.always === true ? pinAddress : done);
   });
   app.addHook("onClose", (_app, done) => {
     proxies.close();

@@ -6,6 +6,7 @@ import type { ServerResponse } from "node:http";
 import type { FastifyInstance } from "fastify";
 import type { ZodTypeProvider } from "fastify-type-provider-zod";
 import { z } from "zod";
+import { tooManyOpen } from "../../http/connection-limiter.ts";
 import { onTerminate } from "../../http/access/open-requests.ts";
 import { toProblem } from "../../http/error-handlers.ts";
 import { ApiProblem, problemResponses, problemDocument } from "../../http/problem.ts";
@@ -67,7 +68,7 @@ export function watchRoutes(parent: FastifyInstance, deps: AppDeps): void {
       const fromRevision = parseResumeRevision(request.headers["last-event-id"]) ?? request.query.from_revision;
       if (open >= config.current.tasks.keyValue.maxWatchers) {
         const detail = `too many watches: ${open} are open, which is the limit (tasks.key_value.max_watchers)`;
-        throw new ApiProblem("overloaded", detail, { headers: { "retry-after": "5" } });
+        throw tooManyOpen(detail);
       }
       const abort = new AbortController();
       let rejection: ApiProblem | undefined;

@@ -27,7 +27,7 @@ interface OpenRequest {
   told: boolean;
 }
 
-/** Called when a request must end: its access was revoked, or the node is shutting down. The route has a second to end it. */
+/** Called when a request must end: its access was revoked, it timed out, or the node is stopping. The route has a second for it. */
 export function onTerminate({ raw }: Pick<FastifyReply, "raw">, listener: (problem: ApiProblem) => void): void {
   raw.once(terminateEvent, listener);
 }

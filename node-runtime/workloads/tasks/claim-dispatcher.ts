@@ -3,6 +3,7 @@
  * find nothing wait for a matching task. The store decides which node wins a task: the second claim fails on the task's
  * revision, and its request tries the next task.
  */
+import { tooManyOpen } from "../../http/connection-limiter.ts";
 import { ApiProblem } from "../../http/problem.ts";
 import type { Store } from "../../store/store.ts";
 import { followUpRead } from "./follow-up-reads.ts";
@@ -273,7 +274,7 @@ function createContentionError(): ApiProblem {
 
 function createTooManyWaitersError(limit: number): ApiProblem {
   const detail = `no task is pending, and ${limit} claims are already waiting, which is the limit (half of network.max_concurrent_connections)`;
-  return new ApiProblem("overloaded", detail, { headers: { "retry-after": "5" } });
+  return tooManyOpen(detail);
 }
 
 function getQueuePrefixes({ types }: ClaimRequest): string[] {

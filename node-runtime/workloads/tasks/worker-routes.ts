@@ -40,6 +40,8 @@ export const heartbeatResponse = z.object({ id: z.string(), claim: claimResponse
 
 const tags = ["tasks: workers"];
 const permission = "tasks:work";
+/** A rejected heartbeat or result would make the task run again. */
+const heldClaim = { permission, rateLimit: "exempt" } as const;
 const fenced = "Responds with 409 `fencing-token-stale` if the claim has ended or another claim holds the task.";
 
 /** @param base path of the tasks: `/api/v1/tasks` or `/api/tasks` */
@@ -84,7 +86,7 @@ export function workerRoutes(parent: FastifyInstance, base: string, deps: TaskRo
   app.post(
     `${base}/:id/heartbeat`,
     {
-      config: { permission },
+      config: heldClaim,
       schema: {
         tags,
         summary: "Extend a claim",
@@ -103,7 +105,7 @@ export function workerRoutes(parent: FastifyInstance, base: string, deps: TaskRo
   app.post(
     `${base}/:id/complete`,
     {
-      config: { permission, keepsText: ["result"] },
+      config: { ...heldClaim, keepsText: ["result"] },
       schema: {
         tags,
         summary: "Complete a task",
@@ -121,7 +123,7 @@ export function workerRoutes(parent: FastifyInstance, base: string, deps: TaskRo
   app.post(
     `${base}/:id/fail`,
     {
-      config: { permission, keepsText: ["details"] },
+      config: { ...heldClaim, keepsText: ["details"] },
       schema: {
         tags,
         summary: "Report a failed attempt",
@@ -140,7 +142,7 @@ export function workerRoutes(parent: FastifyInstance, base: string, deps: TaskRo
   app.post(
     `${base}/:id/release`,
     {
-      config: { permission },
+      config: heldClaim,
       schema: {
         tags,
         summary: "Release a task",

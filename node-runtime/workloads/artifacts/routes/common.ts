@@ -51,7 +51,7 @@ export function readConfig({ settings }: RouteDeps): FastifyContextConfig {
     const { name } = params as { name?: string };
     return name !== undefined && matchesAny(settings().publicRepositories, name);
   };
-  return { basicAuth: true, readsReplica: true, allowsAnonymous };
+  return { basicAuth: true, readsReplica: true, rateLimit: "delayed", allowsAnonymous };
 }
 
 function isWithinLimits({ holderLimits }: FastifyRequest, name: string): boolean {
