@@ -59,7 +59,7 @@ test("reports why a node is not ready", async (t) => {
     t,
     respondWith({ "/api/v1/ready": [503, { ready: false, node_id: "node-1", reasons: ["draining", "slow"] }] }),
   );
-  assert.deepEqual(result, { outcome: "not-ready", reason: "draining; slow" });
+  assert.deepEqual(result, { outcome: "not-ready", address: "127.0.0.1", reason: "draining; slow" });
 });
 
 test("fails if something other than the node responds", async (t) => {
@@ -78,7 +78,7 @@ test("fails if something other than the node responds", async (t) => {
 
 test("fails after the timeout without a response, and immediately on a closed port", async (t) => {
   const { observation: result } = await check(t, () => undefined, 50);
-  assert.deepEqual(result, { outcome: "failed", refused: false, reason: "no response within 50 ms" });
+  assert.deepEqual(result, { outcome: "failed", refused: false, timedOut: true, reason: "no response within 50 ms" });
   const { checker, node } = await check(t, respondWith({ "/api/v1/ready": [200, ready] }));
   const [port = 0] = await freePorts(1);
   const closed = await checker.check({ ...node, port });

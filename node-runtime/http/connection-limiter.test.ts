@@ -15,11 +15,13 @@ async function openRequest(url: string): Promise<IncomingMessage> {
   return ((await once(sent, "response")) as [IncomingMessage])[0];
 }
 
-test("watches cannot exhaust the connections reserved for probes and admins, and other clients must retry", async (t) => {
+test("watches leave connections for short requests, and no client can take those reserved for probes and admins", async (t) => {
   const { url } = await startTestNode(t, { network: { max_concurrent_connections: 10 } });
   const watches = await Promise.all(Array.from({ length: 40 }, () => openRequest(`${url}/api/v1/kv-watch`)));
   const open = watches.filter(({ statusCode }) => statusCode === 200);
-  assert.deepEqual([open.length, watches.filter(({ statusCode }) => statusCode === 503).length], [10, 30]);
+  assert.deepEqual([open.length, watches.filter(({ statusCode }) => statusCode === 503).length], [7, 33]);
+  // The rejected watches have lost their connections, so three clients can keep theirs.
+  for (let kept = 0; kept < 3;) kept += Number((await openRequest(`${url}/api/v1/kv`)).resume().statusCode === 200);
   for (const path of ["/api/v1/health", "/health", "/api/v1/ready", "/", "/admin/cluster/status"]) {
     const { statusCode, headers } = (await openRequest(url + path)).resume();
     assert.deepEqual([statusCode, headers.connection], [200, "close"], path);

@@ -60,18 +60,19 @@ test("an untrusted address waits once, and a request that is not forwarded never
   assert.notEqual(proxies.verify(forwardedFrom("172.18.0.9")), undefined);
 });
 
-test("keeps trusting an address for some seconds while DNS fails", async (t) => {
+test("keeps trusting an address while DNS fails, until its name no longer exists", async (t) => {
   let now = 0;
-  let dnsUp = true;
-  const lookUp = () => (dnsUp ? Promise.resolve(["172.18.0.5"]) : Promise.reject(new Error("EAI_AGAIN")));
+  let code: string | undefined;
+  const lookUp = () =>
+    code ? Promise.reject(Object.assign(new Error(code), { code })) : Promise.resolve(["172.18.0.5"]);
   const proxies = createProxies(t, lookUp, () => now);
+  const unknown = { headers: { "x-forwarded-for": "192.0.2.1" }, socket: { remoteAddress: "172.18.0.6" } };
   await proxies.refresh();
-  dnsUp = false;
-  now += 9_000;
-  await proxies.refresh();
+  [code, now] = ["EAI_AGAIN", 3_600_000];
+  await assert.rejects(async () => proxies.verify(unknown), { statusCode: 503 });
   assert.ok(proxies.trusts("172.18.0.5"));
-  now += 1_000;
-  await proxies.refresh();
+  code = "ENOTFOUND";
+  await proxies.verify(unknown);
   assert.ok(!proxies.trusts("172.18.0.5"));
 });
 

@@ -66,11 +66,11 @@ test("429 and 503 have the OCI format too", async (t) => {
   });
   const waitForStatus = (status: number): Promise<Response> =>
     until(`status ${status}`, 10_000, async () => {
-      const response = await fetch(`${balancer.url}${blob}`);
+      const response = await fetch(`${balancer.url}${blob}`, { method: "DELETE" });
       return response.status === status ? response : response.body?.cancel().then(() => undefined);
     });
   await expectOciError(await waitForStatus(429), 429, "TOOMANYREQUESTS");
-  leader.ready = false;
+  await leader.close();
   await expectOciError(await waitForStatus(503), 503, "UNAVAILABLE");
 });
 

@@ -338,3 +338,9 @@ test("restarts by a supervisor count as attempts while self-healing is on", asyn
     ["restart-etcd failed", "restart-etcd succeeded"],
   );
 });
+
+test("keeps the leadership if the other members report the same stall a little later", async () => {
+  const { round, done, refused } = setUp({ laterPeers: new Map([["node-2", ["slow"]]]) });
+  await round(0, { ...healthy, leads: true, loop: { meanMilliseconds: 10, maximumMilliseconds: 4_500 } });
+  assert.deepEqual([done, refused], [[], ["cooldown: no other member is doing better"]]);
+});

@@ -1,9 +1,9 @@
 import assert from "node:assert/strict";
-import { jsonNull, toJsonText, type JsonText } from "../../common/json-text.ts";
-import { provideClientSignal } from "../../http/deadlines.ts";
 import { describe, it } from "node:test";
 import fastify from "fastify";
 import { serializerCompiler, validatorCompiler } from "fastify-type-provider-zod";
+import { jsonNull, toJsonText, type JsonText } from "../../common/json-text.ts";
+import { provideClientSignal } from "../../http/deadlines.ts";
 import { ApiProblem } from "../../http/problem.ts";
 import type { LocatedTask } from "./layout.ts";
 import type { TasksWorkload } from "./index.ts";
@@ -182,7 +182,7 @@ it("limit waiters to half of the connections; a further claim takes what is avai
   const waiting = Array.from({ length: 5 }, () => claim("rare"));
   await assert.rejects(claim("build"), {
     code: "overloaded",
-    headers: { "retry-after": "5" },
+    headers: { "retry-after": "5", connection: "close" },
     message: /5 claims are already waiting/,
   });
   assert.deepEqual(await claim("build", 0), []);

@@ -165,3 +165,17 @@ test("always plans at most one attempt, respects switches and cooldowns, and giv
     }),
   );
 });
+
+test("moves the leader or restarts an engine only if another member is doing better", () => {
+  const peers = (...problems: string[][]) => new Map(problems.map((each, at) => [`node-${at + 2}`, each]));
+  const stalled = { loop: { meanMilliseconds: 10, maximumMilliseconds: 4_500 } };
+  assert.deepEqual(getActions({ ...stalled, peers: peers(["slow"], ["disk"]) }), []);
+  assert.deepEqual(getActions({ predictions: [prediction], peers: peers(["slow"], ["slow"]) }), []);
+  assert.deepEqual(getActions({ ...stalled, peers: peers(["slow"], []) }), ["move-leadership"]);
+  const silentFor = (milliseconds: number) => ({
+    engines: { model_server: { state: "silent" as const, milliseconds } },
+  });
+  const overloaded = peers(["slow"], ["model_server"]);
+  assert.deepEqual(getActions({ ...silentFor(6_000), peers: overloaded }), []);
+  assert.deepEqual(getActions({ ...silentFor(120_000), peers: overloaded }), ["restart-model-server"]);
+});
