@@ -71,6 +71,12 @@ export const parts = {
     debian: ["iproute2"],
     ownNetwork: true,
   },
+  overload: {
+    folders: ["node-runtime/http/json-body.ts"],
+    needs: ["etcd", "weaviate"],
+    debian: ["iproute2"],
+    ownNetwork: true,
+  },
   faults: {
     folders: ["node-runtime/store", "node-runtime/cluster", "node-runtime/etcd"],
     needs: ["etcd", "checker"],
