@@ -3,6 +3,8 @@
  * are extracted from the enclosing object before parsing and reinserted on serialization.
  */
 
+import { backslash, closeBrace, closeBracket, colon, comma, openBrace, openBracket, quote } from "./json-shape.ts";
+
 /** The text of one valid JSON value. */
 export type JsonText = string & { readonly isJson: unique symbol };
 
@@ -31,9 +33,6 @@ interface JsonSplit<Name extends string> {
   /** Maximum nesting depth of the whole text. */
   depth: number;
 }
-
-const [quote, backslash, colon, comma] = [0x22, 0x5c, 0x3a, 0x2c];
-const [openBrace, closeBrace, openBracket, closeBracket] = [0x7b, 0x7d, 0x5b, 0x5d];
 
 /** Extracts the values of the named top-level members in one pass. @param text valid JSON */
 export function splitJson<Name extends string>(text: string, names: readonly Name[]): JsonSplit<Name> {

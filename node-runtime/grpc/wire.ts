@@ -14,13 +14,14 @@ export class Reader {
   /** Reads a varint, exact up to 2^53. @throws RangeError if the message is truncated */
   number(): number {
     let value = 0;
-    for (let factor = 1; ; factor *= 0x80) {
+    for (let factor = 1; factor < 2 ** 70; factor *= 0x80) {
       const byte = this.#bytes[this.position];
       if (byte === undefined) throw new RangeError("a message ends in the middle of a number");
       this.position += 1;
       if (byte < 0x80) return value + byte * factor;
       value += (byte - 0x80) * factor;
     }
+    throw new RangeError("a message has a number of more than 64 bits");
   }
 
   /** Reads a full 64-bit varint as a decimal string, as needed for IDs. */
@@ -61,6 +62,7 @@ export class Reader {
     else if (type === 2) this.position = this.end();
     else if (type === 5) this.position += 4;
     else throw new RangeError(`a message has a field with the unsupported wire type ${type}`);
+    if (this.position > this.#bytes.length) throw new RangeError("a message ends in the middle of a field");
   }
 }
 

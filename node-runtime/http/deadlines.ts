@@ -50,7 +50,7 @@ export class Deadlines {
       const { reply, begin } = entry.item;
       if (begin > latest) return;
       this.#inFlight.remove(entry);
-      if (reply.sent) continue;
+      if (reply.sent || reply.raw.headersSent) continue;
       const detail = `the request exceeded api.request_timeout (${this.#limit} ms); a write may or may not have been applied`;
       const problem = new ApiProblem("deadline-exceeded", detail);
       void reply.send(problem);

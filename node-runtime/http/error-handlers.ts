@@ -114,6 +114,9 @@ function fromStore(error: StoreError): ApiProblem {
   });
 }
 
+/** A response lists at most this many invalid fields or items. */
+export const maxErrors = 100;
+
 const requestParts: Readonly<Record<string, string>> = {
   body: "body",
   querystring: "query",
@@ -126,12 +129,12 @@ function fromValidation(error: {
   validationContext?: string | undefined;
 }): ApiProblem {
   const part = requestParts[error.validationContext ?? "body"] ?? "body";
-  const errors = error.validation.map(({ instancePath, message }): FieldError => {
+  const errors = error.validation.slice(0, maxErrors).map(({ instancePath, message }): FieldError => {
     const field = instancePath
       .split("/")
       .filter((step) => step !== "")
       .reduce((path, step) => (/^\d+$/.test(step) ? `${path}[${step}]` : path === "" ? step : `${path}.${step}`), "");
-    return { in: part, field, message: message ?? "is not valid" };
+    return { in: part, field: field.slice(0, 200), message: message?.slice(0, 300) ?? "is not valid" };
   });
   return invalidFields(errors);
 }

@@ -2,11 +2,15 @@
 import { isUtf8 } from "node:buffer";
 import type { FastifyBodyParser, FastifyInstance } from "fastify";
 import { describeJsonFault } from "@quorumkit/schema";
+import { findExcess, type JsonShape } from "../common/json-shape.ts";
 import { type JsonText, splitJson } from "../common/json-text.ts";
 import { ApiProblem } from "./problem.ts";
 
 /** Recursive parsers and serializers, including those of workers, overflow the stack not far beyond this depth. */
 const maxDepth = 1_000;
+
+/** A schema checks every element before it checks their number. Payloads and results have no schema, and do not count. */
+const maxValidatedValues = 5_000;
 
 /** Returns the body's text without a byte order mark. @throws ApiProblem if it is not JSON in UTF-8 */
 export function decodeJsonText(body: Buffer): JsonText {
@@ -24,6 +28,12 @@ export function decodeJsonText(body: Buffer): JsonText {
 /** @param depth the nesting depth of arrays and objects in a body. @throws ApiProblem */
 export function checkDepth(depth: number): void {
   if (depth > maxDepth) throw invalid(`is nested ${depth} levels deep; the limit is ${maxDepth}`);
+}
+
+/** Call it before the body is parsed. @throws ApiProblem */
+export function checkShape(body: Buffer, limits: Partial<JsonShape>): void {
+  const excess = findExcess(body, limits);
+  if (excess !== undefined) throw invalid(excess);
 }
 
 /** Adds the JSON parser to this scope and its children. Fields listed in a route's `config.keepsText` stay unparsed. */
@@ -70,6 +80,7 @@ function createParser(scope: FastifyInstance): FastifyBodyParser<Buffer> {
     try {
       split = splitJson(decodeJsonText(body), request.routeOptions.config.keepsText ?? []);
       checkDepth(split.depth);
+      if (split.rest.length > maxValidatedValues) checkShape(Buffer.from(split.rest), { values: maxValidatedValues });
     } catch (error) {
       done(error as Error);
       return;

@@ -3,6 +3,9 @@
 const token =
   /[\t\n\r ]+|"[ !#-[\]-\uffff]*(?:\\(?:["\\/bfnrt]|u[0-9a-fA-F]{4})[ !#-[\]-\uffff]*)*"|-?(?:0|[1-9]\d*)(?:\.\d+)?(?:[eE][+-]?\d+)?|true|false|null|[[\]{},:]/y;
 
+/** Locating an error costs ten times as much as parsing. */
+const maxLocatedLength = 2 * 1024 * 1024;
+
 type Expected = "value" | "value or ]" | "key" | "key or }" | ":" | ", or ]" | ", or }" | "the end";
 
 /** The zero-based character position of an error, and what was expected there. */
@@ -16,6 +19,7 @@ interface JsonSyntaxError {
  * @param text the input that `JSON.parse` rejected
  */
 export function describeJsonFault(text: string): string {
+  if (text.length > maxLocatedLength) return "the input is too large to locate the error";
   const { position, expected } = findJsonSyntaxError(text);
   const lines = text.slice(0, position).split("\n");
   const location = `line ${lines.length}, column ${(lines.at(-1) ?? "").length + 1}`;

@@ -1,4 +1,5 @@
 /** Reads tasks by id, or a page at a time from an index. */
+import { setImmediate } from "node:timers/promises";
 import { jsonNull } from "../../common/json-text.ts";
 import { ApiProblem } from "../../http/problem.ts";
 import type { Entry, ReadOptions, Store } from "../../store/store.ts";
@@ -39,6 +40,8 @@ const scanLimit = 1_000;
 
 /** Tasks read at once. This bounds both the payloads in memory and the concurrent etcd calls. */
 const tasksPerStep = 32;
+
+const largeTaskLength = 32 * 1024;
 
 /** Attempts to read a task and its claim consistently before the last result is returned anyway. */
 const maxReadAttempts = 3;
@@ -118,6 +121,8 @@ export class TaskReader {
       for (const [index, key] of step.entries()) {
         const entry = tasks[index] ?? null;
         if (entry === null) continue;
+        // Reads from memory or from the embedded store never yield to other requests.
+        if (entry.value.length > largeTaskLength) await setImmediate();
         const read = readLocated(entry, claims[index] ?? null);
         const located = isConsistent(read) ? read : await this.find(read.task.id, followUpRead);
         if (located !== null) yield [key, located];

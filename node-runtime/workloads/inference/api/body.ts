@@ -6,7 +6,7 @@ import type { FastifyInstance, FastifyRequest } from "fastify";
 import { describeJsonFault } from "@quorumkit/schema";
 import { parseJson } from "@quorumkit/schema/internal/kit/json.ts";
 import { allowSlowBody } from "../../../http/error-handlers.ts";
-import { checkDepth } from "../../../http/json-body.ts";
+import { checkDepth, checkShape } from "../../../http/json-body.ts";
 import { ApiProblem } from "../../../http/problem.ts";
 import type { TimeoutSweeper, TimedRequest } from "../proxy/timeout-sweeper.ts";
 import { scanJson } from "./json-scan.ts";
@@ -144,10 +144,15 @@ export function requireBody(body: unknown): ReceivedBody {
   throw new ApiProblem("invalid-request", "missing request body");
 }
 
+/** Token IDs are the only values that come in such numbers. */
+const shapeLimits = { values: 2_000_000, allocations: 200_000 };
+
 /** Parses a JSON body. Large images are replaced by empty strings. @throws ApiProblem with the position of the syntax error */
 export function parseBody(given: unknown): { received: ReceivedBody; fields: Fields } {
   const body = requireBody(given);
+  checkShape(body.bytes, shapeLimits);
   const { members, depth, light } = scanJson(body.bytes);
+  checkDepth(depth);
   const text = light.toString("utf8");
   const value = parseJson(text);
   if (value === undefined) {
@@ -157,7 +162,6 @@ export function parseBody(given: unknown): { received: ReceivedBody; fields: Fie
   if (typeof value !== "object" || value === null || Array.isArray(value)) {
     throw new ApiProblem("invalid-request", `the body must be a JSON object, not ${describeType(value)}`);
   }
-  checkDepth(depth);
   // Ollama merges duplicates and keeps the first if the second is null, so it could use a value that was never validated.
   if (members !== Object.keys(value).length) throw new ApiProblem("invalid-request", "the body has a duplicate field");
   return { received: body, fields: value as Fields };

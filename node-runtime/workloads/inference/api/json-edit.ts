@@ -1,7 +1,15 @@
 /** Edits top-level members of a JSON object and keeps all other bytes, so that large numbers and images pass unchanged. */
-import { closeBrace, closeBracket, colon, endOfString, openBrace, openBracket, quote } from "./json-scan.ts";
+import {
+  closeBrace,
+  closeBracket,
+  colon,
+  comma,
+  endOfString,
+  openBrace,
+  openBracket,
+  quote,
+} from "../../../common/json-shape.ts";
 
-const comma = 0x2c;
 /** Larger bodies are returned in parts rather than copied. */
 const maxCopyBytes = 256 * 1024;
 

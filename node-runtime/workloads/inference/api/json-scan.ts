@@ -1,4 +1,13 @@
 /** Scans a JSON body in one pass, skipping strings, for facts that `JSON.parse` cannot provide or would be slow for. */
+import {
+  closeBrace,
+  closeBracket,
+  colon,
+  endOfString,
+  openBrace,
+  openBracket,
+  quote,
+} from "../../../common/json-shape.ts";
 
 export interface JsonScan {
   /** Number of top-level members, including duplicates. */
@@ -9,8 +18,6 @@ export interface JsonScan {
   light: Buffer;
 }
 
-export const [quote, backslash, colon] = [0x22, 0x5c, 0x3a];
-export const [openBrace, closeBrace, openBracket, closeBracket] = [0x7b, 0x7d, 0x5b, 0x5d];
 /** Smaller images are not worth removing. */
 const minImageBytes = 64 * 1024;
 const imageKeys: ReadonlySet<string> = new Set(["images", "image_url", "image"]);
@@ -44,16 +51,6 @@ export function scanJson(bytes: Buffer): JsonScan {
     }
   }
   return { members, depth, light: kept.length === 0 ? bytes : Buffer.concat([...kept, bytes.subarray(keptUntil)]) };
-}
-
-/** Returns the offset of the closing quote. */
-export function endOfString(bytes: Buffer, start: number): number {
-  for (let end = bytes.indexOf(quote, start); end !== -1; end = bytes.indexOf(quote, end + 1)) {
-    let escapes = 0;
-    while (bytes[end - 1 - escapes] === backslash) escapes += 1;
-    if (escapes % 2 === 0) return end;
-  }
-  return bytes.length;
 }
 
 function isImage(key: Buffer, value: Buffer): boolean {

@@ -2,7 +2,15 @@
  * Reads the token counts from a response as it passes through: JSON, lines of JSON or server-sent events, in any chunks and
  * without buffering. It follows the structure, because model output and echoed request fields can contain the same keys.
  */
-import { backslash, closeBrace, closeBracket, colon, openBrace, openBracket, quote } from "../api/json-scan.ts";
+import {
+  backslash,
+  closeBrace,
+  closeBracket,
+  colon,
+  openBrace,
+  openBracket,
+  quote,
+} from "../../../common/json-shape.ts";
 
 const [newline, space, zero, nine] = [0x0a, 0x20, 0x30, 0x39];
 
