@@ -28,9 +28,9 @@ function start(size: number) {
     remove: (index: number) =>
       state.apply(state.revision + 1, [{ type: "delete", key: formatKey(index), modRevision: 1, previous: null }]),
     /** Asserts that the page is correct. @returns the number of keys scanned for it */
-    cost: async (shape: RangeShape): Promise<number> => {
+    cost: async (shape: RangeShape, interval = all): Promise<number> => {
       scanned = 0;
-      assert.deepEqual(await pages.read(all, shape, read), state.range(all, shape));
+      assert.deepEqual(await pages.read(interval, shape, read), state.range(interval, shape));
       return scanned;
     },
   };
@@ -70,4 +70,18 @@ test("returns the correct head of a draining queue and rarely scans the whole qu
 test("does not narrow a small range", async () => {
   const { cost } = start(100);
   for (const shape of [{ limit: 5 }, { limit: 5 }, { limit: 5 }, {}]) assert.equal(await cost(shape), 100);
+});
+
+test("paging through a large range scans each key a few times, in either order", async () => {
+  const [size, limit] = [20_000, 37];
+  for (const order of ["ascending", "descending"] as const) {
+    const { cost } = start(size);
+    let scanned = 0;
+    for (let done = 0; done < size; done += limit) {
+      const rest = order === "ascending" ? { start: `${formatKey(done)}\0` } : { end: formatKey(size - done) };
+      scanned += await cost({ limit, order }, { ...all, ...rest });
+    }
+    // Without narrowing, it would be 270 times.
+    assert.ok(scanned < 30 * size, `${order}: ${scanned}`);
+  }
 });

@@ -1,11 +1,12 @@
 /**
- * Speeds up reading the first page of a large range. etcd scans all keys of a range regardless of the limit, and for
+ * Speeds up reading a page of a large range. etcd scans all keys of a range regardless of the limit, and for
  * descending order it also reads and sorts their values (measured with 100,000 keys: 11 ms and 150 ms). If the same page is
  * requested again, such as the head of a queue or the latest tasks, the range is therefore narrowed to end at a key slightly
  * past the previous page. The result always comes from one call, and a narrowed result is used only if more keys follow
  * within it, so it equals the result for the whole range.
  */
-import type { KeyInterval } from "../keys.ts";
+import { LRUCache } from "lru-cache";
+import { compareKeys, getPrefixEnd, type KeyInterval } from "../keys.ts";
 import type { RangeResult, RangeShape } from "../store.ts";
 
 /** Reads a range and also returns its total key count. */
@@ -32,7 +33,28 @@ function getThresholds(limit: number, { order, keysOnly = false }: RangeShape): 
   return { many: 2 * largePageLimit, ahead: keysOnly ? 256 : Math.max(16, limit) };
 }
 
+/** Returns the part of a range whose keys start with the first `length` characters of the bound that a page starts at. */
+function narrowToPrefix({ start, end }: KeyInterval, { order }: RangeShape, length: number): KeyInterval | undefined {
+  const prefix = (order === "descending" ? (end ?? "") : start).slice(0, Math.max(0, length));
+  if (prefix === "" || !prefix.isWellFormed()) return undefined;
+  if (order === "descending")
+    return compareKeys(prefix, start) > 0 && prefix !== end ? { start: prefix, end } : undefined;
+  const prefixEnd = getPrefixEnd(prefix);
+  return prefixEnd !== null && (end === null || compareKeys(prefixEnd, end) < 0)
+    ? { start, end: prefixEnd }
+    : undefined;
+}
+
+function countCommonCharacters({ entries }: RangeResult): number {
+  const [first = "", last = ""] = [entries[0]?.key, entries.at(-1)?.key];
+  let length = 0;
+  while (length < first.length && first[length] === last[length]) length += 1;
+  return length;
+}
+
 export class RangePager {
+  /** By the fixed bound of a large range: the length of the prefix that the keys of its latest page shared. */
+  readonly #prefixLengths = new LRUCache<string, number>({ max: maxCachedRanges });
   readonly #hints = new Map<string, NarrowedRange>();
 
   async read(interval: KeyInterval, shape: RangeShape, read: RangeReader): Promise<RangeResult> {
@@ -43,7 +65,7 @@ export class RangePager {
     const hint = this.#hints.get(name);
     if (hint?.large !== true) {
       const queried = hint?.interval ?? interval;
-      const { page, count } = await read(queried, shape);
+      const { page, count } = await (hint === undefined ? this.#readNext(interval, shape, read) : read(queried, shape));
       if (count >= many) this.#remember(name, { interval: queried, large: true });
       if (hint === undefined || page.more) return page;
     }
@@ -57,6 +79,20 @@ export class RangePager {
       this.#remember(name, { interval: narrowed, large: false });
     }
     return { ...page, entries: page.entries.slice(0, limit), more: page.more || page.entries.length > limit };
+  }
+
+  /** The next page probably spans as much of the key space as the previous one. Otherwise the range is widened. */
+  async #readNext(interval: KeyInterval, shape: RangeShape, read: RangeReader): ReturnType<RangeReader> {
+    const name = JSON.stringify([shape.order, shape.order === "descending" ? interval.start : interval.end]);
+    const length = this.#prefixLengths.get(name) ?? 0;
+    for (let shorter = 0; ; shorter = 2 * shorter || 1) {
+      const narrowed = narrowToPrefix(interval, shape, length - shorter);
+      const result = await read(narrowed ?? interval, shape);
+      if (narrowed !== undefined && !result.page.more) continue;
+      const isLarge = narrowed !== undefined || result.count >= getThresholds(shape.limit ?? 0, shape).many;
+      if (isLarge && result.page.entries.length > 1) this.#prefixLengths.set(name, countCommonCharacters(result.page));
+      return result;
+    }
   }
 
   #remember(name: string, hint: NarrowedRange): void {
