@@ -1,4 +1,5 @@
 /** The interface of the two search engines: `index-follower.ts` (usearch in this process) and `weaviate/engine.ts`. */
+import type { JsonParts } from "../../http/send-json.ts";
 import type { HealthCheck } from "../../common/health-check.ts";
 import type { Workload } from "../workload.ts";
 import type { Shortage } from "./capacity.ts";
@@ -34,9 +35,9 @@ export interface VectorEngine extends Pick<Workload, "shards" | "offload" | "dra
   /** Resolves when a write at this revision may be acknowledged. */
   awaitIndexed(revision: number): Promise<void>;
   /** @returns a JSON array */
-  search(query: IndexQuery): Promise<string>;
+  search(query: IndexQuery): Promise<JsonParts>;
   /** @returns a JSON array, and the last ID in it if there are more documents */
-  list(query: ListQuery, view: DocumentView): Promise<{ documents: string; last: string | null }>;
+  list(query: ListQuery, view: DocumentView): Promise<{ documents: JsonParts; last: string | null }>;
   listRevisions(query: ListQuery): Promise<{ id: string; revision: number }[]>;
   /** Also makes {@link totals} exact. */
   countExisting(uid: string, ids: readonly string[]): Promise<number>;

@@ -2,6 +2,7 @@
 import { readdir, rm } from "node:fs/promises";
 import { join } from "node:path";
 import type { Logger } from "pino";
+import type { JsonParts } from "../../http/send-json.ts";
 import { Loop } from "../../common/loop.ts";
 import { countMemory } from "../../common/progress.ts";
 import { isCorruption } from "../../common/sqlite-errors.ts";
@@ -9,6 +10,7 @@ import { workerUrl } from "../../common/worker-url.ts";
 import type { ApiProblem } from "../../http/problem.ts";
 import { RevisionCompactedError, StoreError } from "../../store/errors.ts";
 import type { Store } from "../../store/store.ts";
+import { Watermark } from "../../common/watermark.ts";
 import type { IndexedCollection, VectorEngine } from "./engine.ts";
 import type { LocalIndex } from "./local-index/local-index.ts";
 import {
@@ -22,7 +24,6 @@ import { vectorProblem } from "./problems.ts";
 import { type ReconcileResult, Replicator } from "./replicator.ts";
 import type { VectorSettings } from "./settings.ts";
 import type { DocumentView } from "./types.ts";
-import { Watermark } from "./watermark.ts";
 import { WorkerClient } from "./worker-rpc.ts";
 
 export interface FollowerDeps {
@@ -115,11 +116,11 @@ export class IndexFollower implements VectorEngine {
     return this.reach(revision).catch(() => undefined);
   }
 
-  search(query: IndexQuery): Promise<string> {
+  search(query: IndexQuery): Promise<JsonParts> {
     return this.#current.index.call("search", query).catch(this.#inspect);
   }
 
-  list(query: ListQuery, view: DocumentView): Promise<{ documents: string; last: string | null }> {
+  list(query: ListQuery, view: DocumentView): Promise<{ documents: JsonParts; last: string | null }> {
     return this.#current.index.call("list", query, view).catch(this.#inspect);
   }
 

@@ -1,4 +1,5 @@
 /** Renders documents as JSON text. The metadata is already text, so it is not parsed again. */
+import type { JsonParts } from "../../http/send-json.ts";
 import { ApiProblem } from "../../http/problem.ts";
 import { readContent, type StoredDocument } from "./layout.ts";
 import type { DocumentView } from "./types.ts";
@@ -12,14 +13,14 @@ export function renderDocument(id: string, document: StoredDocument, view: Docum
   return `{"id":${JSON.stringify(id)},${scores}"content":${content},"${view.metadataField}":${document.metadata}${vector}}`;
 }
 
+const partLength = 256 * 1024;
+
 /** Collects the documents of one response, and limits their size. */
 export class DocumentList {
-  readonly #items: string[] = [];
+  size = 0;
+  readonly #parts: Uint8Array[] = [];
+  #current = "[";
   #length = 0;
-
-  get size(): number {
-    return this.#items.length;
-  }
 
   add(rendered: string): void {
     this.#length += rendered.length;
@@ -29,11 +30,16 @@ export class DocumentList {
         `the response would exceed 64 MiB; request at most ${this.size} documents`,
       );
     }
-    this.#items.push(rendered);
+    this.#current += this.size === 0 ? rendered : `,${rendered}`;
+    this.size += 1;
+    if (this.#current.length < partLength) return;
+    this.#parts.push(Buffer.from(this.#current));
+    this.#current = "";
   }
 
-  toString(): string {
-    return `[${this.#items.join(",")}]`;
+  /** @returns a JSON array */
+  finish(): JsonParts {
+    return [...this.#parts, `${this.#current}]`];
   }
 }
 
@@ -41,10 +47,16 @@ function renderVector(vector: Float32Array | null): string {
   return vector === null ? "null" : JSON.stringify(Array.from(vector, shortenFloat32));
 }
 
+const exactPowers = Array.from({ length: 23 }, (_, exponent) => Number(`1e${exponent}`));
+
 /** Returns a short decimal that rounds to the same float32, so that 0.1 is not returned as 0.10000000149011612. */
 function shortenFloat32(value: number): number {
-  for (let digits = 6; digits < 9; digits += 1) {
-    const short = Number(value.toPrecision(digits));
+  if (value === 0) return 0;
+  const exponent = Math.floor(Math.log10(Math.abs(value)));
+  for (let digits = 6; digits <= 9; digits += 1) {
+    const scale = exactPowers[digits - 1 - exponent];
+    // Arithmetic is several times faster than formatting.
+    const short = scale === undefined ? Number(value.toPrecision(digits)) : Math.round(value * scale) / scale;
     if (Math.fround(short) === value) return short;
   }
   return Number(value.toPrecision(9));

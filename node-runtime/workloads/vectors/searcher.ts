@@ -1,6 +1,7 @@
 /** Runs searches: chooses the mode, embeds the query, and caches results. */
 import { hash } from "node:crypto";
 import { LRUCache } from "lru-cache";
+import type { JsonParts } from "../../http/send-json.ts";
 import { defaultCollection } from "./collections.ts";
 import type { Embedder } from "./embedder.ts";
 import type { VectorEngine } from "./engine.ts";
@@ -26,14 +27,14 @@ const cacheEntryOverhead = 200;
 export class Searcher {
   readonly #deps: SearcherDeps;
   /** Replaced when the config changes, because results depend on it. */
-  #cache: { settings: VectorSettings; results: LRUCache<string, string> | undefined } | undefined;
+  #cache: { settings: VectorSettings; results: LRUCache<string, JsonParts> | undefined } | undefined;
 
   constructor(deps: SearcherDeps) {
     this.#deps = deps;
   }
 
   /** @param body the request body, which identifies the search in the cache @returns the response body */
-  async search(name: string, request: SearchRequest, body: Buffer): Promise<string> {
+  async search(name: string, request: SearchRequest, body: Buffer): Promise<JsonParts> {
     const began = performance.now();
     const { engine, barrier, embedder, metrics } = this.#deps;
     const settings = this.#deps.settings();
@@ -54,7 +55,7 @@ export class Searcher {
       const indexed = engine.collections.get(name);
       if (indexed === undefined && name !== defaultCollection) throw collectionNotFound(name);
       const mode = chooseMode(request, indexed?.collection);
-      let results = "[]";
+      let results: JsonParts = ["[]"];
       if (indexed !== undefined) {
         const { collection, version } = indexed;
         const cache = this.#getCache(settings);
@@ -86,21 +87,22 @@ export class Searcher {
       }
       metrics.searches[mode].inc();
       metrics.searchDuration.observe((performance.now() - began) / 1000);
-      return `{"collection":"${name}","mode":"${mode}","results":${results}}`;
+      return [`{"collection":"${name}","mode":"${mode}","results":`, ...results, "}"];
     } catch (error) {
       throw signal?.aborted === true ? searchTimedOut() : error;
     }
   }
 
-  #getCache(settings: VectorSettings): LRUCache<string, string> | undefined {
+  #getCache(settings: VectorSettings): LRUCache<string, JsonParts> | undefined {
     if (this.#cache?.settings !== settings) {
       const { resultCache: limits } = settings;
       // A string takes two bytes per character if one of them is not Latin-1.
-      const sizeCalculation = (results: string): number => 2 * results.length + cacheEntryOverhead;
+      const sizeCalculation = (results: JsonParts): number =>
+        results.reduce((sum, part) => sum + 2 * part.length, cacheEntryOverhead);
       const results =
         limits === null
           ? undefined
-          : new LRUCache<string, string>({ maxSize: limits.bytes, ttl: limits.ttl, sizeCalculation });
+          : new LRUCache<string, JsonParts>({ maxSize: limits.bytes, ttl: limits.ttl, sizeCalculation });
       this.#cache = { settings, results };
     }
     return this.#cache.results;

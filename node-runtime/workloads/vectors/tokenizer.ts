@@ -4,11 +4,15 @@ const unspaced = String.raw`\p{scx=Han}\p{scx=Hiragana}\p{scx=Katakana}\p{scx=Ha
 const wordCharacter = String.raw`[\p{L}\p{N}\p{M}]`;
 const runs = new RegExp(`([${wordCharacter}&&[${unspaced}]]+)|[${wordCharacter}--[${unspaced}]]+`, "gv");
 
+/** Normalization sorts a run of combining marks in quadratic time. No language has more than 30 in a row (UAX #15). */
+const excessMarks = /([\p{M}\uff9e\uff9f]{30})[\p{M}\uff9e\uff9f]+/gu;
+
 const maxQueryTerms = 64;
 
 /** Returns lowercase words without accents. Scripts without spaces yield each character and each pair of characters. */
 export function tokenize(text: string): string[] {
   const folded = text
+    .replaceAll(excessMarks, "$1")
     .normalize("NFKD")
     .replaceAll(/[\u0300-\u036f]/g, "")
     .normalize("NFC")

@@ -22,25 +22,31 @@ type Methods<Api> = { [Name in keyof Api]: (...args: never[]) => unknown };
 function createBatcher(
   port: Pick<MessagePort, "postMessage">,
   maxItems = () => Infinity,
-): (item: Call | Reply) => void {
+): (item: Call | Reply, moved?: readonly ArrayBuffer[]) => void {
+  const buffers: ArrayBuffer[] = [];
   let items: (Call | Reply)[] = [];
   const flush = (): void => {
-    if (items.length > 0) port.postMessage(items);
+    if (items.length > 0) port.postMessage(items, buffers.splice(0));
     items = [];
   };
-  return (item) => {
+  return (item, moved = []) => {
+    buffers.push(...moved);
     if (items.push(item) === 1) setImmediate(flush);
     if (items.length >= maxItems()) flush();
   };
 }
 
-/** Serves the calls of the parent thread. */
-export function serve<Api extends Methods<Api>>(api: Api): void {
+/** Serves the calls of the parent thread. @param listMoved returns the buffers of a result that are moved instead of copied */
+export function serve<Api extends Methods<Api>>(
+  api: Api,
+  listMoved?: (method: string, result: unknown) => ArrayBuffer[],
+): void {
   if (parentPort === null) throw new Error("this module must run in a worker thread");
-  const send: (reply: Reply) => void = createBatcher(parentPort, () => repliesPerMessage);
+  const send = createBatcher(parentPort, () => repliesPerMessage);
   const run = async ([id, method, args]: Call): Promise<void> => {
     try {
-      send([id, await api[method as keyof Api](...(args as never[]))]);
+      const result = await api[method as keyof Api](...(args as never[]));
+      send([id, result], listMoved?.(method, result));
     } catch (error) {
       send([id, undefined, toFailure(error as Error)]);
     }

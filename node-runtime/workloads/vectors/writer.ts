@@ -108,11 +108,12 @@ export class Writer {
   }
 
   /** @returns the number of documents that existed */
-  async deleteIds(name: string, ids: readonly string[]): Promise<number> {
+  async deleteIds(name: string, ids: readonly string[], signal?: AbortSignal): Promise<number> {
     const collection = await this.#deps.collections.resolve(name);
     if (collection === undefined) return 0;
     let deleted = 0;
     for (const chunk of this.#slice([...new Set(ids)])) {
+      signal?.throwIfAborted();
       const operations = chunk.map((id): Operation => ({ operation: "delete", key: documentKey(collection.uid, id) }));
       deleted += await this.#countDeleted(await this.#commit(collection, operations));
     }
@@ -141,7 +142,7 @@ export class Writer {
     await barrier.pass("quorum", () => signal);
     let [matched, deleted] = [0, 0];
     for (let after: string | undefined = ""; after !== undefined;) {
-      const query = { uid, filter, after, limit: 10_000 };
+      const query = { uid, filter, after, limit: 10_000, deadline: Date.now() + this.#deps.settings().requestTimeout };
       const matches: { id: string; revision: number }[] = await engine.listRevisions(query);
       for (const chunk of this.#slice(matches)) {
         signal.throwIfAborted();

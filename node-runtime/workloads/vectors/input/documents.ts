@@ -1,8 +1,11 @@
 /** Parses the bodies of requests that write documents. It needs no collection, so it can run in a worker thread. */
 import { randomUUID } from "node:crypto";
 import { z } from "zod";
+import { maxErrors } from "../../../http/error-handlers.ts";
+import { checkShape } from "../../../http/json-body.ts";
+import { findExcess } from "../../../common/json-shape.ts";
 import { ApiProblem } from "../../../http/problem.ts";
-import { compressContent, type StoredDocument } from "../layout.ts";
+import { compressContent, toBytes, type StoredDocument } from "../layout.ts";
 import { invalidBody } from "../problems.ts";
 import * as fields from "./fields.ts";
 import { parseMetadata } from "./metadata.ts";
@@ -47,6 +50,8 @@ export interface ParseOptions {
   readonly kind: WriteKind;
   readonly maxBatchSize: number;
   readonly compression: boolean;
+  /** Unless the valid documents are to be written, parsing stops after the first errors. */
+  readonly partial?: boolean;
 }
 
 export interface DocumentInput extends StoredDocument {
@@ -71,9 +76,12 @@ export interface ParsedWrite {
   readonly errors: readonly DocumentError[];
 }
 
+export type ParsedItems = Pick<ParsedWrite, "count" | "documents" | "errors">;
+
 /** @throws ApiProblem if the request as a whole is invalid */
 export function parseWrite(body: Buffer, options: ParseOptions): ParsedWrite {
   const { kind, maxBatchSize } = options;
+  if (body.length > fields.smallBodyBytes) checkShape(body, fields.documentShape);
   const parsed = fields.parseJsonBody(body);
   const { collection, documents: items } =
     kind === "batch"
@@ -85,15 +93,45 @@ export function parseWrite(body: Buffer, options: ParseOptions): ParsedWrite {
       `has ${items.length} items, more than vectors.writes.max_batch_size (${maxBatchSize})`,
     );
   }
+  return { kind, collection, ...parseItems(items, 0, options) };
+}
+
+/**
+ * Parses a part of a large batch.
+ * @param texts null for a document that is too large
+ * @throws ApiProblem if one is not JSON
+ */
+export function parseBatchPart(
+  texts: readonly (Uint8Array | null)[],
+  first: number,
+  options: ParseOptions,
+): ParsedItems {
+  const items = texts.map((text, at) => {
+    if (text === null || (text.length > fields.smallBodyBytes && findExcess(toBytes(text), fields.documentShape)))
+      return tooLarge;
+    try {
+      return fields.parseJsonBody(toBytes(text));
+    } catch (error) {
+      throw invalidBody(`documents[${first + at}]`, (error as Error).message.replace(/^body: /, ""));
+    }
+  });
+  return parseItems(items, first, options);
+}
+
+const tooLarge: fields.FieldFault = { field: "", message: "is too large; split it into several documents" };
+
+function parseItems(items: readonly unknown[], first: number, options: ParseOptions): ParsedItems {
   const documents: DocumentInput[] = [];
   const errors: DocumentError[] = [];
-  for (const [index, item] of items.entries()) {
-    const result = parseDocument(item, options);
+  for (const [at, item] of items.entries()) {
+    if (errors.length === maxErrors && options.partial !== true) break;
+    const index = first + at;
+    const result = item === tooLarge ? tooLarge : parseDocument(item, options);
     const given = fields.isObject(item) && typeof item["id"] === "string" ? item["id"].slice(0, 512) : null;
     if ("message" in result) errors.push({ index, id: given, ...result });
     else documents.push({ index, id: given ?? randomUUID(), hasId: given !== null, ...result });
   }
-  return { kind, collection, count: items.length, documents, errors };
+  return { count: items.length, documents, errors };
 }
 
 /** @param item already checked against its schema, unless it is part of a batch */
@@ -122,10 +160,10 @@ export function describeError(
 }
 
 export function rejectDocuments(errors: readonly DocumentError[], { kind, count }: ParsedWrite): ApiProblem {
-  const described = errors.map((error) => describeError(error, kind));
+  const described = errors.slice(0, maxErrors).map((error) => describeError(error, kind));
   const first = described.slice(0, 3).map(({ field, message }) => `body ${field}: ${message}`);
+  const number = errors.length < maxErrors ? String(errors.length) : `at least ${errors.length}`;
   const hint = errors.length < count ? " (add ?partial=true to write the valid ones)" : "";
-  const summary =
-    kind === "batch" ? [`${errors.length} of ${count} documents are invalid, and none was written${hint}`] : [];
+  const summary = kind === "batch" ? [`${number} of ${count} documents are invalid, and none was written${hint}`] : [];
   return new ApiProblem("invalid-request", [...summary, ...first].join("; "), { members: { errors: described } });
 }

@@ -55,6 +55,10 @@ export function describeValue(value: unknown): string {
   return Array.isArray(value) ? "an array" : isObject(value) ? "an object" : JSON.stringify(value);
 }
 
+/** A larger text is a single document, so it can have only the values of one vector and its metadata. */
+export const smallBodyBytes = 1024 * 1024;
+export const documentShape = { values: 100_000 };
+
 /** Parses the body only once if it is valid. @throws ApiProblem that locates the syntax error */
 export function parseJsonBody(body: Buffer): unknown {
   try {

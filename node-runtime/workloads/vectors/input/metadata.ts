@@ -7,6 +7,8 @@ const maxDepth = 32;
 
 /** Each value is a row in the search index. */
 const maxValues = 4_096;
+/** The index processes the whole dotted name for each value. This limits their sum. */
+const maxNameCharacters = 512 * maxValues;
 
 /** Returns why a string or number cannot be stored or compared exactly, or undefined if it can. */
 export function checkScalar(value: unknown): string | undefined {
@@ -39,7 +41,11 @@ export function parseMetadata(metadata: unknown): string | FieldFault {
   if (fault !== undefined) return fault;
   const json = JSON.stringify(metadata);
   const bytes = Buffer.byteLength(json);
-  return bytes <= maxBytes ? json : { field: "", message: `has ${bytes} bytes, more than the limit of ${maxBytes}` };
+  if (bytes > maxBytes) return { field: "", message: `has ${bytes} bytes, more than the limit of ${maxBytes}` };
+  let names = 0;
+  if (bytes * values > maxNameCharacters) visitFields(metadata, (name) => (names += name.length));
+  if (names <= maxNameCharacters) return json;
+  return { field: "", message: `has field names that are too long for ${values} values; shorten them` };
 }
 
 /**

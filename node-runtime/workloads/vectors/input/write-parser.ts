@@ -1,8 +1,19 @@
 /** Parses large write requests in a worker thread, because a full batch would block searches for a second. */
+import { maxErrors } from "../../../http/error-handlers.ts";
 import { Mutex } from "../../../common/mutex.ts";
 import { workerUrl } from "../../../common/worker-url.ts";
 import { WorkerClient } from "../worker-rpc.ts";
-import { type ParsedWrite, type ParseOptions, parseWrite } from "./documents.ts";
+import { BatchSplitter } from "./batch-splitter.ts";
+import { smallBodyBytes } from "./fields.ts";
+import {
+  type ParsedWrite,
+  type ParseOptions,
+  parseBatchPart,
+  parseWrite,
+  type DocumentError,
+  type DocumentInput,
+  type ParsedItems,
+} from "./documents.ts";
 import type { ParseApi } from "./parse-worker.ts";
 
 /** Parsing this much takes about a millisecond. */
@@ -19,13 +30,51 @@ export class WriteParser {
 
   async parse(body: Buffer, options: ParseOptions): Promise<ParsedWrite> {
     if (body.length <= maxInlineBytes) return parseWrite(body, options);
+    return this.#run((worker) => worker.call("parse", body, options));
+  }
+
+  /**
+   * Parses a batch while it arrives.
+   * @returns its documents, and the body without them
+   */
+  async parseBatch(
+    chunks: AsyncIterable<Buffer>,
+    options: ParseOptions,
+  ): Promise<{ items: ParsedItems; envelope: Buffer }> {
+    const splitter = new BatchSplitter(options.maxBatchSize);
+    const documents: DocumentInput[] = [];
+    const errors: DocumentError[] = [];
+    let texts: (Buffer | null)[] = [];
+    let bytes = 0;
+    const flush = async (): Promise<void> => {
+      const [part, first, isSmall] = [texts, splitter.count - texts.length, bytes <= maxInlineBytes];
+      [texts, bytes] = [[], 0];
+      if (errors.length >= maxErrors && options.partial !== true) return;
+      const parsed = isSmall
+        ? parseBatchPart(part, first, options)
+        : await this.#run((worker) => worker.call("parseBatchPart", part, first, options));
+      for (const document of parsed.documents) documents.push(document);
+      for (const error of parsed.errors) errors.push(error);
+    };
+    for await (const chunk of chunks) {
+      for (const text of splitter.push(chunk)) {
+        texts.push(text);
+        bytes += text?.length ?? 0;
+      }
+      if (bytes >= smallBodyBytes) await flush();
+    }
+    await flush();
+    return { items: { count: splitter.count, documents, errors }, envelope: splitter.end() };
+  }
+
+  #run<Result>(work: (worker: WorkerClient<ParseApi>) => Promise<Result>): Promise<Result> {
     return this.#mutex.runExclusive(async () => {
       clearTimeout(this.#idle);
       if (this.#worker === undefined || this.#worker.exited.aborted) {
         this.#worker = new WorkerClient(workerUrl("./parse-worker", import.meta.url));
       }
       try {
-        return await this.#worker.call("parse", body, options);
+        return await work(this.#worker);
       } finally {
         this.#idle = setTimeout(() => void this.close(), idleMilliseconds).unref();
       }

@@ -76,6 +76,11 @@ export class IndexDatabase {
     return this.#prepare(sql).get(...values) as unknown as Row | undefined;
   }
 
+  /** The caller must finish or leave the iteration before it awaits anything. */
+  iterate<Row extends unknown[]>(sql: string, ...values: SQLInputValue[]): Iterable<Row> {
+    return this.#prepare(sql).iterate(...values) as unknown as Iterable<Row>;
+  }
+
   /** Returns the first column of all rows. */
   column<Value>(sql: string, ...values: SQLInputValue[]): Value[] {
     return this.all<[Value]>(sql, ...values).map(([value]) => value);

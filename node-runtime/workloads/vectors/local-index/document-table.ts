@@ -2,10 +2,10 @@
 import { hash } from "node:crypto";
 import { decodeDocument, readContent, type StoredDocument, toBytes, toVector } from "../layout.ts";
 import type { Filter } from "../types.ts";
+import { tokenize } from "../tokenizer.ts";
 import type { IndexDatabase } from "./database.ts";
 import type { DocumentChange, ListQuery } from "./protocol.ts";
-import { listTerms, toCondition } from "./terms.ts";
-import { toMatchExpression, tokenize } from "../tokenizer.ts";
+import { type Condition, listTerms, toCondition } from "./terms.ts";
 
 /** What a series of changes did to the vectors, which the graph must follow. */
 export interface VectorChanges {
@@ -15,11 +15,15 @@ export interface VectorChanges {
 
 type Existing = [key: number, digest: string, revision: number, bytes: number];
 
+export type ListedRow = [key: number, id: string, revision: number];
+
 export class DocumentTable {
   readonly number: number;
   counts = { documents: 0, vectors: 0, bytes: 0 };
   /** No vector has a greater key. */
   lastVectorKey = 0;
+  /** Counts deleted and replaced rows, so that a read can tell whether any changed while it paused. */
+  changes = 0;
   readonly #database: IndexDatabase;
   /** Each collection has its own keyword table, so that BM25 uses only its own statistics. */
   readonly #keywords: string;
@@ -122,6 +126,7 @@ export class DocumentTable {
     database.run("DELETE FROM documents WHERE key = ?", key);
     database.run("DELETE FROM terms WHERE key = ?", key);
     if (this.#hasKeywords) database.run(`DELETE FROM ${this.#keywords} WHERE rowid = ?`, key);
+    this.changes += 1;
     this.counts.documents -= 1;
     this.counts.bytes -= bytes;
     if (vectors === undefined || database.all("DELETE FROM vectors WHERE key = ? RETURNING key", key).length === 0)
@@ -165,12 +170,32 @@ export class DocumentTable {
     return this.#database.column(sql, this.number, start, end, limit);
   }
 
-  list({ filter, after, limit }: ListQuery): [key: number, id: string, revision: number][] {
-    const { sql, values } = toCondition(filter, this.number, "set");
-    return this.#database.all(
-      `SELECT key, id, revision FROM documents d WHERE collection = ? AND id > ? AND ${sql} ORDER BY id LIMIT ?`,
-      ...[this.number, after, ...values, limit],
+  /** @param query its filter must be one that `Matcher` has narrowed */
+  list({ filter, after, limit }: Pick<ListQuery, "filter" | "after" | "limit">): ListedRow[] {
+    const { sql, values } = this.#restrict(filter);
+    const query = `SELECT key, id, revision FROM documents WHERE ${sql} AND id > ? ORDER BY id LIMIT ?`;
+    return this.#database.all(query, ...values, after, limit);
+  }
+
+  find(id: string): ListedRow | undefined {
+    return this.#database.get(
+      "SELECT key, id, revision FROM documents WHERE collection = ? AND id = ?",
+      this.number,
+      id,
     );
+  }
+
+  /** Counts the terms that match one condition, up to `limit`. */
+  countTerms(filter: Filter, limit: number): number {
+    const { sql, values } = toCondition(filter, this.number, "set");
+    return this.#database.get<[number]>(`SELECT count(*) FROM (${sql} LIMIT ?)`, ...values, limit)?.[0] ?? 0;
+  }
+
+  /** With a condition on the collection too, SQLite might read all of its rows. */
+  #restrict(filter: Filter | null): Condition {
+    if (filter === null) return { sql: "collection = ?", values: [this.number] };
+    const { sql, values } = toCondition(filter, this.number, "set");
+    return { sql: `key IN (${sql})`, values };
   }
 
   countExisting(ids: readonly string[]): number {
@@ -178,31 +203,31 @@ export class DocumentTable {
     return this.#database.get<[number]>(sql, this.number, JSON.stringify(ids))?.[0] ?? 0;
   }
 
-  /** Returns the keys above `after` that have a vector and match the filter, in order. */
+  /** Returns the keys above `after` that have a vector and match a narrowed filter, in order. */
   listVectorKeys(after: number, filter: Filter | null, limit = -1): number[] {
-    const { sql, values } = toCondition(filter, this.number, after === 0 ? "set" : "probe");
+    const { sql, values } = this.#restrict(filter);
     return this.#database.column(
-      `SELECT key FROM vectors d WHERE collection = ? AND key > ? AND ${sql} ORDER BY key LIMIT ?`,
-      ...[this.number, after, ...values, limit],
+      `SELECT key FROM vectors WHERE ${sql} AND key > ? ORDER BY key LIMIT ?`,
+      ...values,
+      after,
+      limit,
     );
   }
 
-  /** Returns those of the keys that match the filter. */
-  probe(keys: readonly number[], filter: Filter): Set<number> {
+  /** Yields for each key whether it matches the filter, as 0 or 1. */
+  probe(keys: readonly number[], filter: Filter): Iterable<[matches: number]> {
     const { sql, values } = toCondition(filter, this.number, "probe");
-    const query = `SELECT key FROM (SELECT value AS key FROM json_each(?)) d WHERE ${sql}`;
-    return new Set(this.#database.column<number>(query, JSON.stringify(keys), ...values));
+    const query = `SELECT iif(${sql}, 1, 0) FROM (SELECT value AS key FROM json_each(?)) d`;
+    return this.#database.iterate(query, ...values, JSON.stringify(keys));
   }
 
-  /** Returns the best matches with their BM25 scores. */
-  searchKeywords(text: string, filter: Filter | null, limit: number): [key: number, score: number][] {
-    const expression = toMatchExpression(text);
+  /** Yields the matches with keys above `after`, in the order of their keys, with their BM25 scores. */
+  scoreKeywords(expression: string, after: number): Iterable<[key: number, score: number]> {
     if (!this.#hasKeywords || expression === "") return [];
-    const { sql, values } = toCondition(filter, this.number, "probe");
     const table = this.#keywords;
-    const matches = `SELECT rowid AS key, -bm25(${table}) AS score FROM ${table} WHERE ${table} MATCH ?`;
-    const query = `SELECT key, score FROM (${matches}) d WHERE ${sql} ORDER BY score DESC, key LIMIT ?`;
-    return this.#database.all(query, expression, ...values, limit);
+    const query = `SELECT rowid, -bm25(${table}) FROM ${table} WHERE ${table} MATCH ? AND rowid > ? ORDER BY rowid`;
+    // FTS5 seeks only to an integer.
+    return this.#database.iterate(query, expression, BigInt(after));
   }
 }
 

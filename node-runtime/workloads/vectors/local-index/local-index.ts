@@ -1,17 +1,19 @@
 /** A node's search index over all collections. It runs in a worker thread, because every call to usearch or SQLite blocks. */
 import { mkdirSync, readdirSync, rmSync, statSync } from "node:fs";
 import { join } from "node:path";
+import type { JsonParts } from "../../../http/send-json.ts";
 import { Loop } from "../../../common/loop.ts";
 import { Mutex } from "../../../common/mutex.ts";
+import { Pacer } from "../pacer.ts";
 import { vectorProblem } from "../problems.ts";
-import { DocumentList, renderDocument } from "../render.ts";
 import type { Collection, DocumentView } from "../types.ts";
+import { Matcher } from "./matching.ts";
 import { CollectionIndex, type IndexContext } from "./collection-index.ts";
 import { IndexDatabase, indexVersion } from "./database.ts";
 import { DocumentTable } from "./document-table.ts";
 import { NeedsLock } from "./nearest.ts";
 import type * as Protocol from "./protocol.ts";
-import { runQuery } from "./query.ts";
+import { runList, runQuery } from "./query.ts";
 import { Snapshots } from "./snapshots.ts";
 
 const databaseFile = `index-v${indexVersion}.db`;
@@ -128,32 +130,24 @@ export class LocalIndex {
   }
 
   /** @returns a JSON array */
-  async search(query: Protocol.IndexQuery): Promise<string> {
+  async search(query: Protocol.IndexQuery): Promise<JsonParts> {
     const threads = this.#settings.searchThreads;
     try {
-      return await runQuery(this.#get(query.uid), query, { threads, locked: false });
+      return await this.#read(query.uid, (index) => runQuery(index, query, { threads, locked: false }));
     } catch (error) {
       if (!(error instanceof NeedsLock)) throw error;
       return this.#mutex.runExclusive(() => runQuery(this.#get(query.uid), query, { threads, locked: true }));
     }
   }
 
-  /** @returns a JSON array, and the last ID in it if there are more documents */
-  list(query: Protocol.ListQuery, view: DocumentView): { documents: string; last: string | null } {
-    const { table } = this.#get(query.uid);
-    const rows = table.list({ ...query, limit: query.limit + 1 });
-    const documents = new DocumentList();
-    for (const [key] of rows.slice(0, query.limit)) {
-      const row = table.read(key, view.includeVector);
-      if (row !== undefined) documents.add(renderDocument(row.id, row.document, view));
-    }
-    return { documents: documents.toString(), last: rows.length > query.limit ? (rows.at(-2)?.[1] ?? null) : null };
+  async list(query: Protocol.ListQuery, view: DocumentView): Promise<{ documents: JsonParts; last: string | null }> {
+    return this.#read(query.uid, (index) => runList(index, query, view));
   }
 
-  listRevisions(query: Protocol.ListQuery): { id: string; revision: number }[] {
-    return this.#get(query.uid)
-      .table.list(query)
-      .map(([, id, revision]) => ({ id, revision }));
+  async listRevisions(query: Protocol.ListQuery): Promise<{ id: string; revision: number }[]> {
+    using pacer = new Pacer(query.deadline);
+    const rows = await this.#read(query.uid, ({ table }) => new Matcher(table, query.filter, pacer).list(query));
+    return rows.map(([, id, revision]) => ({ id, revision }));
   }
 
   countExisting(uid: string, ids: readonly string[]): number {
@@ -191,6 +185,11 @@ export class LocalIndex {
     if (index === undefined)
       throw vectorProblem("collection-not-found", "the collection was deleted during the request");
     return index;
+  }
+
+  /** A read pauses, so its collection may be deleted and partly purged before it ends. */
+  #read<Result>(uid: string, work: (index: CollectionIndex) => Promise<Result>): Promise<Result> {
+    return work(this.#get(uid)).finally(() => this.#get(uid));
   }
 
   #sum(read: (index: CollectionIndex) => number): number {

@@ -1,11 +1,10 @@
 /** Finds the nearest vectors of a collection, with or without a filter. */
-import { searchTimedOut } from "../problems.ts";
-import type { Filter } from "../types.ts";
-import type { CollectionIndex } from "./collection-index.ts";
+import type { Pacer } from "../pacer.ts";
 import { byDistance, measureDistance, type Neighbor, prepareVector } from "../distance.ts";
+import type { Matcher } from "./matching.ts";
+import type { CollectionIndex } from "./collection-index.ts";
 import type { Graph } from "./graph.ts";
 import type { IndexQuery } from "./protocol.ts";
-import { TimeSlice } from "./time-slice.ts";
 
 /** Ends an attempt that a concurrent write could make incomplete. The search is repeated while writes wait. */
 export class NeedsLock extends Error {}
@@ -14,6 +13,12 @@ export interface SearchOptions {
   readonly threads: number;
   /** Whether the caller holds the index's mutex. */
   readonly locked: boolean;
+}
+
+interface NearestOptions {
+  readonly threads: number;
+  readonly matcher: Matcher;
+  readonly pacer: Pacer;
 }
 
 /** A scan of this many vectors takes a few milliseconds. */
@@ -29,9 +34,9 @@ export class NearestSearch {
   readonly #index: CollectionIndex;
   readonly #query: IndexQuery;
   readonly #vector: Float32Array;
-  readonly #options: SearchOptions;
+  readonly #options: NearestOptions;
 
-  constructor(index: CollectionIndex, query: IndexQuery, vector: Float32Array, options: SearchOptions) {
+  constructor(index: CollectionIndex, query: IndexQuery, vector: Float32Array, options: NearestOptions) {
     this.#index = index;
     this.#query = query;
     this.#vector = prepareVector(vector, index.collection.distance);
@@ -42,15 +47,16 @@ export class NearestSearch {
   async run(): Promise<Neighbor[]> {
     const { graph, table } = this.#index;
     const { filter } = this.#query;
-    if (graph === undefined) return this.#scan(table.listVectorKeys(0, filter));
+    const { matcher } = this.#options;
+    if (graph === undefined) return this.#scan(matcher.listVectorKeys(0));
     const { watermark } = graph;
     const hasBacklog = watermark < table.lastVectorKey;
     const wanted = this.#query.depth * (graph.shape.binary ? oversampling : 1);
-    let found = await (filter === null ? this.#searchAll(graph, wanted) : this.#searchMatching(graph, wanted, filter));
-    if (found === undefined) return this.#scan(table.listVectorKeys(0, filter));
-    if (graph.shape.binary) found = await this.#scan(found.map(({ key }) => key));
+    let found = await (filter === null ? this.#searchAll(graph, wanted) : this.#searchMatching(graph, wanted));
+    if (found === undefined) return this.#scan(matcher.listVectorKeys(0));
+    if (graph.shape.binary) found = await this.#scan([found.map(({ key }) => key)]);
     if (!hasBacklog) return found;
-    const recent = await this.#scan(table.listVectorKeys(watermark, filter));
+    const recent = await this.#scan(matcher.listVectorKeys(watermark));
     return [...found.filter(({ key }) => key <= watermark), ...recent].sort(byDistance);
   }
 
@@ -65,43 +71,32 @@ export class NearestSearch {
    * usearch has no filters in Node.js, so this widens the search until enough results match. Returns undefined if scanning
    * the matching vectors is cheaper.
    */
-  async #searchMatching(graph: Graph, wanted: number, filter: Filter): Promise<Neighbor[] | undefined> {
-    const { table } = this.#index;
+  async #searchMatching(graph: Graph, wanted: number): Promise<Neighbor[] | undefined> {
+    const { matcher } = this.#options;
     const firstWidth = Math.max(this.#query.ef, 4 * wanted);
     for (let width = firstWidth; width <= Math.min(graph.size / 4, 20_000); width *= 4) {
       // The far end of a result has a lower recall, so only the nearer half counts.
       const found = await graph.search(this.#vector, width, width / 2, this.#options.threads);
-      const matching = table.probe(
-        found.map(({ key }) => key),
-        filter,
-      );
-      if (matching.size >= wanted) return found.filter(({ key }) => matching.has(key)).slice(0, wanted + spare);
-      if (width === firstWidth && table.listVectorKeys(0, filter, smallScan + 1).length <= smallScan) break;
-      this.#checkDeadline();
+      const matching = await matcher.select(found, ({ key }) => key, wanted + spare);
+      if (matching.length >= wanted) return matching;
+      if (width === firstWidth && (await matcher.isSelective(smallScan))) break;
     }
     return undefined;
   }
 
-  async #scan(keys: readonly number[]): Promise<Neighbor[]> {
+  async #scan(steps: AsyncIterable<readonly number[]> | Iterable<readonly number[]>): Promise<Neighbor[]> {
     const { table, collection } = this.#index;
-    const isLong = keys.length > smallScan;
-    if (isLong && !this.#options.locked) throw new NeedsLock();
+    const { pacer } = this.#options;
     const keep = this.#query.depth + spare;
-    const slice = new TimeSlice();
     let best: Neighbor[] = [];
-    for (const key of keys) {
-      const stored = table.readVector(key);
-      if (stored !== null) best.push({ key, distance: measureDistance(this.#vector, stored, collection.distance) });
-      if (best.length > 2 * keep + 1_000) best = best.sort(byDistance).slice(0, keep);
-      if (isLong && slice.isOver) {
-        await slice.yield();
-        this.#checkDeadline();
+    for await (const keys of steps) {
+      for (const key of keys) {
+        const stored = table.readVector(key);
+        if (stored !== null) best.push({ key, distance: measureDistance(this.#vector, stored, collection.distance) });
+        if (best.length > 2 * keep + 1_000) best = best.sort(byDistance).slice(0, keep);
+        if (pacer.isDue) await pacer.pause();
       }
     }
     return best.sort(byDistance).slice(0, keep);
-  }
-
-  #checkDeadline(): void {
-    if (Date.now() > this.#query.deadline) throw searchTimedOut();
   }
 }

@@ -55,6 +55,8 @@ export interface ListQuery {
   /** Lists the documents with greater IDs. */
   readonly after: string;
   readonly limit: number;
+  /** In milliseconds since the epoch. */
+  readonly deadline: number;
 }
 
 export interface IndexTotals {

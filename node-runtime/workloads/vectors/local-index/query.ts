@@ -1,34 +1,66 @@
-/** Runs a search on a collection's index, and renders the results. */
+/** Runs a search or a list on a collection's index, and renders the results. */
+import type { JsonParts } from "../../../http/send-json.ts";
+import { Pacer } from "../pacer.ts";
+import type { DocumentView } from "../types.ts";
 import { toScores } from "../distance.ts";
-import { searchTimedOut } from "../problems.ts";
 import { rank, renderScores } from "../ranking.ts";
 import { DocumentList, renderDocument } from "../render.ts";
+import { Matcher } from "./matching.ts";
 import type { CollectionIndex } from "./collection-index.ts";
 import { NearestSearch, NeedsLock, type SearchOptions } from "./nearest.ts";
-import type { IndexQuery } from "./protocol.ts";
+import type { IndexQuery, ListQuery } from "./protocol.ts";
 
 /** @returns a JSON array @throws NeedsLock */
-export async function runQuery(index: CollectionIndex, query: IndexQuery, options: SearchOptions): Promise<string> {
-  if (Date.now() > query.deadline) throw searchTimedOut();
+export async function runQuery(index: CollectionIndex, query: IndexQuery, options: SearchOptions): Promise<JsonParts> {
+  using pacer = new Pacer(query.deadline, !options.locked);
   const { offset, limit, view, filter } = query;
+  const { table } = index;
+  const { changes } = table;
+  const matcher = new Matcher(table, filter, pacer);
   const hits = await rank(query, {
-    byKeyword: (text, depth) => index.table.searchKeywords(text, filter, depth).map(([key, score]) => ({ key, score })),
+    byKeyword: (text, depth) => matcher.searchKeywords(text, depth),
     byVector: async (vector, depth) => {
-      const neighbors = await new NearestSearch(index, { ...query, depth }, vector, options).run();
+      const neighbors = await new NearestSearch(index, { ...query, depth }, vector, {
+        threads: options.threads,
+        matcher,
+        pacer,
+      }).run();
       return neighbors.map(({ key, distance }) => ({ key, ...toScores(distance, index.collection.distance) }));
     },
   });
   const results = new DocumentList();
   let missing = false;
   for (const hit of hits.slice(offset)) {
-    const row = index.table.read(hit.key, view.includeVector);
-    if (row === undefined) {
+    if (pacer.isDue) await pacer.pause();
+    const row = table.read(hit.key, view.includeVector);
+    // A document whose metadata has changed keeps its key.
+    if (row === undefined || (table.changes !== changes && matcher.recheck(row.id) === undefined)) {
       missing = true;
       continue;
     }
     results.add(renderDocument(row.id, row.document, view, renderScores(hit)));
-    if (results.size === limit) return results.toString();
+    if (results.size === limit) return results.finish();
   }
   if (missing && !options.locked) throw new NeedsLock();
-  return results.toString();
+  return results.finish();
+}
+
+/** @returns a JSON array, and the ID to continue after if there are more documents */
+export async function runList(
+  { table }: CollectionIndex,
+  query: ListQuery,
+  view: DocumentView,
+): Promise<{ documents: JsonParts; last: string | null }> {
+  using pacer = new Pacer(query.deadline);
+  const { changes } = table;
+  const matcher = new Matcher(table, query.filter, pacer);
+  const rows = await matcher.list({ ...query, limit: query.limit + 1 });
+  const documents = new DocumentList();
+  for (const listed of rows.slice(0, query.limit)) {
+    if (pacer.isDue) await pacer.pause();
+    const current = table.changes === changes ? listed : matcher.recheck(listed[1]);
+    const row = current && table.read(current[0], view.includeVector);
+    if (row !== undefined) documents.add(renderDocument(row.id, row.document, view));
+  }
+  return { documents: documents.finish(), last: rows.length > query.limit ? (rows.at(-2)?.[1] ?? null) : null };
 }

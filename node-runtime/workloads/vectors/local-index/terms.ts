@@ -25,37 +25,53 @@ export function listTerms(metadata: Readonly<Record<string, unknown>>): [field: 
   return terms;
 }
 
+/** With more conditions, it is cheaper to read a row's terms once and to check all conditions on each. */
+const maxSubqueries = 4;
+
+/** Returns the field of each condition. */
+function listFields(filter: Filter): string[] {
+  if ("field" in filter) return [filter.field];
+  return filter.operator === "not" ? listFields(filter.filter) : filter.filters.flatMap(listFields);
+}
+
 export interface Condition {
   readonly sql: string;
   readonly values: readonly Term[];
 }
 
 /**
- * Returns a condition on the column `d.key`.
- * @param access `probe` checks each row separately, which suits few rows. `set` first collects all matching keys.
+ * @param access `probe` returns a condition on the column `d.key`, which checks each row separately. `set` returns a query
+ * for the keys of the matching terms, and supports neither `and` nor `not`.
  */
-export function toCondition(filter: Filter | null, collection: number, access: "probe" | "set"): Condition {
+export function toCondition(filter: Filter, collection: number, access: "probe" | "set"): Condition {
   const values: Term[] = [];
   const bind = (value: Scalar): string => {
     values.push(toTerm(value));
     return "?";
   };
-  const select = (test: string): string =>
-    access === "probe"
-      ? `EXISTS (SELECT 1 FROM terms INDEXED BY terms_by_key WHERE key = d.key AND ${test})`
-      : `d.key IN (SELECT key FROM terms WHERE collection = ${collection} AND ${test})`;
+  const fields = listFields(filter);
+  const isOnePass = access === "probe" && fields.length > maxSubqueries;
+  const ownTerms = "FROM terms INDEXED BY terms_by_key WHERE key = d.key";
+  const select = (test: string): string => {
+    if (access === "set") return `SELECT key FROM terms WHERE collection = ${collection} AND ${test}`;
+    return isOnePass ? `count(*) FILTER (WHERE ${test})` : `EXISTS (SELECT 1 ${ownTerms} AND ${test})`;
+  };
   const render = (part: Filter): string => {
     switch (part.operator) {
       case "and":
         return `(${part.filters.map(render).join(" AND ") || "TRUE"})`;
       case "or":
+        if (access === "set") return part.filters.map(render).join(" UNION ALL ") || select("FALSE");
         return `(${part.filters.map(render).join(" OR ") || "FALSE"})`;
       case "not":
         return `NOT (${render(part.filter)})`;
       case "exists":
         return select(`field = ${bind(part.field)}`);
-      case "in":
-        return select(`field = ${bind(part.field)} AND value IN (${part.values.map(bind).join(",")})`);
+      case "in": {
+        // With the plus sign, SQLite reads the row's few values instead of seeking each of the many given ones.
+        const column = access === "probe" && part.values.length > 4 ? "+value" : "value";
+        return select(`field = ${bind(part.field)} AND ${column} IN (${part.values.map(bind).join(",")})`);
+      }
       case "range": {
         const field = bind(part.field);
         const bounds = part.bounds.map(({ operator, value }) => `value ${operator} ${bind(value)}`);
@@ -64,5 +80,7 @@ export function toCondition(filter: Filter | null, collection: number, access: "
       }
     }
   };
-  return { sql: filter === null ? "TRUE" : render(filter), values };
+  const sql = render(filter);
+  if (!isOnePass) return { sql, values };
+  return { sql: `(SELECT ${sql} ${ownTerms} AND field IN (${[...new Set(fields)].map(bind).join(",")}))`, values };
 }

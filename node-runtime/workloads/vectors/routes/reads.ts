@@ -4,7 +4,7 @@ import type { FastifyInstance } from "fastify";
 import type { ZodTypeProvider } from "fastify-type-provider-zod";
 import { z } from "zod";
 import { ApiProblem, problemResponses } from "../../../http/problem.ts";
-import { sendJson } from "../../../http/send-json.ts";
+import { sendJson, sendJsonParts } from "../../../http/send-json.ts";
 import { defaultCollection } from "../collections.ts";
 import { documentId } from "../input/fields.ts";
 import { parseFilter } from "../input/filter.ts";
@@ -75,15 +75,16 @@ export function readRoutes(parent: FastifyInstance, deps: VectorRouteDeps): void
     async ({ query }, reply) => {
       const { collection: name = defaultCollection, limit, cursor = "" } = query;
       const filter = parseFilter(parseJson(query.filter ?? "null"), "query");
+      const deadline = Date.now() + settings().requestTimeout;
       await barrier.pass(query.consistency);
       const uid = engine.collections.get(name)?.collection.uid;
       if (uid === undefined && name !== defaultCollection) throw collectionNotFound(name);
       if (uid === undefined) return sendJson(reply, { documents: [], next_cursor: null });
       const after = Buffer.from(cursor, "base64url").toString();
       const view = { includeVector: query.include_vector, metadataField: "metadata" } as const;
-      const { documents, last } = await engine.list({ uid, filter, after, limit }, view);
+      const { documents, last } = await engine.list({ uid, filter, after, limit, deadline }, view);
       const next = last === null ? null : Buffer.from(last).toString("base64url");
-      return sendJson(reply, `{"documents":${documents},"next_cursor":${JSON.stringify(next)}}`);
+      return sendJsonParts(reply, ['{"documents":', ...documents, `,"next_cursor":${JSON.stringify(next)}}`]);
     },
   );
 }

@@ -3,7 +3,7 @@ import type { FastifyInstance } from "fastify";
 import type { ZodTypeProvider } from "fastify-type-provider-zod";
 import { z } from "zod";
 import { problemResponses } from "../../../http/problem.ts";
-import { sendJson } from "../../../http/send-json.ts";
+import { sendJsonParts } from "../../../http/send-json.ts";
 import { parseSearch, searchBodies } from "../input/search.ts";
 import * as common from "./common.ts";
 
@@ -37,7 +37,7 @@ export function searchRoutes(parent: FastifyInstance, { searcher }: common.Vecto
         const body = common.getRawBody(request);
         const search = parseSearch(body, metadataField, request.query.consistency);
         const name = common.chooseCollection(search.collection, request.query.collection);
-        return sendJson(reply, await searcher.search(name, search, body));
+        return sendJsonParts(reply, await searcher.search(name, search, body));
       },
     );
   }

@@ -9,6 +9,9 @@ interface Ticket {
   readonly admit: () => void;
 }
 
+/** A single document of this size does not wait behind batches. The connection limit bounds their number. */
+const maxUnqueuedBytes = 64 * 1024;
+
 export class WriteAdmission {
   readonly #settings: () => VectorSettings;
   /** In order of arrival. */
@@ -41,6 +44,10 @@ export class WriteAdmission {
       if (reply.raw.closed) return;
       const { writes, requestTimeout } = this.#settings();
       const declared = Number(headers["content-length"] ?? writes.maxBody);
+      if (!isBatch && declared <= maxUnqueuedBytes) {
+        done();
+        return;
+      }
       let timer: NodeJS.Timeout | undefined;
       // The time limit for the upload starts when the node is ready to read it.
       allowSlowBody(raw);

@@ -5,12 +5,14 @@ import { z } from "zod";
 import { createClientSignal } from "../../../http/deadlines.ts";
 import { problemResponses } from "../../../http/problem.ts";
 import { sendJson } from "../../../http/send-json.ts";
+import { maxDocumentBytes } from "../input/batch-splitter.ts";
 import { defaultCollection } from "../collections.ts";
 import { describeError, writeBodies, type WriteKind } from "../input/documents.ts";
 import * as fields from "../input/fields.ts";
 import { parseFilter } from "../input/filter.ts";
 import { invalidBody } from "../problems.ts";
 import type { WriteResult } from "../writer.ts";
+import { WriteBodies } from "./write-bodies.ts";
 import * as common from "./common.ts";
 import { documentNotFound } from "./reads.ts";
 import { WriteAdmission } from "./write-admission.ts";
@@ -32,24 +34,30 @@ const deleteBody = z.strictObject({
   filter: fields.objectField.optional(),
 });
 
+/** The IDs are checked one at a time, so that the first error ends the work. */
+const deleteEnvelope = deleteBody.extend({
+  ids: z.custom<string[]>(Array.isArray, "must be an array of IDs").optional(),
+});
+
 const deleteResponse = z.object({ collection: z.string(), deleted: z.int() });
 const writeProblems = problemResponses(400, 404, 409, 413, 429, 502, 503, 507);
 
 export function writeRoutes(parent: FastifyInstance, { settings, parser, writer }: common.VectorRouteDeps): void {
   const app = parent.withTypeProvider<ZodTypeProvider>();
   const admission = new WriteAdmission(settings);
+  const bodies = new WriteBodies({ settings, parser });
   const bodyLimit = settings().writes.maxBody;
   const config = { bodyLimitOption: "vectors.writes.max_body" };
+  const documentLimit =
+    bodyLimit <= maxDocumentBytes
+      ? { bodyLimit, config }
+      : { bodyLimit: maxDocumentBytes, config: { bodyLimitOption: "one document" } };
   const write = async (
     kind: WriteKind,
     request: FastifyRequest<{ Querystring: { collection?: string | undefined; partial?: boolean } }>,
     reply: FastifyReply,
   ): Promise<WriteResult & { collection: string }> => {
-    const { writes, compression } = settings();
-    const body = common.getRawBody(request);
-    // The body may be large, and the request stays in memory until the batch is indexed.
-    request.body = undefined;
-    const parsed = await parser.parse(body, { kind, maxBatchSize: writes.maxBatchSize, compression });
+    const parsed = await bodies.parse(kind, request);
     const collection = common.chooseCollection(parsed.collection, request.query.collection);
     const options = {
       partial: request.query.partial === true,
@@ -63,7 +71,9 @@ export function writeRoutes(parent: FastifyInstance, { settings, parser, writer 
     app.post(
       `/api/v1/${kind}s`,
       {
-        ...{ bodyLimit, config, validatorCompiler, onRequest: admission.hook(false) },
+        ...documentLimit,
+        validatorCompiler,
+        onRequest: admission.hook(false),
         schema: {
           tags,
           summary: kind === "document" ? "Create or replace a document" : "Create or replace a document without text",
@@ -99,6 +109,7 @@ export function writeRoutes(parent: FastifyInstance, { settings, parser, writer 
     "/api/v1/documents/batch",
     {
       ...{ bodyLimit, config: { ...config, untimed: true }, validatorCompiler, onRequest: admission.hook(true) },
+      preParsing: bodies.streamBatch,
       schema: {
         tags,
         summary: "Create or replace many documents",
@@ -130,20 +141,25 @@ export function writeRoutes(parent: FastifyInstance, { settings, parser, writer 
       },
     },
     async (request, reply) => {
-      const { ids, ...body } = fields.parseFields(deleteBody, fields.parseJsonBody(common.getRawBody(request)));
+      const { ids, ...body } = fields.parseFields(deleteEnvelope, fields.parseJsonBody(common.getRawBody(request)));
       const collection = common.chooseCollection(body.collection, request.query.collection);
-      request.deletion = { collection, ids, filter: body.filter };
+      for (const [at, id] of ids?.entries() ?? []) {
+        const [fault] = fields.documentId.safeParse(id).error?.issues ?? [];
+        if (fault !== undefined) throw invalidBody(`ids[${at}]`, fault.message);
+      }
       if (ids !== undefined && body.filter !== undefined)
         throw invalidBody("", "must have either ids or filter, not both");
-      if (ids !== undefined) return { collection, deleted: await writer.deleteIds(collection, ids) };
       const filter = parseFilter(body.filter, "body");
+      request.deletion = { collection, ids, filter: body.filter };
+      const signal = createClientSignal(reply);
+      if (ids !== undefined) return { collection, deleted: await writer.deleteIds(collection, ids, signal) };
       if (filter === null) {
         throw invalidBody(
           "filter",
           "must have a condition if there are no ids; to delete everything, delete the collection",
         );
       }
-      return { collection, deleted: await writer.deleteMatching(collection, filter, createClientSignal(reply)) };
+      return { collection, deleted: await writer.deleteMatching(collection, filter, signal) };
     },
   );
 }

@@ -53,6 +53,39 @@ export function testLargeCollection(start: StartEngine): void {
       assert.deepEqual(pages, await client.searchIds({ vector, offset: 0, top_k: 1_000 }));
     });
 
+    await t.test("the pages of a list have every match once, however many match", async () => {
+      for (const percent of [100, 10, 2, 1]) {
+        const filter = JSON.stringify(percent === 100 ? {} : { percent: { $lt: percent } });
+        const ids: string[] = [];
+        for (let cursor: string | null = ""; cursor !== null;) {
+          const { body } = await client.send("GET", `documents?limit=700&filter=${filter}&cursor=${cursor}`);
+          ids.push(...(body["documents"] as { id: string }[]).map(({ id }) => id));
+          cursor = body["next_cursor"] as string | null;
+        }
+        assert.deepEqual(ids, documents.flatMap(({ id, metadata }) => (metadata.percent < percent ? [id] : [])).sort());
+      }
+    });
+
+    await t.test("a batch and a page of several MiB keep every document", async () => {
+      await client.post("collections", { name: "long" });
+      const long = Array.from({ length: 40 }, (_, at) => ({ id: `d${10 + at}`, content: `${at} é"],`.repeat(15_000) }));
+      const batch = { documents: [...long, { content: "a".repeat(9_000_000) }], collection: "long" };
+      assert.equal((await client.send("POST", "documents/batch", batch)).status, 400);
+      assert.equal(
+        (await client.send("POST", "documents/batch?partial=true", JSON.stringify(batch).slice(0, -1))).status,
+        400,
+      );
+      assert.deepEqual((await client.send("GET", "documents?collection=long")).body["documents"], []);
+      assert.partialDeepStrictEqual(await client.post("documents/batch?partial=true", batch), {
+        written: 40,
+        errors: [{ index: 40 }],
+      });
+      assert.partialDeepStrictEqual((await client.send("GET", "documents?collection=long")).body["documents"], long);
+      // The second search may come from the cache.
+      for (const query of ["e", "e"])
+        assert.equal((await client.search({ collection: "long", query, top_k: 40 })).length, 40);
+    });
+
     await t.test("a delete removes all of its 25,000 matches", async () => {
       const filter = { percent: { $lt: 25 } };
       assert.equal((await client.post("documents/delete", { filter }))["deleted"], 25_000);

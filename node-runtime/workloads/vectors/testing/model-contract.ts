@@ -54,6 +54,14 @@ export function testAgainstModel(start: StartEngine): void {
             { $or: [{ "at.x": true }, { tags: "t2" }], n: { $ne: n } },
             (m) => (m.at !== undefined || m.tags.includes("t2")) && m.n !== n,
           ],
+          [
+            {
+              $or: [{ n: { $in: [n, 5, 6, 7, 8] } }, { n: { $gt: 90 } }, { "at.x": true }],
+              tags: { $ne: "t0" },
+              none: { $exists: false },
+            },
+            (m) => ([n, 5, 6, 7, 8].includes(m.n) || m.n > 90 || m.at !== undefined) && !m.tags.includes("t0"),
+          ],
           [{ at: { $exists: false }, tags: { $gt: 0 } }, () => false],
         ];
         for (const [filter, matches] of filters) {

@@ -6,10 +6,11 @@ import { existsSync } from "node:fs";
 import { join } from "node:path";
 import { setTimeout as delay } from "node:timers/promises";
 import { weaviate } from "@quorumkit/schema/internal/workloads/vectors/engine.ts";
+import type { Redundancy } from "@quorumkit/schema/internal/redundancy.ts";
+import type { JsonParts } from "../../../http/send-json.ts";
 import type { HealthCheck } from "../../../common/health-check.ts";
 import { Loop } from "../../../common/loop.ts";
 import { countMemory } from "../../../common/progress.ts";
-import type { Redundancy } from "@quorumkit/schema/internal/redundancy.ts";
 import { GrpcError, status } from "../../../grpc/status.ts";
 import { ApiProblem } from "../../../http/problem.ts";
 import { StoreUnavailableError } from "../../../store/errors.ts";
@@ -80,7 +81,7 @@ export class WeaviateEngine implements VectorEngine {
     this.#topology = new Topology(deps);
     this.#counts = new Counts(deps);
     const availability = new Availability(deps, this.#topology);
-    this.#queries = new Queries(deps.pool, availability);
+    this.#queries = new Queries(deps, availability);
     this.#replicas =
       this.#local &&
       new ReplicaMonitor({
@@ -171,7 +172,7 @@ export class WeaviateEngine implements VectorEngine {
     });
   }
 
-  async search(query: IndexQuery): Promise<string> {
+  async search(query: IndexQuery): Promise<JsonParts> {
     const { mirror, settings } = this.#deps;
     const collection = mirror.collectionsByUid.get(query.uid);
     if (collection === undefined)
@@ -179,7 +180,7 @@ export class WeaviateEngine implements VectorEngine {
     return this.#queries.search(collection, query, settings().search.ef).catch(rethrow);
   }
 
-  list(query: ListQuery, view: DocumentView): Promise<{ documents: string; last: string | null }> {
+  list(query: ListQuery, view: DocumentView): Promise<{ documents: JsonParts; last: string | null }> {
     return this.#queries.list(query, view).catch(rethrow);
   }
 

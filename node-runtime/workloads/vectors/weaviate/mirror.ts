@@ -3,10 +3,10 @@ import type { Logger } from "pino";
 import { Loop } from "../../../common/loop.ts";
 import { importKey, parseReference } from "../../../store/offloaded-store.ts";
 import type { Operation, Store, WatchEvent } from "../../../store/store.ts";
+import { Watermark } from "../../../common/watermark.ts";
 import type { IndexedCollection } from "../engine.ts";
 import { collectionsPrefix, decodeCollection, documentsPrefix, droppedPrefix, parseDocumentKey } from "../layout.ts";
 import type { Collection } from "../types.ts";
-import { Watermark } from "../watermark.ts";
 import * as records from "./records.ts";
 
 export class Mirror {

@@ -5,11 +5,12 @@ import type { Collection } from "../types.ts";
 import { RestError, type WeaviateClient } from "./client.ts";
 import type { WeaviateDeps } from "./deps.ts";
 import { containsAny } from "./filters.ts";
-import type { SearchRequest } from "./generated/messages.ts";
+import type { BatchObject, SearchRequest } from "./generated/messages.ts";
 import * as methods from "./generated/methods.ts";
 import {
   defineClass,
   encodeId,
+  measureObject,
   readValue,
   readVersion,
   toClassName,
@@ -26,12 +27,29 @@ export interface ExpectedValue extends Version {
   readonly digest: string;
 }
 
-/** 100 of the largest documents fit into one gRPC message. */
-const objectsPerCall = 100;
+/** The stored values of 100 of the largest documents fit into one gRPC response. */
+export const objectsPerCall = 100;
+
+/** With its terms and keywords, an object can be 100 times as large as its document. Weaviate indexes this much in seconds. */
+const bytesPerWrite = 2 * 1024 * 1024;
 const timeoutMilliseconds = 60_000;
 
 export function* toChunks<Item>(items: readonly Item[], size = objectsPerCall): Generator<Item[]> {
   for (let at = 0; at < items.length; at += size) yield items.slice(at, at + size);
+}
+
+/** A batch ends with the object that reaches {@link bytesPerWrite}. */
+function* toBatches(uid: string, documents: readonly VersionedValue[]): Generator<BatchObject[]> {
+  let batch: BatchObject[] = [];
+  let bytes = 0;
+  for (const document of documents) {
+    const object = toObject(uid, document, document.value);
+    bytes += measureObject(object);
+    if (batch.push(object) < objectsPerCall && bytes < bytesPerWrite) continue;
+    yield batch;
+    [batch, bytes] = [[], 0];
+  }
+  if (batch.length > 0) yield batch;
 }
 
 export function selectObjects(uid: string, uuids: readonly string[]): SearchRequest {
@@ -69,9 +87,8 @@ export class ObjectStore {
   }
 
   async put(collection: Collection, documents: readonly VersionedValue[]): Promise<void> {
-    for (const chunk of toChunks(documents)) {
+    for (const objects of toBatches(collection.uid, documents)) {
       await this.ensureClass(collection);
-      const objects = chunk.map((document) => toObject(collection.uid, document, document.value));
       await this.#write(collection.uid, async (client, level, signal) => {
         const request = { objects, consistency_level: level };
         const [failure] = (await client.call(methods.batchObjects, request, timeoutMilliseconds, signal)).errors;

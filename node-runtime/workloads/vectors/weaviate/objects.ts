@@ -106,6 +106,13 @@ export function toObject(uid: string, version: Version, value: string): BatchObj
   };
 }
 
+/** Returns about the size of an object in a request. */
+export function measureObject({ vector_bytes: vector, properties }: BatchObject): number {
+  const texts = properties?.non_ref_properties?.fields?.map(({ value }) => value?.string_value ?? "") ?? [];
+  const terms = properties?.text_array_properties?.[0]?.values ?? [];
+  return [vector ?? "", ...texts, ...terms].reduce((sum, each) => sum + Buffer.byteLength(each), 0);
+}
+
 function readProperty({ properties }: SearchResult, name: string): string {
   return properties.non_ref_props.fields.find(({ key }) => key === name)?.value.text_value ?? "";
 }

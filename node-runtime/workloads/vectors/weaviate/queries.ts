@@ -1,4 +1,7 @@
 /** Searches and lists documents in Weaviate, and renders the results. */
+import type { JsonParts } from "../../../http/send-json.ts";
+import { Pacer } from "../pacer.ts";
+import { searchTimedOut } from "../problems.ts";
 import { toScores } from "../distance.ts";
 import { decodeDocument, toBytes } from "../layout.ts";
 import type { IndexQuery, ListQuery } from "../local-index/protocol.ts";
@@ -6,35 +9,41 @@ import { type Hit, rank, renderScores } from "../ranking.ts";
 import { DocumentList, renderDocument } from "../render.ts";
 import { tokenizeQuery } from "../tokenizer.ts";
 import type { Collection, DocumentView } from "../types.ts";
+import type { WeaviateDeps } from "./deps.ts";
+import { Listing } from "./listing.ts";
 import type { Availability } from "./availability.ts";
 import { toFilters } from "./filters.ts";
-import type { Filters, SearchRequest, SearchResult } from "./generated/messages.ts";
+import type { SearchRequest, SearchResult } from "./generated/messages.ts";
 import * as methods from "./generated/methods.ts";
-import { selectObjects } from "./object-store.ts";
-import { encodeId, joinKeywords, readValue, readVersion, toClassName, type Version } from "./objects.ts";
+import { objectsPerCall, selectObjects, toChunks } from "./object-store.ts";
+import { joinKeywords, readValue, readVersion, toClassName, type Version } from "./objects.ts";
 import type { InstancePool } from "./pool.ts";
-
-const listTimeoutMilliseconds = 60_000;
 
 /** Without this list, Weaviate would return all properties. */
 const keyOnly = { non_ref_properties: ["key"] };
 const keyAndHead = { non_ref_properties: ["key", "head"] };
 
 export class Queries {
+  readonly #store: WeaviateDeps["store"];
   readonly #pool: InstancePool;
   readonly #availability: Availability;
 
-  constructor(pool: InstancePool, availability: Availability) {
+  constructor({ pool, store }: Pick<WeaviateDeps, "pool" | "store">, availability: Availability) {
+    this.#store = store;
     this.#pool = pool;
     this.#availability = availability;
   }
 
   /** @param classEf the width that Weaviate uses unless more results are requested @returns a JSON array */
-  async search(collection: Collection, query: IndexQuery, classEf: number): Promise<string> {
+  async search(collection: Collection, query: IndexQuery, classEf: number): Promise<JsonParts> {
     const { uid, offset, limit, view, filter, deadline } = query;
     const width = query.ef > classEf ? query.ef : 0;
     // If the ranking is longer than the page, only the page's documents are loaded.
-    const isPage = query.depth === limit && width <= limit && (query.vector === null || query.text === null);
+    const isPage =
+      query.depth === limit &&
+      limit <= objectsPerCall &&
+      width <= limit &&
+      (query.vector === null || query.text === null);
     const found = new Map<string, SearchResult>();
     const run = async (
       request: SearchRequest,
@@ -74,62 +83,48 @@ export class Queries {
         );
       },
     });
-    const page = hits.slice(offset, offset + limit);
-    const loaded = isPage
-      ? found
-      : await this.#load(
-          uid,
-          page.map(({ key }) => key),
-          view,
-          deadline - Date.now(),
-        );
     const results = new DocumentList();
     const ids = new Set<string>();
-    for (const hit of page) {
-      const result = loaded.get(hit.key);
-      if (result === undefined) continue;
-      const { id } = readVersion(result);
-      // While a document is being replaced, both revisions exist.
-      if (ids.has(id)) continue;
-      ids.add(id);
-      results.add(renderDocument(id, decodeDocument(readValue(result)), view, renderScores(hit)));
+    using pacer = new Pacer(deadline, false);
+    for (const page of toChunks(hits.slice(offset, offset + limit))) {
+      const keys = page.map(({ key }) => key);
+      const loaded = isPage ? found : await this.#load(uid, keys, view, deadline - Date.now());
+      for (const hit of page) {
+        const result = loaded.get(hit.key);
+        if (result === undefined) continue;
+        const { id } = readVersion(result);
+        // While a document is being replaced, both revisions exist.
+        if (ids.has(id)) continue;
+        ids.add(id);
+        results.add(renderDocument(id, decodeDocument(readValue(result)), view, renderScores(hit)));
+        if (pacer.isDue) await pacer.pause();
+      }
     }
-    return results.toString();
+    return results.finish();
   }
 
-  async list(query: ListQuery, view: DocumentView): Promise<{ documents: string; last: string | null }> {
-    const results = await this.#list(
-      { ...query, limit: query.limit + 1 },
-      { properties: keyAndHead, metadata: { uuid: true, vector: view.includeVector } },
-    );
-    const page = new Map(results.slice(0, query.limit).map((result) => [readVersion(result).id, result]));
+  async list(query: ListQuery, view: DocumentView): Promise<{ documents: JsonParts; last: string | null }> {
+    using pacer = new Pacer(query.deadline, false);
+    const listing = this.#createListing(query);
+    const ids = (await listing.listVersions(query.limit + 1)).map(({ id }) => id);
+    const fields = { properties: keyAndHead, metadata: { uuid: true, vector: view.includeVector } };
     const documents = new DocumentList();
-    for (const [id, result] of page) documents.add(renderDocument(id, decodeDocument(readValue(result)), view));
-    return {
-      documents: documents.toString(),
-      last: results.length > query.limit ? ([...page.keys()].at(-1) ?? null) : null,
-    };
+    for (const page of toChunks(ids.slice(0, query.limit))) {
+      for (const result of await listing.read(page, fields)) {
+        documents.add(renderDocument(readVersion(result).id, decodeDocument(readValue(result)), view));
+        if (pacer.isDue) await pacer.pause();
+      }
+    }
+    return { documents: documents.finish(), last: ids.length > query.limit ? (ids.at(-2) ?? null) : null };
   }
 
   /** Returns the latest revision of each document. */
-  async listVersions(query: ListQuery): Promise<Version[]> {
-    const versions = (await this.#list(query, { properties: keyOnly, metadata: { uuid: true } })).map(readVersion);
-    const groups = Map.groupBy(versions, ({ id }) => id);
-    return Array.from(groups, ([id, group]) => ({ id, revision: Math.max(...group.map(({ revision }) => revision)) }));
+  listVersions(query: ListQuery): Promise<Version[]> {
+    return this.#createListing(query).listVersions(query.limit);
   }
 
-  #list({ uid, filter, after, limit }: ListQuery, request: SearchRequest): Promise<SearchResult[]> {
-    const conditions: Filters[] = filter === null ? [] : [toFilters(filter)];
-    if (after !== "")
-      conditions.push({ operator: "GREATER_THAN", target: { property: "key" }, value_text: encodeId(after) });
-    const [first] = conditions;
-    if (first !== undefined)
-      request.filters = conditions.length === 1 ? first : { operator: "AND", filters: conditions };
-    return this.#run(
-      uid,
-      { ...request, limit, sort_by: [{ ascending: true, path: ["key"] }] },
-      listTimeoutMilliseconds,
-    );
+  #createListing(query: ListQuery): Listing {
+    return new Listing(this.#store, query, (request) => this.#run(query.uid, request, query.deadline - Date.now()));
   }
 
   async #load(
@@ -138,7 +133,6 @@ export class Queries {
     view: DocumentView,
     timeout: number,
   ): Promise<Map<string, SearchResult>> {
-    if (uuids.length === 0) return new Map();
     const request = {
       ...selectObjects(uid, uuids),
       properties: keyAndHead,
@@ -148,15 +142,12 @@ export class Queries {
   }
 
   async #run(uid: string, request: SearchRequest, timeout: number): Promise<SearchResult[]> {
+    if (timeout <= 0) throw searchTimedOut();
     await this.#availability.requireComplete(uid);
     request.collection = toClassName(uid);
     request.consistency_level = "ONE";
     request.uses_127_api = true;
-    return (
-      await this.#pool.use(
-        (client) => client.call(methods.search, request, Math.max(1, timeout)),
-        this.#pool.searchable,
-      )
-    ).results;
+    return (await this.#pool.use((client) => client.call(methods.search, request, timeout), this.#pool.searchable))
+      .results;
   }
 }

@@ -1,0 +1,101 @@
+/** Cuts a batch into its documents while it arrives, so that the whole body is never in memory. */
+import {
+  backslash,
+  closeBrace,
+  closeBracket,
+  comma,
+  openBrace,
+  openBracket,
+  quote,
+} from "../../../common/json-shape.ts";
+import { invalidBody } from "../problems.ts";
+
+/** Enough for the largest document, even if it is indented and all of its text is escaped. */
+export const maxDocumentBytes = 8 * 1024 * 1024;
+
+/** Bytes that arrive in pieces. Those beyond the limit are only counted. */
+class Pieces {
+  #pieces: Buffer[] = [];
+  #length = 0;
+
+  add(piece: Buffer): void {
+    if ((this.#length += piece.length) <= maxDocumentBytes) this.#pieces.push(piece);
+  }
+
+  /** Returns null if there were too many. */
+  take(): Buffer | null {
+    const bytes = this.#length > maxDocumentBytes ? null : Buffer.concat(this.#pieces);
+    [this.#pieces, this.#length] = [[], 0];
+    return bytes;
+  }
+}
+
+/** The body is valid JSON if the envelope and all documents are. */
+export class BatchSplitter {
+  count = 0;
+  readonly #maxCount: number;
+  readonly #envelope = new Pieces();
+  readonly #document = new Pieces();
+  #list: "before" | "inside" | "after" = "before";
+  #depth = 0;
+  #isInString = false;
+  /** 1 if the previous chunk ended with the backslash of an escape. */
+  #skip = 0;
+
+  constructor(maxCount: number) {
+    this.#maxCount = maxCount;
+  }
+
+  /** @returns the documents that end in this chunk, and null for one that is too large @throws ApiProblem */
+  push(chunk: Buffer): (Buffer | null)[] {
+    const documents: (Buffer | null)[] = [];
+    let start = 0;
+    for (let at = this.#findDelimiter(chunk, this.#skip); at !== -1; at = this.#findDelimiter(chunk, at + 1)) {
+      if (chunk[at] === openBracket) {
+        if (this.#list !== "before") throw invalidBody("", "must have only one array, documents");
+        this.#envelope.add(chunk.subarray(start, at + 1));
+        [this.#list, start] = ["inside", at + 1];
+      } else if (this.#list === "inside") {
+        this.#document.add(chunk.subarray(start, at));
+        [this.#list, start] = chunk[at] === comma ? ["inside", at + 1] : ["after", at];
+        documents.push(...this.#endDocument());
+      }
+    }
+    (this.#list === "inside" ? this.#document : this.#envelope).add(chunk.subarray(start));
+    return documents;
+  }
+
+  /** @returns the body with an empty list @throws ApiProblem */
+  end(): Buffer {
+    const envelope = this.#envelope.take();
+    if (envelope === null) throw invalidBody("", `has more than ${maxDocumentBytes} bytes outside of documents`);
+    return envelope;
+  }
+
+  #endDocument(): (Buffer | null)[] {
+    const bytes = this.#document.take();
+    const isOnly = this.#list === "after" && this.count === 0;
+    if (isOnly && bytes !== null && !/[^ \t\r\n]/.test(bytes.toString("latin1"))) return [];
+    if ((this.count += 1) <= this.#maxCount) return [bytes];
+    throw invalidBody("documents", `has more items than vectors.writes.max_batch_size (${this.#maxCount})`);
+  }
+
+  /** Returns the position of the next opening bracket, comma or end of a value of the top-level object, or -1. */
+  #findDelimiter(chunk: Buffer, from: number): number {
+    let at = from;
+    for (; at < chunk.length; at += 1) {
+      const byte = chunk[at] as number;
+      // Most bytes are digits or lowercase letters.
+      if ((byte > comma && byte < openBracket) || (byte > closeBracket && byte < openBrace)) continue;
+      if (byte === quote) this.#isInString = !this.#isInString;
+      else if (this.#isInString) at += Number(byte === backslash);
+      else if (byte === openBrace || byte === openBracket) {
+        if ((this.#depth += 1) === 2 && byte === openBracket) return at;
+      } else if (byte === closeBrace || byte === closeBracket) {
+        if ((this.#depth -= 1) === 1) return at;
+      } else if (byte === comma && this.#depth === 2) return at;
+    }
+    this.#skip = at - chunk.length;
+    return -1;
+  }
+}
