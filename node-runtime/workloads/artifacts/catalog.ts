@@ -2,10 +2,11 @@
 import { createHash } from "node:crypto";
 import { ApiProblem } from "../../http/problem.ts";
 import type { Operation, Store } from "../../store/store.ts";
+import type { ReverseIndex } from "./reverse-index.ts";
 import type { BlobRef } from "./content.ts";
 import type { ParsedManifest, Reference } from "./input/manifest.ts";
 import { algorithmOf } from "./input/names.ts";
-import { decode, keys, type ManifestRecord, put, read, readAll, type Reader, remove, removeAll } from "./layout.ts";
+import { decode, keys, type ManifestRecord, put, read, type Reader, remove, removeAll } from "./layout.ts";
 import type { RetentionPolicy, TagRecord, VersionRecord } from "./layout.ts";
 import type { Links } from "./links.ts";
 import type { ArtifactMetrics } from "./metrics.ts";
@@ -17,6 +18,7 @@ interface CatalogDeps {
   readonly store: Store;
   readonly locks: RepositoryLocks;
   readonly links: Links;
+  readonly reverseIndex: ReverseIndex;
   readonly uploads: Uploads;
   readonly metrics: ArtifactMetrics;
   readonly now: () => number;
@@ -139,20 +141,19 @@ export class Catalog {
 
   /** Deletes a manifest with its tags and version. @throws ApiProblem, StoreError */
   deleteManifest(name: string, digest: string): Promise<void> {
-    const { store, locks } = this.#deps;
+    const { store, locks, reverseIndex } = this.#deps;
     return locks.update(name, async (commit) => {
-      const manifests = await readAll(store, keys.manifest(name));
-      const manifest = manifests.get(digest);
+      const manifest = (await read(store, keys.manifest(name, digest)))?.value;
       if (manifest === undefined) throw manifestNotFound(name, `manifest ${digest}`);
-      requireUnreferenced(manifests, digest);
+      await this.#requireUnreferenced(name, digest);
       // Children without a version of their own were pushed only for this index. Marking them early is harmless.
       for (const child of manifest.references) {
-        const record = manifests.get(child);
+        const record = (await read(store, keys.manifest(name, child)))?.value;
         if (record === undefined || record.version !== undefined || record.orphaned === true) continue;
         await commit([put(keys.manifest(name, child), { ...record, orphaned: true })]);
       }
-      const tags = [...(await readAll(store, keys.tag(name)))].filter(([, target]) => target.digest === digest);
-      const removals = tags.map(([tag]) => remove(keys.tag(name, tag)));
+      const findTags = await reverseIndex.open(store, keys.tag(name));
+      const removals = (await findTags(digest)).map((tag) => remove(keys.tag(name, tag)));
       while (removals.length > maxTagsPerTransaction) await commit(removals.splice(0, maxTagsPerTransaction));
       await commit([...removals, ...removeManifest(name, digest, manifest)]);
     });
@@ -164,9 +165,9 @@ export class Catalog {
     return locks.update(name, async (commit) => {
       const link = await read(store, keys.link(name, digest));
       if (link === undefined) throw blobNotFound(name, digest);
-      const manifests = await readAll(store, keys.manifest(name));
-      if (manifests.has(digest)) throw artifactProblem("still-referenced", `${digest} is a manifest; delete it as one`);
-      requireUnreferenced(manifests, digest);
+      if ((await store.get(keys.manifest(name, digest))) !== null)
+        throw artifactProblem("still-referenced", `${digest} is a manifest; delete it as one`);
+      await this.#requireUnreferenced(name, digest);
       await links.unlink(commit, digest, link);
     });
   }
@@ -213,6 +214,13 @@ export class Catalog {
     return { operations, version };
   }
 
+  async #requireUnreferenced(name: string, digest: string): Promise<void> {
+    const findParents = await this.#deps.reverseIndex.open(this.#deps.store, keys.manifest(name));
+    const [parent] = await findParents(digest, 1);
+    if (parent === undefined) return;
+    throw artifactProblem("still-referenced", `the manifest ${parent} refers to ${digest}; delete that manifest first`);
+  }
+
   async #requireAll(name: string, references: readonly Reference[]): Promise<void> {
     const require = async ({ digest, size, kind }: Reference): Promise<void> => {
       if (kind === "foreign") return;
@@ -246,11 +254,4 @@ function matches(header: string, current: TagRecord | undefined): boolean {
   if (current === undefined) return false;
   const accepted = ["*", current.digest, String(current.version)];
   return header.split(",").some((tag) => accepted.includes(tag.trim().replace(/^"(.*)"$/, "$1")));
-}
-
-function requireUnreferenced(manifests: ReadonlyMap<string, ManifestRecord>, digest: string): void {
-  for (const [parent, { references }] of manifests) {
-    if (!references.includes(digest)) continue;
-    throw artifactProblem("still-referenced", `the manifest ${parent} refers to ${digest}; delete that manifest first`);
-  }
 }

@@ -1,5 +1,7 @@
 /** Reads the content of blobs, one verified block at a time. Each is valid only until the next one is requested. */
+import { totalmem } from "node:os";
 import { LRUCache } from "lru-cache";
+import { Semaphore } from "../../common/semaphore.ts";
 import { pagesWithPrefix } from "../../store/pages.ts";
 import { type BlockRef, listBlocks } from "./blocks/block.ts";
 import type { Blocks, Lease } from "./blocks/blocks.ts";
@@ -24,13 +26,18 @@ const entryOverhead = 300;
 /** Downloads share this read-ahead budget. Each also holds the block that it is sending. */
 const readAheadBytes = { each: 12 * 1024 * 1024, all: 32 * 1024 * 1024 };
 
+const unlimited = Promise.resolve(() => undefined);
+
 export class Content {
   readonly #blocks: Blocks;
   readonly #small = createBufferCache(smallBlobCacheBytes);
   readonly #blockLists = createBufferCache(blockListCacheBytes);
+  /** Downloads wait for their next block if the blocks of all of them would exceed this. */
+  readonly #memory: Semaphore;
   #readers = 0;
 
-  constructor(blocks: Blocks) {
+  constructor(blocks: Blocks, memoryBytes: number = Math.min(totalmem(), process.constrainedMemory() || Infinity) / 4) {
+    this.#memory = new Semaphore(memoryBytes);
     this.#blocks = blocks;
   }
 
@@ -68,10 +75,21 @@ export class Content {
     fetch: (block: Block) => Promise<Lease>,
   ): AsyncGenerator<{ block: Block; bytes: Buffer }, void> {
     const queue: Promise<Lease & { block: Block }>[] = [];
+    const permits = new Set<Promise<() => void>>();
     this.#readers += 1;
     try {
       for (const block of blocks) {
-        const fetching = fetch(block).then((lease) => ({ ...lease, block }));
+        const permit = block.size > smallBlobBytes ? this.#memory.acquire(block.size) : unlimited;
+        permits.add(permit);
+        const fetching = permit.then(async (releaseMemory) => {
+          const lease = await fetch(block);
+          const release = (): void => {
+            lease.release();
+            releaseMemory();
+            permits.delete(permit);
+          };
+          return { bytes: lease.bytes, release, block };
+        });
         // The error is thrown when it is this block's turn.
         fetching.catch(() => undefined);
         queue.push(fetching);
@@ -82,6 +100,10 @@ export class Content {
       yield* lend(queue);
     } finally {
       this.#readers -= 1;
+      for (const permit of permits)
+        void permit.then((release) => {
+          release();
+        });
     }
   }
 }

@@ -7,6 +7,7 @@ import { Loop } from "../../common/loop.ts";
 import type { DirectoryLock } from "../../store/embedded/lock.ts";
 import { liveSettings } from "../live-settings.ts";
 import type { Workload, WorkloadContext } from "../workload.ts";
+import { ReverseIndex } from "./reverse-index.ts";
 import { Admission } from "./admission.ts";
 import type { BlockRef } from "./blocks/block.ts";
 import { Blocks } from "./blocks/blocks.ts";
@@ -79,7 +80,8 @@ export function createArtifactsWorkload(context: WorkloadContext, BucketClass: t
   const base = { ...context, ownership, settings, metrics, topology, directory, storage, replicas, blocks };
   const [content, locks, links] = [new Content(blocks), new RepositoryLocks(store), new Links(base)];
   const uploads = new Uploads({ ...base, content, links, admission: new Admission(base) });
-  const parts = { ...base, content, locks, links, uploads };
+  const reverseIndex = new ReverseIndex(context.rawStore);
+  const parts = { ...base, content, locks, links, uploads, reverseIndex };
   const [collector, sweeper] = [new Collector(parts), new Sweeper(base)];
   const scrubber = directory && new Scrubber({ ...base, directory, peers, repairer });
   const monitor = new Monitor({ ...base, cache, scrubber, checkBucket: bucket?.check.bind(bucket) }, context.metrics);
@@ -118,6 +120,7 @@ export function createArtifactsWorkload(context: WorkloadContext, BucketClass: t
         directoryLock ??= lockBlockDirectory(options.directory);
       }
       startLoop("checking the members", () => topology.refresh("stale"));
+      startLoop("indexing tags and manifests", (signal) => reverseIndex.follow(signal));
       startLoop("counting artifacts", () => monitor.refresh());
       startLoop("checking the bucket", () => monitor.checkBucket());
       // Standby regions must receive a restored cluster's identity before a failover, even if it is idle.

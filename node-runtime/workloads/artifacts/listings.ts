@@ -1,6 +1,6 @@
 /** Reads the names of repositories: lookups, and lists in pages. */
-import { getPrefixEnd } from "../../store/keys.ts";
-import { pagesBetween } from "../../store/pages.ts";
+import { compareKeys, getPrefixEnd } from "../../store/keys.ts";
+import { type Page, pagesBetween } from "../../store/pages.ts";
 import { findNewestVersion } from "./catalog.ts";
 import { decode, type Key, keys, type ManifestRecord, read, type Reader, type VersionRecord } from "./layout.ts";
 import { manifestNotFound, repositoryNotFound } from "./problems.ts";
@@ -12,29 +12,49 @@ export interface Listing<Value> {
   readonly next: string | null;
 }
 
-interface ListOptions<Value> {
+export interface ListOptions<Value> {
   readonly after?: string | undefined;
   readonly limit: number;
   /** Narrows the listing to the items that start with it. */
   readonly prefix?: string | undefined;
+  /** Narrows it to the items that match one of these names, or prefixes that end with `*`. */
+  readonly within?: readonly string[];
   readonly filter?: (suffix: string, value: Value) => boolean;
 }
 
 /** Clients accept 4 MiB for a page of referrers. */
 const maxPageCharacters = 1024 * 1024;
 
+/** Yields the pages of the items that the options select, in order. */
+async function* readPages(
+  store: Reader,
+  base: string,
+  options: Omit<ListOptions<never>, "filter">,
+): AsyncGenerator<Page, void> {
+  const { after = "", prefix = "", within = ["*"] } = options;
+  const ranges = within.map((pattern) => {
+    const start = base + pattern.replace(/\*$/, "");
+    return { start, end: pattern.endsWith("*") ? (getPrefixEnd(start) ?? "") : `${start}\0` };
+  });
+  const last = getPrefixEnd(base + prefix) ?? "";
+  let position = base + (after === "" || after < prefix ? prefix : `${after}\0`);
+  for (const range of ranges.sort((left, right) => compareKeys(left.start, right.start))) {
+    const [start, end] = [range.start > position ? range.start : position, range.end < last ? range.end : last];
+    if (start >= end) continue;
+    yield* pagesBetween(store, start, end);
+    position = end;
+  }
+}
+
 export async function list<Value>(
   store: Reader,
   base: Key<Value>,
   options: ListOptions<Value>,
 ): Promise<Listing<Value>> {
-  const { after = "", limit, prefix = "", filter } = options;
+  const { after = "", limit, filter } = options;
   const items = new Map<string, Value>();
-  const start = base + (after < prefix ? prefix : `${after}\0`);
-  const end = getPrefixEnd(base + prefix) ?? "";
   let [characters, last] = [0, after];
-  if (start >= end) return { items, next: null };
-  for await (const { entries } of pagesBetween(store, after === "" ? base + prefix : start, end)) {
+  for await (const { entries } of readPages(store, base, options)) {
     for (const entry of entries) {
       const [suffix, { value }] = [entry.key.slice(base.length), decode<Value>(entry)];
       if (filter?.(suffix, value) === false) continue;

@@ -28,8 +28,12 @@ export async function transact<Result>(store: Store, work: (commit: Commit) => P
       await delay(Math.random() * 10 * attempt);
     }
   }
+  throw contended();
+}
+
+function contended(): ApiProblem {
   const headers = { "retry-after": "1" };
-  throw new ApiProblem("overloaded", "too many concurrent changes to the same content; try again", { headers });
+  return new ApiProblem("overloaded", "too many concurrent changes to the same content; try again", { headers });
 }
 
 /** Returns the random secret under a key, and creates it if there is none. */
@@ -46,6 +50,9 @@ export function ensureRandom(store: Store, key: Key<string>): Promise<string> {
 /** Lock keys are shared and never deleted: a recreated key would compare as unchanged to someone who saw none. */
 const stripes = 256;
 
+/** By then the client has given up, and its retry is queued too. */
+const maxWaitMilliseconds = 60_000;
+
 /** Every change of a repository's names, and every removal of one of its links, happens under its lock. */
 export class RepositoryLocks {
   readonly #store: Store;
@@ -60,8 +67,10 @@ export class RepositoryLocks {
   update<Result>(name: string, work: (commit: Commit) => Promise<Result>): Promise<Result> {
     const stripe = crc32(name) % stripes;
     const key = keys.lock(stripe);
+    const deadline = performance.now() + maxWaitMilliseconds;
     return (this.#mutexes[stripe] ?? new Mutex()).runExclusive(() =>
       transact(this.#store, async (commit) => {
+        if (performance.now() > deadline) throw contended();
         let revision = (await this.#store.get(key))?.modRevision ?? 0;
         return work(async (operations, compare = []) => {
           const lock: Operation = { operation: "put", key, value: "" };

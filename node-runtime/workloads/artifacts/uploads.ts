@@ -61,6 +61,9 @@ interface RunningHash {
 const checkpointMilliseconds = 5_000;
 const maxBlocksPerList = 1_024;
 
+/** To keep an existing copy, an upload must read it while the client waits. A larger one is replaced by the new copy. */
+const maxVerifiedBytes = 32 * 1024 * 1024;
+
 export class Uploads {
   readonly #deps: UploadDeps;
   readonly #hashes = new LRUCache<string, RunningHash>({ max: 10_000 });
@@ -188,7 +191,8 @@ export class Uploads {
       const blobKey = keys.blob(digest, dataClass);
       const blob = await read(store, blobKey);
       const existing = blob?.value;
-      if (existing && !intact.has(existing.id)) intact.set(existing.id, await this.#isIntact(existing));
+      const mayReuse = size <= maxVerifiedBytes || dataClass !== classOf(id);
+      if (existing && mayReuse && !intact.has(existing.id)) intact.set(existing.id, await this.#isIntact(existing));
       const links = (existing?.links ?? 0) + (link === undefined ? 1 : 0);
       const operations = [remove(keys.upload(id)), put(linkKey, { size, class: dataClass, touchedAt: now() })];
       if (existing && intact.get(existing.id) === true) {

@@ -2,6 +2,7 @@
 import { isUtf8 } from "node:buffer";
 import { z } from "zod";
 import { parseJson } from "@quorumkit/schema/internal/kit/json.ts";
+import { findExcess } from "../../../common/json-shape.ts";
 import type { ApiProblem } from "../../../http/problem.ts";
 import { artifactProblem } from "../problems.ts";
 import { isDigest, quote } from "./names.ts";
@@ -18,13 +19,27 @@ const maxAnnotationBytes = 256 * 1024;
 /** RFC 6838. Media types become response headers. */
 export const mediaTypePattern = /^[a-z0-9][\w!#$&^.+-]{0,126}\/[a-z0-9][\w!#$&^.+-]{0,126}$/i;
 
-const annotations = z.record(z.string(), z.string()).nullish();
+/** Enough for the largest number of descriptors, each with a platform and ten annotations. */
+const shapeLimits = { depth: 100, values: 100_000 };
+
+const isString = (value: unknown): boolean => typeof value === "string";
+const isObject = (value: unknown): value is object =>
+  typeof value === "object" && value !== null && !Array.isArray(value);
+
+// zod's own collections would report an error for every element.
+const list = z.custom<unknown[]>(Array.isArray, "must be an array");
+const annotations = z
+  .custom<Record<string, string>>(
+    (value) => isObject(value) && Object.values(value).every(isString),
+    "must map names to strings",
+  )
+  .nullish();
 
 const descriptor = z.object({
   mediaType: z.string().max(255).default(""),
   digest: z.string().refine(isDigest, "must be a SHA-256 or SHA-512 digest"),
   size: z.int().nonnegative(),
-  urls: z.array(z.string()).nullish(),
+  urls: list.refine((urls) => urls.every(isString), "must contain strings").nullish(),
   annotations,
 });
 
@@ -36,9 +51,9 @@ const document = z.object({
   mediaType: z.string().optional(),
   artifactType: z.string().max(255).optional(),
   config: descriptor.nullish(),
-  layers: z.array(descriptor).nullish(),
-  blobs: z.array(descriptor).nullish(),
-  manifests: z.array(descriptor).nullish(),
+  layers: list.nullish(),
+  blobs: list.nullish(),
+  manifests: list.nullish(),
   subject: descriptor.nullish(),
   annotations,
 });
@@ -72,29 +87,38 @@ function invalid(detail: string): ApiProblem {
   return artifactProblem("invalid-manifest", `the manifest ${detail}`);
 }
 
+function parse<Value>(schema: z.ZodType<Value>, value: unknown, parent: readonly PropertyKey[]): Value {
+  const result = schema.safeParse(value);
+  if (result.success) return result.data;
+  const { path = [], message = "" } = result.error.issues[0] ?? {};
+  throw invalid(`is not valid at ${quote([...parent, ...path].join("."))}: ${message}`);
+}
+
 /** @throws ApiProblem */
 export function parseManifest(bytes: Buffer, contentType: string | undefined): ParsedManifest {
+  const excess = findExcess(bytes, shapeLimits);
+  if (excess !== undefined) throw invalid(excess);
   const json = isUtf8(bytes) ? parseJson(bytes.toString("utf8")) : undefined;
   if (json === undefined) throw invalid("is not JSON in UTF-8");
-  const { data, error } = document.safeParse(json);
-  if (data === undefined) {
-    const { path = [], message = "" } = error.issues[0] ?? {};
-    throw invalid(`is not valid at ${quote(path.join("."))}: ${message}`);
-  }
+  const data = parse(document, json, []);
   const { config, layers, blobs, manifests, subject } = data;
   if ([config, layers, blobs, manifests].every((field) => field === undefined)) {
     throw invalid("has none of the fields config, layers, blobs and manifests");
   }
-  const files = [...(layers ?? []), ...(blobs ?? [])];
+  if ([config, layers, blobs, manifests].flatMap((field) => field ?? []).length > maxDescriptors) {
+    throw invalid(`has more than ${maxDescriptors} descriptors`);
+  }
+  const parseList = (field: "layers" | "blobs" | "manifests"): Descriptor[] =>
+    (data[field] ?? []).map((item, at) => parse(descriptor, item, [field, at]));
+  const files = [...parseList("layers"), ...parseList("blobs")];
   const references = [
     ...(config ? [toReference(config, "blob")] : []),
     ...files.map((file) => toReference(file, isForeign(file) ? "foreign" : "blob")),
     // BuildKit's cache lists layers in an index.
-    ...(manifests ?? []).map((child) =>
+    ...parseList("manifests").map((child) =>
       toReference(child, /manifest|index/.test(child.mediaType) ? "manifest" : "blob"),
     ),
   ];
-  if (references.length > maxDescriptors) throw invalid(`has more than ${maxDescriptors} descriptors`);
   const listedAnnotations = (subject && data.annotations) ?? undefined;
   if (Buffer.byteLength(JSON.stringify(listedAnnotations ?? {})) > maxAnnotationBytes) {
     throw invalid(`has a subject, and more than ${maxAnnotationBytes} bytes of annotations`);

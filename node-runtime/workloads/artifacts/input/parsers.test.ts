@@ -1,6 +1,7 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
 import fc from "fast-check";
+import { fuzz, mutatedJson } from "../../../../test/support/mutations.ts";
 import { ApiProblem } from "../../../http/problem.ts";
 import { imageManifestType, parseManifest } from "./manifest.ts";
 import { escapeName, matchesAny, parseDigest, parseName } from "./names.ts";
@@ -182,4 +183,17 @@ test("schema 1, a contradicting type and a type that is no header value are reje
   assert.equal(parse({ schemaVersion: 1, fsLayers: [] }, "a/b"), "invalid-manifest");
   assert.equal(parse({ mediaType: "a/b", layers: [] }, "a/c"), "invalid-manifest");
   assert.equal(parse({ mediaType: "a/b\r\nx: y", layers: [] }), "invalid-manifest");
+});
+
+test("any manifest is accepted or rejected with a short error", () => {
+  const layer = { mediaType: "a/b", digest: `sha256:${"0".repeat(64)}`, size: 1, urls: ["a"], annotations: { a: "b" } };
+  const valid = {
+    schemaVersion: 2,
+    config: layer,
+    layers: [layer],
+    manifests: [layer],
+    subject: layer,
+    annotations: {},
+  };
+  fuzz(mutatedJson(JSON.stringify(valid)), (bytes) => parseManifest(bytes, "a/b"), ApiProblem);
 });

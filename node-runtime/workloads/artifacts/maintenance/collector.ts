@@ -40,6 +40,9 @@ export interface CollectionReport {
 
 /** A repository's lock is released after this many changes, so that pushes do not wait for long. */
 const changesPerLock = 200;
+
+/** Each lock needs a new plan, which reads the whole repository. A change costs about as much as planning this many links. */
+const linksPerChange = 50;
 const inheritedWarning =
   "deleted blobs stay in the bucket because another cluster owns it; if this cluster has replaced that one, take ownership with POST /api/v1/artifacts/-/ownership";
 
@@ -68,7 +71,9 @@ export class Collector {
       if (!outOfStep()) {
         await this.#expireUploads(report);
         for await (const name of listLinkedRepositories(store)) {
-          while (await this.#collect(name, report)) signal.throwIfAborted();
+          // Most repositories have no garbage, and finding that out needs no lock.
+          const { steps } = await this.#plan(name, report);
+          while (steps.length > 0 && (await this.#collect(name, report))) signal.throwIfAborted();
           signal.throwIfAborted();
         }
         await this.#release(keys.garbage(), store, report, signal);
@@ -99,16 +104,18 @@ export class Collector {
 
   /** @returns whether anything was changed, in which case there may be more */
   async #collect(name: string, report: CollectionReport): Promise<boolean> {
-    // Most repositories have no garbage, and finding that out needs no lock.
-    if ((await this.#plan(name, report)).length === 0) return false;
     return this.#deps.locks.update(name, async (commit) => {
-      const steps = await this.#plan(name, report);
-      for (const step of steps.slice(0, changesPerLock)) await step(commit);
-      return steps.length > changesPerLock;
+      const { steps, linkCount } = await this.#plan(name, report);
+      const limit = Math.max(changesPerLock, Math.ceil(linkCount / linksPerChange));
+      for (const step of steps.slice(0, limit)) await step(commit);
+      return steps.length > limit;
     });
   }
 
-  async #plan(name: string, report: CollectionReport): Promise<((commit: Commit) => Promise<void>)[]> {
+  async #plan(
+    name: string,
+    report: CollectionReport,
+  ): Promise<{ steps: ((commit: Commit) => Promise<void>)[]; linkCount: number }> {
     const { store, links, settings, now } = this.#deps;
     const stored = new Map<string, Stored<LinkRecord>>();
     for await (const link of scan(store, keys.link(name))) stored.set(link.suffix, link);
@@ -141,7 +148,10 @@ export class Collector {
       await links.unlink(commit, digest, link);
       report.unlinked_blobs += 1;
     };
-    return [...unreachable.manifests.map(deleteManifest), ...unreachable.links.map(unlink)];
+    return {
+      steps: [...unreachable.manifests.map(deleteManifest), ...unreachable.links.map(unlink)],
+      linkCount: stored.size,
+    };
   }
 
   /** Schedules the deletion of the blocks that no download and no restore point can need. */

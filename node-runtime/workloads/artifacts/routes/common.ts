@@ -3,6 +3,9 @@ import type { FastifyContextConfig, FastifyInstance, FastifyRequest } from "fast
 import { allowSlowBody } from "../../../http/error-handlers.ts";
 import { ApiProblem } from "../../../http/problem.ts";
 import type { WorkloadContext } from "../../workload.ts";
+import { keys, type Reader, type RepositoryRecord } from "../layout.ts";
+import { list, type Listing, type ListOptions } from "../listings.ts";
+import type { ReverseIndex } from "../reverse-index.ts";
 import type { Blocks } from "../blocks/blocks.ts";
 import type { Replicas } from "../blocks/replicas.ts";
 import type { Catalog, Condition } from "../catalog.ts";
@@ -34,6 +37,7 @@ export interface RouteDeps extends Pick<
   readonly links: Links;
   readonly uploads: Uploads;
   readonly catalog: Catalog;
+  readonly reverseIndex: ReverseIndex;
   readonly signer: UrlSigner;
   readonly ownership: BucketOwnership;
   readonly collector: Collector;
@@ -61,6 +65,18 @@ function isWithinLimits({ holderLimits }: FastifyRequest, name: string): boolean
 /** Whether the repository limits of the request's credential allow it to read there. */
 export function mayRead({ settings }: RouteDeps, request: FastifyRequest, name: string): boolean {
   return isWithinLimits(request, name) || matchesAny(settings().publicRepositories, name);
+}
+
+/** Lists the repositories that the request may read, without scanning the others. */
+export function listRepositories(
+  deps: RouteDeps,
+  request: FastifyRequest,
+  view: Reader,
+  page: Omit<ListOptions<RepositoryRecord>, "within">,
+): Promise<Listing<RepositoryRecord>> {
+  const own = request.holderLimits?.repositories ?? [];
+  const within = own.length === 0 ? ["*"] : [...own, ...deps.settings().publicRepositories];
+  return list(view, keys.repository(), { ...page, within });
 }
 
 /** @returns the repository in the path @throws ApiProblem if it is not valid, or the credential is limited to others */

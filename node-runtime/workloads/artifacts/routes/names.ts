@@ -3,17 +3,21 @@ import type { FastifyInstance, FastifyReply, FastifyRequest } from "fastify";
 import type { ZodTypeProvider } from "fastify-type-provider-zod";
 import { z } from "zod";
 import { duration } from "@quorumkit/schema/internal/kit/duration.ts";
+import { forEachConcurrently } from "../../../common/concurrently.ts";
 import { problemResponses } from "../../../http/problem.ts";
 import { decode, keys, read, type Reader, type VersionRecord } from "../layout.ts";
 import { findVersion, list, requireRepository } from "../listings.ts";
 import { repositoryNotFound } from "../problems.ts";
-import { authorize, mayRead, readCondition, readConfig, type RouteDeps, writeConfig } from "./common.ts";
+import { authorize, listRepositories, readCondition, readConfig, type RouteDeps, writeConfig } from "./common.ts";
 import { base, conditionHeaders, cursorField, limitField, nameField, nameParams, noContent } from "./schemas.ts";
-import { readTagsByVersion, renderVersion, tagField, tags, versionField, versionResponse } from "./schemas.ts";
+import { type VersionResponse, renderVersion, tagField, tags, versionField, versionResponse } from "./schemas.ts";
 
 const problems = problemResponses(400, 403, 404, 503);
 const deleted = { 204: noContent, ...problems };
 const cursor = z.string().nullable().describe("The `after` of the next page");
+
+/** The record of a manifest can have 300 KB. */
+const concurrentReads = 32;
 
 function done(reply: FastifyReply): FastifyReply {
   return reply.code(204).send();
@@ -41,8 +45,7 @@ function repositoryRoutes(parent: FastifyInstance, deps: RouteDeps): void {
       },
     },
     async (request, reply) => {
-      const filter = (name: string): boolean => mayRead(deps, request, name);
-      const { items, next } = await list(deps.views.open(reply), keys.repository(), { ...request.query, filter });
+      const { items, next } = await listRepositories(deps, request, deps.views.open(reply), request.query);
       const repositories = [...items].map(([name, { updatedAt }]) => ({
         name,
         updated_at: new Date(updatedAt).toISOString(),
@@ -72,7 +75,7 @@ function repositoryRoutes(parent: FastifyInstance, deps: RouteDeps): void {
 
 function versionRoutes(parent: FastifyInstance, deps: RouteDeps): void {
   const app = parent.withTypeProvider<ZodTypeProvider>();
-  const { store, views, catalog } = deps;
+  const { store, views, catalog, reverseIndex } = deps;
   const config = readConfig(deps);
   const [url, params] = [`${base}/:name/-/versions/:version`, z.object({ name: nameField, version: versionField })];
   const page = z.object({
@@ -94,15 +97,12 @@ function versionRoutes(parent: FastifyInstance, deps: RouteDeps): void {
       const { entries, more } = await view.range({ ...range, limit, order: "descending" });
       if (entries.length === 0) await requireRepository(view, name);
       const records = entries.map((entry) => decode<VersionRecord>(entry).value);
-      const tagsByVersion = await readTagsByVersion(view, name);
-      const versions = await Promise.all(
-        records.map(async (record) => {
-          const manifest = await read(view, keys.manifest(name, record.digest));
-          return manifest === undefined
-            ? []
-            : [renderVersion(name, record, manifest.value, tagsByVersion.get(record.version))];
-        }),
-      );
+      const findTags = await reverseIndex.open(view, keys.tag(name));
+      const versions: VersionResponse[][] = [];
+      await forEachConcurrently(records.entries(), concurrentReads, async ([at, record]) => {
+        const manifest = await read(view, keys.manifest(name, record.digest));
+        versions[at] = manifest ? [renderVersion(name, record, manifest.value, await findTags(record.digest))] : [];
+      });
       return { versions: versions.flat(), next: more ? (records.at(-1)?.version ?? null) : null };
     },
   );
@@ -112,7 +112,8 @@ function versionRoutes(parent: FastifyInstance, deps: RouteDeps): void {
     async (request, reply) => {
       const [name, view] = [authorize(deps, request, "read"), views.open(reply)];
       const { version, manifest } = await findVersion(view, name, request.params);
-      return renderVersion(name, version, manifest, (await readTagsByVersion(view, name)).get(version.version));
+      const findTags = await reverseIndex.open(view, keys.tag(name));
+      return renderVersion(name, version, manifest, await findTags(version.digest));
     },
   );
   app.delete(

@@ -2,10 +2,8 @@
 import type { FastifyInstance, FastifyReply } from "fastify";
 import { reportError } from "../../../http/error-handlers.ts";
 import { ApiProblem, type ProblemCode } from "../../../http/problem.ts";
-import { keys } from "../layout.ts";
-import { list } from "../listings.ts";
 import type { problemCodes } from "../problems.ts";
-import { acceptStreams, mayRead, readConfig, type RouteDeps, writeConfig } from "./common.ts";
+import { acceptStreams, listRepositories, readConfig, type RouteDeps, writeConfig } from "./common.ts";
 import { blobRoutes } from "./registry-blobs.ts";
 import { manifestRoutes } from "./registry-manifests.ts";
 import { hidden, readPage, sendJson } from "./registry-support.ts";
@@ -61,8 +59,7 @@ export function registryRoutes(app: FastifyInstance, deps: RouteDeps): void {
     app.get(url, hidden(config), (_request, reply) => sendJson(withVersion(reply), {}));
   app.get("/v2/_catalog", hidden(config), async (request, reply) => {
     const page = readPage(request);
-    const filter = (name: string): boolean => mayRead(deps, request, name);
-    const { items, next } = await list(deps.views.open(reply), keys.repository(), { ...page, filter });
+    const { items, next } = await listRepositories(deps, request, deps.views.open(reply), page);
     return sendJson(page.link(reply, "/v2/_catalog", next), { repositories: [...items.keys()] });
   });
   blobRoutes(app, deps);

@@ -1,7 +1,7 @@
 /** The fields and responses of `/api/v1/artifacts`. */
 import { z } from "zod";
 import { digestPattern, maxNameLength, namePattern, tagPattern } from "../input/names.ts";
-import { keys, type ManifestRecord, readAll, type Reader, type VersionRecord } from "../layout.ts";
+import type { ManifestRecord, VersionRecord } from "../layout.ts";
 
 export const base = "/api/v1/artifacts";
 export const tags = ["artifacts"];
@@ -53,11 +53,6 @@ export const versionResponse = z
   .meta({ id: "ArtifactVersion" });
 
 export type VersionResponse = z.output<typeof versionResponse>;
-
-export async function readTagsByVersion(store: Reader, name: string): Promise<Map<number, string[]>> {
-  const all = await readAll(store, keys.tag(name));
-  return Map.groupBy(all.keys(), (tag) => all.get(tag)?.version ?? 0);
-}
 
 export function renderVersion(
   name: string,
