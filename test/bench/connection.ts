@@ -6,6 +6,7 @@ export interface ExchangeResult {
   status: number;
   /** `cut`: the connection closed during the response. `broken`: it closed before the response. */
   how: "whole" | "cut" | "broken";
+  hasRetryAfter: boolean;
 }
 
 export interface ResponseListener {
@@ -28,6 +29,7 @@ export class Connection {
   #remaining: number | undefined;
   #chunked = false;
   #closes = false;
+  #hasRetryAfter = false;
   /** The last bytes of a chunked body. */
   #tail: Buffer = emptyBuffer;
 
@@ -74,6 +76,7 @@ export class Connection {
     this.#remaining = length === undefined ? undefined : Number(length);
     this.#chunked = head.includes("\r\ntransfer-encoding: chunked");
     this.#closes = head.includes("\r\nconnection: close");
+    this.#hasRetryAfter = head.includes("\r\nretry-after:");
     this.#tail = emptyBuffer;
     this.#inBody = true;
     this.#body(rest);
@@ -101,6 +104,6 @@ export class Connection {
       this.#onClosed(this);
       this.#socket.destroy();
     }
-    listener.ended({ status: this.#status, how });
+    listener.ended({ status: this.#status, how, hasRetryAfter: this.#hasRetryAfter });
   }
 }

@@ -1,8 +1,19 @@
 /** A node of the growth benchmark: starts it, sends it requests and reads its CPU time. */
 import { readdir, readFile } from "node:fs/promises";
 import { setTimeout as delay } from "node:timers/promises";
+import { join } from "node:path";
+import type { Store } from "../../node-runtime/store/store.ts";
+import { openTestStore } from "../../node-runtime/store/etcd/testing/store.ts";
+import { openEmbeddedStore } from "../../node-runtime/store/embedded/embedded-store.ts";
 import { requestJson, type JsonRequestOptions } from "../support/json-request.ts";
-import { createCluster, createNodeSetup, type NodeSetup, spawnNode } from "../support/running-cluster.ts";
+import {
+  createCluster,
+  createNodeSetup,
+  type MemberSetup,
+  type NodeSetup,
+  type SpawnedNode,
+  spawnNode,
+} from "../support/running-cluster.ts";
 import { getProcessTree } from "./processes.ts";
 import { sampleValue } from "./measure.ts";
 
@@ -20,17 +31,43 @@ export interface GrowthNode {
   readonly url: string;
   /** @throws if the request is rejected */
   readonly request: <Body>(path: string, options?: JsonRequestOptions) => Promise<Body>;
-  /** Total CPU time of all threads of the node and its etcd. */
+  /** Total CPU time of all threads of the node and its engines. */
   readonly cpuMicroseconds: () => Promise<number>;
   readonly stop: () => Promise<void>;
 }
 
-export async function startNode(engine: Engine, command: string): Promise<GrowthNode> {
-  const { place, remove } = await prepareNode(engine);
+const configs = {
+  coordinator: { tasks },
+  grape: { system: "grape", vectors: { dimension: 8 } },
+  maif: { system: "maif", artifacts: { garbage_collection: { enabled: false } } },
+};
+export type System = keyof typeof configs;
+
+/** @param seed writes directly to the node's store */
+export async function startNode(
+  system: System,
+  engine: Engine,
+  command: string,
+  seed?: (store: Store) => Promise<void>,
+): Promise<GrowthNode> {
+  const { place, remove } = await prepareNode(system, engine);
+  if (seed !== undefined && engine === "embedded") {
+    // The node must have claimed its store first.
+    await stop(await spawnNode({ ...place, command }));
+    const store = await openEmbeddedStore({ directory: join(place.directory, "data", "store") });
+    await seed(store).finally(() => store.close());
+  }
   const node = await spawnNode({ ...place, command }).catch(async (error: unknown) => {
     await remove();
     throw error;
   });
+  if (seed !== undefined && engine !== "embedded") {
+    const direct = await openTestStore([(place as MemberSetup).engineUrl], {
+      cacheBytes: 0,
+      requestTimeoutMilliseconds: 60_000,
+    });
+    await seed(direct.store).finally(() => direct.close());
+  }
   const family = await getProcessTree(node.process.pid ?? 0);
   return {
     url: place.url,
@@ -38,19 +75,26 @@ export async function startNode(engine: Engine, command: string): Promise<Growth
       (await requestWithRetry(place.url + path, options)) as Body,
     cpuMicroseconds: () => readCpuMicroseconds(family),
     stop: async () => {
-      node.process.kill("SIGTERM");
-      await node.ended;
+      await stop(node);
       await remove();
     },
   };
 }
 
-async function prepareNode(engine: Engine): Promise<{ place: NodeSetup; remove: () => Promise<void> }> {
+async function stop(node: SpawnedNode): Promise<void> {
+  node.process.kill("SIGTERM");
+  await node.ended;
+}
+
+async function prepareNode(system: System, engine: Engine): Promise<{ place: NodeSetup; remove: () => Promise<void> }> {
   if (engine === "embedded") {
-    const place = await createNodeSetup({ tasks });
+    const place = await createNodeSetup(configs[system]);
     return { place, remove: place.remove };
   }
-  const { members, remove } = await createCluster(1, { tasks, consensus: { cache_size: cacheSizes[engine] } });
+  const { members, remove } = await createCluster(1, {
+    ...configs[system],
+    consensus: { cache_size: cacheSizes[engine] },
+  });
   return { place: members[0] as NodeSetup, remove };
 }
 
@@ -69,7 +113,9 @@ async function readCpuMicroseconds(pids: readonly number[]): Promise<number> {
   let sum = 0;
   for (const pid of pids) {
     const threads = await readdir(`/proc/${pid}/task`);
-    const stats = await Promise.all(threads.map((id) => readFile(`/proc/${pid}/task/${id}/schedstat`, "utf8")));
+    const stats = await Promise.all(
+      threads.map((id) => readFile(`/proc/${pid}/task/${id}/schedstat`, "utf8").catch(() => "0")),
+    );
     for (const stat of stats) sum += Number.parseInt(stat) / 1000;
   }
   return sum;

@@ -2,6 +2,8 @@
  * Checks whether a request gets more expensive as a node's state grows or more workers wait. Nodes of three sizes run at the
  * same time and get one request at a time in turn, so that host noise affects all equally.
  */
+import { setTimeout as delay } from "node:timers/promises";
+import { createMaifCalls, fillGrape, seedMaif } from "./growth-workloads.ts";
 import { type Call, fill, withWorkers, createWriteCalls } from "./growth-calls.ts";
 import { type Engine, engines, type GrowthNode, repeat, startNode } from "./growth-node.ts";
 import { percentile } from "./measure.ts";
@@ -35,7 +37,7 @@ interface Row {
 
 interface Table {
   engine: Engine;
-  of: "tasks, keys, records" | "waiting workers";
+  of: "tasks, keys, records" | "waiting workers" | "documents" | "images";
   sizes: number[];
   lines: Row[];
 }
@@ -52,9 +54,15 @@ interface Subject {
 }
 
 /** @param command the node executable */
-export async function measureGrowth(command: string): Promise<GrowthReport> {
+export async function measureGrowth(command: string, systems: readonly string[]): Promise<GrowthReport> {
   const tables: Table[] = [];
-  for (const engine of engines) tables.push(...(await measureEngine(engine, command)));
+  for (const system of systems) {
+    for (const engine of engines) {
+      if (system === "coordinator") tables.push(...(await measureEngine(engine, command)));
+      else if (system === "grape" || system === "maif") tables.push(await measureWorkload(system, engine, command));
+      else throw new Error(`--systems: ${system} is none of coordinator, grape, maif`);
+    }
+  }
   const problems = tables.flatMap(({ engine, of, sizes, lines }) =>
     lines
       .filter(grows)
@@ -66,7 +74,7 @@ export async function measureGrowth(command: string): Promise<GrowthReport> {
 async function measureEngine(engine: Engine, command: string): Promise<Table[]> {
   const started: { node: GrowthNode; size: number; workers: number }[] = [];
   try {
-    for (const step of steps) started.push({ node: await startNode(engine, command), ...step });
+    for (const step of steps) started.push({ node: await startNode("coordinator", engine, command), ...step });
     const reading = await Promise.all(started.map(async ({ node, size }) => ({ node, calls: await fill(node, size) })));
     // Reads come first, because writes lengthen the operations log.
     const lines = await compare(reading);
@@ -90,6 +98,25 @@ async function measureEngine(engine: Engine, command: string): Promise<Table[]> 
   } finally {
     await Promise.all(started.map(({ node }) => node.stop()));
   }
+}
+
+async function measureWorkload(system: "grape" | "maif", engine: Engine, command: string): Promise<Table> {
+  await using resources = new AsyncDisposableStack();
+  const sizes = [1_000, 100_000];
+  const subjects: Subject[] = [];
+  for (const size of sizes) {
+    const node = await startNode(
+      system,
+      engine,
+      command,
+      system === "maif" ? (store) => seedMaif(store, size) : undefined,
+    );
+    resources.defer(node.stop);
+    subjects.push({ node, calls: system === "maif" ? createMaifCalls(node) : await fillGrape(node, size) });
+  }
+  // With etcd, Grape uses Weaviate, which flushes its memtables after a minute.
+  if (system === "grape" && engine !== "embedded") await delay(75_000);
+  return { engine, of: system === "maif" ? "images" : "documents", sizes, lines: await compare(subjects) };
 }
 
 async function compare(subjects: readonly Subject[]): Promise<Row[]> {
@@ -135,7 +162,7 @@ export function describeGrowth({ tables, problems }: GrowthReport): string {
     name.padEnd(26) + cells.map((cell) => String(cell).padStart(9)).join("");
   return [
     ...tables.flatMap(({ engine, of, sizes, lines }) => [
-      `${engine}: µs of processor time for one request`,
+      `${engine}: µs of CPU time for one request`,
       row(of, [...sizes, "ratio"]),
       ...lines.map(({ call, microseconds, ratio }) => row(call, [...microseconds, ratio.toFixed(2)])),
       "",

@@ -3,9 +3,10 @@
  * tables, or one JSON document with --json.
  * - `--seconds N`: duration of each measurement (default 5).
  * - `--kills N`: number of leader kills (default 20).
- * - `--only lone-node|cluster|growth|inference|vectors|artifacts|fault-tolerance|kubernetes|inference-soak|tracing`: runs one
- *   benchmark. `kubernetes` (needs root), `inference-soak` (`--minutes N`, default 15) and `tracing` run only if selected.
- *   `fault-tolerance` takes 25 minutes.
+ * - `--only lone-node|cluster|growth|inference|vectors|artifacts|fault-tolerance|kubernetes|inference-soak|tracing|overload`:
+ *   runs one benchmark. `kubernetes` and `overload` (both need root), `inference-soak` (`--minutes N`, default 15) and `tracing`
+ *   run only if selected. `fault-tolerance` takes 25 minutes.
+ * - `--systems coordinator,grape,maif`: the systems that `growth` measures.
  * - `--targets direct,nginx,litellm,quorumkit`: the proxies that `inference` compares.
  * - `--datasets clustered,sentences,uniform,million`: the data for `vectors`. `million` runs only if selected.
  * - `--gibibytes N`: the size of the file that `artifacts` streams to measure memory (default and maximum 10).
@@ -15,9 +16,11 @@ import { mkdtempSync, rmSync } from "node:fs";
 import { availableParallelism, cpus, tmpdir } from "node:os";
 import { join, resolve } from "node:path";
 import { parseArgs } from "node:util";
+import { ensureNeeds } from "../../toolchain/testing/needs.mjs";
 import { bundleRuntime } from "../../toolchain/release/bundle.ts";
-import { ensureEtcd } from "../support/toolchain.ts";
+import { ensureDebianPackages, ensureEtcd } from "../support/toolchain.ts";
 import { describeSoak, soak } from "../inference/soak.ts";
+import { describeOverload, measureOverload } from "./overload/overload.ts";
 import { describeArtifacts, measureArtifacts } from "./artifacts/artifacts.ts";
 import { describeCluster, measureCluster } from "./cluster.ts";
 import { describeFaultTolerance, measureFaultTolerance } from "./fault-tolerance.ts";
@@ -40,6 +43,7 @@ const { values } = parseArgs({
     targets: { type: "string", default: targetNames.join(",") },
     datasets: { type: "string", default: "clustered,sentences,uniform" },
     gibibytes: { type: "string", default: "10" },
+    systems: { type: "string", default: "coordinator,grape,maif" },
     only: { type: "string" },
     program: { type: "string" },
   },
@@ -66,8 +70,9 @@ if (values.only === undefined || values.only === "cluster") {
   if (!values.json) process.stdout.write(`${describeCluster(cluster)}\n`);
 }
 if (values.only === undefined || values.only === "growth") {
-  process.env["QUORUMKIT_ETCD"] ??= await ensureEtcd();
-  const growth = await measureGrowth(program);
+  const systems = values.systems.split(",");
+  Object.assign(process.env, await ensureNeeds(systems.includes("grape") ? ["etcd", "weaviate"] : ["etcd"]));
+  const growth = await measureGrowth(program, systems);
   report["growth"] = growth;
   if (growth.problems.length > 0) process.exitCode = 1;
   if (!values.json) process.stdout.write(`${describeGrowth(growth)}\n`);
@@ -105,6 +110,14 @@ if (values.only === "inference-soak") {
   report["inference_soak"] = soaked;
   if (soaked.problems.length > 0) process.exitCode = 1;
   if (!values.json) process.stdout.write(`${describeSoak(soaked)}\n`);
+}
+if (values.only === "overload") {
+  process.env["QUORUMKIT_ETCD"] ??= await ensureEtcd();
+  await ensureDebianPackages(["nginx"]);
+  const overload = await measureOverload(seconds, program);
+  report["overload"] = overload;
+  if (overload.requests.some(({ fault }) => fault !== undefined)) process.exitCode = 1;
+  if (!values.json) process.stdout.write(`${describeOverload(overload)}\n`);
 }
 if (values.only === "tracing") {
   const rounds = await measureTracing(seconds, program);
