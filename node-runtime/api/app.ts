@@ -8,6 +8,7 @@ import fastify, {
 import { serializerCompiler, validatorCompiler } from "fastify-type-provider-zod";
 import { parseSize } from "@quorumkit/schema";
 import { getWorkload, hasReplicatedData } from "@quorumkit/schema/internal/workloads.ts";
+import { acceptConnectionsFirst } from "../http/accept-first.ts";
 import { trackSlowRequests } from "../load/slow-requests.ts";
 import { formationRoutes } from "../cluster/formation/routes.ts";
 import { registerLoadShedding } from "../http/deadlines.ts";
@@ -112,6 +113,7 @@ export async function buildApp(deps: AppDeps, serverFactory?: FastifyServerFacto
   registerRequestHooks(app, deps);
   trackSlowRequests(app, deps.slowRequests);
   registerLoadShedding(app, deps.pressure ?? (() => deps.loop.recentDelayMilliseconds));
+  acceptConnectionsFirst(app);
   registerSecurityHeaders(app, api.tls.enabled);
   await registerOpenApi(app, deps);
   for (const scopeRoutes of scopes) {

@@ -83,7 +83,8 @@ function createHttpsServer(
 
 /** Starts an app on its port. @returns the bound port */
 export async function listen(app: FastifyInstance, { host, port }: ListenerPlan): Promise<number> {
-  await app.listen({ host: resolveListenHost(host), port });
+  // With Node's default of 511, a load balancer's burst of connections would be dropped.
+  await app.listen({ host: resolveListenHost(host), port, backlog: 4_096 });
   return (app.server.address() as AddressInfo).port;
 }
 
