@@ -1,7 +1,7 @@
 /** Alerts for the load balancer. */
+import { jobs } from "@quorumkit/schema";
 import { increaseFromZero, percent } from "../promql.ts";
 import { records } from "../recordings.ts";
-import { jobs } from "@quorumkit/schema";
 import type { RuleContext } from "../input.ts";
 import type { AlertDefinitions } from "../rule.ts";
 import { expiryAlerts } from "./settings.ts";
@@ -49,7 +49,7 @@ export function loadBalancerAlerts(context: RuleContext) {
       for: "30s",
       summary: "The load balancer of {{ $labels.cluster }} has no ready backends",
       description:
-        "No node of {{ $labels.cluster }} passes the load balancer's health check. All requests are failing.",
+        "No node of {{ $labels.cluster }} passes the load balancer's health check. Requests are slow or failing.",
       when,
     },
     "LoadBalancerNoLeader/warning": {

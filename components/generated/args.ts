@@ -766,7 +766,7 @@ export interface NetworkArgs {
   connectionTimeout?: Input<string>;
   /** Number of retries, with backoff and within connection_timeout, if an embedding endpoint refuses a connection or is unreachable. A request that was sent is never repeated. Requests to backends, nodes and regions fail over instead. Default: 3. Range: 0 to 20. Unit: attempts. Apply mode: rolling. Since 0.1.0. */
   connectionRetryLimit?: Input<number>;
-  /** Maximum number of concurrent API connections. Waiting task claims may use half of them. Above the limit, probes and admin routes are still served, and other requests get status 503. Default: 4000. Range: 10 to 1000000. Unit: connections. Apply mode: rolling. Since 0.1.0. */
+  /** Maximum number of concurrent API connections. Waiting task claims may use half of them, and all long polls, streams and transfers together three quarters. Above the limit, probes and admin routes are still served, and other requests get status 503. Default: 4000. Range: 10 to 1000000. Unit: connections. Apply mode: rolling. Since 0.1.0. */
   maxConcurrentConnections?: Input<number>;
 }
 
@@ -1931,7 +1931,7 @@ export interface LoadBalancerRateLimitsCredentialArgs {
 
 /** Connection limits of the load balancer. */
 export interface LoadBalancerConnectionsArgs {
-  /** Maximum number of connections per worker process for short requests. nginx's worker_connections is this plus two for each permitted long poll, stream and transfer. Only on target compose or kubernetes. Default: 1024. Range: 64 to 1000000. Unit: connections. Apply mode: hot. Since 0.1.0. */
+  /** Number of connections per worker process for short requests. nginx's worker_connections also allows for long_polls, streams and transfers. Only on target compose or kubernetes. Default: 1024. Range: 64 to 1000000. Unit: connections. Apply mode: hot. Since 0.1.0. */
   perWorker?: Input<number>;
   /** Number of idle keep-alive connections to the nodes. Only on target compose or kubernetes. Default: 64. Range: 0 to 10000. Unit: connections. Apply mode: hot. Since 0.1.0. */
   keepAlive?: Input<number>;

@@ -81,7 +81,9 @@ export class Balancer {
         monitoring: { logLevel: config.logLevel },
       }),
     );
-    this.#nginx = new Nginx(config.nginx, this.#log);
+    this.#nginx = new Nginx(config.nginx, this.#log, () => {
+      this.#monitor.noteOverload();
+    });
     this.#meter = createBalancerMeter(this.#metrics, {
       nodes: () => this.#settings.config.nodes.map(({ id }) => id),
       passesCheck: (id) => this.#monitor.passesCheck(id),

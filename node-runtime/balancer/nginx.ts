@@ -90,13 +90,16 @@ export class NginxRefusedError extends Error {
 export class Nginx {
   readonly #options: NginxOptions;
   readonly #log: Logger;
+  readonly #onShed: (() => void) | undefined;
   #applied: NginxFiles | undefined;
   #child: ChildProcess | undefined;
   /** Undefined once nginx has exited. */
   #errorLog: Interface | undefined;
   #exit: Promise<string> | undefined;
 
-  constructor(options: NginxOptions, log: Logger) {
+  /** @param onShed called for each request for which no node has capacity */
+  constructor(options: NginxOptions, log: Logger, onShed?: () => void) {
+    this.#onShed = onShed;
     this.#options = options;
     this.#log = log;
   }
@@ -122,7 +125,10 @@ export class Nginx {
     const oldWorkers = new OldWorkers();
     errorLog.on("line", (line) => {
       // nginx logs this for every request that it sheds. The access log has them too.
-      if (line.includes(" no live upstreams while ")) return;
+      if (line.includes(" no live upstreams while ")) {
+        this.#onShed?.();
+        return;
+      }
       const { level, message } = parseErrorLine(line);
       this.#log[level]({ program: "nginx" }, message);
       for (const pid of oldWorkers.observe(message)) {

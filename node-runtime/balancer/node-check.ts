@@ -109,8 +109,7 @@ export class NodeChecker {
       if (leader !== undefined && term !== undefined) return { outcome: "ready", address, leader, term };
       return { outcome: "ready", address, ...(await this.#fetchLeadership(node, address, signal)) };
     } catch (error) {
-      if (signal.aborted)
-        return { outcome: "failed", refused: false, timedOut: true, reason: `no response within ${timeout} ms` };
+      if (signal.aborted) return timedOut(timeout);
       return failed(describeError(error), definitiveErrors.has((error as NodeJS.ErrnoException).code));
     }
   }
@@ -170,4 +169,8 @@ export class NodeChecker {
 
 function failed(reason: string, refused = false): CheckResult {
   return { outcome: "failed", refused, reason };
+}
+
+export function timedOut(timeout: number): CheckResult {
+  return { outcome: "failed", refused: false, timedOut: true, reason: `no response within ${timeout} ms` };
 }

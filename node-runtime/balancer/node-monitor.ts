@@ -2,6 +2,7 @@
 import { isDeepStrictEqual } from "node:util";
 import { parseDuration } from "@quorumkit/schema";
 import type { Logger } from "pino";
+import { withTimeout } from "../common/phases.ts";
 import { Loop } from "../common/loop.ts";
 import type { BalancedNode, BalancerConfig } from "./config.ts";
 import {
@@ -11,9 +12,10 @@ import {
   type CheckResult,
   applyCheck,
   applySlowCheck,
+  isMostlySlow,
   initialNodeState,
 } from "./routing.ts";
-import { NodeChecker, type NodeTls } from "./node-check.ts";
+import { NodeChecker, timedOut, type NodeTls } from "./node-check.ts";
 
 interface NodeMonitorOptions {
   config: BalancerConfig;
@@ -29,6 +31,8 @@ interface NodeMonitorOptions {
 /** How much longer than health_check.timeout a node may take, and still count as slow instead of gone. */
 const slowCheckMilliseconds = 4_000;
 
+const overloadMilliseconds = 10_000;
+
 export class NodeMonitor {
   readonly #options: NodeMonitorOptions;
   readonly #checker: NodeChecker;
@@ -36,6 +40,7 @@ export class NodeMonitor {
   /** The nodes with a pending slow check. */
   readonly #slowChecks = new Set<string>();
   #isFailingOpen = false;
+  #overloadedUntil = 0;
   #loops: Loop[] = [];
   #routing: Routing = { ready: [], leader: null };
 
@@ -84,6 +89,11 @@ export class NodeMonitor {
     );
   }
 
+  /** Keeps slow nodes in the rotation for a while. Without them, the others would become slow in turn. */
+  noteOverload(): void {
+    this.#overloadedUntil = performance.now() + overloadMilliseconds;
+  }
+
   /** Checks all nodes immediately, for example after a failed request. */
   wake(): void {
     for (const loop of this.#loops) loop.wake();
@@ -97,7 +107,7 @@ export class NodeMonitor {
 
   async #check(node: BalancedNode): Promise<void> {
     const { config, log, onCheck } = this.#options;
-    const result = await this.#checker.check(node);
+    const result = await this.#request(node);
     onCheck(node.id, result.outcome);
     const before = this.#states.get(node.id) ?? initialNodeState;
     const after = applyCheck(before, result, config.healthCheck);
@@ -107,28 +117,44 @@ export class NodeMonitor {
       else log.warn({ backend: node.id, reason: after.reason }, "node removed from the rotation");
     }
     this.#updateRouting();
-    if (!after.up && result.outcome === "failed" && result.timedOut === true) void this.#checkSlowly(node);
   }
 
-  async #checkSlowly(node: BalancedNode): Promise<void> {
-    if (this.#slowChecks.has(node.id)) return;
+  /**
+   * One request to each node may outlast the timeout. Its response shows that the node is slow instead of gone, and its
+   * connection stays open, which matters because an overloaded node is slowest to accept new ones.
+   */
+  async #request(node: BalancedNode): Promise<CheckResult> {
+    if (this.#slowChecks.has(node.id)) return this.#checker.check(node);
     this.#slowChecks.add(node.id);
-    const timeout = parseDuration(this.#options.config.healthCheck.timeout) + slowCheckMilliseconds;
-    const result = await this.#checker.check(node, timeout);
-    if (!this.#slowChecks.delete(node.id)) return;
-    this.#states.set(node.id, applySlowCheck(this.#states.get(node.id) ?? initialNodeState, result));
-    this.#updateRouting();
+    const timeout = parseDuration(this.#options.config.healthCheck.timeout);
+    const pending = this.#checker.check(node, timeout + slowCheckMilliseconds);
+    try {
+      const result = await withTimeout(pending, timeout);
+      this.#slowChecks.delete(node.id);
+      return result;
+    } catch {
+      void pending.then((result) => {
+        if (!this.#slowChecks.delete(node.id)) return;
+        this.#states.set(node.id, applySlowCheck(this.#states.get(node.id) ?? initialNodeState, result));
+        this.#updateRouting();
+      });
+      return timedOut(timeout);
+    }
   }
 
   #updateRouting(): void {
     const { config, log, onChange } = this.#options;
-    const routing = computeRouting(config.nodes, this.#states);
+    if (isMostlySlow([...this.#states.values()])) this.noteOverload();
+    const routing = computeRouting(config.nodes, this.#states, performance.now() < this.#overloadedUntil);
     const previous = this.#routing;
     this.#routing = routing;
     if (routing.leader !== previous.leader) log.info({ leader: routing.leader }, "leader changed; rerouting writes");
     const failing = routing.ready.filter(({ id }) => !this.passesCheck(id)).map(({ id }) => id);
     if (failing.length > 0 && !this.#isFailingOpen) {
-      log.warn({ backends: failing }, "too few nodes pass their health check; routing to nodes that fail it");
+      log.warn(
+        { backends: failing },
+        "routing to nodes that fail their health check, because too few others can take the load",
+      );
     }
     this.#isFailingOpen = failing.length > 0;
     if (!isDeepStrictEqual(routing, previous)) onChange();

@@ -77,14 +77,25 @@ export interface Routing {
   isLastResort?: boolean;
 }
 
+function reportsReady({ response, silent }: NodeState): boolean {
+  return response?.outcome === "ready" && !silent;
+}
+
+/** Like Envoy's panic threshold: the load of so many slow nodes would overwhelm the others. */
+export function isMostlySlow(states: readonly NodeState[]): boolean {
+  return 2 * states.filter(({ up }) => up).length < states.filter(reportsReady).length;
+}
+
 /** Routing fails open: a health check may move requests to a better node, but never to none. */
-function selectNodes(all: readonly NodeState[]): { selected: NodeState[]; isLastResort: boolean } {
+function selectNodes(
+  all: readonly NodeState[],
+  isOverloaded: boolean,
+): { selected: NodeState[]; isLastResort: boolean } {
+  const keepsSlow = isOverloaded || isMostlySlow(all);
+  const ready = all.filter((state) => state.up || (keepsSlow && reportsReady(state)));
+  if (ready.length > 0) return { selected: ready, isLastResort: false };
   const known = all.filter(({ response }) => response !== undefined);
   const responding = known.filter(({ silent }) => !silent);
-  const ready = responding.filter(({ response }) => response?.outcome === "ready");
-  const up = ready.filter((state) => state.up);
-  // Like Envoy's panic threshold: if most nodes are slow, their load would overwhelm the others.
-  if (ready.length > 0) return { selected: 2 * up.length < ready.length ? ready : up, isLastResort: false };
   // A node without a quorum still serves stale reads and its status.
   return { selected: responding.length > 0 ? responding : known, isLastResort: true };
 }
@@ -93,8 +104,12 @@ function selectNodes(all: readonly NodeState[]): { selected: NodeState[]; isLast
  * Nodes may disagree during a leader change. A term has at most one leader, so the highest term wins. If the leader is
  * unknown or not ready, writes go to any ready node, which forwards them.
  */
-export function computeRouting(nodes: readonly BalancedNode[], states: ReadonlyMap<string, NodeState>): Routing {
-  const { selected, isLastResort } = selectNodes([...states.values()]);
+export function computeRouting(
+  nodes: readonly BalancedNode[],
+  states: ReadonlyMap<string, NodeState>,
+  isOverloaded = false,
+): Routing {
+  const { selected, isLastResort } = selectNodes([...states.values()], isOverloaded);
   const ready: ReadyNode[] = [];
   let latest: { leader: string | null; term: number } = { leader: null, term: -1 };
   for (const node of nodes) {

@@ -147,7 +147,7 @@ const connections = section(
   {
     perWorker: option(z.int().min(64).max(1_000_000).default(1_024), {
       description:
-        "Maximum number of connections per worker process for short requests. nginx's worker_connections is this plus two for each permitted long poll, stream and transfer.",
+        "Number of connections per worker process for short requests. nginx's worker_connections also allows for long_polls, streams and transfers.",
       unit: "connections",
       apply: "hot",
     }),

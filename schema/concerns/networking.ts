@@ -70,7 +70,7 @@ export const network = section(
     // Covers the default limits of watches and waiting claims, plus a thousand.
     maxConcurrentConnections: option(z.int().min(10).max(1_000_000).default(4_000), {
       description:
-        "Maximum number of concurrent API connections. Waiting task claims may use half of them. Above the limit, probes and admin routes are still served, and other requests get status 503.",
+        "Maximum number of concurrent API connections. Waiting task claims may use half of them, and all long polls, streams and transfers together three quarters. Above the limit, probes and admin routes are still served, and other requests get status 503.",
       unit: "connections",
       apply: "rolling",
     }),

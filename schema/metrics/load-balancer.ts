@@ -3,7 +3,7 @@ import { counter, gauge, histogram, requestSeconds } from "./definition.ts";
 
 /** All balancer metrics. They have no system prefix. */
 export const loadBalancerMetrics = {
-  backendReady: gauge("load_balancer_backend_ready", "1 if the node is ready and receives requests, otherwise 0.", [
+  backendReady: gauge("load_balancer_backend_ready", "1 if the node passes its health check, otherwise 0.", [
     "node_id",
   ]),
   backendLeads: gauge("load_balancer_backend_leads", "1 if the node is the leader and receives writes, otherwise 0.", [

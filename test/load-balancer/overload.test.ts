@@ -45,7 +45,7 @@ test("keeps routing if all checks time out, and prefers a node that passes again
   const { nodes, balancer, send } = await start(t, quick);
   await until("a node is ready", 10_000, async () => (await send("GET /health")).ok || undefined);
   for (const node of nodes) node.silent = true;
-  await waitForLog(balancer, ({ msg }) => String(msg).startsWith("too few nodes pass"));
+  await waitForLog(balancer, ({ msg }) => String(msg).startsWith("routing to nodes that fail"));
   await until("/health fails", 20_000, async () => (await send("GET /health")).status === 503 || undefined);
   assert.equal(await balancer.metric('load_balancer_backend_ready{node_id="node-1"}'), 0);
   for (const request of ["GET /a", "PUT /a", "POST /a"]) assert.equal((await send(request)).status, 200);

@@ -5,7 +5,7 @@ import { apiEndpoint } from "../../plan/endpoints.ts";
 import type { PlannedNode } from "../../plan/plan.ts";
 import { balancerName, type PlannedService, type ServicePort, type ServiceReload } from "../../plan/service.ts";
 import { configDirectory, nodeAccount } from "../../resources/containers.ts";
-import { countLongLivedRequests, countWorkerConnections } from "./pools.ts";
+import { countLongLivedRequests, countOpenFiles } from "./pools.ts";
 import { nginxConfig, workers } from "./nginx-config.ts";
 import { type WebUi, webUiUsers } from "./web-uis.ts";
 import { type BalancedNode, type BalancerLayout, resolveLayout } from "./topology.ts";
@@ -130,11 +130,7 @@ export function planLoadBalancer(
       cpu: String(workers),
       memory: `${temporary.reduce((sum, { mebibytes }) => sum + mebibytes, programMebibytes + requestMebibytes)}Mi`,
     },
-    // A short request may also have a file for its body.
-    openFiles: Math.min(
-      maxOpenFiles,
-      Math.max(16_384, countWorkerConnections(spec) + loadBalancer.connections.perWorker),
-    ),
+    openFiles: Math.min(maxOpenFiles, countOpenFiles(spec)),
     // Slightly longer than the balancer waits for in-flight requests.
     stopTimeout: "35s",
     aliases: [],

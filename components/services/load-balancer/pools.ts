@@ -31,9 +31,14 @@ export function countLongLivedRequests(spec: Spec): number {
   return [...listLongLivedPools(spec).keys()].reduce((sum, pool) => sum + spec.loadBalancer.connections[pool], 0);
 }
 
+/** A change replaces the container, so the usual values of the hot option `per_worker` do not affect it. */
+export function countOpenFiles(spec: Spec): number {
+  return Math.max(16_384, 2 * spec.loadBalancer.connections.perWorker, 2 * countLongLivedRequests(spec) + 2_048);
+}
+
 /** A request uses two connections, and one worker may accept all long-lived requests. */
 export function countWorkerConnections(spec: Spec): number {
-  return spec.loadBalancer.connections.perWorker + 2 * countLongLivedRequests(spec);
+  return Math.min(countOpenFiles(spec), spec.loadBalancer.connections.perWorker + 2 * countLongLivedRequests(spec));
 }
 
 /** Defines `$request_pool`, and defaults for the variables that the upstreams file redefines. */
