@@ -46,11 +46,8 @@ const compilerFlags = ["--no-maglev", "--no-sparkplug"];
 /** V8 fails to start on an unknown flag, so uncommon flags apply only to the version they were tested with. */
 const versionSpecific = (...flags: string[]): string[] => (process.versions.v8.startsWith("13.6.") ? flags : []);
 
-/**
- * Starts marking after a third of the allowed growth, which V8 keeps at 8 MB or more (measured: saves 5 MB), and maps V8's
- * builtins once instead of twice (2 MB).
- */
-const lowMemoryFlags = versionSpecific("--incremental-marking-hard-trigger=33", "--no-short-builtin-calls");
+/** Maps V8's builtins once instead of twice (measured: saves 2 MB). */
+const lowMemoryFlags = versionSpecific("--no-short-builtin-calls");
 
 /** Needed by the event loop guard thread. */
 const guardFlags = ["--expose-gc"];
