@@ -51,8 +51,10 @@ export function splitJson<Name extends string>(text: string, names: readonly Nam
       open = at;
       at = close = findClosingQuote(text, open);
     } else if (code === openBrace || code === openBracket) {
-      level += 1;
-      if (level > depth) depth = level;
+      const nested = level === 0 ? { end: at, depth: 0 } : skipNested(text, at);
+      at = nested.end;
+      level = 1;
+      depth = Math.max(depth, 1 + nested.depth);
     } else if (code === colon && level === 1) {
       const written = text.slice(open + 1, close);
       const key = written.includes("\\") ? (JSON.parse(`"${written}"`) as string) : written;
@@ -69,6 +71,21 @@ export function splitJson<Name extends string>(text: string, names: readonly Nam
     }
   }
   return { rest: rest + text.slice(restUntil), texts, depth };
+}
+
+/** Every character of a payload passes through this loop, so it compares with as few values as possible. */
+function skipNested(text: string, start: number): { end: number; depth: number } {
+  let level = 0;
+  let depth = 0;
+  let end = start;
+  for (; end < text.length; end += 1) {
+    const code = text.charCodeAt(end);
+    if (code === 0x22) end = findClosingQuote(text, end);
+    else if (code < 0x5b) continue;
+    else if (code === 0x5b || code === 0x7b) depth = Math.max(depth, (level += 1));
+    else if ((code === 0x5d || code === 0x7d) && (level -= 1) === 0) break;
+  }
+  return { end, depth };
 }
 
 /** Removes whitespace and unnecessary escapes. Numbers stay verbatim. */

@@ -1,12 +1,13 @@
 /** Three Coordinator members behind the real load balancer: too many requests, paused members and idle workers. */
-import { Agent } from "node:http";
 import type { TestContext } from "node:test";
 import { setTimeout as delay } from "node:timers/promises";
+import { execFile } from "node:child_process";
+import { join } from "node:path";
+import { promisify } from "node:util";
 import { startBalancer } from "../../load-balancer/running-balancer.ts";
 import { limitCpu } from "../../support/cgroup.ts";
 import { requestJson } from "../../support/json-request.ts";
 import { createCluster, startMembers } from "../../support/running-cluster.ts";
-import { repeat } from "../growth-node.ts";
 import { measure, sampleValue } from "../measure.ts";
 import { getProcessTree } from "../processes.ts";
 import { formatRequest, offer, type OpenLoopResult } from "./open-loop.ts";
@@ -19,7 +20,6 @@ export interface Phase extends OpenLoopResult {
 }
 
 interface Subject {
-  url: string;
   /** The port of the load balancer, and those of the members. */
   balanced: number[];
   direct: number[];
@@ -48,7 +48,6 @@ async function startSubject(t: Pick<TestContext, "after">, command: string, seco
   const { url } = await startBalancer(t, { backends, loadBalancer });
   await measure("load.ts", [url], "write", 64, 5);
   return {
-    url,
     balanced: [Number(new URL(url).port)],
     direct: backends.map(({ port }) => port),
     listPids: async () => (await Promise.all(nodes.map(({ process }) => getProcessTree(process.pid ?? 0)))).flat(),
@@ -101,29 +100,15 @@ async function pauseMembers({ balanced, direct, seconds, listPids }: Subject): P
   ];
 }
 
-async function addIdleWorkers({ url, balanced }: Subject): Promise<Phase[]> {
+async function addIdleWorkers({ balanced }: Subject): Promise<Phase[]> {
   // As long as one claim waits, so that every worker polls again during the measurement.
   const waitSeconds = 30;
   const peer = await offer(balanced, write, 200, waitSeconds);
-  const agent = new Agent({ keepAlive: true });
-  const stop = new AbortController();
-  let rejected = 0;
-  const workers = repeat(idleWorkers, idleWorkers, async (index) => {
-    await delay((index * waitSeconds * 1_000) / idleWorkers);
-    const body = { worker_id: `worker-${index}`, types: ["none"], wait_seconds: waitSeconds };
-    while (!stop.signal.aborted) {
-      const claim = requestJson(`${url}/api/tasks/claim`, { method: "POST", body, agent, timeout: 60_000 });
-      if ((await claim.catch(() => undefined))?.status === 200) continue;
-      rejected += 1;
-      await delay(5_000);
-    }
-  });
-  await delay(waitSeconds * 1_000);
+  const args = [join(import.meta.dirname, "idle-workers.ts"), ...[...balanced, idleWorkers, waitSeconds].map(String)];
+  const workers = promisify(execFile)(process.execPath, args);
+  await delay((waitSeconds + 1) * 1_000);
   const result = await offer(balanced, write, 200, waitSeconds);
-  const name = `writes: ${idleWorkers} idle workers, ${rejected} claims rejected`;
-  stop.abort();
-  agent.destroy();
-  await workers;
+  const name = `writes: ${idleWorkers} idle workers, ${(await workers).stdout} claims rejected`;
   return [
     { name: "writes: no workers", ...peer },
     { name, ...result, ratio: result.p99Milliseconds / peer.p99Milliseconds, target: "p99 at most 2" },

@@ -56,16 +56,17 @@ export class Matcher {
   /** Returns the first matches in the order of their IDs. */
   async list({ after, limit }: Pick<ListQuery, "after" | "limit">): Promise<ListedRow[]> {
     const found: ListedRow[] = [];
-    let candidates: Filter | null = null;
-    for (let [cursor, size] = [after, limit]; ; size = Math.min(2 * size, rowsPerStep)) {
-      const rows = this.#table.list({ filter: candidates, after: cursor, limit: size });
+    // Undefined until the index has been tried.
+    let candidates: Filter | null | undefined;
+    for (let [cursor, size] = [after, Math.min(limit, 128)]; ; size = Math.min(2 * size, rowsPerStep)) {
+      const rows = this.#table.list({ filter: candidates ?? null, after: cursor, limit: size });
       const { changes } = this.#table;
       let matching = await this.select(rows, ([key]) => key);
       if (this.#table.changes !== changes) matching = this.#addReplaced(rows, matching);
       found.push(...matching);
       if (found.length >= limit || rows.length < size) return found.slice(0, limit);
       // If many rows match, the next ones fill the page sooner than the index.
-      if (cursor === after && found.length < limit / 8) {
+      if (candidates === undefined && matching.length < size / 8) {
         candidates = (await this.#narrow(this.#filter, maxCandidates.list))?.filter ?? null;
       }
       cursor = rows.at(-1)?.[1] ?? "";

@@ -44,7 +44,7 @@ export class Listing {
       const { entries, more } = await this.#store.range({
         start: `${prefix}${after}\0`,
         end: getPrefixEnd(prefix) ?? "",
-        limit: Math.min(idsPerStep, Math.max(limit, checked)),
+        limit: Math.min(idsPerStep, Math.max(Math.min(limit, 128), checked)),
         keysOnly: true,
         consistency: "stale",
       });
