@@ -15,7 +15,6 @@ const memory = {
     "--heap-growing-percent=30",
     "--no-maglev",
     "--no-sparkplug",
-    "--incremental-marking-hard-trigger=33",
     "--no-short-builtin-calls",
   ),
   environment: { MALLOC_ARENA_MAX: "1", MALLOC_MMAP_THRESHOLD_: "131072" },

@@ -23,5 +23,8 @@ export function invalidBody(field: string, message: string): ApiProblem {
 }
 
 export function searchTimedOut(): ApiProblem {
-  return new ApiProblem("deadline-exceeded", "the search did not finish within vectors.search.timeout");
+  return new ApiProblem(
+    "deadline-exceeded",
+    "the search did not finish within vectors.search.timeout (for a list: api.request_timeout)",
+  );
 }
