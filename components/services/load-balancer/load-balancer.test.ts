@@ -60,7 +60,7 @@ test("the memory limit covers the in-memory directories", () => {
     nodes,
   );
   assert.deepEqual(service.temporary.at(-1), { path: "/var/cache/nginx", size: "1040m" });
-  assert.equal(service.limits.memory, `${384 + 8_000 / 16 + 8 + 64 + 1_040}Mi`);
+  assert.equal(service.limits.memory, `${384 + Math.ceil(8_000 / 12) + 8 + 64 + 1_040}Mi`);
 });
 
 test("the checksum changes only for settings that cannot be reloaded", () => {

@@ -78,8 +78,8 @@ export function balancerConfig(
 
 /** Memory for the processes themselves, including the workers that finish their streams after a reload. */
 const programMebibytes = 384;
-/** With TLS on both sides. */
-const requestsPerMebibyte = 16;
+/** Measured with TLS on both sides. */
+const requestsPerMebibyte = 12;
 
 /** The default per-process limit on Linux (fs.nr_open). */
 const maxOpenFiles = 1_048_576;
