@@ -137,3 +137,16 @@ test("the quota alarm clears once space is available again", { timeout: 600_000 
   await nodes.put(leader, "after", 1);
   await nodes.ready();
 });
+
+test("the leader stays if all members stall", { timeout: 300_000 }, async (t) => {
+  const faulty = await FaultyCluster.start(t);
+  const [leader] = await faulty.byRole();
+  const pids = faulty.nodes.others().map((id) => faulty.nodePid(id));
+  for (const pid of pids) process.kill(pid, "SIGSTOP");
+  await delay(5_500);
+  for (const pid of pids) process.kill(pid, "SIGCONT");
+  // Twice as long as a transfer takes to start.
+  await delay(25_000);
+  assert.deepEqual(faulty.findLogs(leader, completed), []);
+  assert.equal(await faulty.nodes.leader(), leader);
+});

@@ -33,8 +33,20 @@ test("no document that Grape accepts blocks later writes to Weaviate", async (t)
       if (response.status === 200) break;
     }
   }
-  // As objects, these are 126 MB, which is more than one gRPC message can have.
   const request = createSend(url);
+  for (const distance of ["cosine", "dot", "l2"]) {
+    for (const dimension of [1, 65_535]) {
+      const collection = `${distance}-${dimension}`;
+      await request("POST", "/api/v1/collections", { name: collection, dimension, distance });
+      const documents = [2e-18, -3e15, 3e15].map((value) => ({
+        id: String(value).padEnd(512, " "),
+        content: "\0\ufffe\u{10ffff}",
+        vector: Array.from({ length: dimension }, () => value),
+      }));
+      await request("POST", "/api/v1/documents/batch", { collection, documents });
+    }
+  }
+  // With their keywords, these documents exceed the 100 MiB of a gRPC message.
   const createDocument = () => ({ content: `${"\ufdfa".repeat(40_000)} ${random.number()}` });
   await request("POST", "/api/v1/documents/batch", { documents: Array.from({ length: 100 }, createDocument) });
   await request("POST", "/api/v1/documents", { id: "last", content: "afterwards" });

@@ -111,3 +111,19 @@ test("each class of data is allowed only in the regions that its placement optio
   const config = configure("east");
   assert.deepEqual([classOfRepository(config, "hr/pay"), classOfRepository(config, "web")], ["sensitive", "public"]);
 });
+
+test("a second upload of a large blob replaces the first copy, in every repository", async (t) => {
+  let skipped = 0;
+  const config = {
+    system: "maif",
+    recovery: { enabled: false },
+    artifacts: { garbage_collection: { enabled: false } },
+  };
+  const base = `${(await startTestNode(t, config, { now: () => Date.now() + skipped })).url}/api/v1/artifacts`;
+  const body = randomBytes(33 * 1024 * 1024);
+  for (const name of ["a", "b"]) assert.equal((await fetch(`${base}/${name}`, { method: "PUT", body })).status, 201);
+  skipped = 100 * 3_600_000;
+  const report: unknown = await (await fetch(`${base}/-/garbage-collection`, { method: "POST" })).json();
+  assert.partialDeepStrictEqual(report, { unlinked_blobs: 0, released_bytes: body.length });
+  for (const name of ["a", "b"]) assert.ok(body.equals(await (await fetch(`${base}/${name}`)).bytes()));
+});
