@@ -58,7 +58,14 @@ describe("on Compose", () => {
           search: { requestsPerSecond: 33, burst: 34 },
           credential: { requestsPerSecond: 35, burst: 36 },
         },
-        connections: { perWorker: 10_000, keepAlive: 42, perClient: 43, perNode: 44 },
+        connections: {
+          perWorker: 10_000,
+          keepAlive: 42,
+          perClient: 43,
+          streams: 62,
+          transfers: 63,
+          perNode: 44,
+        },
         cache: { enabled: true, path: "/srv/cache", ttl: "51s", maxSize: "8Mi", inactive: "53s", zoneSize: "4Mi" },
       },
       observability: {
@@ -95,7 +102,7 @@ describe("on Compose", () => {
   }
 
   test("nginx has the limits, timeouts and cache settings", () => {
-    assertDirectives("events", ["worker_connections 10000"]);
+    assertDirectives("events", ["worker_connections 10250"]);
     assertDirectives("http", [
       "client_max_body_size 3145728",
       "set_real_ip_from 10.9.0.0/16",
@@ -103,20 +110,22 @@ describe("on Compose", () => {
       "proxy_connect_timeout 11000ms",
       "proxy_send_timeout 12000ms",
       "proxy_read_timeout 13000ms",
-      "limit_req_zone $client_network zone=api:2097152 rate=31r/s",
-      "limit_req_zone $client_network zone=search:2097152 rate=33r/s",
-      "limit_req_zone $credential_hash zone=credential:2097152 rate=35r/s",
-      "limit_conn connections 43",
+      "limit_req_zone $request_pool$client_network zone=api_rate:2097152 rate=31r/s",
+      "limit_req_zone $client_network zone=search_rate:2097152 rate=33r/s",
+      "limit_req_zone $credential_key zone=credential_rate:2097152 rate=35r/s",
+      "limit_conn clients 43",
+      "limit_conn transfers 63",
+      "limit_conn streams 62",
       'proxy_cache_path "/srv/cache" levels=1:2 keys_zone=searches:4194304 max_size=8388608 inactive=53s use_temp_path=off',
     ]);
     assertDirectives("map $request_kind $logged", ["health 1"]);
     assertDirectives("map $remote_addr $balance_key", ["default $remote_addr"]);
     assertDirectives("location @read", [
-      "limit_req zone=api burst=32 nodelay",
-      "limit_req zone=credential burst=36 nodelay",
+      "limit_req zone=api_rate burst=32 delay=32",
+      "limit_req zone=credential_rate burst=36 delay=36",
     ]);
     assertDirectives("location @search", [
-      "limit_req zone=search burst=34 nodelay",
+      "limit_req zone=search_rate burst=34 delay=34",
       "proxy_send_timeout 14000ms",
       "proxy_read_timeout 14000ms",
       "proxy_cache_valid 200 51s",

@@ -11,12 +11,7 @@ const flags = (...own: string[]) => [
   "--fast-properties-soft-limit=64",
 ];
 const memory = {
-  flags: flags(
-    "--heap-growing-percent=30",
-    "--no-maglev",
-    "--no-sparkplug",
-    "--no-short-builtin-calls",
-  ),
+  flags: flags("--heap-growing-percent=30", "--no-maglev", "--no-sparkplug", "--no-short-builtin-calls"),
   environment: { MALLOC_ARENA_MAX: "1", MALLOC_MMAP_THRESHOLD_: "131072" },
   ballastBytes: 0,
 };

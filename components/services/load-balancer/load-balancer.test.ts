@@ -117,3 +117,9 @@ test("every route has exactly one location, including the route classes of workl
     for (const name of routes) assert.equal(text.split(`location @${name} {`).length - 1, 1, `${system}: ${name}`);
   }
 });
+
+test("the limit of open files grows with the long polls, but not with the usual values of per_worker", () => {
+  const plan = (loadBalancer: Record<string, unknown>) => planLoadBalancer(createSpec(loadBalancer), nodes);
+  assert.equal(plan({ connections: { long_polls: 20_000 } }).openFiles, 2 * (20_000 + 2_000) + 2_048);
+  assert.equal(plan({ connections: { per_worker: 8_192 } }).checksum, plan({}).checksum);
+});

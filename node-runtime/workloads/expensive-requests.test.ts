@@ -12,12 +12,12 @@ const casesPerOperation = 8;
 /** One for each element of the longest list that a schema allows. */
 const maxIssues = 200;
 
-let issues = 0;
-z.config({ customError: () => void (issues += 1) });
-
 for (const system of systems) {
   test(`${system}: no request causes an internal error, a large error response or unbounded validation`, async (t) => {
     const { url } = await startTestNode(t, await configure(t, system));
+    let issues = 0;
+    z.config({ customError: () => void (issues += 1) });
+    t.after(() => z.config({ customError: undefined }));
     const statuses = new Set<number>();
     for (const cases of await listCases(system, url, new Random(testSeed))) {
       const longLists = cases.filter(({ name }) => /empty objects in (types|events|ids|layers|documents)$/.test(name));
