@@ -15,11 +15,6 @@ export class OldWorkers {
   /** The bytes that each worker had written at the previous reload, oldest worker first. */
   readonly #written = new Map<number, number>();
   readonly #current = new Set<number>();
-  readonly #read: (pid: number) => number;
-
-  constructor(read: (pid: number) => number = readWrittenBytes) {
-    this.#read = read;
-  }
 
   /**
    * Follows nginx's error log.
@@ -31,8 +26,8 @@ export class OldWorkers {
     if (exited !== undefined) for (const workers of [this.#current, this.#written]) workers.delete(Number(exited));
     if (message !== "start worker processes") return [];
 
-    const old = Array.from(this.#written, ([pid, before]) => ({ pid, sent: this.#read(pid) - before }));
-    for (const pid of [...this.#written.keys(), ...this.#current]) this.#written.set(pid, this.#read(pid));
+    const old = Array.from(this.#written, ([pid, before]) => ({ pid, sent: readWrittenBytes(pid) - before }));
+    for (const pid of [...this.#written.keys(), ...this.#current]) this.#written.set(pid, readWrittenBytes(pid));
     this.#current.clear();
     const surplus = Math.max(0, old.length - maxOldWorkers);
     return old

@@ -9,7 +9,6 @@ export interface JsonShape {
   readonly allocations: number;
 }
 
-// Separate constants, so that the bundler inlines them.
 export const quote = 0x22;
 export const backslash = 0x5c;
 export const colon = 0x3a;

@@ -23,7 +23,7 @@ declare module "fastify" {
     untimed?: boolean;
     /**
      * By default, a request above a rate limit gets 429. `delayed`: it waits instead. `exempt`: it continues work that was
-     * already admitted, so neither rate limits nor load shedding apply unless its client keeps failing.
+     * already admitted, so it is never shed, and rate limits apply only if its client keeps failing.
      */
     rateLimit?: "delayed" | "exempt";
     /** False for POST routes that only read, or that nodes call constantly: only rejections are audited. */

@@ -122,10 +122,8 @@ const mebibytesPerOperation = { coordinator: 8, ollamamax: 64, grape: 400, maif:
 interface SearchOptions {
   command: string;
   seed: number;
-  bytesPerOperation?: number;
   /** So many of the costliest cases are measured again, each on a new process, because a grown heap hides memory use. */
   finalists: number;
-  onCost?: (cost: Cost) => void;
 }
 
 /** Returns the cost of each case at its most expensive size, the costliest first. */
@@ -140,7 +138,6 @@ export async function searchCosts(
   const results: { subject: Case; size: number; cost: Cost }[] = [];
   const run = async (subject: Case, size: number): Promise<Cost> => {
     const cost = await node.measure(subject.name, subject.build(size));
-    options.onCost?.(cost);
     results.push({ subject, size, cost });
     return cost;
   };
@@ -153,7 +150,7 @@ export async function searchCosts(
   try {
     await node.restart();
     for (const cases of await listCases(system, setup.url, random)) {
-      let budget = options.bytesPerOperation ?? mebibytesPerOperation[system] * mebibyte;
+      let budget = mebibytesPerOperation[system] * mebibyte;
       for (const subject of cases) {
         if (budget <= 0) break;
         budget -= subject.maxBytes;

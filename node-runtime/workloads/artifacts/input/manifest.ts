@@ -1,5 +1,6 @@
 /** Reads what a manifest refers to. Manifests of unknown types are accepted, and their descriptors are followed too. */
 import { isUtf8 } from "node:buffer";
+import { isMap } from "@quorumkit/schema";
 import { z } from "zod";
 import { parseJson } from "@quorumkit/schema/internal/kit/json.ts";
 import { findExcess } from "../../../common/json-shape.ts";
@@ -23,14 +24,12 @@ export const mediaTypePattern = /^[a-z0-9][\w!#$&^.+-]{0,126}\/[a-z0-9][\w!#$&^.
 const shapeLimits = { depth: 100, values: 100_000 };
 
 const isString = (value: unknown): boolean => typeof value === "string";
-const isObject = (value: unknown): value is object =>
-  typeof value === "object" && value !== null && !Array.isArray(value);
 
 // zod's own collections would report an error for every element.
 const list = z.custom<unknown[]>(Array.isArray, "must be an array");
 const annotations = z
   .custom<Record<string, string>>(
-    (value) => isObject(value) && Object.values(value).every(isString),
+    (value) => isMap(value) && Object.values(value).every(isString),
     "must map names to strings",
   )
   .nullish();
