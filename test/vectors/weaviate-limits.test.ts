@@ -7,7 +7,7 @@ import { setTimeout as delay } from "node:timers/promises";
 import { seededVector } from "../../node-runtime/workloads/vectors/testing/client.ts";
 import { run } from "../support/command.ts";
 import { until } from "../support/until.ts";
-import { assertFound, batchOf, GrapeCluster, seedsOf, Writers } from "./grape-cluster.ts";
+import { assertFound, batchOf, documentOf, GrapeCluster, seedsOf, untilRedundant, Writers } from "./grape-cluster.ts";
 
 const ids = ["node-1", "node-2", "node-3"];
 
@@ -74,4 +74,21 @@ test("vectors beyond the memory limit get 507 on every member, also after a rest
   await Promise.all(ids.map((id) => cluster.running.stop(id)));
   await cluster.launch(...ids);
   await assertFull();
+});
+
+test("writes continue beyond etcd's backlog while a member stays down, and that member catches up", async (t) => {
+  const cluster = await GrapeCluster.start(t, 3, { consensus: { quota: "64Mi" }, vectors: { compression: false } });
+  const client = cluster.client("node-1");
+  await client.post("documents/batch", batchOf(0, 1));
+  await cluster.untilOffloaded("node-1");
+  await cluster.running.stop("node-3");
+  // The backlog is limited to 8 MiB.
+  for (const seed of seedsOf(1, 40))
+    await client.post("documents/batch", { documents: [{ ...documentOf(seed), content: " ".repeat(500_000) }] });
+  await cluster.launch("node-3");
+  await untilRedundant(client, 3);
+  await cluster.untilOffloaded("node-1");
+  await Promise.all(["node-1", "node-2"].map((id) => cluster.running.stop(id)));
+  const { body } = await cluster.client("node-3").send("GET", "documents?consistency=one");
+  assert.equal((body["documents"] as unknown[] | undefined)?.length, 41, String(body["detail"]));
 });

@@ -24,7 +24,7 @@ export async function lead(deps: LeaderDeps, stop: AbortSignal): Promise<void> {
     while (cluster.isLeader()) await delay(100, undefined, { signal });
   };
   topology.reset();
-  const offloader = new Offloader(deps, objects, (uid) => topology.listHolders(uid));
+  const offloader = new Offloader(deps, objects, (uid, level) => topology.listHolders(uid, level));
   const tasks = [
     ...(await new Applier({ ...deps, offloader, signal }).start()),
     watchLeadership(),

@@ -47,20 +47,20 @@ function createTopology(names = ["a", "b"]) {
 test("documents are offloaded only while all replicas are complete and up", async () => {
   const { topology, weaviate, replicas, status, down } = createTopology();
   await topology.reconcile();
-  assert.deepEqual(topology.listHolders("1"), ["a"]);
+  assert.deepEqual(topology.listHolders("1", "all"), ["a"]);
   weaviate.replicationFactor = 2;
-  assert.equal(topology.listHolders("1"), undefined);
+  assert.equal(topology.listHolders("1", "all"), undefined);
   await topology.reconcile();
   status.state = "FINALIZING";
   replicas.push("b");
   await topology.reconcile();
-  assert.equal(topology.listHolders("1"), undefined);
+  assert.equal(topology.listHolders("1", "all"), undefined);
   assert.equal((await topology.readShares("b")).get("1")?.awaitedFraction, 1);
   status.state = "READY";
   await topology.reconcile();
-  assert.deepEqual(topology.listHolders("1"), ["a", "b"]);
+  assert.deepEqual(topology.listHolders("1", "all"), ["a", "b"]);
   down.add("b");
-  assert.equal(topology.listHolders("1"), undefined);
+  assert.equal(topology.listHolders("1", "all"), undefined);
 });
 
 test("an urgent offload needs a majority of the replicas", async () => {

@@ -68,7 +68,7 @@ export class Topology {
    * Returns the instances that hold a collection, if every member can read references and each shard has enough replicas up.
    * Otherwise etcd must keep the documents. A replica does not count until its transfer has ended.
    */
-  listHolders(uid: string, level: "all" | "majority" = "all"): WeaviateClient[] | undefined {
+  listHolders(uid: string, level: "all" | "majority"): WeaviateClient[] | undefined {
     const { pool, cluster, settings } = this.#deps;
     const members = cluster.members();
     const wanted = Math.min(settings().weaviate.replicationFactor, members.length);
