@@ -87,10 +87,10 @@ export class Queries {
     const ids = new Set<string>();
     using pacer = new Pacer(deadline, false);
     for (const page of toChunks(hits.slice(offset, offset + limit))) {
-      const keys = page.map(({ key }) => key);
-      const loaded = isPage ? found : await this.#load(uid, keys, view, deadline - Date.now());
-      for (const hit of page) {
-        const result = loaded.get(hit.key);
+      const ranked = page.map(({ key }) => found.get(key) as SearchResult);
+      const loaded = isPage ? ranked : await this.#load(query, ranked);
+      for (const [at, hit] of page.entries()) {
+        const result = loaded[at];
         if (result === undefined) continue;
         const { id } = readVersion(result);
         // While a document is being replaced, both revisions exist.
@@ -127,18 +127,18 @@ export class Queries {
     return new Listing(this.#store, query, (request) => this.#run(query.uid, request, query.deadline - Date.now()));
   }
 
-  async #load(
-    uid: string,
-    uuids: readonly string[],
-    view: DocumentView,
-    timeout: number,
-  ): Promise<Map<string, SearchResult>> {
-    const request = {
-      ...selectObjects(uid, uuids),
-      properties: keyAndHead,
-      metadata: { uuid: true, vector: view.includeVector },
-    };
-    return new Map((await this.#run(uid, request, timeout)).map((result) => [result.metadata.id, result]));
+  /** Returns the documents in the same order, and undefined for one that has been deleted or no longer matches the filter. */
+  async #load(query: IndexQuery, ranked: readonly SearchResult[]): Promise<(SearchResult | undefined)[]> {
+    const { uid, view, deadline } = query;
+    const fields = { properties: keyAndHead, metadata: { uuid: true, vector: view.includeVector } };
+    const uuids = ranked.map(({ metadata }) => metadata.id);
+    const results = await this.#run(uid, { ...selectObjects(uid, uuids), ...fields }, deadline - Date.now());
+    const byUuid = new Map(results.map((result) => [result.metadata.id, result]));
+    // A document that was replaced after the ranking has a new UUID.
+    const replaced = ranked.filter(({ metadata }) => !byUuid.has(metadata.id)).map((each) => readVersion(each).id);
+    const latest = await this.#createListing({ ...query, after: "" }).read(replaced, fields);
+    const byId = new Map(latest.map((result) => [readVersion(result).id, result]));
+    return ranked.map((each) => byUuid.get(each.metadata.id) ?? byId.get(readVersion(each).id));
   }
 
   async #run(uid: string, request: SearchRequest, timeout: number): Promise<SearchResult[]> {
