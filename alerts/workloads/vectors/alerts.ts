@@ -1,8 +1,8 @@
 /** Alerts for the `vectors` workload. */
 import { toPromDuration, seconds } from "../../promql.ts";
-import { records } from "./recordings.ts";
 import type { RuleContext } from "../../input.ts";
 import type { AlertDefinitions } from "../../rule.ts";
+import { records } from "./recordings.ts";
 
 export function vectorAlerts({ node, recorded, metrics, input, window }: RuleContext) {
   const { searchLatency } = input.thresholds;
@@ -40,7 +40,7 @@ export function vectorAlerts({ node, recorded, metrics, input, window }: RuleCon
       for: "30m",
       summary: "Replicas of {{ $labels.cluster }} are degraded",
       description:
-        "A replica in Weaviate is down, is still being copied, or has not been repaired after a crash or a copy.",
+        "A replica in Weaviate is down, is still being copied, rejects documents, or has not been repaired after a crash or a copy.",
     },
     "EmbeddingFailing/warning": {
       expression: `${embedded({ result: "error" })} / ${embedded({})} > 0.1`,

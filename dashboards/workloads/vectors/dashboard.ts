@@ -62,7 +62,7 @@ function overviewRow({ metrics: { vectors }, select: { nodes } }: DashboardConte
         alerts: ["VectorIndexDown"],
       }),
       stat("Replicas", {
-        description: "Whether a replica in Weaviate is down, is being copied, or awaits a repair.",
+        description: "Whether a replica in Weaviate is down, is being copied, rejects documents, or awaits a repair.",
         queries: [{ expression: maximum(nodes(vectors.replicasDegraded)), legend: "replicas" }],
         meanings: yesOrNo({ text: "healthy", color: "green" }, { text: "degraded", color: "orange" }),
         alerts: ["VectorReplicasDegraded"],

@@ -34,6 +34,10 @@ export interface VectorEngine extends Pick<Workload, "shards" | "offload" | "dra
   reach(revision: number, signal?: AbortSignal): Promise<void>;
   /** Resolves when a write at this revision may be acknowledged. */
   awaitIndexed(revision: number): Promise<void>;
+  /** @throws ApiProblem if the collection accepts no documents */
+  requireWritable?(uid: string): void;
+  /** @throws ApiProblem if the engine has rejected one of these documents, after {@link awaitIndexed} */
+  requireAccepted?(uid: string, ids: readonly string[]): void;
   /** @returns a JSON array */
   search(query: IndexQuery): Promise<JsonParts>;
   /** @returns a JSON array, and the last ID in it if there are more documents */

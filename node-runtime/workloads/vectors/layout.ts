@@ -25,9 +25,9 @@ export function documentKey(uid: string, id = ""): string {
   return `${documentsPrefix}${uid}/${id}`;
 }
 
-export function parseDocumentKey(key: string): { uid: string; id: string } {
-  const slash = key.indexOf("/", documentsPrefix.length);
-  return { uid: key.slice(documentsPrefix.length, slash), id: key.slice(slash + 1) };
+export function parseDocumentKey(key: string, prefix = documentsPrefix): { uid: string; id: string } {
+  const slash = key.indexOf("/", prefix.length);
+  return { uid: key.slice(prefix.length, slash), id: key.slice(slash + 1) };
 }
 
 const storedCollection = z.object({

@@ -59,13 +59,14 @@ export class Writer {
   }
 
   async upsert(name: string, request: ParsedWrite, options: WriteOptions): Promise<WriteResult> {
-    const { collections, capacity, quotas, now } = this.#deps;
+    const { collections, capacity, engine, quotas, now } = this.#deps;
     const existing = await collections.resolve(name);
     const collection = existing ?? (await collections.define({ name }));
     const { documents, errors, ids } = validate(request, collection);
     if (errors.length > 0 && (!options.partial || documents.length === 0)) throw rejectDocuments(errors, request);
     if (documents.length === 0) return { written: 0, ids, errors };
 
+    engine.requireWritable?.(collection.uid);
     const vectors = documents.filter((document) => document.vector !== null || needsEmbedding(document, collection));
     const bytes = documents.reduce((sum, document) => sum + estimateSize(document, collection), 0);
     const documentIds = documents.map(({ id }) => id);
@@ -84,12 +85,14 @@ export class Writer {
         for (const chunk of this.#split(ready, collection)) {
           signal.throwIfAborted();
           const { revision } = await this.#commit(target, chunk);
+          const chunkIds = documentIds.slice(written, written + chunk.length);
           written += chunk.length;
           this.#deps.metrics.written.inc(chunk.length);
           // The index works on one transaction while the store commits the next.
           await indexed;
           indexed = this.#deps.barrier.acknowledge(revision).then(() => {
             reservation.settle(chunk.length);
+            engine.requireAccepted?.(collection.uid, chunkIds);
           });
           // It is awaited after the next commit.
           indexed.catch(() => undefined);

@@ -31,7 +31,7 @@ export const vectorMetrics = {
   indexUp: gauge("index_up", "1 if the search index is open and follows the store."),
   replicasDegraded: gauge(
     "index_replicas_degraded",
-    "1 while a replica in Weaviate is down, is being copied, or awaits a repair.",
+    "1 while a replica in Weaviate is down, is being copied, rejects documents, or awaits a repair.",
   ),
   indexMemory: gauge("index_memory_bytes", "Estimated memory that the HNSW graphs need for all stored vectors."),
   indexMemoryLimit: gauge("index_memory_limit_bytes", "Memory available to the HNSW graphs."),

@@ -4,7 +4,7 @@ import { Mutex } from "../../../common/mutex.ts";
 import { RevisionCompactedError } from "../../../store/errors.ts";
 import { getValueRevision, parseReference } from "../../../store/offloaded-store.ts";
 import { pagesWithPrefix } from "../../../store/pages.ts";
-import type { WatchEvent } from "../../../store/store.ts";
+import type { Operation, WatchEvent } from "../../../store/store.ts";
 import { getEventKey, getEventRevision } from "../../../store/watcher.ts";
 import { collectionsPrefix, decodeCollection, documentKey, documentsPrefix, parseDocumentKey } from "../layout.ts";
 import type { Collection } from "../types.ts";
@@ -14,6 +14,7 @@ import type { Version } from "./objects.ts";
 import type { AppliedChanges, Offloader } from "./offloader.ts";
 import { type Reconciler, toVersionedValue } from "./reconcile.ts";
 import { type Progress, progressKey } from "./records.ts";
+import { planMarkerCleanup, planMarkers, putOrReject, type Rejections } from "./rejections.ts";
 import { repeat } from "./repeat.ts";
 
 interface ApplierDeps extends WeaviateDeps {
@@ -29,6 +30,9 @@ const eventsPerStep = 200;
 
 /** Progress is also recorded after this many revisions of other keys, so that compaction does not pass it. */
 const maxIdleRevisions = 500;
+
+/** After this many failures of a write, which take 2.5 seconds, its documents are tried one by one. */
+const maxBatchFailures = 5;
 
 export class Applier {
   readonly #deps: ApplierDeps;
@@ -59,6 +63,7 @@ export class Applier {
     this.#applied = applied;
     this.#unqueuedAfter = settled;
     await mirror.seen.reach(revision, signal);
+    await this.#saveMarkers(await planMarkerCleanup(this.#deps));
     const offload = (): Promise<void> => offloader.run(signal, () => this.#save(false));
     const offloading = repeat("offload documents from etcd", offload, { log, signal });
     offloading.catch(() => undefined);
@@ -109,9 +114,9 @@ export class Applier {
           if (event.type === "put" && event.entry.key.startsWith(collectionsPrefix))
             await this.#sweep(decodeCollection(event.entry), true);
         }
-        for (const { changes, documents, hasGap } of summarize(events)) {
+        for (const { changes, documents, ids, hasGap } of summarize(events)) {
+          await this.#put(changes.uid, documents, ids);
           await this.#retry(changes.uid, async (collection) => {
-            await objects.put(collection, documents);
             await objects.delete(collection, changes.obsolete);
             if (hasGap) await this.#deps.reconciler.deleteObsolete(collection, signal);
             offloader.add(changes);
@@ -160,14 +165,36 @@ export class Applier {
       if (documents.length === 0) continue;
       const sentAfter = isNew ? mirror.seen.value : 0;
       // If another task follows the changes, this write could revive a replaced document.
-      if (!this.#isFollowing || isNew) await this.#retry(uid, (collection) => objects.put(collection, documents));
+      if (!this.#isFollowing || isNew) await this.#put(uid, documents);
       // The changes may be older than the history, so a new leader has to sweep again.
       offloader.add({ uid, since: 0, obsolete: [], ...describeWritten(documents) }, sentAfter);
     }
   }
 
+  /** @param ids of the documents that were written or deleted */
+  async #put(uid: string, documents: readonly VersionedValue[], ids = documents.map(({ id }) => id)): Promise<void> {
+    const { mirror, objects, log } = this.#deps;
+    let rejections: Rejections | undefined;
+    await this.#retry(uid, async (collection, failures) => {
+      if (failures < maxBatchFailures && !mirror.rejected.has(uid)) return objects.put(collection, documents);
+      rejections = await putOrReject(objects, collection, documents);
+      for (const [id, reason] of rejections) {
+        if (!mirror.isRejected(uid, id))
+          log.error({ collection: collection.name, id, reason }, "cannot index a document");
+      }
+    });
+    await this.#saveMarkers(planMarkers(mirror, uid, ids, rejections));
+  }
+
+  async #saveMarkers(operations: readonly Operation[]): Promise<void> {
+    for (const chunk of toChunks(operations)) {
+      await this.#save(true, chunk);
+      await this.#deps.mirror.seen.reach(this.#saved.modRevision, this.#deps.signal);
+    }
+  }
+
   /** Repeats the work until it succeeds or its collection is deleted. */
-  async #retry(uid: string, work: (collection: Collection) => Promise<unknown>): Promise<void> {
+  async #retry(uid: string, work: (collection: Collection, failures: number) => Promise<unknown>): Promise<void> {
     const { mirror, log, signal } = this.#deps;
     let reportAt = performance.now() + 2_000;
     for (let failures = 0; ; failures += 1) {
@@ -175,7 +202,7 @@ export class Applier {
       const collection = mirror.collectionsByUid.get(uid);
       if (collection === undefined) return;
       try {
-        await work(collection);
+        await work(collection, failures);
         this.#failure = undefined;
         return;
       } catch (error) {
@@ -192,7 +219,7 @@ export class Applier {
   }
 
   /** @param isAwaited whether a writer waits for the new revision @throws if another node has recorded progress */
-  #save(isAwaited: boolean): Promise<void> {
+  #save(isAwaited: boolean, alongside: readonly Operation[] = []): Promise<void> {
     const { store, offloader } = this.#deps;
     return this.#saving.runExclusive(async () => {
       const { progress: saved, modRevision } = this.#saved;
@@ -202,7 +229,7 @@ export class Applier {
       const progress: Progress = { applied, settled, backlogBytes: offloader.bytes, failure: this.#failure };
       const { succeeded, revision } = await store.txn({
         compare: [{ key: progressKey, target: "modRevision", operator: "=", value: modRevision }],
-        then: [{ operation: "put", key: progressKey, value: JSON.stringify(progress) }],
+        then: [{ operation: "put", key: progressKey, value: JSON.stringify(progress) }, ...alongside],
       });
       if (!succeeded) throw new Error("another node has applied changes to Weaviate");
       this.#saved = { progress, modRevision: revision };
@@ -226,16 +253,18 @@ function describeWritten(documents: readonly VersionedValue[]): Pick<AppliedChan
 /** Returns the net effect on each collection. `hasGap`: compaction has removed a previous value. */
 function summarize(
   events: readonly WatchEvent[],
-): { changes: AppliedChanges; documents: VersionedValue[]; hasGap: boolean }[] {
+): { changes: AppliedChanges; documents: VersionedValue[]; ids: string[]; hasGap: boolean }[] {
   const changes = events.filter((event) => getEventKey(event).startsWith(documentsPrefix));
   return Array.from(
     Map.groupBy(changes, (event) => parseDocumentKey(getEventKey(event)).uid),
     ([uid, group]) => {
       const latest = new Map<string, VersionedValue>();
       const obsolete: Version[] = [];
+      const ids = new Set<string>();
       let hasGap = false;
       for (const event of group) {
         const { id } = parseDocumentKey(getEventKey(event));
+        ids.add(id);
         if (event.previous !== null) obsolete.push({ id, revision: getValueRevision(event.previous) });
         else hasGap ||= event.type === "delete" || event.entry.version > 1;
         if (event.type === "put") latest.set(id, toVersionedValue(event.entry));
@@ -243,7 +272,7 @@ function summarize(
       }
       const documents = [...latest.values()];
       const since = getEventRevision(group[0] as WatchEvent);
-      return { changes: { uid, since, obsolete, ...describeWritten(documents) }, documents, hasGap };
+      return { changes: { uid, since, obsolete, ...describeWritten(documents) }, documents, ids: [...ids], hasGap };
     },
   );
 }

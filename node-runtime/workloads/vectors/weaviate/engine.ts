@@ -35,6 +35,7 @@ import type { Version } from "./objects.ts";
 import { InstancePool } from "./pool.ts";
 import { Queries } from "./queries.ts";
 import { Reconciler } from "./reconcile.ts";
+import { describeRejections, maxRejections } from "./rejections.ts";
 import { ReplicaMonitor } from "./replica-monitor.ts";
 import { describeShards } from "./shards.ts";
 import { Topology } from "./topology.ts";
@@ -172,6 +173,21 @@ export class WeaviateEngine implements VectorEngine {
     });
   }
 
+  requireWritable(uid: string): void {
+    const rejections = this.#deps.mirror.rejected.get(uid);
+    if (rejections === undefined || rejections.size < maxRejections) return;
+    throw vectorProblem(
+      "index-unavailable",
+      `the collection accepts no writes, because ${describeRejections(rejections)}`,
+    );
+  }
+
+  requireAccepted(uid: string, ids: readonly string[]): void {
+    const own = [...(this.#deps.mirror.rejected.get(uid) ?? [])].filter(([id]) => ids.includes(id));
+    if (own.length === 0) return;
+    throw vectorProblem("index-unavailable", `the write is stored, but ${describeRejections(new Map(own))}`);
+  }
+
   async search(query: IndexQuery): Promise<JsonParts> {
     const { mirror, settings } = this.#deps;
     const collection = mirror.collectionsByUid.get(query.uid);
@@ -180,11 +196,13 @@ export class WeaviateEngine implements VectorEngine {
     return this.#queries.search(collection, query, settings().search.ef).catch(rethrow);
   }
 
-  list(query: ListQuery, view: DocumentView): Promise<{ documents: JsonParts; last: string | null }> {
+  async list(query: ListQuery, view: DocumentView): Promise<{ documents: JsonParts; last: string | null }> {
+    this.#requireAllIndexed(query.uid);
     return this.#queries.list(query, view).catch(rethrow);
   }
 
-  listRevisions(query: ListQuery): Promise<Version[]> {
+  async listRevisions(query: ListQuery): Promise<Version[]> {
+    this.#requireAllIndexed(query.uid);
     return this.#queries.listVersions(query).catch(rethrow);
   }
 
@@ -252,6 +270,11 @@ export class WeaviateEngine implements VectorEngine {
     const down = pool.expected.filter(({ name }) => pool.readiness(name) !== "ready").map(({ nodeId }) => nodeId);
     const name = "vector_replicas";
     if (down.length > 0) return { name, status: "degraded", reason: `Weaviate is not ready on ${down.join(", ")}` };
+    const affected = [...mirror.rejected.keys()].flatMap((uid) => mirror.collectionsByUid.get(uid)?.name ?? []);
+    if (affected.length > 0) {
+      const reason = `Weaviate rejects documents of these collections: ${affected.join(", ")}; searches miss them`;
+      return { name, status: "degraded", reason };
+    }
     const crashed = pool.expected.filter((each) => each.unrepairedCrashes !== undefined).map(({ nodeId }) => nodeId);
     if (crashed.length > 0) {
       const reason = `Weaviate has crashed on ${crashed.join(", ")}, and searches can miss documents until the leader has repaired it`;
@@ -269,6 +292,15 @@ export class WeaviateEngine implements VectorEngine {
     }
     const reason = `replicas were copied to ${targets.join(", ")}, and searches can miss documents until the leader has repaired them`;
     return { name, status: "degraded", reason };
+  }
+
+  #requireAllIndexed(uid: string): void {
+    const rejections = this.#deps.mirror.rejected.get(uid);
+    if (rejections === undefined) return;
+    throw vectorProblem(
+      "index-unavailable",
+      `the result could be incomplete, because ${describeRejections(rejections)}`,
+    );
   }
 
   #explainLag(): string {

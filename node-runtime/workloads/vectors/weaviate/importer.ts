@@ -11,6 +11,7 @@ import type { WeaviateDeps } from "./deps.ts";
 import { readEntries } from "./entries.ts";
 import { type ObjectStore, toChunks, type VersionedValue } from "./object-store.ts";
 import type { Reconciler } from "./reconcile.ts";
+import { putOrReject } from "./rejections.ts";
 
 interface ImportOptions extends WeaviateDeps {
   readonly objects: ObjectStore;
@@ -29,7 +30,8 @@ export async function importDocuments(options: ImportOptions): Promise<void> {
       reconciler.repairDocuments(collection, documents, signal),
     );
   if (mirror.importer !== undefined) {
-    await forEachPage(options, "written", (collection, documents) => objects.put(collection, documents));
+    // The verification moves rejected documents to etcd.
+    await forEachPage(options, "written", (collection, documents) => putOrReject(objects, collection, documents));
     await verify();
     await store.txn({ then: [{ operation: "delete", key: importKey }] });
     log.info("imported the documents into Weaviate, and verified them");

@@ -17,6 +17,8 @@ export class Mirror {
   readonly instances = new Map<string, records.Instance>();
   /** The UIDs of the collections that have lost a shard. */
   readonly incomplete = new Set<string>();
+  /** Weaviate's errors for the documents that it rejects, by UID and ID. No inner map is empty. */
+  readonly rejected = new Map<string, Map<string, string>>();
   secret: string | undefined;
   pendingMoves = 0;
   /** The revision at which `pendingMoves` was last set. */
@@ -62,6 +64,10 @@ export class Mirror {
   get lag(): number {
     const [oldest] = this.#unapplied;
     return oldest === undefined ? 0 : performance.now() - oldest.at;
+  }
+
+  isRejected(uid: string, id: string): boolean {
+    return this.rejected.get(uid)?.has(id) === true;
   }
 
   start(): void {
@@ -113,7 +119,8 @@ export class Mirror {
       then: prefixes.map((prefix) => ({ operation: "range", prefix })),
     });
     const entries = results.flatMap((result) => (result.operation === "range" ? result.entries : []));
-    for (const map of [this.collections, this.collectionsByUid, this.instances, this.incomplete]) map.clear();
+    for (const map of [this.collections, this.collectionsByUid, this.instances, this.incomplete, this.rejected])
+      map.clear();
     this.importer = undefined;
     for (const { key, value, modRevision } of entries)
       this.#set(key, value, key === records.suspectWritesKey ? modRevision : revision);
@@ -146,6 +153,15 @@ export class Mirror {
     else this.#unapplied.push({ revision, bytes: value?.length ?? 0, at: performance.now() });
   }
 
+  #setRejection(key: string, reason: string | undefined): void {
+    const { uid, id } = parseDocumentKey(key, records.rejectedPrefix);
+    const rejections = this.rejected.get(uid) ?? new Map<string, string>();
+    if (reason === undefined) rejections.delete(id);
+    else rejections.set(id, reason);
+    if (rejections.size === 0) this.rejected.delete(uid);
+    else this.rejected.set(uid, rejections);
+  }
+
   #set(key: string, value: string | undefined, revision: number): void {
     if (key.startsWith(collectionsPrefix)) {
       const name = key.slice(collectionsPrefix.length);
@@ -164,6 +180,8 @@ export class Mirror {
       const uid = key.slice(records.incompletePrefix.length);
       if (value === undefined) this.incomplete.delete(uid);
       else this.incomplete.add(uid);
+    } else if (key.startsWith(records.rejectedPrefix)) {
+      this.#setRejection(key, value);
     } else if (key === records.progressKey && value !== undefined) {
       const { applied, backlogBytes, failure } = JSON.parse(value) as records.Progress;
       this.writeFailure = failure;

@@ -87,14 +87,16 @@ export class ObjectStore {
   }
 
   async put(collection: Collection, documents: readonly VersionedValue[]): Promise<void> {
-    for (const objects of toBatches(collection.uid, documents)) {
-      await this.ensureClass(collection);
-      await this.#write(collection.uid, async (client, level, signal) => {
-        const request = { objects, consistency_level: level };
-        const [failure] = (await client.call(methods.batchObjects, request, timeoutMilliseconds, signal)).errors;
-        if (failure !== undefined) throw new Error(`Weaviate rejected a document: ${failure.error}`);
-      });
-    }
+    for (const objects of toBatches(collection.uid, documents)) await this.#putObjects(collection, objects);
+  }
+
+  /** Writes and deletes empty objects, which no search returns. Their UUIDs spread them over the shards. */
+  async probeWrites(collection: Collection): Promise<void> {
+    // No document has the empty ID, so a repair deletes any that remain.
+    const versions = Array.from({ length: objectsPerCall }, (_, at) => ({ id: "", revision: at + 1 }));
+    const objects = versions.map((version) => ({ collection: toClassName(collection.uid), uuid: toUuid(version) }));
+    await this.#putObjects(collection, objects);
+    await this.delete(collection, versions);
   }
 
   async delete(collection: Collection, versions: readonly Version[]): Promise<void> {
@@ -211,6 +213,15 @@ export class ObjectStore {
       yield results.map(readVersion);
       after = last.metadata.id;
     }
+  }
+
+  async #putObjects(collection: Collection, objects: BatchObject[]): Promise<void> {
+    await this.ensureClass(collection);
+    await this.#write(collection.uid, async (client, level, signal) => {
+      const request = { objects, consistency_level: level };
+      const [failure] = (await client.call(methods.batchObjects, request, timeoutMilliseconds, signal)).errors;
+      if (failure !== undefined) throw new Error(`Weaviate rejected a document: ${failure.error}`);
+    });
   }
 
   /** A search reads one replica, so a write waits for all replicas unless one of them is down. */

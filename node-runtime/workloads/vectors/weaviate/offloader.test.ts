@@ -9,7 +9,7 @@ import { Offloader } from "./offloader.ts";
 async function offload(
   t: TestContext,
   replicas: boolean[],
-  { suspectBefore = 0, maxBacklogBytes = 100 } = {},
+  { suspectBefore = 0, maxBacklogBytes = 100, isRejected = false } = {},
 ): Promise<string> {
   const store = await openEmbeddedStore({ directory: await temporaryDirectory(t) });
   t.after(() => store.close());
@@ -19,6 +19,7 @@ async function offload(
     suspectBefore,
     collectionsByUid: new Map([["1", { uid: "1" }]]),
     seen: {},
+    isRejected: () => isRejected,
     awaitApplied: () => undefined,
   };
   const offloader = new Offloader(
@@ -45,4 +46,8 @@ test("a majority of the replicas is enough once the backlog is half full", async
 
 test("a document is written again if an instance has crashed since", async (t) => {
   assert.equal(await offload(t, [true, true, true], { suspectBefore: 100 }), "rewritten");
+});
+
+test("a rejected document stays in etcd, even if Weaviate has stored its object", async (t) => {
+  assert.equal(await offload(t, [true, true, true], { isRejected: true }), "rewritten");
 });

@@ -112,7 +112,11 @@ export class Offloader {
     const copies = await Promise.all(holders.map((client) => this.#objects.readFrom(client, uid, expected)));
     const isSuspect = group.some((changes) => this.#isSuspect(changes));
     const stored = new Set(
-      isSuspect ? [] : documents.filter((_, at) => copies.every((copy) => copy[at] !== undefined)),
+      isSuspect
+        ? []
+        : documents.filter(
+            ({ id }, at) => !mirror.isRejected(uid, id) && copies.every((copy) => copy[at] !== undefined),
+          ),
     );
     const revision = await replaceValues(store, uid, documents, (document) =>
       stored.has(document) ? formatReference(document.revision, document.value) : document.value,

@@ -127,6 +127,8 @@ export class Reconciler {
     if (copies.length === 0) throw new Error("no Weaviate instance is ready");
     const [damaged, absent]: [VersionedValue[], Version[]] = [[], []];
     for (const [at, document] of documents.entries()) {
+      // The offloader retries these.
+      if (mirror.isRejected(collection.uid, document.id)) continue;
       const found = copies.map((copy) => copy[at]);
       const value = parseReference(document.value) === undefined ? document.value : found.find(Boolean)?.value;
       if (value === undefined) absent.push(document);

@@ -15,6 +15,8 @@ export const pendingMovesKey = `${recordsPrefix}pending-moves`;
 export const suspectWritesKey = `${recordsPrefix}suspect-writes`;
 /** Followed by the UID of a collection that has lost a shard. Its searches fail while the key exists. */
 export const incompletePrefix = `${recordsPrefix}incomplete/`;
+/** Followed by `UID/ID` of a document that Weaviate rejects. The value is Weaviate's error. */
+export const rejectedPrefix = `${recordsPrefix}rejected/`;
 export const instancesPrefix = `${recordsPrefix}instances/`;
 
 /** A Weaviate process with one data directory. A member that has lost the directory registers a new instance. */
@@ -37,7 +39,7 @@ export interface Instance {
 
 /** How far the leader has got with the changes of documents. */
 export interface Progress {
-  /** Weaviate has all changes up to this revision. */
+  /** Weaviate has all changes up to this revision, except the documents under {@link rejectedPrefix}. */
   readonly applied: number;
   /** The changes up to this revision have been verified and offloaded. */
   readonly settled: number;

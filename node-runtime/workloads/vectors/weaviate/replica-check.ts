@@ -116,8 +116,10 @@ export class ReplicaCheck {
         const versions = held.get(id) ?? [];
         const revision = entry === undefined ? 0 : getValueRevision(entry);
         const isOffloaded = entry !== undefined && parseReference(entry.value) !== undefined;
+        // etcd has the copies of a rejected document.
+        const isExpected = isOffloaded || (entry !== undefined && !mirror.isRejected(uid, id));
         if (!isOffloaded && revision > applied) this.changed.set(id, Math.max(revision, this.changed.get(id) ?? 0));
-        else if (entry !== undefined && !versions.some((each) => each.revision === revision)) {
+        else if (isExpected && !versions.some((each) => each.revision === revision)) {
           const repairAt = this.missing.get(id)?.repairAt ?? now() + repairAfterMilliseconds;
           if (isOffloaded && this.lost.has(id)) this.missing.delete(id);
           else this.missing.set(id, { repairAt, isOffloaded });

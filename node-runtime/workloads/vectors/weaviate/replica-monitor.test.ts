@@ -28,6 +28,7 @@ async function createMember(t: TestContext, held: Record<string, number>) {
     pool: { isComplete: true, serves: () => true, clientOf: () => ({}) },
     mirror: {
       applied: { value: 2 },
+      isRejected: () => false,
       instances: new Map([["own", record]]),
       collectionsByUid: new Map([["1", collection]]),
       updateInstance: (_: string, change: () => object) => Object.assign(record, change()),
