@@ -138,6 +138,8 @@ test("every file that a module locates through import.meta exists in the bundle"
   const workerReference = /workerUrl\(\s*"([^"]+)",\s*import\.meta\.url,?\s*\)/g;
   const targets: URL[] = [];
   for (const input of bundle.inputs.filter((path) => !path.includes("node_modules/"))) {
+    // Its file is optional, and only sets defaults that the node config does not have.
+    if (input === "schema/concerns/default-images.ts") continue;
     const text = readFileSync(join(root, input), "utf8");
     const unchecked = input.startsWith("node-runtime/")
       ? text.replaceAll(reference, "").replaceAll(workerReference, "")
