@@ -100,7 +100,10 @@ export function createBalancerMeter(metrics: Metrics, sources: MeterSources): Ba
   });
   metrics.gauge(registry.backendLeads, (gauge) => {
     gauge.reset();
-    for (const node of sources.nodes()) gauge.set({ node_id: node }, sources.routing().leader === node ? 1 : 0);
+    // Routing fails open, so its leader may be unreachable.
+    const { leader } = sources.routing();
+    for (const node of sources.nodes())
+      gauge.set({ node_id: node }, node === leader && sources.passesCheck(node) ? 1 : 0);
   });
   metrics.gauge(registry.backendWeight, (gauge) => {
     gauge.reset();

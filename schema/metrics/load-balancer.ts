@@ -6,7 +6,7 @@ export const loadBalancerMetrics = {
   backendReady: gauge("load_balancer_backend_ready", "1 if the node passes its health check, otherwise 0.", [
     "node_id",
   ]),
-  backendLeads: gauge("load_balancer_backend_leads", "1 if the node is the leader and receives writes, otherwise 0.", [
+  backendLeads: gauge("load_balancer_backend_leads", "1 if the node is the leader, is ready and receives writes.", [
     "node_id",
   ]),
   backendWeight: gauge(
