@@ -7,7 +7,7 @@ import { basename, delimiter, dirname, join } from "node:path";
 import process from "node:process";
 import { capture } from "@quorumkit/toolchain/installer/scripts.ts";
 import { fileNames } from "@quorumkit/components/internal/plan/clustered.ts";
-import { runDocker } from "@quorumkit/components/internal/provider/container/docker.ts";
+import { runDocker } from "@quorumkit/components/internal/provider/docker/docker-cli.ts";
 import { tryToBind } from "@quorumkit/components/internal/provider/core/ports.ts";
 import { type ExistingContainer, stackLabel } from "@quorumkit/components/internal/provider/docker/engine.ts";
 import { findListener } from "@quorumkit/components/internal/provider/docker/port-check.ts";

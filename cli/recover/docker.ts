@@ -7,7 +7,7 @@ import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { z } from "zod";
 import { dockerName } from "@quorumkit/components/internal/plan/docker-host.ts";
-import { inspectContainer, runDocker } from "@quorumkit/components/internal/provider/container/docker.ts";
+import { inspectContainer, runDocker } from "@quorumkit/components/internal/provider/docker/docker-cli.ts";
 import { type CommandOutput, configOptions, oneOffLabel, type Platform, type WaitOptions } from "./platform.ts";
 import type { DockerCluster } from "./stack-state.ts";
 

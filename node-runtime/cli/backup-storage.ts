@@ -5,8 +5,8 @@ import { checkLocation } from "../backup/repository/check.ts";
 import { readBackupPassword } from "../backup/repository/password.ts";
 import { listCopies, type RepositorySettings, storageDefaults } from "../backup/repository/location.ts";
 import { type BackupsCommand, describeStored } from "./backups.ts";
-import { loadNodeConfig } from "../command/node-client.ts";
-import { count, type Output, printResult } from "../command/output.ts";
+import { loadNodeConfig } from "../cluster/local-node-client.ts";
+import { count, type Output, printResult } from "../common/command-output.ts";
 import { openFlaggedSource, withCommandErrors } from "./restore.ts";
 
 /** @throws ConfigError, or a CommandError that names the missing option or permission */

@@ -6,8 +6,8 @@ import { formatSize } from "../common/format-size.ts";
 import { backupResponse, backupsResponse, backupTimeoutMilliseconds } from "../api/backups.ts";
 import { isInFuture } from "../backup/repository/timelines.ts";
 import { Loop } from "../common/loop.ts";
-import { loadNodeConfig, readFromNode } from "../command/node-client.ts";
-import { CommandError, count, formatTable, type Output, printResult } from "../command/output.ts";
+import { loadNodeConfig, readFromNode } from "../cluster/local-node-client.ts";
+import { CommandError, count, formatTable, type Output, printResult } from "../common/command-output.ts";
 
 export type ListedBackup = z.output<typeof backupResponse>;
 export type BackupList = z.output<typeof backupsResponse>;

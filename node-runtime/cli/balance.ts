@@ -2,7 +2,7 @@
 import { resolve } from "node:path";
 import { Balancer } from "../balancer/balancer.ts";
 import { ConfigWatcher } from "../config/watch.ts";
-import { CommandError, exitCode } from "../command/output.ts";
+import { CommandError, exitCode } from "../common/command-output.ts";
 import { waitForStop } from "./stop.ts";
 
 /** Resolves after the balancer has stopped. @throws ConfigError, CommandError */

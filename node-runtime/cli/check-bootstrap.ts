@@ -6,8 +6,8 @@ import { surveyLocation } from "../backup/repository/survey.ts";
 import { planBootstrap } from "../backup/restore/bootstrap.ts";
 import { describePoint } from "../backup/restore/restore-data.ts";
 import { describeAge } from "./backups.ts";
-import { loadNodeConfig } from "../command/node-client.ts";
-import { CommandError, exitCode, type Output, printResult } from "../command/output.ts";
+import { loadNodeConfig } from "../cluster/local-node-client.ts";
+import { CommandError, exitCode, type Output, printResult } from "../common/command-output.ts";
 import { withCommandErrors } from "./restore.ts";
 
 /** Read-only. @throws ConfigError; CommandError if the restore would fail or backups would be rejected */

@@ -15,7 +15,7 @@ import { tryReadText } from "../common/files.ts";
 import { checkConfig, type ConfigFiles, toFileList, toFileOrList } from "../config/load.ts";
 import { ConfigError, createFileProblem } from "../config/problems.ts";
 import { resetComponent } from "../config/reset.ts";
-import { loadNodeConfig, requireFromNode } from "../command/node-client.ts";
+import { loadNodeConfig, requireFromNode } from "../cluster/local-node-client.ts";
 import {
   CommandError,
   exitCode,
@@ -23,7 +23,7 @@ import {
   printResult,
   toProblemDocument,
   formatProblems,
-} from "../command/output.ts";
+} from "../common/command-output.ts";
 
 /** `validate-config`: reports all problems in the files and the environment. @throws ConfigError */
 export async function validateCommand(

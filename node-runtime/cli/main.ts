@@ -8,7 +8,7 @@ import {
   toProblemDocument,
   formatProblems,
   processOutput,
-} from "../command/output.ts";
+} from "../common/command-output.ts";
 import { buildProgram } from "./program.ts";
 
 /** @returns the exit code */

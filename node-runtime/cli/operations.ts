@@ -13,7 +13,7 @@ import {
   parseHttpOrigin,
   layeredConfigHelp,
 } from "./options.ts";
-import { CommandError, exitCode, type Output } from "../command/output.ts";
+import { CommandError, exitCode, type Output } from "../common/command-output.ts";
 import type { CommonOptions } from "./recovery/context.ts";
 import type { ForceSingleOptions, RestartOptions } from "./recovery/emergency.ts";
 import type { RecoverOptions } from "./recovery/recover.ts";

@@ -7,8 +7,8 @@ import { z } from "zod";
 import { checkConfig } from "../config/load.ts";
 import { readValidOptions } from "../config/valid-options.ts";
 import { getErrorDetail, NodeApiClient, type NodeApiRequest } from "../cluster/node-api-client.ts";
-import { requestLocalNode, type NodeResponse } from "../command/node-client.ts";
-import { compareNatural, CommandError, exitCode, type Output } from "../command/output.ts";
+import { requestLocalNode, type NodeResponse } from "../cluster/local-node-client.ts";
+import { compareNatural, CommandError, exitCode, type Output } from "../common/command-output.ts";
 
 /** A Raft member, as listed by the node's API. */
 export interface ListedMember extends Pick<MemberView, "lagging" | "redundancy"> {

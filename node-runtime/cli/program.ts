@@ -21,7 +21,7 @@ import {
   programName as name,
   parseWholeNumber,
 } from "./options.ts";
-import { CommandError, exitCode, type Output } from "../command/output.ts";
+import { CommandError, exitCode, type Output } from "../common/command-output.ts";
 import type { PreStopOptions } from "./pre-stop.ts";
 import { addRegionsCommands } from "./regions-commands.ts";
 import type { StartCommandOptions } from "./start.ts";

@@ -1,7 +1,7 @@
 /** Defines the `regions` subcommands. Their implementation is loaded lazily. */
 import { type Command, InvalidArgumentError } from "commander";
 import { examples, parseWholeNumber } from "./options.ts";
-import type { Output } from "../command/output.ts";
+import type { Output } from "../common/command-output.ts";
 import type { RegionsCommand, RegionsOptions } from "./regions.ts";
 
 export function addRegionsCommands(program: Command, output: Output): void {

@@ -21,7 +21,7 @@ import {
   type Output,
   stripControlChars,
   printResult,
-} from "../command/output.ts";
+} from "../common/command-output.ts";
 
 export interface RegionsOptions {
   url: string[];

@@ -10,7 +10,7 @@ import { ConfigWatcher, fingerprintContents, getReferencedFiles } from "../confi
 import { startLoaded, type RunningNode } from "../node/start.ts";
 import { guardEventLoop } from "../common/loop-guard.ts";
 import { StartError } from "../common/phases.ts";
-import { CommandError, exitCode, type Output, formatProblems } from "../command/output.ts";
+import { CommandError, exitCode, type Output, formatProblems } from "../common/command-output.ts";
 import { waitForStop } from "./stop.ts";
 import { useDeployedPrograms } from "../process/deployed-programs.ts";
 

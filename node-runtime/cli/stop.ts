@@ -1,5 +1,5 @@
 /** Stop signal handling for long-running commands. */
-import { exitCode } from "../command/output.ts";
+import { exitCode } from "../common/command-output.ts";
 
 /** Resolves on the first SIGTERM or SIGINT. A second signal exits the process immediately. */
 export function waitForStop(onStop?: () => void): Promise<undefined> {

@@ -4,7 +4,7 @@
  */
 import type { NodeConfig } from "@quorumkit/schema";
 import { backupStoreOwner, cleanPrefix, storageDefaults } from "../backup/repository/location.ts";
-import type { BucketClient } from "../storage/s3/client.ts";
+import type { BucketClient } from "../object-store/s3/client.ts";
 
 /** `unknown`: a bucket cannot be checked. */
 export type Evidence = { kind: "none" } | { kind: "found" | "unknown"; detail: string };
@@ -26,7 +26,7 @@ export function createMarkers(config: () => NodeConfig): Markers {
     { bucket = "", bucketRegion }: Location,
     work: (client: BucketClient) => Promise<Result>,
   ): Promise<Result> {
-    const { BucketClient } = await import("../storage/s3/client.ts");
+    const { BucketClient } = await import("../object-store/s3/client.ts");
     const { storage } = config().backup;
     const client = new BucketClient(
       backupStoreOwner,
@@ -65,7 +65,7 @@ export function createMarkers(config: () => NodeConfig): Markers {
       const { backup, multiRegion } = config();
       const own = multiRegion?.regions.find(({ name }) => name === multiRegion.region);
       if (!backup.enabled || backup.storage.type !== "s3" || own?.bucket === undefined) return;
-      const { S3ObjectStore } = await import("../storage/s3/s3-store.ts");
+      const { S3ObjectStore } = await import("../object-store/s3/s3-store.ts");
       await withBucket(own, async (client) => {
         const name = markerName(own.name);
         // The bucket keeps every version.

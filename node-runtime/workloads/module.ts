@@ -1,6 +1,6 @@
 /** How a workload registers with the node. Every process loads all modules, so they import values only lazily. */
 import type { NodeConfig, SystemName } from "@quorumkit/schema";
-import type { Output } from "../command/output.ts";
+import type { Output } from "../common/command-output.ts";
 import type { Workload, WorkloadContext } from "./workload.ts";
 
 /** A command of `quorumkit-node` that calls a running node. It gets the options `--config` and `--json`. */

@@ -9,7 +9,7 @@ import { type Cipher, noCipher } from "../../node-runtime/backup/repository/ciph
 import { toBlocks } from "../../node-runtime/backup/repository/lines.ts";
 import { BackupError, type BackupErrorCode } from "../../node-runtime/backup/errors.ts";
 import { singleChunk, writeContent } from "../../node-runtime/backup/repository/content.ts";
-import { FilesystemObjectStore } from "../../node-runtime/storage/filesystem-store.ts";
+import { FilesystemObjectStore } from "../../node-runtime/object-store/filesystem-store.ts";
 import { readKey } from "../../node-runtime/backup/repository/key.ts";
 import { openRepository } from "../../node-runtime/backup/repository/open.ts";
 import { encodeRecord, objectNames } from "../../node-runtime/backup/repository/record.ts";

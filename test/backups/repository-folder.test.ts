@@ -7,9 +7,9 @@ import { join } from "node:path";
 import { test } from "node:test";
 import { BackupError } from "../../node-runtime/backup/errors.ts";
 import { readAll } from "../../node-runtime/backup/repository/content.ts";
-import { FilesystemObjectStore } from "../../node-runtime/storage/filesystem-store.ts";
+import { FilesystemObjectStore } from "../../node-runtime/object-store/filesystem-store.ts";
 import { openRepository } from "../../node-runtime/backup/repository/open.ts";
-import { TimeoutObjectStore } from "../../node-runtime/storage/timeout-store.ts";
+import { TimeoutObjectStore } from "../../node-runtime/object-store/timeout-store.ts";
 import {
   allEntries,
   folderSettings,

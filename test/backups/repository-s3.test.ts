@@ -8,13 +8,13 @@ import { join } from "node:path";
 import { after, test } from "node:test";
 import { fileURLToPath } from "node:url";
 import { ListMultipartUploadsCommand, PutBucketPolicyCommand, S3Client } from "@aws-sdk/client-s3";
-import { openS3Store } from "../../node-runtime/storage/s3/s3-store.ts";
+import { openS3Store } from "../../node-runtime/object-store/s3/s3-store.ts";
 import { checkLocation } from "../../node-runtime/backup/repository/check.ts";
 import { isEncrypted } from "../../node-runtime/backup/repository/cipher.ts";
 import { singleChunk } from "../../node-runtime/backup/repository/content.ts";
 import type { BackupError } from "../../node-runtime/backup/errors.ts";
 import { openRepository } from "../../node-runtime/backup/repository/open.ts";
-import { TimeoutObjectStore } from "../../node-runtime/storage/timeout-store.ts";
+import { TimeoutObjectStore } from "../../node-runtime/object-store/timeout-store.ts";
 import type { RepositorySettings } from "../../node-runtime/backup/repository/location.ts";
 import {
   allEntries,

@@ -7,8 +7,21 @@ import { dirname, join, relative } from "node:path";
 const layers = {
   components: ["plan", "resources", "services", "provider", "targets"],
   "node-runtime": [
-    ...["common", "process", "config", "tls", "metrics", "store", "storage", "etcd", "http", "load", "cluster", "p2p"],
-    ...["tracing", "command", "workloads", "backup", "regions", "fault-tolerance", "api", "node", "balancer", "cli"],
+    ...[
+      "common",
+      "process",
+      "config",
+      "tls",
+      "metrics",
+      "store",
+      "object-store",
+      "etcd",
+      "http",
+      "load",
+      "cluster",
+      "p2p",
+    ],
+    ...["tracing", "workloads", "backup", "regions", "fault-tolerance", "api", "node", "balancer", "cli"],
   ],
   toolchain: ["installer", "image", "release", "testing", "bin"],
 };

@@ -83,7 +83,7 @@ export const parts = {
     debian: ["iproute2", "iptables", "strace"],
   },
   "fault-tolerance": { folders: ["test/prediction", "node-runtime/fault-tolerance"], needs: ["etcd"] },
-  backups: { folders: ["node-runtime/backup", "node-runtime/storage"], needs: ["etcd", "versitygw"] },
+  backups: { folders: ["node-runtime/backup", "node-runtime/object-store"], needs: ["etcd", "versitygw"] },
   recovery: {
     folders: ["node-runtime/fault-tolerance/reconciler"],
     needs: ["etcd"],
@@ -184,13 +184,7 @@ export const parts = {
   docker: {
     folders: [
       ...["components/resources/docker", "components/targets/compose", "components/provider/docker"],
-      ...[
-        "components/provider/container",
-        "examples/containers",
-        "examples/aws-production",
-        "toolchain/image",
-        "node-runtime/Dockerfile",
-      ],
+      ...["examples/containers", "examples/aws-production", "toolchain/image", "node-runtime/Dockerfile"],
       ...["toolchain/release/image-parts.ts", "toolchain/release/build-images.ts"],
       ...["components/images", "components/provider/images", "cli/images.ts"],
     ],

@@ -214,7 +214,7 @@ test("allows exactly the S3 calls that nodes make", async () => {
     ListMultipartUploads: "ListBucketMultipartUploads",
   };
   const folder = new URL("../../../node-runtime/", import.meta.url);
-  const source = globSync(["backup/repository/bucket*.ts", "storage/s3/*.ts"], { cwd: folder })
+  const source = globSync(["backup/repository/bucket*.ts", "object-store/s3/*.ts"], { cwd: folder })
     .filter((name) => !name.endsWith(".test.ts"))
     .map((name) => readFileSync(new URL(name, folder), "utf8"))
     .join();

@@ -36,7 +36,7 @@ export function readStatements(store: BucketLocation, keyPrefix: string): Statem
 }
 
 /**
- * Returns the permissions that nodes need in addition to `readStatements` (node-runtime/storage/s3/).
+ * Returns the permissions that nodes need in addition to `readStatements` (node-runtime/object-store/s3/).
  * DeleteObject only hides a version.
  */
 export function writeStatements(store: BucketLocation, keyPrefix: string): Statement[] {

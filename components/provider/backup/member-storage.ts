@@ -3,7 +3,7 @@ import { existsSync } from "node:fs";
 import { join } from "node:path";
 import { shellQuote } from "@quorumkit/schema";
 import { z } from "zod";
-import { runDocker } from "../container/docker.ts";
+import { runDocker } from "../docker/docker-cli.ts";
 import { connectionInput, connectKubernetes } from "../kubernetes/connection.ts";
 import { memberInput, withForwards } from "../kubernetes/members.ts";
 import { corePath } from "../kubernetes/objects.ts";

@@ -5,7 +5,7 @@
 import { restartChecksum } from "@quorumkit/schema";
 import { z } from "zod";
 import { apiAddress } from "../../plan/endpoints.ts";
-import { inspectContainer } from "../container/docker.ts";
+import { inspectContainer } from "../docker/docker-cli.ts";
 import type { Context, DiffResult, Handler, Properties } from "../core/handler.ts";
 import { readIfExists } from "../core/files.ts";
 import { checkInputs, createHandlerBase } from "../core/inputs.ts";

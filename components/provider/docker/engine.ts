@@ -1,5 +1,5 @@
 /** Queries a Docker engine before anything is created on it. */
-import { dockerEndpoint, runDocker } from "../container/docker.ts";
+import { dockerEndpoint, runDocker } from "./docker-cli.ts";
 
 export interface ExistingContainer {
   name: string;

@@ -2,7 +2,7 @@
  * Detects containers whose resources are missing from the state: their component was renamed, moved or wrapped without an
  * alias, or the state was lost. New resources would collide with their names and take away their files.
  */
-import { getOwnerDirectory } from "../container/mounted-files.ts";
+import { getOwnerDirectory } from "./mounted-files.ts";
 import { readOwner } from "../core/ownership.ts";
 import type { ExistingContainer } from "./engine.ts";
 

@@ -3,14 +3,9 @@ import { createHmac, randomBytes } from "node:crypto";
 import { join } from "node:path";
 import { canonicalJson } from "@quorumkit/schema";
 import { z } from "zod";
-import { copiesInput, removeCopies, findChangedFiles, hadPreviousCopy, writeCopies } from "../container/copies.ts";
-import {
-  removeMountedFiles,
-  getOwnerDirectory,
-  writeMountedFile,
-  releaseMountedDirectory,
-} from "../container/mounted-files.ts";
-import { containerState, reloadContainer, type ContainerRef } from "../container/docker.ts";
+import { copiesInput, removeCopies, findChangedFiles, hadPreviousCopy, writeCopies } from "./file-copies.ts";
+import { removeMountedFiles, getOwnerDirectory, writeMountedFile, releaseMountedDirectory } from "./mounted-files.ts";
+import { containerState, reloadContainer, type ContainerRef } from "./docker-cli.ts";
 import type { DiffResult, Handler, Properties } from "../core/handler.ts";
 import { claimDirectory, isClaimed, ensureClaim, ownsDirectory } from "../core/ownership.ts";
 import { readIfExists } from "../core/files.ts";

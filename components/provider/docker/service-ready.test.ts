@@ -1,6 +1,6 @@
 import assert from "node:assert/strict";
 import { beforeEach, describe, test } from "node:test";
-import { parseHealth, type ContainerHealth } from "../container/docker.ts";
+import { parseHealth, type ContainerHealth } from "./docker-cli.ts";
 import type { Context, Properties } from "../core/handler.ts";
 import { serviceReady } from "./service-ready.ts";
 

@@ -8,7 +8,7 @@ import {
   startContainer,
   type ContainerHealth,
   type ContainerRef,
-} from "../container/docker.ts";
+} from "./docker-cli.ts";
 import type { DiffResult, Handler, Properties } from "../core/handler.ts";
 import { durationInput, createHandlerBase } from "../core/inputs.ts";
 import { poll } from "../core/requests.ts";

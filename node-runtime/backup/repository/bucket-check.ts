@@ -2,10 +2,10 @@
 import { randomBytes } from "node:crypto";
 import { DeleteObjectCommand, HeadObjectCommand } from "@aws-sdk/client-s3";
 import { BackupError } from "../errors.ts";
-import { type S3ObjectStore, partBytes } from "../../storage/s3/s3-store.ts";
-import type { BucketClient } from "../../storage/s3/client.ts";
-import { download, readFrom } from "../../storage/s3/download.ts";
-import { listVersions } from "../../storage/s3/versions.ts";
+import { type S3ObjectStore, partBytes } from "../../object-store/s3/s3-store.ts";
+import type { BucketClient } from "../../object-store/s3/client.ts";
+import { download, readFrom } from "../../object-store/s3/download.ts";
+import { listVersions } from "../../object-store/s3/versions.ts";
 import { readAll, singleChunk } from "./content.ts";
 
 export interface BucketFindings {

@@ -7,8 +7,8 @@ import { exists } from "../../common/files.ts";
 import { BackupError } from "../errors.ts";
 import { readAll, singleChunk } from "./content.ts";
 import { openObjectStore } from "./open.ts";
-import { TimeoutObjectStore } from "../../storage/timeout-store.ts";
-import type { ObjectStore } from "../../storage/object-store.ts";
+import { TimeoutObjectStore } from "../../object-store/timeout-store.ts";
+import type { ObjectStore } from "../../object-store/object-store.ts";
 import type { RepositorySettings } from "./location.ts";
 
 const folder = "check";
@@ -51,7 +51,7 @@ export async function checkLocation(
 /** @param bucket the same location as `store`, without the timeout wrapper */
 async function checkS3(store: ObjectStore, bucket: ObjectStore, name: string): Promise<LocationCheck> {
   // Loaded on demand, like the SDK that they import.
-  const { S3ObjectStore } = await import("../../storage/s3/s3-store.ts");
+  const { S3ObjectStore } = await import("../../object-store/s3/s3-store.ts");
   const { checkBucket, removeVersions } = await import("./bucket-check.ts");
   assert(bucket instanceof S3ObjectStore);
   const { warnings, versioned } = await withCleanup(store, name, async () => {

@@ -2,7 +2,7 @@
 import { randomBytes } from "node:crypto";
 import { mkdir, rm, writeFile } from "node:fs/promises";
 import { join } from "node:path";
-import { readBlocks } from "../../storage/filesystem-store.ts";
+import { readBlocks } from "../../object-store/filesystem-store.ts";
 import { compareKeys } from "../../store/keys.ts";
 import type { StateChange, StateEntry } from "../types.ts";
 import { toBlocks, toJsonLines, toLines } from "./lines.ts";

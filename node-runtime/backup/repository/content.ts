@@ -1,6 +1,6 @@
 /** Writes and reads the content of one backup, with its digests. */
 import { createHash, type Hash } from "node:crypto";
-import type { ObjectStore } from "../../storage/object-store.ts";
+import type { ObjectStore } from "../../object-store/object-store.ts";
 import { BackupError } from "../errors.ts";
 import type { BackupRecord, StoredBlob } from "../types.ts";
 import { gunzip, gzip } from "./cipher.ts";

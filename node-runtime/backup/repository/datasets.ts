@@ -8,7 +8,7 @@ import { dirname, join } from "node:path";
 import { z } from "zod";
 import { forEachConcurrently } from "../../common/concurrently.ts";
 import { ignoreMissing, syncDirectories } from "../../common/files.ts";
-import { readBlocks } from "../../storage/filesystem-store.ts";
+import { readBlocks } from "../../object-store/filesystem-store.ts";
 import { BackupError } from "../errors.ts";
 import type { BackupListing, BackupRecord, DatasetSnapshot, RestorePoint, StoredBlob } from "../types.ts";
 import { verifyStored, corruptionError, readBlob, writeContent } from "./content.ts";

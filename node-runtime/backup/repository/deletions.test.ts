@@ -1,7 +1,7 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
 import { timeBeforeDeletions } from "./deletions.ts";
-import type { ObjectVersion } from "../../storage/object-store.ts";
+import type { ObjectVersion } from "../../object-store/object-store.ts";
 
 /** Times are in seconds. */
 function history(name: string, written: number | undefined, ...deleted: number[]): ObjectVersion[] {

@@ -1,6 +1,6 @@
 /** Finds backups that delete markers hide in a versioned bucket, and the time from which they can be restored. */
 import { BackupError } from "../errors.ts";
-import type { ObjectVersion, ObjectStore } from "../../storage/object-store.ts";
+import type { ObjectVersion, ObjectStore } from "../../object-store/object-store.ts";
 
 /** Deletions that are at most this much older count as part of the same incident. */
 const incidentMilliseconds = 3_600_000;

@@ -2,7 +2,7 @@
 import { BackupError } from "../errors.ts";
 import { readAll, singleChunk } from "./content.ts";
 import { runInWorker, isWrongKeyError } from "./password.ts";
-import type { ObjectStore } from "../../storage/object-store.ts";
+import type { ObjectStore } from "../../object-store/object-store.ts";
 import { decodeKeyring, encodeKeyring, type Keyring, maxKeyringBytes } from "./keyring.ts";
 import type { Identity } from "./location.ts";
 

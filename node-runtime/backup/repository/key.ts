@@ -6,7 +6,7 @@ import { readAll, singleChunk } from "./content.ts";
 import { describeRecipients, writeKeyCopies } from "./key-copies.ts";
 import { decodeKeyring, encodeKeyring, isSameKeyring, type Keyring, maxKeyringBytes } from "./keyring.ts";
 import { runInWorker, isWrongKeyError } from "./password.ts";
-import type { ObjectStore } from "../../storage/object-store.ts";
+import type { ObjectStore } from "../../object-store/object-store.ts";
 
 export const keyName = "key";
 const passwordsFolder = "passwords";

@@ -1,6 +1,6 @@
 /** The settings of a backup location, and the object store behind it. */
 import type { NodeConfig } from "@quorumkit/schema";
-import type { ObjectStore, StoreOwner } from "../../storage/object-store.ts";
+import type { ObjectStore, StoreOwner } from "../../object-store/object-store.ts";
 import { BackupError } from "../errors.ts";
 import type { Cipher } from "./cipher.ts";
 import type { Keyring } from "./keyring.ts";

@@ -5,7 +5,7 @@ import type { BackupRepository } from "../types.ts";
 import { createCipher, isEncrypted, noCipher } from "./cipher.ts";
 import { readAll } from "./content.ts";
 import { deletionAdvice } from "./deletions.ts";
-import { FilesystemObjectStore } from "../../storage/filesystem-store.ts";
+import { FilesystemObjectStore } from "../../object-store/filesystem-store.ts";
 import {
   createKey,
   keyName,
@@ -18,9 +18,9 @@ import {
 } from "./key.ts";
 import { describeRecipients, readKeyCopy } from "./key-copies.ts";
 import { type Keyring, rotateKeyring } from "./keyring.ts";
-import { SegmentedObjectStore } from "../../storage/segmented-store.ts";
-import { TimeoutObjectStore } from "../../storage/timeout-store.ts";
-import type { ObjectStore } from "../../storage/object-store.ts";
+import { SegmentedObjectStore } from "../../object-store/segmented-store.ts";
+import { TimeoutObjectStore } from "../../object-store/timeout-store.ts";
+import type { ObjectStore } from "../../object-store/object-store.ts";
 import { cleanPrefix, backupStoreOwner, type CopyLocation, type RepositorySettings } from "./location.ts";
 import { ObjectStoreRepository } from "./repository.ts";
 import { isSameDisk, DiskReserve } from "./disk-reserve.ts";
@@ -133,7 +133,7 @@ export async function openObjectStore(
     throw new BackupError("backup-config", "backup.storage.bucket is required if backup.storage.type is s3");
   }
   // Loaded lazily, so that only S3 users pay for the SDK's memory.
-  const { openS3Store } = await import("../../storage/s3/s3-store.ts");
+  const { openS3Store } = await import("../../object-store/s3/s3-store.ts");
   return openS3Store(owner, { ...storage, bucket: storage.bucket }, prefix, {
     followRedirect: !create,
     versionsAt,

@@ -7,7 +7,7 @@ import { BackupError, type BackupErrorCode } from "../errors.ts";
 import type { BackupListing, BackupProblem, BackupRecord } from "../types.ts";
 import { isEncrypted, noCipher } from "./cipher.ts";
 import { readAll, singleChunk } from "./content.ts";
-import type { ObjectStore, StoredObject } from "../../storage/object-store.ts";
+import type { ObjectStore, StoredObject } from "../../object-store/object-store.ts";
 import type { RepositoryContext } from "./location.ts";
 import { decodeRecord, maxRecordBytes, objectNames, parseRecordId } from "./record.ts";
 

@@ -7,7 +7,7 @@ import { temporaryFolder } from "../../../test/support/temporary.ts";
 import { BackupError } from "../errors.ts";
 import { isEncrypted, noCipher } from "./cipher.ts";
 import { readAll, singleChunk } from "./content.ts";
-import { FilesystemObjectStore } from "../../storage/filesystem-store.ts";
+import { FilesystemObjectStore } from "../../object-store/filesystem-store.ts";
 import { openRepository } from "./open.ts";
 import { ObjectStoreRepository } from "./repository.ts";
 import { summarizeState } from "./state-digest.ts";

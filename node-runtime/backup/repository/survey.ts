@@ -1,6 +1,6 @@
 /** Inspects a backup location without its key. */
 import { openObjectStore } from "./open.ts";
-import { TimeoutObjectStore } from "../../storage/timeout-store.ts";
+import { TimeoutObjectStore } from "../../object-store/timeout-store.ts";
 import type { RepositorySettings } from "./location.ts";
 import { parseRecordId } from "./record.ts";
 

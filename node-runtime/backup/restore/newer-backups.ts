@@ -4,7 +4,7 @@
  */
 import type { NodeConfig } from "@quorumkit/schema";
 import { createProgressCounter } from "../../common/progress.ts";
-import { TimeoutObjectStore } from "../../storage/timeout-store.ts";
+import { TimeoutObjectStore } from "../../object-store/timeout-store.ts";
 import { BackupError } from "../errors.ts";
 import { lastBackup } from "../repository/chain.ts";
 import { listCopies, type RepositorySettings, storageDefaults } from "../repository/location.ts";

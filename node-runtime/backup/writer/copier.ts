@@ -3,7 +3,7 @@ import { randomBytes } from "node:crypto";
 import type { NodeConfig } from "@quorumkit/schema";
 import type { Logger } from "pino";
 import { Loop } from "../../common/loop.ts";
-import type { ObjectStore } from "../../storage/object-store.ts";
+import type { ObjectStore } from "../../object-store/object-store.ts";
 import type { Store } from "../../store/store.ts";
 import { BackupError } from "../errors.ts";
 import { chainEnd } from "../repository/chain.ts";

@@ -9,7 +9,7 @@ import { checkConfig } from "../../config/load.ts";
 import { diagnose, type DiagnosisHistory, emptyHistory } from "../../fault-tolerance/reconciler/diagnosis/diagnosis.ts";
 import { respondingNodes, findNodeWithLeader } from "../../fault-tolerance/reconciler/state/cluster-facts.ts";
 import { NodeApiClient } from "../../cluster/node-api-client.ts";
-import { CommandError, exitCode, type Output } from "../../command/output.ts";
+import { CommandError, exitCode, type Output } from "../../common/command-output.ts";
 import { type Observation, Observer } from "./observe.ts";
 import { Screen } from "./screen.ts";
 import { computeLags, render, stateCell } from "./view.ts";

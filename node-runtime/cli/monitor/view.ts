@@ -7,7 +7,7 @@ import {
   reachableMembers,
   type NodeFacts,
 } from "../../fault-tolerance/reconciler/state/cluster-facts.ts";
-import { compareNatural, formatTable, stripControlChars } from "../../command/output.ts";
+import { compareNatural, formatTable, stripControlChars } from "../../common/command-output.ts";
 import type { Observation } from "./observe.ts";
 import { formatShortAge, truncate, createPainter, width, wrap, type Colour, type Paint } from "./screen.ts";
 

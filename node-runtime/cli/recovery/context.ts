@@ -8,7 +8,7 @@ import type { LocalNode } from "../../fault-tolerance/reconciler/actions/local-n
 import type { ClusterFacts } from "../../fault-tolerance/reconciler/state/cluster-facts.ts";
 import { NodeApiClient } from "../../cluster/node-api-client.ts";
 import { gatherCluster } from "../../fault-tolerance/reconciler/state/gather.ts";
-import { CommandError, exitCode, type Output } from "../../command/output.ts";
+import { CommandError, exitCode, type Output } from "../../common/command-output.ts";
 import { useDeployedPrograms } from "../../process/deployed-programs.ts";
 
 export interface CommonOptions {

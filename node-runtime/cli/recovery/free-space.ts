@@ -1,6 +1,6 @@
 /** `free-space`: reclaims space in etcd's databases, using the cluster's own addresses and certificates. */
 import { freeEngineSpace } from "../../fault-tolerance/reconciler/actions/cluster-calls.ts";
-import { type Output, printResult } from "../../command/output.ts";
+import { type Output, printResult } from "../../common/command-output.ts";
 import { type CommonOptions, withLocalNode } from "./context.ts";
 
 /** @throws ConfigError; ActionError that describes what to do first */

@@ -5,7 +5,7 @@ import {
   type MemberData,
   scheduleReset,
 } from "../../fault-tolerance/reconciler/actions/member-data.ts";
-import { type Output, printResult } from "../../command/output.ts";
+import { type Output, printResult } from "../../common/command-output.ts";
 import { type CommonOptions, confirm, requireCluster, withLocalNode } from "./context.ts";
 
 /** @throws ConfigError, CommandError */

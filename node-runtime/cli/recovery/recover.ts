@@ -8,7 +8,14 @@ import {
   type StepOutcome,
   type RecoveryResult,
 } from "../../fault-tolerance/reconciler/recovery-session.ts";
-import { CommandError, count, exitCode, type Output, getStdoutStyle, printResult } from "../../command/output.ts";
+import {
+  CommandError,
+  count,
+  exitCode,
+  type Output,
+  getStdoutStyle,
+  printResult,
+} from "../../common/command-output.ts";
 import { withLocalNode, type CommonOptions } from "./context.ts";
 
 export interface RecoverOptions extends CommonOptions {

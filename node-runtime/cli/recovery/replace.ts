@@ -10,7 +10,7 @@ import {
   getVoters,
   type ClusterFacts,
 } from "../../fault-tolerance/reconciler/state/cluster-facts.ts";
-import { CommandError, exitCode, type Output, printResult } from "../../command/output.ts";
+import { CommandError, exitCode, type Output, printResult } from "../../common/command-output.ts";
 import { type CommonOptions, confirm, pollUntil, requireCluster, requireNode, withLocalNode } from "./context.ts";
 
 export interface ReplaceOptions extends CommonOptions {

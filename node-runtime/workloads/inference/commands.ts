@@ -3,7 +3,7 @@ import { nearest, type NodeConfig, show, systems } from "@quorumkit/schema";
 import { z } from "zod";
 import { formatSize } from "../../common/format-size.ts";
 import { checkConfig } from "../../config/load.ts";
-import { requestNode, type NodeRequest } from "../../command/node-client.ts";
+import { requestNode, type NodeRequest } from "../../cluster/local-node-client.ts";
 import {
   type Cell,
   CommandError,
@@ -13,7 +13,7 @@ import {
   type Output,
   printResult,
   formatProblems,
-} from "../../command/output.ts";
+} from "../../common/command-output.ts";
 
 const model = z.looseObject({
   name: z.string(),

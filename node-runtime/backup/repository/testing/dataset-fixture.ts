@@ -3,7 +3,7 @@ import { mkdir, readdir, readFile, writeFile } from "node:fs/promises";
 import { dirname, join, relative } from "node:path";
 import type { TestContext } from "node:test";
 import { folderFor } from "../../../../test/support/temporary.ts";
-import { FilesystemObjectStore } from "../../../storage/filesystem-store.ts";
+import { FilesystemObjectStore } from "../../../object-store/filesystem-store.ts";
 import type { BackupRecord, BackupRepository, BackupWriter } from "../../types.ts";
 import { createCipher, generateKey } from "../cipher.ts";
 import { backupStoreOwner } from "../location.ts";

@@ -7,7 +7,7 @@ import { buffer } from "node:stream/consumers";
 import type { TestContext } from "node:test";
 import { openObjectStore, openRepository } from "../open.ts";
 import type { BackupRepository } from "../../types.ts";
-import type { ObjectStore } from "../../../storage/object-store.ts";
+import type { ObjectStore } from "../../../object-store/object-store.ts";
 import type { BackupStorage, RepositorySettings } from "../location.ts";
 
 export interface S3Request {

@@ -1,9 +1,9 @@
 /** Blocks as the objects of an S3 bucket. */
 import { GetObjectCommand, HeadObjectCommand, PutObjectCommand } from "@aws-sdk/client-s3";
 import { ApiProblem } from "../../../http/problem.ts";
-import type { StoreOwner } from "../../../storage/object-store.ts";
-import { bodyWithMd5, BucketClient } from "../../../storage/s3/client.ts";
-import { isMissing } from "../../../storage/s3/errors.ts";
+import type { StoreOwner } from "../../../object-store/object-store.ts";
+import { bodyWithMd5, BucketClient } from "../../../object-store/s3/client.ts";
+import { isMissing } from "../../../object-store/s3/errors.ts";
 import type { ArtifactMetrics } from "../metrics.ts";
 import { artifactProblem, contentLost, hasCode, storageUnavailable } from "../problems.ts";
 import type { ArtifactSettings } from "../settings.ts";

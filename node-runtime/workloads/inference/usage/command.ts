@@ -1,7 +1,14 @@
 /** `usage`: prints the requests and tokens of all API keys, or the daily history of one. */
 import { systems } from "@quorumkit/schema";
-import { loadNodeConfig, readFromNode } from "../../../command/node-client.ts";
-import { type Cell, CommandError, exitCode, formatTable, type Output, printResult } from "../../../command/output.ts";
+import { loadNodeConfig, readFromNode } from "../../../cluster/local-node-client.ts";
+import {
+  type Cell,
+  CommandError,
+  exitCode,
+  formatTable,
+  type Output,
+  printResult,
+} from "../../../common/command-output.ts";
 import { retentionDays, type Usage } from "./ledger.ts";
 import { type KeyUsage, usageResponse } from "./route.ts";
 

@@ -11,8 +11,8 @@ import type { CheckFailure, Context, DiffResult, Handler, PreviewHandler, Proper
 import { readIfExists } from "../core/files.ts";
 import { absolutePathInput, accountInput, createHandlerBase } from "../core/inputs.ts";
 import { claimDirectory, isClaimed, ensureClaim, ownsDirectory } from "../core/ownership.ts";
-import type { Engine } from "../docker/engine.ts";
-import { getComponentUrn, describeMovedComponent, findCreatorComponent } from "../docker/moved-component.ts";
+import type { Engine } from "./engine.ts";
+import { getComponentUrn, describeMovedComponent, findCreatorComponent } from "./moved-component.ts";
 import { checkNode, configInputs, getComparableConfig, getNodeConfig, getRecordedConfig } from "../node/inputs.ts";
 import {
   compareFiles,
@@ -26,8 +26,8 @@ import {
 import { describeChange } from "../node/reconcile-plan.ts";
 import { completeOnChange, listOnChange, withOnChange } from "../node/on-change.ts";
 import { fetchReadiness, reloadAndWait } from "../node/ready.ts";
-import { copiesInput, removeCopies, findChangedFiles, hadPreviousCopy, writeCopies } from "./copies.ts";
-import { containerState, reloadContainer } from "./docker.ts";
+import { copiesInput, removeCopies, findChangedFiles, hadPreviousCopy, writeCopies } from "./file-copies.ts";
+import { containerState, reloadContainer } from "./docker-cli.ts";
 import {
   removeMountedFiles,
   getOwnerDirectory,

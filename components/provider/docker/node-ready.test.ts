@@ -1,7 +1,7 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
 import type { ReadyResponse } from "../node/ready.ts";
-import { StallDetector } from "./ready.ts";
+import { StallDetector } from "./node-ready.ts";
 
 function createResponse(ready: boolean, waitingForMembers = false): ReadyResponse {
   const rest = { nodeId: "n", reasons: [], checksum: "", generation: 1, lastReload: undefined, version: "" };

@@ -2,8 +2,8 @@
 import type { NodeConfig } from "@quorumkit/schema";
 import type { z } from "zod";
 import { checkConfig } from "../config/load.ts";
-import { getErrorDetail, NodeApiClient, type NodeApiRequest } from "../cluster/node-api-client.ts";
-import { CommandError, exitCode, type Output, formatProblems } from "./output.ts";
+import { getErrorDetail, NodeApiClient, type NodeApiRequest } from "./node-api-client.ts";
+import { CommandError, exitCode, type Output, formatProblems } from "../common/command-output.ts";
 
 export interface NodeResponse {
   readonly status: number;

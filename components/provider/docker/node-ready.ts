@@ -6,7 +6,7 @@ import type { Context, DiffResult, Handler, Properties } from "../core/handler.t
 import { durationInput, createHandlerBase } from "../core/inputs.ts";
 import { poll } from "../core/requests.ts";
 import { fetchReadiness, followStartup, type ReadyResponse } from "../node/ready.ts";
-import { containerLogs, containerState, createContainerRemovedError, startContainer } from "./docker.ts";
+import { containerLogs, containerState, createContainerRemovedError, startContainer } from "./docker-cli.ts";
 
 /**
  * How long the other members must be stalled before the cluster counts as not serving: briefly if they are down or waiting

@@ -4,8 +4,8 @@ import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { afterEach, beforeEach, describe, test } from "node:test";
 import type { Context, Properties } from "../core/handler.ts";
-import type { ExistingContainer } from "../docker/engine.ts";
-import { nodeConfigFile, createNodeConfigFileHandler } from "./config-file.ts";
+import type { ExistingContainer } from "./engine.ts";
+import { nodeConfigFile, createNodeConfigFileHandler } from "./node-config-file.ts";
 
 let home: string;
 let path: string;
