@@ -28,7 +28,10 @@ type ImageOptions = Partial<Record<ImageTarget, string>>;
 
 const kubernetesOptions: ImageOptions = { node: "target.kubernetes.image", "load-balancer": "load_balancer.image" };
 
-/** Returns the report to print. `build` is replaceable in tests. @throws Problem with remedies */
+/**
+ * Returns the report to print. `build` is replaceable in tests.
+ * @throws Problem with remedies
+ */
 export async function runImages(options: ImagesOptions, directory: string, build = provideImages): Promise<string> {
   const { target, cache, push, stack: stacks = [], output } = options;
   if (push === undefined && stacks.length > 0) {

@@ -67,9 +67,15 @@ export declare const version: string;
 export declare function describeLocated(problem: LocatedProblem): string;
 /** @throws ConfigError with all problems */
 export declare function loadConfig(source: ConfigSource): Promise<{ config: NodeConfig; checksum: string }>;
-/** Validates the config files without reading the credential files. @throws ConfigError with all problems */
+/**
+ * Validates the config files without reading the credential files.
+ * @throws ConfigError with all problems
+ */
 export declare function checkConfig(
   source: ConfigSource,
 ): Promise<{ config: NodeConfig; warnings: readonly LocatedProblem[] }>;
-/** Starts a node in this process. @throws StartError, ConfigError */
+/**
+ * Starts a node in this process.
+ * @throws StartError, ConfigError
+ */
 export declare function startNode(config: NodeConfig, options?: StartOptions): Promise<RunningNode>;

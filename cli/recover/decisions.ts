@@ -78,7 +78,10 @@ export function planQuorumRecovery(members: readonly MemberData[], request: Quor
   return { survivor: survivor.id, forceSingle: true, newer: newer.map(({ id }) => id), ...(partial && { partial }) };
 }
 
-/** Checks that the members which keep their data can rebuild the replaced ones. @throws RefusalError */
+/**
+ * Checks that the members which keep their data can rebuild the replaced ones.
+ * @throws RefusalError
+ */
 export function checkReplacement(members: readonly MemberStatus[], replaced: readonly string[]): void {
   const kept = members.filter(({ id }) => !replaced.includes(id));
   const unready = kept.filter(({ view }) => view === undefined);

@@ -114,7 +114,10 @@ async function inspectMember(cluster: ClusterHandle, id: string): Promise<Member
   return { id, ...memberData.parse(await runRecoveryStep(cluster, id, ["inspect"])) };
 }
 
-/** Runs a subcommand of `quorumkit-node recover` in a one-off container. @returns its JSON result */
+/**
+ * Runs a subcommand of `quorumkit-node recover` in a one-off container.
+ * @returns its JSON result
+ */
 export async function runRecoveryStep(
   { platform }: ClusterHandle,
   member: string,

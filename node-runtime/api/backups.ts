@@ -224,7 +224,10 @@ async function runBackupOperation<Result>(
   }
 }
 
-/** Forwards a request to the node that writes the backups. @throws ApiProblem */
+/**
+ * Forwards a request to the node that writes the backups.
+ * @throws ApiProblem
+ */
 async function forwardToWriter<Body>(
   deps: AppDeps,
   { passed_on: wasForwarded }: { passed_on?: "true" | undefined },

@@ -50,7 +50,10 @@ export function loadRoutes(parent: FastifyInstance, { load }: { load: Pick<LoadS
   );
 }
 
-/** Builds one series per metric, all of the same length. @param samples oldest first */
+/**
+ * Builds one series per metric, all of the same length.
+ * @param samples oldest first
+ */
 function loadReport(samples: readonly LoadSample[]): z.infer<typeof loadResponse> {
   const column = (value: (sample: LoadSample) => number): number[] => samples.map((sample) => rounded(value(sample)));
   const nullable = (value: (sample: LoadSample) => number | null | undefined): (number | null)[] =>

@@ -12,12 +12,18 @@ export class NodeState {
 
   #stopAnnouncedUntil = 0;
 
-  /** Records that the node will be stopped soon. @param until expiry of the announcement, in ms since the epoch */
+  /**
+   * Records that the node will be stopped soon.
+   * @param until expiry of the announcement, in ms since the epoch
+   */
   announceStop(until: number): void {
     this.#stopAnnouncedUntil = until;
   }
 
-  /** Whether a stop announcement is in effect. @param now in ms since the epoch */
+  /**
+   * Whether a stop announcement is in effect.
+   * @param now in ms since the epoch
+   */
   stopAnnounced(now: number): boolean {
     return now < this.#stopAnnouncedUntil;
   }

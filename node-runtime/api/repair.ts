@@ -231,7 +231,10 @@ const noMajoritySteps = [
   "on the host of each other member, run quorumkit-node recover replace --config node.yaml --node <its id> --force --yes",
 ];
 
-/** Returns the recovery procedure without running it. @throws ApiProblem `conflict` if there is a quorum */
+/**
+ * Returns the recovery procedure without running it.
+ * @throws ApiProblem `conflict` if there is a quorum
+ */
 function recoveryBody(poll: MemberStatusPoll, dataDirectory: string): z.input<typeof recoveryResponse> {
   const { quorum, reports } = poll;
   if (quorum.ok) {

@@ -36,8 +36,8 @@ export class RequestAdmission {
   }
 
   /**
-   * Returns undefined if the request is admitted immediately, so the hot path allocates no promise. @throws ApiProblem (or
-   * rejects with it) if the request is denied; store errors if the quota cannot be counted
+   * Returns undefined if the request is admitted immediately, so the hot path allocates no promise.
+   * @throws ApiProblem (or rejects with it) if the request is denied; store errors if the quota cannot be counted
    */
   admit(request: FastifyRequest, reply: FastifyReply): Promise<void> | undefined {
     this.#guard.requireAllowedHost(request);

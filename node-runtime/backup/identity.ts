@@ -24,7 +24,10 @@ export interface ClusterTimeline extends Origin {
 /** Ids that could not be stored yet. They stay the same for the life of the process. */
 const proposals = new WeakMap<IdentityStore, z.output<typeof timelineSchema>>();
 
-/** Reads the cluster's timeline, and creates it on first use. @throws StoreError */
+/**
+ * Reads the cluster's timeline, and creates it on first use.
+ * @throws StoreError
+ */
 export async function ensureTimeline(store: IdentityStore, now: number): Promise<ClusterTimeline> {
   const [stored, origin] = await Promise.all([store.get(timelineKey), readOrigin(store)]);
   const { id, since } = stored === null ? await create(store, now) : timelineSchema.parse(JSON.parse(stored.value));
@@ -66,8 +69,8 @@ export async function readOriginRevision(store: IdentityStore): Promise<number> 
 }
 
 /**
- * Ends the store's timeline. The next timeline descends from `origin`, by default from the current timeline. @throws
- * StoreError
+ * Ends the store's timeline. The next timeline descends from `origin`, by default from the current timeline.
+ * @throws StoreError
  */
 export async function branchTimeline(store: IdentityStore, origin?: Origin): Promise<void> {
   const { ancestors, backup } = origin ?? (await getCurrentOrigin(store));

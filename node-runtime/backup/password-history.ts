@@ -17,7 +17,10 @@ export type PasswordHistory = z.output<typeof historySchema>;
 const maxPasswords = 5;
 const mutex = new Mutex();
 
-/** Makes `password` the current one. @throws EtcdError if the data directory is not writable */
+/**
+ * Makes `password` the current one.
+ * @throws EtcdError if the data directory is not writable
+ */
 export function recordPassword(dataDirectory: string, password: string): Promise<PasswordHistory> {
   return updateHistory(dataDirectory, (history) => {
     if (history.passwords[0] === password) return history;
@@ -26,7 +29,10 @@ export function recordPassword(dataDirectory: string, password: string): Promise
   });
 }
 
-/** Has no effect if the password has changed again. @throws EtcdError */
+/**
+ * Has no effect if the password has changed again.
+ * @throws EtcdError
+ */
 export function completeRotation(dataDirectory: string, password: string): Promise<PasswordHistory> {
   return updateHistory(dataDirectory, (history) =>
     history.passwords[0] === password ? { ...history, rotation: "complete" } : history,

@@ -99,12 +99,18 @@ export const emptyBackupStatus: BackupStatus = {
   copies: [],
 };
 
-/** Reads this node's local copy, which needs no quorum. An unreadable record counts as absent. @throws StoreError */
+/**
+ * Reads this node's local copy, which needs no quorum. An unreadable record counts as absent.
+ * @throws StoreError
+ */
 export async function readBackupStatus(store: Pick<Store, "get">): Promise<BackupStatus> {
   return parseStatus(await store.get(backupStatusKey, { consistency: "stale" })) ?? emptyBackupStatus;
 }
 
-/** Returns the up-to-date record (null if there is none) and the store's revision. @throws StoreError */
+/**
+ * Returns the up-to-date record (null if there is none) and the store's revision.
+ * @throws StoreError
+ */
 export async function readCurrentStatus(
   store: Pick<Store, "range">,
 ): Promise<{ record: BackupStatus | null; revision: number }> {
@@ -112,7 +118,10 @@ export async function readCurrentStatus(
   return { record: parseStatus(entries[0] ?? null) ?? null, revision };
 }
 
-/** Updates the record with compare-and-swap, and retries after a concurrent update. @throws StoreError */
+/**
+ * Updates the record with compare-and-swap, and retries after a concurrent update.
+ * @throws StoreError
+ */
 export async function updateBackupStatus(
   store: Pick<Store, "get" | "txn">,
   change: (before: BackupStatus) => BackupStatus,
@@ -135,13 +144,19 @@ function parseStatus(entry: Pick<Entry, "value"> | null): BackupStatus | undefin
   return found && backupStatusSchema.safeParse({ ...emptyBackupStatus, ...found }).data;
 }
 
-/** Records or clears a conflict at the backup location, so that every node reports it. @throws StoreError */
+/**
+ * Records or clears a conflict at the backup location, so that every node reports it.
+ * @throws StoreError
+ */
 export async function recordConflict(store: Pick<Store, "get" | "txn">, conflict: string | null): Promise<void> {
   if ((await readBackupStatus(store)).conflict === conflict) return;
   await updateBackupStatus(store, (before) => ({ ...before, conflict }));
 }
 
-/** Records that a copy, or else `backup.storage`, has the password with this ID. @throws StoreError */
+/**
+ * Records that a copy, or else `backup.storage`, has the password with this ID.
+ * @throws StoreError
+ */
 export async function recordPasswordId(store: Pick<Store, "get" | "txn">, id: string, copy?: string): Promise<void> {
   await updateBackupStatus(store, ({ password_ids: ids, ...rest }) => ({
     ...rest,
@@ -158,7 +173,10 @@ export function getCopyStatuses(
   return copies.map(({ name }) => status.copies.find((copy) => copy.name === name) ?? { name, ...unknown });
 }
 
-/** Fields that `update` lacks stay unchanged, unless the copy has moved. @throws StoreError */
+/**
+ * Fields that `update` lacks stay unchanged, unless the copy has moved.
+ * @throws StoreError
+ */
 export async function recordCopyStatus(
   store: Pick<Store, "get" | "txn">,
   name: string,
@@ -251,7 +269,10 @@ interface DrillRecordOptions {
   now?: () => number;
 }
 
-/** Records the result of a restore drill. Idempotent across callers. @throws StoreError */
+/**
+ * Records the result of a restore drill. Idempotent across callers.
+ * @throws StoreError
+ */
 export async function recordDrill(
   { store, nodeId, enqueueEvent, now = Date.now }: DrillRecordOptions,
   result: DrillResult,

@@ -20,7 +20,10 @@ export interface StateImage {
   readonly at: Date;
   /** When the read began: the image has every write acknowledged before. Default: `at`. */
   readonly began?: Date;
-  /** Pages, ascending by key (UTF-8 bytes). Can be iterated once. @throws StoreError */
+  /**
+   * Pages, ascending by key (UTF-8 bytes). Can be iterated once.
+   * @throws StoreError
+   */
   entries(): AsyncIterable<readonly StateEntry[]>;
   /** Releases the resources that pin the revision. */
   close(): Promise<void>;
@@ -150,7 +153,10 @@ export interface RestorePoint extends StateOwner {
 /** An opened restore point. Its content is verified against the recorded digests during iteration. */
 export interface RestoredState {
   readonly point: RestorePoint;
-  /** Pages, ascending by key. The data is verified only once iteration completes. Can be iterated once. @throws BackupError */
+  /**
+   * Pages, ascending by key. The data is verified only once iteration completes. Can be iterated once.
+   * @throws BackupError
+   */
   entries(): AsyncIterable<readonly StateEntry[]>;
 }
 
@@ -189,23 +195,44 @@ export interface RestoreRequest {
 }
 
 export interface BackupRepository {
-  /** Stores a full backup; it is listed once it is complete. @throws BackupError */
+  /**
+   * Stores a full backup; it is listed once it is complete.
+   * @throws BackupError
+   */
   writeFull(image: StateImage, writer: BackupWriter, links?: FullBackupLinks): Promise<BackupRecord>;
-  /** Stores changes of consecutive revisions (those without a change may be left out). @throws BackupError */
+  /**
+   * Stores changes of consecutive revisions (those without a change may be left out).
+   * @throws BackupError
+   */
   writeDelta(changes: DeltaContent, writer: BackupWriter): Promise<BackupRecord>;
-  /** Records that nothing has changed, replacing the previous marker. @throws BackupError */
+  /**
+   * Records that nothing has changed, replacing the previous marker.
+   * @throws BackupError
+   */
   markCovered(coverage: StoredCoverage): Promise<void>;
-  /** Returns undefined if no cluster of that name has claimed the location. @throws BackupError */
+  /**
+   * Returns undefined if no cluster of that name has claimed the location.
+   * @throws BackupError
+   */
   getOwner(owner: StateOwner): Promise<LocationOwner | undefined>;
-  /** Claims the location for `owner`, replacing its previous claim. @throws BackupError */
+  /**
+   * Claims the location for `owner`, replacing its previous claim.
+   * @throws BackupError
+   */
   markOwner(owner: LocationOwner): Promise<void>;
-  /** Aborts uploads left behind by killed nodes. Only the backup node may call it. @throws BackupError */
+  /**
+   * Aborts uploads left behind by killed nodes. Only the backup node may call it.
+   * @throws BackupError
+   */
   abortUnfinished(): Promise<void>;
-  /** Whether the backup exists. @throws BackupError */
+  /**
+   * Whether the backup exists.
+   * @throws BackupError
+   */
   has(id: string): Promise<boolean>;
   /**
-   * Lists backups by generation and revision. Incomplete or unreadable backups are returned as problems. @throws BackupError
-   * if listing fails
+   * Lists backups by generation and revision. Incomplete or unreadable backups are returned as problems.
+   * @throws BackupError if listing fails
    */
   list(): Promise<BackupListing>;
   /** @throws BackupError if, for example, the backup does not exist, none covers the time, or the changes have a gap */
@@ -215,11 +242,20 @@ export interface BackupRepository {
    * @throws BackupError, errors of the file system
    */
   open(point: RestorePoint, scratchDirectory?: string): Promise<RestoredState>;
-  /** Writes and verifies the datasets of a restore point in new directories. @throws BackupError, errors of the file system */
+  /**
+   * Writes and verifies the datasets of a restore point in new directories.
+   * @throws BackupError, errors of the file system
+   */
   restoreDatasets(point: RestorePoint, locate: (dataset: string) => string, signal?: AbortSignal): Promise<void>;
-  /** Removes the files of the writer's timeline and its ancestors that no backup needs any more. @throws BackupError */
+  /**
+   * Removes the files of the writer's timeline and its ancestors that no backup needs any more.
+   * @throws BackupError
+   */
   removeUnusedFiles(writer: BackupWriter): Promise<void>;
-  /** Removes backups, including those listed as problems. Missing backups are ignored. @throws BackupError */
+  /**
+   * Removes backups, including those listed as problems. Missing backups are ignored.
+   * @throws BackupError
+   */
   remove(ids: readonly string[]): Promise<void>;
   /** The backups that this instance is writing. {@link list} omits them. */
   readonly inProgress: readonly BackupInProgress[];

@@ -16,7 +16,10 @@ const listTimeoutMilliseconds = 60_000;
 /** Maximum number of backups per response. */
 const maxListed = 400;
 
-/** @param origin queried instead of the node in the config @throws CommandError */
+/**
+ * @param origin queried instead of the node in the config
+ * @throws CommandError
+ */
 export function listBackups(
   config: NodeConfig,
   { full = false, limit = maxListed, origin }: { full?: boolean; limit?: number; origin?: string | undefined } = {},

@@ -5,7 +5,10 @@ import { ConfigWatcher } from "../config/watch.ts";
 import { CommandError, exitCode } from "../common/command-output.ts";
 import { waitForStop } from "./stop.ts";
 
-/** Resolves after the balancer has stopped. @throws ConfigError, CommandError */
+/**
+ * Resolves after the balancer has stopped.
+ * @throws ConfigError, CommandError
+ */
 export async function balanceCommand({ config, watch }: { config: string; watch: boolean }): Promise<void> {
   const stopRequested = waitForStop();
   const running: { balancer?: Balancer } = {};

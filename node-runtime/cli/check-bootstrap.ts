@@ -10,7 +10,10 @@ import { loadNodeConfig } from "../cluster/local-node-client.ts";
 import { CommandError, exitCode, type Output, printResult } from "../common/command-output.ts";
 import { withCommandErrors } from "./restore.ts";
 
-/** Read-only. @throws ConfigError; CommandError if the restore would fail or backups would be rejected */
+/**
+ * Read-only.
+ * @throws ConfigError; CommandError if the restore would fail or backups would be rejected
+ */
 export async function checkBootstrapCommand(
   { config: files }: { config: readonly string[] },
   output: Output,

@@ -25,7 +25,10 @@ import {
   formatProblems,
 } from "../common/command-output.ts";
 
-/** `validate-config`: reports all problems in the files and the environment. @throws ConfigError */
+/**
+ * `validate-config`: reports all problems in the files and the environment.
+ * @throws ConfigError
+ */
 export async function validateCommand(
   { config: files, withoutEnvironment }: { config: readonly string[]; withoutEnvironment: boolean },
   output: Output,
@@ -73,7 +76,10 @@ const applyColours: Readonly<Record<Apply, "green" | "yellow" | "red">> = {
   migrate: "red",
 };
 
-/** `check-config`: lists the changes in a new file and the effect of each. @throws ConfigError */
+/**
+ * `check-config`: lists the changes in a new file and the effect of each.
+ * @throws ConfigError
+ */
 export async function checkCommand(files: { current: string; new: string }, output: Output): Promise<void> {
   const [current, next] = await Promise.all([checkConfig({ file: files.current }), checkConfig({ file: files.new })]);
   if (next.warnings.length > 0) output.err(formatProblems(output, next.warnings));
@@ -103,8 +109,8 @@ interface ReloadResponse {
 }
 
 /**
- * `reload-config`: makes the running node reload its files. @throws ConfigError if the files are invalid; CommandError if
- * the node does not respond or rejects the reload
+ * `reload-config`: makes the running node reload its files.
+ * @throws ConfigError if the files are invalid; CommandError if the node does not respond or rejects the reload
  */
 export async function reloadCommand({ config: files }: { config: readonly string[] }, output: Output): Promise<void> {
   const response = await reloadNode(await loadNodeConfig(files, output), files);

@@ -17,7 +17,10 @@ export function parseDurationArg(text: string): number {
 /** Help text suffix for a repeatable `--config`. */
 export const layeredConfigHelp = "; repeat to merge several files (later files override earlier ones)";
 
-/** Extracts a node's config files from its process's command line. @param line in the format of /proc */
+/**
+ * Extracts a node's config files from its process's command line.
+ * @param line in the format of /proc
+ */
 export function parseConfigFiles(line: string): readonly string[] | undefined {
   const args = line.split("\0");
   const start = args.indexOf("start");

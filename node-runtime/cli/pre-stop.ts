@@ -102,8 +102,8 @@ const membersResponse = z.object({
 });
 
 /**
- * Waits until the node can stop safely, and transfers its leadership. @throws ConfigError; CommandError on timeout, with the
- * condition that was not met
+ * Waits until the node can stop safely, and transfers its leadership.
+ * @throws ConfigError; CommandError on timeout, with the condition that was not met
  */
 export async function preStopCommand(
   { config: files, timeout, gracePeriod }: PreStopOptions,

@@ -95,7 +95,10 @@ export async function restoreDataCommand(options: RestoreDataCommand, output: Ou
   );
 }
 
-/** A node that is waiting for its peers has not locked its data yet. @throws BackupError restore-target-in-use */
+/**
+ * A node that is waiting for its peers has not locked its data yet.
+ * @throws BackupError restore-target-in-use
+ */
 async function requireStopped(config: NodeConfig): Promise<void> {
   const request = { path: "/api/v1/ready", timeoutMilliseconds: probeTimeoutMilliseconds };
   const response = await requestNode(config, request).catch(() => undefined);

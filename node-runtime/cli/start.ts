@@ -23,7 +23,10 @@ export interface StartCommandOptions {
   watch: boolean;
 }
 
-/** Resolves after the node has stopped. @throws ConfigError, CommandError */
+/**
+ * Resolves after the node has stopped.
+ * @throws ConfigError, CommandError
+ */
 export async function startCommand({ config, watch }: StartCommandOptions, output: Output): Promise<void> {
   guardEventLoop();
   const files = config.map((path) => resolve(path));

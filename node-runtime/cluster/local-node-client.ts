@@ -17,7 +17,10 @@ export interface NodeRequest extends NodeApiRequest {
 
 const defaultTimeoutMilliseconds = 30_000;
 
-/** Loads a node's config with the environment applied, and prints any warnings. @throws ConfigError */
+/**
+ * Loads a node's config with the environment applied, and prints any warnings.
+ * @throws ConfigError
+ */
 export async function loadNodeConfig(files: readonly string[], output: Output): Promise<NodeConfig> {
   const { config, warnings } = await checkConfig({ file: files, environment: process.env });
   if (warnings.length > 0) output.err(formatProblems(output, warnings));
@@ -49,14 +52,20 @@ export async function requestLocalNode(
   throw new CommandError(`cannot reach the node at ${url}: ${outcome.detail}${hint}`, exitCode.failure, { url });
 }
 
-/** Returns the body of a 200 response. @throws CommandError with the node's error message otherwise */
+/**
+ * Returns the body of a 200 response.
+ * @throws CommandError with the node's error message otherwise
+ */
 export async function requireFromNode(config: NodeConfig, request: NodeRequest): Promise<Record<string, unknown>> {
   const response = await requestNode(config, request);
   if (response.status === 200) return response.body;
   throw new CommandError(getErrorDetail(response), exitCode.failure, { problem: response.body });
 }
 
-/** Like `requireFromNode`, but validates the body against a schema. @throws CommandError */
+/**
+ * Like `requireFromNode`, but validates the body against a schema.
+ * @throws CommandError
+ */
 export async function readFromNode<Body>(
   config: NodeConfig,
   request: NodeRequest,

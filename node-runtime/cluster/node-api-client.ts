@@ -63,7 +63,10 @@ export class NodeApiClient {
     this.#adminToken = adminToken;
   }
 
-  /** Creates a client for the local node only. @throws ConfigError; Error if a credential or certificate is unreadable */
+  /**
+   * Creates a client for the local node only.
+   * @throws ConfigError; Error if a credential or certificate is unreadable
+   */
   static async forNode(config: NodeConfig): Promise<NodeApiClient> {
     const { node, cluster, security } = config;
     const { adminToken } = await readCredentials(security);
@@ -107,7 +110,10 @@ export class NodeApiClient {
     return new NodeApiClient(targets, { peers: agent, self: agent }, undefined, adminToken);
   }
 
-  /** The local node. @throws Error if the client was created from addresses only */
+  /**
+   * The local node.
+   * @throws Error if the client was created from addresses only
+   */
   get self(): NodeTarget {
     const self = this.targets.find((target) => target.self);
     if (self === undefined) throw new Error("no config identifies the node on this host");

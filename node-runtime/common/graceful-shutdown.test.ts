@@ -24,7 +24,10 @@ async function start(t: TestContext, options: GracefulShutdownOptions, server: S
     shutdown,
     server,
     open,
-    /** Sends a request. @returns the server's response object */
+    /**
+     * Sends a request.
+     * @returns the server's response object
+     */
     send: async (socket: Socket): Promise<ServerResponse> => {
       socket.write("GET / HTTP/1.1\r\nHost: test\r\n\r\n");
       return ((await once(server, "request")) as [IncomingMessage, ServerResponse])[1];

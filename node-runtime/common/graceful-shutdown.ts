@@ -103,7 +103,10 @@ export class GracefulShutdown {
     } while (this.#accepted > before && performance.now() < deadline);
   }
 
-  /** Closes connections whose grace period has passed. @returns whether any request is in flight */
+  /**
+   * Closes connections whose grace period has passed.
+   * @returns whether any request is in flight
+   */
   #sweep(): boolean {
     let busy = false;
     for (const connection of this.#connections.values()) {

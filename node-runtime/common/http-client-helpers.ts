@@ -18,7 +18,10 @@ export function describeConnectionError(error: unknown): string | undefined {
   return code === undefined ? undefined : connectionErrorReasons[code];
 }
 
-/** Reads a body of at most `maximumBytes`. @throws the error created by `tooLarge` if the body is larger */
+/**
+ * Reads a body of at most `maximumBytes`.
+ * @throws the error created by `tooLarge` if the body is larger
+ */
 export async function readLimited(
   body: AsyncIterable<Buffer>,
   maximumBytes: number,

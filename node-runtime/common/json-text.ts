@@ -34,7 +34,10 @@ interface JsonSplit<Name extends string> {
   depth: number;
 }
 
-/** Extracts the values of the named top-level members in one pass. @param text valid JSON */
+/**
+ * Extracts the values of the named top-level members in one pass.
+ * @param text valid JSON
+ */
 export function splitJson<Name extends string>(text: string, names: readonly Name[]): JsonSplit<Name> {
   const texts: JsonSplit<Name>["texts"] = {};
   let rest = "";

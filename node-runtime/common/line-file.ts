@@ -7,7 +7,10 @@ export class LineFile {
   #truncated = false;
   #size: number;
 
-  /** Opens or creates the file. @throws the system error on failure */
+  /**
+   * Opens or creates the file.
+   * @throws the system error on failure
+   */
   constructor(path: string, mode: number) {
     this.#file = openSync(path, "a", mode);
     this.#size = fstatSync(this.#file).size;

@@ -4,7 +4,10 @@ import { ExponentialBackoff } from "cockatiel";
 import { runInSpan } from "./spans.ts";
 
 export interface LoopOptions {
-  /** Runs one round. @returns milliseconds until the next round, or Infinity to wait until woken */
+  /**
+   * Runs one round.
+   * @returns milliseconds until the next round, or Infinity to wait until woken
+   */
   round: (signal: AbortSignal) => Promise<number>;
   /** Called for each failed round. `consecutiveFailures` starts at 1. */
   onError: (error: unknown, consecutiveFailures: number) => void;

@@ -90,7 +90,10 @@ export class TimeLimitError extends Error {
   }
 }
 
-/** Waits for `work` up to the limit. The work is not cancelled. @throws TimeLimitError */
+/**
+ * Waits for `work` up to the limit. The work is not cancelled.
+ * @throws TimeLimitError
+ */
 export async function withTimeout<Result>(work: Promise<Result>, limitMilliseconds: number): Promise<Result> {
   if (limitMilliseconds === Number.POSITIVE_INFINITY) return work;
   const { promise, reject } = Promise.withResolvers<never>();

@@ -17,7 +17,10 @@ interface ProgramSearch {
   createError: (problem: string) => Error;
 }
 
-/** Locates a program through the config, then the environment, then the PATH. @throws the error from `createError` */
+/**
+ * Locates a program through the config, then the environment, then the PATH.
+ * @throws the error from `createError`
+ */
 export async function locateProgram(name: string, search: ProgramSearch): Promise<string> {
   const { configured, option, variable, environment, createError } = search;
   const fromEnvironment = environment[variable] === "" ? undefined : environment[variable];

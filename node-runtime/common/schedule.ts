@@ -13,8 +13,8 @@ export function getNextRunTime(schedule: string, now: Date): Date | null {
 }
 
 /**
- * Returns whether a scheduled time has passed since the last run. Several missed runs are caught up with one run. @param
- * last null if it has never run
+ * Returns whether a scheduled time has passed since the last run. Several missed runs are caught up with one run.
+ * @param last null if it has never run
  */
 export function isDue(schedule: string, last: Date | null, now: Date): boolean {
   if (last === null) return true;

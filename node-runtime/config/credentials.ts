@@ -16,7 +16,10 @@ export interface Credentials {
   publicKeys?: ReadonlyMap<string, KeyObject>;
 }
 
-/** Reads the referenced credential files and merges them with the inline credentials. @throws ConfigError */
+/**
+ * Reads the referenced credential files and merges them with the inline credentials.
+ * @throws ConfigError
+ */
 export async function readCredentials(security: NodeConfig["security"]): Promise<Credentials> {
   const keyFiles = security.auth.providers.flatMap((provider) =>
     provider.type === "jwt" && provider.publicKeyFile !== undefined ? [provider.publicKeyFile] : [],
@@ -36,7 +39,10 @@ export async function readCredentials(security: NodeConfig["security"]): Promise
 /** Shorter RSA keys are insecure (RFC 7518, section 3.3). */
 const minRsaBits = 2048;
 
-/** Reads a public key for RS256 signatures. @throws ConfigError */
+/**
+ * Reads a public key for RS256 signatures.
+ * @throws ConfigError
+ */
 async function readPublicKey(path: string): Promise<KeyObject> {
   const text = await readText(path, 64 * 1024);
   // A private key would work because it contains the public key, but it does not belong on a node that only verifies.
@@ -82,7 +88,8 @@ async function readApiKeys(path: string, rbac: NodeConfig["security"]["rbac"]): 
 
 /**
  * Returns the join token (the cluster's shared signing secret) from the config or the referenced file, or undefined if there
- * is none. @throws ConfigError
+ * is none.
+ * @throws ConfigError
  */
 export async function readJoinToken({
   joinToken,

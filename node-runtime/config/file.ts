@@ -18,8 +18,8 @@ export interface ConfigFile {
 }
 
 /**
- * Reads and parses a file. @throws ConfigError if it is unreadable, too large, not text, or has syntax errors (including
- * duplicate keys)
+ * Reads and parses a file.
+ * @throws ConfigError if it is unreadable, too large, not text, or has syntax errors (including duplicate keys)
  */
 export async function readConfigFile(path: string): Promise<ConfigFile> {
   const text = await readText(path, maximumFileBytes);
@@ -36,7 +36,10 @@ export async function readConfigFile(path: string): Promise<ConfigFile> {
   };
 }
 
-/** Reads a small text file. @throws ConfigError */
+/**
+ * Reads a small text file.
+ * @throws ConfigError
+ */
 export async function readText(path: string, limitBytes: number): Promise<string> {
   let bytes: Buffer;
   try {

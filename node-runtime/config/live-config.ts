@@ -107,8 +107,8 @@ export class LiveConfig {
   }
 
   /**
-   * Calls the listener before each reload reads the source, even if the reload is then rejected. @returns a function that
-   * unsubscribes
+   * Calls the listener before each reload reads the source, even if the reload is then rejected.
+   * @returns a function that unsubscribes
    */
   onReload(listener: () => void): () => void {
     this.#reloadListeners.add(listener);

@@ -24,22 +24,28 @@ export interface ConfigSource {
   environment?: Readonly<Record<string, string | undefined>>;
 }
 
-/** Loads and validates the config and credentials. @throws ConfigError listing all problems */
+/**
+ * Loads and validates the config and credentials.
+ * @throws ConfigError listing all problems
+ */
 export async function loadConfig(source: ConfigSource): Promise<LoadedConfig> {
   const { config, warnings, files } = await validateLayers(source);
   const [loaded, exposed] = await Promise.all([loadCredentialFiles(config), findExposedSecrets(files)]);
   return { ...loaded, warnings: [...warnings, ...exposed] };
 }
 
-/** Reads the credential files of a validated config. @throws ConfigError */
+/**
+ * Reads the credential files of a validated config.
+ * @throws ConfigError
+ */
 export async function loadCredentialFiles(config: NodeConfig): Promise<LoadedConfig> {
   const [credentials, joinToken] = await Promise.all([readCredentials(config.security), readJoinToken(config.cluster)]);
   return { config, credentials, joinToken, checksum: configChecksum(config), warnings: [] };
 }
 
 /**
- * Validates the files (and the environment, if given) but not the credential files, which may be on another host. @throws
- * ConfigError listing all problems
+ * Validates the files (and the environment, if given) but not the credential files, which may be on another host.
+ * @throws ConfigError listing all problems
  */
 export async function checkConfig(
   source: ConfigSource,
@@ -91,8 +97,8 @@ export function toFileOrList(files: ConfigFiles): string | string[] {
 }
 
 /**
- * Reads and merges the files in order. @throws ConfigError listing every file that is unreadable or, if there are several,
- * is not a map
+ * Reads and merges the files in order.
+ * @throws ConfigError listing every file that is unreadable or, if there are several, is not a map
  */
 export async function readConfigLayers(files: ConfigFiles): Promise<ConfigLayers> {
   const paths = toFileList(files);

@@ -24,7 +24,10 @@ export async function readValidOptions(source: ConfigSource): Promise<{ config: 
   }
 }
 
-/** Deletes the value at a path, or else its nearest parent. @returns the deleted path, which is empty if there is none */
+/**
+ * Deletes the value at a path, or else its nearest parent.
+ * @returns the deleted path, which is empty if there is none
+ */
 function deleteNearest(value: unknown, [key, ...rest]: readonly string[]): string[] {
   if (key === undefined || typeof value !== "object" || value === null || !Object.hasOwn(value, key)) return [];
   const below = deleteNearest(Reflect.get(value, key), rest);

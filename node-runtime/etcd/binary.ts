@@ -15,7 +15,10 @@ export interface EtcdBinary {
 const supportedVersion = "3.6";
 const installHint = `Install etcd ${supportedVersion}, then put it on the PATH or set consensus.binary or QUORUMKIT_ETCD to its path`;
 
-/** Tries `consensus.binary`, then QUORUMKIT_ETCD, then `etcd` on the PATH. @throws EtcdError etcd-missing, etcd-wrong-version */
+/**
+ * Tries `consensus.binary`, then QUORUMKIT_ETCD, then `etcd` on the PATH.
+ * @throws EtcdError etcd-missing, etcd-wrong-version
+ */
 export async function locateEtcd(configured?: string, environment: Environment = process.env): Promise<EtcdBinary> {
   const path = await locateProgram("etcd", {
     ...{ configured, option: "consensus.binary", variable: "QUORUMKIT_ETCD", environment },

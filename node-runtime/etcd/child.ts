@@ -13,7 +13,8 @@ import { withTimerSlack } from "./timer-slack.ts";
 
 /**
  * Spawns etcd with only PATH in its environment. It gets its own process group, because Ctrl+C in a terminal is meant for
- * the node, which needs etcd until its shutdown completes. @throws EtcdError etcd-missing
+ * the node, which needs etcd until its shutdown completes.
+ * @throws EtcdError etcd-missing
  */
 export async function spawnEtcd(
   plan: EtcdPlan,
@@ -54,7 +55,10 @@ const pauseMilliseconds = 50;
 /** A healthy cluster reaches a quorum sooner than this. */
 const warnAfterMilliseconds = 10_000;
 
-/** Returns the client certificates for this etcd, or undefined without TLS. @throws Error that names the file */
+/**
+ * Returns the client certificates for this etcd, or undefined without TLS.
+ * @throws Error that names the file
+ */
 export async function readEtcdTls({ tls }: Pick<EtcdPlan, "tls">): Promise<EtcdTls | undefined> {
   if (tls === undefined) return undefined;
   const { cert, key, ca } = await readMaterial("p2p.tls", tls);
@@ -80,7 +84,10 @@ export async function waitUntilServing(plan: EtcdPlan, log: Logger, signal: Abor
   }
 }
 
-/** Uses a new client each time, because certificates may have changed. @returns the error message, if any */
+/**
+ * Uses a new client each time, because certificates may have changed.
+ * @returns the error message, if any
+ */
 async function probeStatus(plan: EtcdPlan, signal: AbortSignal): Promise<string | undefined> {
   try {
     const tls = await readEtcdTls(plan);

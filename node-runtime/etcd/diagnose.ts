@@ -39,8 +39,8 @@ export class LogRelay {
   }
 
   /**
-   * @param ending etcd is being stopped and logs errors about its closed listeners @returns the line if it may explain an
-   * exit; never a stack trace
+   * @param ending etcd is being stopped and logs errors about its closed listeners
+   * @returns the line if it may explain an exit; never a stack trace
    */
   readonly take = (line: string, ending = false): string | undefined => {
     const parsed = record.safeParse(parseJson(line));

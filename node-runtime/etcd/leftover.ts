@@ -30,8 +30,10 @@ export async function removePidFile({ dataDirectory }: EtcdPaths): Promise<void>
 
 /**
  * Stops an etcd that is still running on this data. Signals the process only if its PID and start time match the PID file
- * and it was started with this config file. @param limitMilliseconds delay between SIGTERM and SIGKILL @returns whether
- * there was such a process @throws EtcdError etcd-data-in-use if it does not exit
+ * and it was started with this config file.
+ * @param limitMilliseconds delay between SIGTERM and SIGKILL
+ * @returns whether there was such a process
+ * @throws EtcdError etcd-data-in-use if it does not exit
  */
 export async function stopLeftover(plan: EtcdPaths, log: Logger, limitMilliseconds: number): Promise<boolean> {
   const found = (await readPidFile(getPidFile(plan.dataDirectory)))?.running;
@@ -57,7 +59,8 @@ function isOurs({ command }: ProcessIdentity, { configFile }: EtcdPaths): boolea
 
 /**
  * Moves a removed member's data from `<data_dir>/etcd` to `<data_dir>/etcd-removed-<member id>-<n>`, and a separate WAL
- * directory likewise. etcd would never accept the data again, but an operator may still need it. @returns the new path
+ * directory likewise. etcd would never accept the data again, but an operator may still need it.
+ * @returns the new path
  * @throws EtcdError etcd-data-not-moved
  */
 export async function moveAside(

@@ -37,7 +37,8 @@ const defaultBackoff: BackoffLimits = { first: 100, most: 10_000 };
  * Starts etcd on the plan's data directory and keeps it running until `stop`. Resolves once the member participates in Raft.
  * etcd 3.6 opens its client port only after it has a quorum; `whenServing` waits for that. If the member has been removed,
  * the result is in the phase `removed`. A failed start leaves nothing running and the directory unchanged except for the
- * config file. @throws EtcdError
+ * config file.
+ * @throws EtcdError
  */
 export async function startManagedEtcd(options: ManagedEtcdOptions): Promise<ManagedEtcd> {
   const { plan, log, stopLimitMilliseconds = defaultStopLimit, backoff = defaultBackoff, signal } = options;
@@ -61,7 +62,8 @@ export async function startManagedEtcd(options: ManagedEtcdOptions): Promise<Man
 
 /**
  * Checks that etcd could start, without starting it. This reports host problems before the cluster adds a member that cannot
- * run. @throws EtcdError
+ * run.
+ * @throws EtcdError
  */
 export async function requireStartable(plan: EtcdPlan, log: Logger): Promise<void> {
   const lock = await lockData(plan.dataDirectory);
@@ -94,7 +96,10 @@ async function lockData(directory: string): Promise<DirectoryLock> {
   }
 }
 
-/** etcd's own certificate errors do not name the option. @returns the host name shared by all nodes' certificates */
+/**
+ * etcd's own certificate errors do not name the option.
+ * @returns the host name shared by all nodes' certificates
+ */
 async function checkCertificates({ tls, clientUrl }: EtcdPlan): Promise<string | undefined> {
   if (tls === undefined) return undefined;
   const { cert } = await readMaterial("p2p.tls", tls).catch((error: unknown) => {
@@ -120,7 +125,10 @@ async function writeConfig({ configFile, walDirectory }: EtcdPlan, text: string)
 
 type Listener = Pick<EtcdPlan, "listenHost" | "clientPort" | "peerPort">;
 
-/** etcd binds IP addresses, not host names. @throws EtcdError etcd-address-unavailable */
+/**
+ * etcd binds IP addresses, not host names.
+ * @throws EtcdError etcd-address-unavailable
+ */
 async function resolveListenHost({ listenHost }: Listener): Promise<string> {
   if (isIP(listenHost) !== 0) return listenHost;
   try {

@@ -53,7 +53,10 @@ export class EtcdSupervisor extends ProcessSupervisor<EtcdError> {
     return this.#memberId;
   }
 
-  /** Resolves at the first `running` or `removed`. @throws EtcdError if the first start fails; etcd is then stopped */
+  /**
+   * Resolves at the first `running` or `removed`.
+   * @throws EtcdError if the first start fails; etcd is then stopped
+   */
   async start(signal?: AbortSignal): Promise<void> {
     const first = this.waitFor(({ phase, reason }) => {
       // Unreachable peers are a transient failure.

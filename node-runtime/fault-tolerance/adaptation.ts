@@ -224,7 +224,10 @@ export class ConfigAdapter {
     }
   }
 
-  /** Restores the configured values. @returns whether anything changed */
+  /**
+   * Restores the configured values.
+   * @returns whether anything changed
+   */
   reset(): boolean {
     const { overrides, log } = this.#options;
     this.#stability = null;

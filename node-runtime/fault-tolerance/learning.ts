@@ -31,7 +31,10 @@ export class HealingOutcomes {
     if (this.#pending.length > capacity) this.#pending.shift();
   }
 
-  /** Folds the pending outcomes into the rates. @returns whether anything changed */
+  /**
+   * Folds the pending outcomes into the rates.
+   * @returns whether anything changed
+   */
   learn(): boolean {
     const pending = this.#pending;
     this.#pending = [];
@@ -90,7 +93,10 @@ export class CheckpointFile {
     this.#now = now;
   }
 
-  /** @returns undefined if there is no file @throws Error if the file is unusable; the node continues without it */
+  /**
+   * @returns undefined if there is no file
+   * @throws Error if the file is unusable; the node continues without it
+   */
   async read(): Promise<Checkpoint | undefined> {
     const text = await readFile(this.#path, "utf8").catch(ignoreMissing);
     if (text === undefined) return undefined;
@@ -98,7 +104,10 @@ export class CheckpointFile {
     return { outcomes, performance, signals };
   }
 
-  /** Skips the write if nothing has changed. @returns whether the file was written */
+  /**
+   * Skips the write if nothing has changed.
+   * @returns whether the file was written
+   */
   async save(checkpoint: Checkpoint): Promise<boolean> {
     const content = JSON.stringify(checkpoint);
     if (content === this.#saved) return false;

@@ -11,8 +11,9 @@ const targetCpuRatio = 0.6;
 const maxGateways = 20;
 
 /**
- * Returns the number of gateways that the load requires. @param shares CPU usage of each reachable node, in cores @param
- * members number of nodes that are not gateways
+ * Returns the number of gateways that the load requires.
+ * @param shares CPU usage of each reachable node, in cores
+ * @param members number of nodes that are not gateways
  */
 function wantedGateways(shares: readonly number[], members: number): number {
   const used = shares.reduce((sum, share) => sum + Math.max(0, share), 0);
@@ -40,8 +41,8 @@ export function wantedCopies({ replicationFactor, defaultFactor, maxFactor }: Re
 }
 
 /**
- * Counts the copies of critical data. Models are tracked separately. @param poll undefined on a single node, which has one
- * copy
+ * Counts the copies of critical data. Models are tracked separately.
+ * @param poll undefined on a single node, which has one copy
  */
 export function countCopies(
   poll: Pick<MemberStatusPoll, "reports"> | undefined,

@@ -64,8 +64,8 @@ export class PerformanceTracker {
   #latest: LoadSample | undefined;
 
   /**
-   * Adds the samples since the previous point and drops expired points. @returns the newly degraded metrics, and whether all
-   * have recovered
+   * Adds the samples since the previous point and drops expired points.
+   * @returns the newly degraded metrics, and whether all have recovered
    */
   add(samples: readonly LoadSample[], now: number, windowMilliseconds: number): { begun: string[]; over: boolean } {
     const known = this.#latest === undefined ? -1 : samples.lastIndexOf(this.#latest);

@@ -128,7 +128,10 @@ interface FaultToleranceGaugeSources {
 
 const rejectionReasons: readonly RejectionReason[] = ["budget", "cooldown", "quorum", "attempts", "switched-off"];
 
-/** Registers the fault tolerance metrics. @returns the metrics that the caller updates */
+/**
+ * Registers the fault tolerance metrics.
+ * @returns the metrics that the caller updates
+ */
 export function faultToleranceMetrics(metrics: Metrics, sources: FaultToleranceGaugeSources) {
   registerGauges(metrics, sources);
   const latency = metrics.histogram(nodeMetrics.healingLatency);

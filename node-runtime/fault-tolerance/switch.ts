@@ -90,8 +90,8 @@ const unwritableCodes: ReadonlySet<string | undefined> = new Set([
 ]);
 
 /**
- * Enables or disables fault tolerance. Writes to the last config file, because it overrides the others. @throws ConfigError
- * if the files are unreadable or would become invalid; nothing is changed
+ * Enables or disables fault tolerance. Writes to the last config file, because it overrides the others.
+ * @throws ConfigError if the files are unreadable or would become invalid; nothing is changed
  */
 export async function switchFaultTolerance(
   { config, configFile, overrides, replace }: SwitchTargets,

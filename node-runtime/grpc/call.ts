@@ -165,7 +165,10 @@ class Call<Request, Response> implements ConnectionCall {
   }
 }
 
-/** Performs a unary call. @throws GrpcError */
+/**
+ * Performs a unary call.
+ * @throws GrpcError
+ */
 export function callUnary<Request, Response>(
   target: CallTarget<Request, Response>,
   request: Request,

@@ -11,7 +11,10 @@ export class Reader {
     this.#bytes = bytes;
   }
 
-  /** Reads a varint, exact up to 2^53. @throws RangeError if the message is truncated */
+  /**
+   * Reads a varint, exact up to 2^53.
+   * @throws RangeError if the message is truncated
+   */
   number(): number {
     let value = 0;
     for (let factor = 1; factor < 2 ** 70; factor *= 0x80) {
@@ -39,7 +42,10 @@ export class Reader {
     return this.#bytes.readFloatLE((this.position += 4) - 4);
   }
 
-  /** Reads a length prefix and returns the end position of that field. @throws RangeError */
+  /**
+   * Reads a length prefix and returns the end position of that field.
+   * @throws RangeError
+   */
   end(): number {
     const end = this.number() + this.position;
     if (end > this.#bytes.length) throw new RangeError("a message ends in the middle of a field");
@@ -54,7 +60,10 @@ export class Reader {
     return this.#bytes.subarray(start, end);
   }
 
-  /** Skips an unknown field from a newer server. @throws RangeError */
+  /**
+   * Skips an unknown field from a newer server.
+   * @throws RangeError
+   */
   skip(tag: number): void {
     const type = tag % 8;
     if (type === 0) this.number();

@@ -43,7 +43,10 @@ export class AuditLimiter {
     return true;
   }
 
-  /** Adds a request that {@link count} did not count. @returns whether it gets its own line */
+  /**
+   * Adds a request that {@link count} did not count.
+   * @returns whether it gets its own line
+   */
   add(key: string, record: AuditRecord): boolean {
     const existing = this.#groups.get(key);
     if (existing !== undefined || this.#groups.size < maxGroups) {
@@ -61,7 +64,10 @@ export class AuditLimiter {
     return false;
   }
 
-  /** Ends the period. @returns the aggregated records */
+  /**
+   * Ends the period.
+   * @returns the aggregated records
+   */
   end(): (AuditRecord & { count: number })[] {
     const counted = [...this.#groups.values()].filter((group) => group.counted > 0);
     this.#groups.clear();

@@ -9,7 +9,10 @@ import { type AuditRecord, AuditLimiter } from "./audit-limiter.ts";
 /** How often the aggregated counts are written. */
 const periodMilliseconds = 60_000;
 
-/** Opens the file, or creates it with access for this user only. @throws Error that names the option */
+/**
+ * Opens the file, or creates it with access for this user only.
+ * @throws Error that names the option
+ */
 function openFile(path: string): LineFile {
   try {
     return new LineFile(path, 0o600);
@@ -65,7 +68,10 @@ export class AuditLog {
     this.#now = now;
   }
 
-  /** Opens the file if one is configured. @throws Error that names the option */
+  /**
+   * Opens the file if one is configured.
+   * @throws Error that names the option
+   */
   open(): void {
     const { enabled, file } = this.#settings();
     if (enabled && file !== undefined) this.#file ??= { lines: openFile(file), path: file };

@@ -29,14 +29,20 @@ export class ConnectionLimiter {
     this.#limit = limit;
   }
 
-  /** Counts a long poll, stream or transfer. @throws ApiProblem `overloaded` if they have used up their share */
+  /**
+   * Counts a long poll, stream or transfer.
+   * @throws ApiProblem `overloaded` if they have used up their share
+   */
   admitLongLived(request: FastifyRequest, reply: FastifyReply): void {
     const { stream, waits, untimed, access } = request.routeOptions.config;
     const isLongLived = waits === true || ((stream === true || untimed === true) && access !== "admin");
     if (isLongLived && request.method !== "HEAD") this.hold(reply);
   }
 
-  /** Counts any request as long-lived. Idempotent. @throws ApiProblem `overloaded` */
+  /**
+   * Counts any request as long-lived. Idempotent.
+   * @throws ApiProblem `overloaded`
+   */
   hold(reply: FastifyReply): void {
     if (reply.raw.closed || this.#longLived.has(reply)) return;
     const limit = Math.floor(this.#limit * longLivedShare);

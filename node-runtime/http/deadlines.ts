@@ -100,7 +100,8 @@ const maximumDelay = 1_000;
 
 /**
  * Responds with 503 while the node is overloaded, so that accepted requests can finish. Routes with `config.always` are
- * exempt. @param delay returns the event loop lag in milliseconds
+ * exempt.
+ * @param delay returns the event loop lag in milliseconds
  */
 export function registerLoadShedding(app: FastifyInstance, delay: () => number): void {
   app.addHook("onRequest", (request, _reply, done) => {

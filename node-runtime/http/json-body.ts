@@ -12,7 +12,10 @@ const maxDepth = 1_000;
 /** A schema checks every element before it checks their number. Payloads and results have no schema, and do not count. */
 const maxValidatedValues = 5_000;
 
-/** Returns the body's text without a byte order mark. @throws ApiProblem if it is not JSON in UTF-8 */
+/**
+ * Returns the body's text without a byte order mark.
+ * @throws ApiProblem if it is not JSON in UTF-8
+ */
 export function decodeJsonText(body: Buffer): JsonText {
   if (body.length === 0) throw invalid("must be a JSON value, got nothing");
   if (!isUtf8(body)) throw invalid("is not UTF-8");
@@ -25,12 +28,18 @@ export function decodeJsonText(body: Buffer): JsonText {
   return text as JsonText;
 }
 
-/** @param depth the nesting depth of arrays and objects in a body. @throws ApiProblem */
+/**
+ * @param depth the nesting depth of arrays and objects in a body.
+ * @throws ApiProblem
+ */
 export function checkDepth(depth: number): void {
   if (depth > maxDepth) throw invalid(`is nested ${depth} levels deep; the limit is ${maxDepth}`);
 }
 
-/** Call it before the body is parsed. @throws ApiProblem */
+/**
+ * Call it before the body is parsed.
+ * @throws ApiProblem
+ */
 export function checkShape(body: Buffer, limits: Partial<JsonShape>): void {
   const excess = findExcess(body, limits);
   if (excess !== undefined) throw invalid(excess);

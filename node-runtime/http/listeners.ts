@@ -81,7 +81,10 @@ function createHttpsServer(
   return server;
 }
 
-/** Starts an app on its port. @returns the bound port */
+/**
+ * Starts an app on its port.
+ * @returns the bound port
+ */
 export async function listen(app: FastifyInstance, { host, port }: ListenerPlan): Promise<number> {
   // With Node's default of 511, a load balancer's burst of connections would be dropped.
   await app.listen({ host: resolveListenHost(host), port, backlog: 4_096 });

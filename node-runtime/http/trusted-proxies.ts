@@ -16,7 +16,10 @@ const lookupIntervalMs = 100;
 /** Untrusted addresses are cached, so that they wait for a lookup once and not on every request. */
 const maxUntrusted = 1_000;
 
-/** Returns all addresses of a name. @throws if it has none or the lookup fails */
+/**
+ * Returns all addresses of a name.
+ * @throws if it has none or the lookup fails
+ */
 export type DnsLookup = (name: string) => Promise<readonly string[]>;
 
 const systemLookup: DnsLookup = async (name) =>

@@ -82,8 +82,8 @@ export class LoadSampler {
   }
 
   /**
-   * Counts a response without allocating (hot path). @param milliseconds undefined for streams and long polls, whose
-   * duration does not reflect the node's latency
+   * Counts a response without allocating (hot path).
+   * @param milliseconds undefined for streams and long polls, whose duration does not reflect the node's latency
    */
   recordResponse(status: number, milliseconds: number | undefined): void {
     this.#responses += 1;

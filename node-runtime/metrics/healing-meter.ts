@@ -44,7 +44,10 @@ export class HealingMeter {
     });
   }
 
-  /** Subscribes to the events of all components. @returns a function that unsubscribes */
+  /**
+   * Subscribes to the events of all components.
+   * @returns a function that unsubscribes
+   */
   subscribe(listener: (event: HealingEvent) => void): () => void {
     this.#listeners.add(listener);
     return () => this.#listeners.delete(listener);

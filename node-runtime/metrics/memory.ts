@@ -49,7 +49,10 @@ function getSelfAndAncestors(path: string): string[] {
   return groups;
 }
 
-/** Registers the gauges. @param enginePid returns the engine's PID, or undefined while it is not running */
+/**
+ * Registers the gauges.
+ * @param enginePid returns the engine's PID, or undefined while it is not running
+ */
 export function registerMemoryGauges(metrics: Metrics, enginePid: () => number | undefined): void {
   metrics.gauge(nodeMetrics.memoryUsage, async (gauge) => {
     const pid = enginePid();

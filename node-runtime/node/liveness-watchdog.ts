@@ -7,8 +7,8 @@ const intervalMilliseconds = 10_000;
 const failureThreshold = 6;
 
 /**
- * Resolves with an error after liveness has failed for a minute, or with undefined when the node stops. @param pause rejects
- * when the node stops
+ * Resolves with an error after liveness has failed for a minute, or with undefined when the node stops.
+ * @param pause rejects when the node stops
  */
 export async function livenessWatchdog(
   checkLiveness: () => ReturnType<typeof evaluateLiveness>,

@@ -5,7 +5,10 @@ import { EngineSupervisor } from "../process/engine-supervisor.ts";
 import type { WorkloadContext } from "../workloads/workload.ts";
 import { workloadModules } from "./workloads.ts";
 
-/** Loads the workload of the config's system. @returns a function that creates it */
+/**
+ * Loads the workload of the config's system.
+ * @returns a function that creates it
+ */
 export async function loadWorkload(
   config: NodeConfig,
 ): Promise<(context: () => Omit<WorkloadContext, "engine">) => WorkloadSlot> {

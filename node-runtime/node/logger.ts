@@ -104,7 +104,8 @@ interface RotationLimits {
 
 /**
  * Opens or creates a log file with size-based rotation: `node.log`, `node.log.1`, … Lines are never split across files, and
- * lines that cannot be written are dropped. @throws if the file cannot be opened
+ * lines that cannot be written are dropped.
+ * @throws if the file cannot be opened
  */
 export function rotatingFile(path: string, { maximumSize, backups }: RotationLimits): DestinationStream {
   const limit = parseSize(maximumSize);

@@ -8,8 +8,9 @@ const maxDelayMilliseconds = 2_000;
 
 /**
  * Retries a startup step while the store is unavailable, and reports the reason. Exiting would not help: the restarted
- * process would find the same store and lose its startup progress. @param work must be idempotent, even if it is unknown
- * whether its write was applied @throws any non-transient error, or the store's error once the node is stopping
+ * process would find the same store and lose its startup progress.
+ * @param work must be idempotent, even if it is unknown whether its write was applied
+ * @throws any non-transient error, or the store's error once the node is stopping
  */
 export async function retryTransient<Result>(
   { stop, deps: { log, state } }: Pick<NodeComponents, "stop" | "deps">,

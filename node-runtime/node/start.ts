@@ -25,14 +25,17 @@ export interface RunningNode {
 }
 
 /**
- * Starts a node in this process. @throws StartError with the failed phase and the reason; ConfigError if a credential file
- * is unreadable
+ * Starts a node in this process.
+ * @throws StartError with the failed phase and the reason; ConfigError if a credential file is unreadable
  */
 export async function startNode(config: NodeConfig, options: StartOptions = {}): Promise<RunningNode> {
   return startLoaded(await loadCredentialFiles(config), options);
 }
 
-/** Starts a node from an already loaded config. @throws StartError */
+/**
+ * Starts a node from an already loaded config.
+ * @throws StartError
+ */
 export async function startLoaded(loaded: LoadedConfig, options: StartOptions): Promise<RunningNode> {
   const node = await assemble(loaded, options);
   options.onAssembled?.(node.deps.config, node.deps.log);

@@ -22,7 +22,10 @@ function knownErrors({ options, freeSpaceAdvice }: StoreOwner): Record<string, r
   };
 }
 
-/** Translates an error into one of the owner's, with advice. @param action for example `writing full/x.data` */
+/**
+ * Translates an error into one of the owner's, with advice.
+ * @param action for example `writing full/x.data`
+ */
 export function filesystemError(owner: StoreOwner, path: string, action: string, error: unknown): Error {
   if (owner.failureKind(error) !== undefined) return error as Error;
   const code = errorCode(error) ?? "";

@@ -42,11 +42,17 @@ export interface ObjectStore {
   readonly description: string;
   /** How many objects a bulk operation should transfer at a time. */
   readonly concurrency: number;
-  /** @param create whether to create a missing location @returns whether the location existed */
+  /**
+   * @param create whether to create a missing location
+   * @returns whether the location existed
+   */
   prepare(create: boolean): Promise<boolean>;
   /** Atomically creates or replaces an object. */
   put(name: string, content: AsyncIterable<Uint8Array>): Promise<void>;
-  /** Creates a small object if it does not exist. @returns whether it was created */
+  /**
+   * Creates a small object if it does not exist.
+   * @returns whether it was created
+   */
   putIfAbsent(name: string, content: Uint8Array): Promise<boolean>;
   /** Undefined if the object does not exist. Reading the content can throw too. */
   get(name: string, onProgress?: () => void): Promise<AsyncIterable<Uint8Array> | undefined>;

@@ -27,8 +27,9 @@ export type LoadRecord = z.infer<typeof loadRecord>;
 export type DropReason = "size" | "form" | "stale" | "unknown-peer";
 
 /**
- * Parses a record from the wire. @param now milliseconds since the epoch @param staleMilliseconds maximum difference between
- * its timestamp and the local clock, in either direction
+ * Parses a record from the wire.
+ * @param now milliseconds since the epoch
+ * @param staleMilliseconds maximum difference between its timestamp and the local clock, in either direction
  */
 export function readLoadRecord(
   data: Uint8Array,
@@ -53,7 +54,10 @@ export class LoadTable {
   readonly #ttl: number;
   readonly #elapsed: () => number;
 
-  /** @param lifetimeMilliseconds the TTL of a record @param elapsed monotonic time in milliseconds */
+  /**
+   * @param lifetimeMilliseconds the TTL of a record
+   * @param elapsed monotonic time in milliseconds
+   */
   constructor(lifetimeMilliseconds: number, elapsed: () => number = () => performance.now()) {
     this.#ttl = lifetimeMilliseconds;
     this.#elapsed = elapsed;

@@ -44,7 +44,10 @@ export type P2pEvent =
   | { kind: "worker"; status: WorkerStatus };
 
 interface PeerToPeerOptions {
-  /** Returns all settings except the membership. Called at each worker start. @throws Error with the reason */
+  /**
+   * Returns all settings except the membership. Called at each worker start.
+   * @throws Error with the reason
+   */
   settings: () => Promise<Omit<WorkerSettings, "members">> | Omit<WorkerSettings, "members">;
   localLoad: () => LoadRecord | Promise<LoadRecord>;
   metrics: P2pMetrics | undefined;
@@ -100,7 +103,10 @@ export class PeerToPeer implements P2pView {
     await this.#supervisor.stop();
   }
 
-  /** Terminates the worker and waits until its replacement is running. @throws the signal's reason */
+  /**
+   * Terminates the worker and waits until its replacement is running.
+   * @throws the signal's reason
+   */
   restart(signal: AbortSignal): Promise<void> {
     return new Promise((resolve, reject) => {
       let ended = false;
@@ -131,7 +137,10 @@ export class PeerToPeer implements P2pView {
     return this.#peerId;
   }
 
-  /** Subscribes to events. @returns a function that unsubscribes */
+  /**
+   * Subscribes to events.
+   * @returns a function that unsubscribes
+   */
   subscribe(listener: (event: P2pEvent) => void): () => void {
     this.#listeners.add(listener);
     return () => this.#listeners.delete(listener);

@@ -94,7 +94,10 @@ export function createPeerToPeer(sources: PeerToPeerSources): P2pView {
   return p2p;
 }
 
-/** Restarts the worker. @throws Error if peer-to-peer is disabled; the signal's reason */
+/**
+ * Restarts the worker.
+ * @throws Error if peer-to-peer is disabled; the signal's reason
+ */
 export function restartPeerToPeer(p2p: P2pView, signal: AbortSignal): Promise<void> {
   return p2p instanceof PeerToPeer ? p2p.restart(signal) : Promise.reject(new Error("peer-to-peer is off"));
 }

@@ -25,7 +25,10 @@ function createSettings(nodeId: string): WorkerSettings {
   };
 }
 
-/** Starts a failing worker, then a healthy one. @returns the states until it is running */
+/**
+ * Starts a failing worker, then a healthy one.
+ * @returns the states until it is running
+ */
 async function failOnce(t: TestContext, failure: string): Promise<WorkerStatus[]> {
   const states: WorkerStatus[] = [];
   const { promise: running, resolve } = Promise.withResolvers<undefined>();

@@ -50,7 +50,10 @@ export function createTotals(): P2pTotals {
   return structuredClone(zeroTotals);
 }
 
-/** Creates the stub for disabled peer-to-peer. @param error the error that every fetch rejects with */
+/**
+ * Creates the stub for disabled peer-to-peer.
+ * @param error the error that every fetch rejects with
+ */
 export function createDisabledP2p(error: P2pError): P2pView {
   return {
     status: () =>

@@ -59,7 +59,10 @@ interface ChildOptions extends Pick<SpawnOptions, "cwd" | "env" | "detached"> {
   afterExit?: (pid: number) => Promise<void>;
 }
 
-/** Spawns a program with its arguments. @throws Error if it cannot be started */
+/**
+ * Spawns a program with its arguments.
+ * @throws Error if it cannot be started
+ */
 export async function startProcess(
   [program = "", ...parameters]: readonly string[],
   { onLine, afterExit, ...options }: ChildOptions,

@@ -74,7 +74,10 @@ export class EngineSupervisor extends ProcessSupervisor {
     this.#pidFile = join(this.#home, "server.pid");
   }
 
-  /** Does not wait until the engine is ready. Idempotent. @throws if the binary is missing */
+  /**
+   * Does not wait until the engine is ready. Idempotent.
+   * @throws if the binary is missing
+   */
   async start(): Promise<void> {
     const { engine, config, environment } = this.#options;
     await locateEngine(engine, engine.settings(config()).binary, environment);
@@ -190,7 +193,10 @@ export function locateEngine(
   });
 }
 
-/** Logs a line of the engine's output. @returns the line if it may explain an exit */
+/**
+ * Logs a line of the engine's output.
+ * @returns the line if it may explain an exit
+ */
 export function logEngineLine(engine: EngineProgram, line: string, log: Logger): string | undefined {
   const text = line.slice(0, maxLineLength);
   const record = engine.parseLog?.(text);

@@ -49,7 +49,10 @@ async function identifyPosix(pid: number): Promise<ProcessIdentity | undefined> 
   return state.startsWith("Z") ? undefined : { pid, startedAt, command: command.split(" ") };
 }
 
-/** Waits until a process has exited. @returns false on timeout */
+/**
+ * Waits until a process has exited.
+ * @returns false on timeout
+ */
 export async function waitForExit({ pid, startedAt }: ProcessIdentity, milliseconds: number): Promise<boolean> {
   const deadline = performance.now() + milliseconds;
   while ((await identifyProcess(pid))?.startedAt === startedAt) {
@@ -59,7 +62,10 @@ export async function waitForExit({ pid, startedAt }: ProcessIdentity, milliseco
   return true;
 }
 
-/** Signals a process and waits until it has exited. @returns false on timeout */
+/**
+ * Signals a process and waits until it has exited.
+ * @returns false on timeout
+ */
 export async function signalAndWait(
   identity: ProcessIdentity,
   signal: NodeJS.Signals,
@@ -73,7 +79,10 @@ export async function signalAndWait(
   return waitForExit(identity, milliseconds);
 }
 
-/** Sends SIGTERM, then SIGKILL after the limit. @returns whether the process has exited */
+/**
+ * Sends SIGTERM, then SIGKILL after the limit.
+ * @returns whether the process has exited
+ */
 export async function terminateProcess(identity: ProcessIdentity, limitMilliseconds: number): Promise<boolean> {
   return (
     (await signalAndWait(identity, "SIGTERM", limitMilliseconds)) || (await signalAndWait(identity, "SIGKILL", 5_000))

@@ -53,12 +53,18 @@ export abstract class ProcessSupervisor<Failure extends Error = Error> {
   protected abstract spawn(): Promise<ChildProcess>;
   /** Sets the state as the process becomes ready. A rejection before `exited` aborts kills the process. */
   protected abstract probe(child: ChildProcess, exited: AbortSignal): Promise<void>;
-  /** Cleans up after an exit. Never rejects. @returns why the process exited */
+  /**
+   * Cleans up after an exit. Never rejects.
+   * @returns why the process exited
+   */
   protected abstract diagnose(end: ProcessExit): Promise<Failure>;
   /** Converts a rejection of `spawn` or `probe`, or one of the supervisor's own errors. */
   protected abstract toFailure(error: Error): Failure;
   protected abstract logFailure(failure: Failure, retry: { retry_in_ms: number; failures: number }): void;
-  /** Handles a permanent failure. @returns the reason if the process must not run again */
+  /**
+   * Handles a permanent failure.
+   * @returns the reason if the process must not run again
+   */
   protected retire?(failure: Failure): Promise<Failure | undefined>;
 
   get state(): ProcessState<Failure> {

@@ -60,7 +60,10 @@ export class Bootstrap {
     return true;
   }
 
-  /** Starts solo mode at the operator's request. @param force overrides the evidence in the buckets */
+  /**
+   * Starts solo mode at the operator's request.
+   * @param force overrides the evidence in the buckets
+   */
   async startSolo(force: boolean): Promise<void> {
     const { store, settings, others, markers } = this.#deps;
     const { region, primary } = settings();

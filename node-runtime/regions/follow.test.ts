@@ -37,7 +37,10 @@ async function promote(store: Store, epoch: number): Promise<Store> {
   return store;
 }
 
-/** Replicates until the standby has caught up with the primary. @returns whether a full image was sent */
+/**
+ * Replicates until the standby has caught up with the primary.
+ * @returns whether a full image was sent
+ */
 async function catchUp(standby: Store, primary: Store, onLine?: (line: StreamLine) => Promise<void>): Promise<boolean> {
   let image = false;
   const state = await getState(primary);

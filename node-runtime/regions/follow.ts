@@ -33,7 +33,10 @@ interface FollowOptions {
 
 type Prepare = (changes: readonly Change[]) => Promise<readonly Change[]>;
 
-/** Replicates until the stream ends. @throws StateChangedError, StoreError, CallError */
+/**
+ * Replicates until the stream ends.
+ * @throws StateChangedError, StoreError, CallError
+ */
 export async function follow({ store, state, open, log, ...options }: FollowOptions): Promise<void> {
   const replica = await ReplicaWriter.acquire(store, state);
   const afterCommit: AfterReplication[] = [];

@@ -54,7 +54,10 @@ export class RegionHttpClient {
     }
   }
 
-  /** The timeout is an idle timeout. @throws CallError */
+  /**
+   * The timeout is an idle timeout.
+   * @throws CallError
+   */
   async bytes(call: Omit<Call<unknown>, "answer">): Promise<Buffer> {
     try {
       return Buffer.from(await (await this.#send(call, call.signal)).arrayBuffer());
@@ -63,7 +66,10 @@ export class RegionHttpClient {
     }
   }
 
-  /** Yields the lines that arrive together. @throws CallError */
+  /**
+   * Yields the lines that arrive together.
+   * @throws CallError
+   */
   async *lines<Body>(call: Call<Body>): AsyncGenerator<Body[], void> {
     try {
       const body = await this.#send(call, call.signal);

@@ -10,7 +10,10 @@ import type { BucketClient } from "../object-store/s3/client.ts";
 export type Evidence = { kind: "none" } | { kind: "found" | "unknown"; detail: string };
 
 export interface Markers {
-  /** Writes this region's marker, if it has a bucket. Idempotent. @throws BackupError */
+  /**
+   * Writes this region's marker, if it has a bucket. Idempotent.
+   * @throws BackupError
+   */
   write(): Promise<void>;
   /** Never throws. */
   findOtherRegions(): Promise<Evidence>;

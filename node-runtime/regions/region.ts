@@ -147,7 +147,10 @@ export class Region {
     return changed ? 0 : settings().round;
   }
 
-  /** Standbys replicate from a primary in solo mode too. @returns whether anything changed */
+  /**
+   * Standbys replicate from a primary in solo mode too.
+   * @returns whether anything changed
+   */
   async #reconcileWithoutRecord(view: LeaseView | undefined): Promise<boolean> {
     this.#soloEnded = false;
     if (await this.bootstrap.step(view)) return true;
@@ -159,7 +162,10 @@ export class Region {
     return false;
   }
 
-  /** Reconciles the region's role with the record. @returns whether anything changed */
+  /**
+   * Reconciles the region's role with the record.
+   * @returns whether anything changed
+   */
   async #reconcile(view: LeaseView, record: PrimaryRecord): Promise<boolean> {
     const { store, clock, log } = this.parts;
     const { state } = view;

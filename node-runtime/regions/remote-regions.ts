@@ -77,7 +77,10 @@ export function createRemoteRegions(
   };
 }
 
-/** Requests a switchover, a failover or a drill, and waits for it to finish. @throws CallError */
+/**
+ * Requests a switchover, a failover or a drill, and waits for it to finish.
+ * @throws CallError
+ */
 export async function runProcedure(
   client: RegionHttpClient,
   call: { url: string; path: string; token: string | undefined; body: object },

@@ -64,7 +64,8 @@ export class RoleTracker implements Fence {
 
   /**
    * Polls the state and the record, and renews the lease if it is this region's and no other node has just renewed it. Any
-   * node with a quorum can renew, so the lease survives an election within the region. @throws StoreError, CallError
+   * node with a quorum can renew, so the lease survives an election within the region.
+   * @throws StoreError, CallError
    */
   poll(): Promise<LeaseView> {
     return this.#mutex.runExclusive(async () => {
@@ -185,8 +186,8 @@ export class RoleTracker implements Fence {
   }
 
   /**
-   * Confirms the role for a read. It also checks the state, because a switchover does not wait for the lease. @throws
-   * ApiProblem, StoreError
+   * Confirms the role for a read. It also checks the state, because a switchover does not wait for the lease.
+   * @throws ApiProblem, StoreError
    */
   async confirm(): Promise<void> {
     const entry = await this.#deps.store.get(stateKey);

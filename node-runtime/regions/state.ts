@@ -61,7 +61,10 @@ export async function readState(store: Store): Promise<{ state: VersionedState; 
   return readState(store);
 }
 
-/** Updates the state atomically with the given operations. @throws StateChangedError */
+/**
+ * Updates the state atomically with the given operations.
+ * @throws StateChangedError
+ */
 export async function writeState(
   store: Store,
   { revision, ...before }: VersionedState,
@@ -91,7 +94,10 @@ export function putHeartbeat(now: number): Operation {
   return { operation: "put", key: heartbeatKey, value: String(now) };
 }
 
-/** Stops a primary's writes. No write is committed after the position that this records. @throws StateChangedError */
+/**
+ * Stops a primary's writes. No write is committed after the position that this records.
+ * @throws StateChangedError
+ */
 export async function stopWrites(
   store: Store,
   state: VersionedState,

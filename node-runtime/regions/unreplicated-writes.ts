@@ -78,8 +78,8 @@ export async function listUnreplicated(store: Store, cursor = ""): Promise<z.out
 }
 
 /**
- * Clears the writes only if their number matches `expectedCount` and no more are being saved. @returns whether they were
- * cleared
+ * Clears the writes only if their number matches `expectedCount` and no more are being saved.
+ * @returns whether they were cleared
  */
 export async function clearUnreplicated(store: Store, expectedCount: number): Promise<boolean> {
   let [count, newest] = [0, 0];

@@ -15,7 +15,10 @@ export interface Witnessed<Value> {
 /** Both methods throw CallError if no witness with a quorum responds. */
 export interface WitnessedKey<Value> {
   read(): Promise<Witnessed<Value>>;
-  /** Writes if the key is still at that revision. @returns the new revision, or undefined if another writer was first */
+  /**
+   * Writes if the key is still at that revision.
+   * @returns the new revision, or undefined if another writer was first
+   */
   write(value: Value, revision: number): Promise<number | undefined>;
 }
 

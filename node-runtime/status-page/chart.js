@@ -142,7 +142,10 @@ export class Chart {
     this.#updateLabels(measured, time);
   }
 
-  /** @param {readonly number[]} measured @param {number | undefined} time */
+  /**
+   * @param {readonly number[]} measured
+   * @param {number | undefined} time
+   */
   #updateLabels(measured, time) {
     const { times, lines, windowMilliseconds } = this.#data;
     const { title, unit, lines: names } = this.#spec;

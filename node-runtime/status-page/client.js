@@ -28,7 +28,10 @@ export class Client {
     return this.#credential !== undefined;
   }
 
-  /** Needs no credential. A 503 response has the same body format. @returns {Promise<ApiResult<Ready>>} */
+  /**
+   * Needs no credential. A 503 response has the same body format.
+   * @returns {Promise<ApiResult<Ready>>}
+   */
   ready() {
     return this.get("/api/v1/ready", [503]);
   }
@@ -73,7 +76,10 @@ export class Client {
     return this.get("/api/v1/cluster/conditions");
   }
 
-  /** Reads the entire state of every member, so call it rarely. @returns {Promise<ApiResult<Integrity>>} */
+  /**
+   * Reads the entire state of every member, so call it rarely.
+   * @returns {Promise<ApiResult<Integrity>>}
+   */
   integrity() {
     return this.get("/api/v1/cluster/integrity");
   }
@@ -85,7 +91,8 @@ export class Client {
 
   /**
    * @template Body
-   * @param {string} path @param {readonly number[]} [extraStatuses] non-2xx statuses with the same body format
+   * @param {string} path
+   * @param {readonly number[]} [extraStatuses] non-2xx statuses with the same body format
    * @returns {Promise<ApiResult<Body>>}
    * @throws {NoResponseError}
    */
@@ -93,14 +100,22 @@ export class Client {
     return this.#send(path, extraStatuses, undefined);
   }
 
-  /** @template Body @param {string} path @param {object} body @returns {Promise<ApiResult<Body>>} @throws {NoResponseError} */
+  /**
+   * @template Body
+   * @param {string} path
+   * @param {object} body
+   * @returns {Promise<ApiResult<Body>>}
+   * @throws {NoResponseError}
+   */
   post(path, body) {
     return this.#send(path, [], JSON.stringify(body));
   }
 
   /**
    * @template Body
-   * @param {string} path @param {readonly number[]} extraStatuses @param {string | undefined} json
+   * @param {string} path
+   * @param {readonly number[]} extraStatuses
+   * @param {string | undefined} json
    * @returns {Promise<ApiResult<Body>>}
    */
   async #send(path, extraStatuses, json) {

@@ -21,7 +21,10 @@ export class ClusterPanel {
     this.#client = client;
   }
 
-  /** Fetches and renders the panel. Hides it if the node returns no cluster status. @returns {Promise<void>} */
+  /**
+   * Fetches and renders the panel. Hides it if the node returns no cluster status.
+   * @returns {Promise<void>}
+   */
   async refresh() {
     const compare = Date.now() - this.#comparedAt > integrityIntervalMs;
     const [replication, conditions, events, integrity] = await Promise.all([
@@ -45,12 +48,18 @@ export class ClusterPanel {
   }
 }
 
-/** @template Body @param {ApiResult<Body>} response */
+/**
+ * @template Body
+ * @param {ApiResult<Body>} response
+ */
 function getBody(response) {
   return response.ok ? response.body : undefined;
 }
 
-/** @param {Replication} replication @param {Integrity | undefined} integrity */
+/**
+ * @param {Replication} replication
+ * @param {Integrity | undefined} integrity
+ */
 function showMembers({ leader, term, members }, integrity) {
   setText(byId("cluster-standing"), leader === null ? "no leader" : `leader ${leader}, term ${term}`);
   render(byId("member-list"), { members, integrity }, () => [

@@ -25,7 +25,10 @@ export function showConfig(config) {
   search();
 }
 
-/** @param {string} name @param {unknown} value */
+/**
+ * @param {string} name
+ * @param {unknown} value
+ */
 function createGroup(name, value) {
   const rows = flatten(value, name).map((option) => ({
     option,

@@ -5,7 +5,9 @@ import { formatAgo, formatDateTime } from "./format.js";
 
 /**
  * @template {keyof HTMLElementTagNameMap} Tag
- * @param {Tag} tag @param {Attributes} [attributes] @param {Child[]} children
+ * @param {Tag} tag
+ * @param {Attributes} [attributes]
+ * @param {Child[]} children
  * @returns {HTMLElementTagNameMap[Tag]}
  */
 export function element(tag, attributes = {}, ...children) {
@@ -17,7 +19,9 @@ export function element(tag, attributes = {}, ...children) {
 
 /**
  * @template {keyof SVGElementTagNameMap} Tag
- * @param {Tag} tag @param {Record<string, string | number>} [attributes] @param {Child[]} children
+ * @param {Tag} tag
+ * @param {Record<string, string | number>} [attributes]
+ * @param {Child[]} children
  * @returns {SVGElementTagNameMap[Tag]}
  */
 export function svgElement(tag, attributes = {}, ...children) {
@@ -29,9 +33,9 @@ export function svgElement(tag, attributes = {}, ...children) {
 
 /**
  * Returns an element of index.html.
- *
  * @template {Element} [Kind=HTMLElement]
- * @param {string} id @param {new () => Kind} [kind]
+ * @param {string} id
+ * @param {new () => Kind} [kind]
  * @returns {Kind}
  */
 export function byId(id, kind) {
@@ -42,8 +46,8 @@ export function byId(id, kind) {
 
 /**
  * Skips unchanged text, which preserves a selection in it.
- *
- * @param {Element} target @param {string} text
+ * @param {Element} target
+ * @param {string} text
  */
 export function setText(target, text) {
   if (target.textContent !== text) target.textContent = text;
@@ -54,8 +58,8 @@ const renderedKeys = new WeakMap();
 
 /**
  * Rebuilds an element's content only if its inputs have changed, which preserves focus, selection and scroll position.
- *
- * @param {Element} target @param {unknown} inputs everything that the content depends on
+ * @param {Element} target
+ * @param {unknown} inputs everything that the content depends on
  * @param {() => Child[]} build
  */
 export function render(target, inputs, build) {
@@ -83,7 +87,9 @@ export function updateAges() {
 }
 
 /**
- * @param {readonly string[]} headings @param {readonly (readonly Child[])[]} rows @param {string} caption
+ * @param {readonly string[]} headings
+ * @param {readonly (readonly Child[])[]} rows
+ * @param {string} caption
  */
 export function table(headings, rows, caption) {
   const head = element("tr", {}, ...headings.map((heading) => element("th", { scope: "col" }, heading)));

@@ -8,8 +8,8 @@ const hiddenText = "(hidden)";
 
 /**
  * Returns every option with its full path, in config order. A list of scalars is one option.
- *
- * @param {unknown} value @param {string} [path]
+ * @param {unknown} value
+ * @param {string} [path]
  * @returns {Option[]}
  */
 export function flatten(value, path = "") {
@@ -24,8 +24,8 @@ export function flatten(value, path = "") {
 
 /**
  * Whether every word is in the path or the value.
- *
- * @param {Option} option @param {string} search
+ * @param {Option} option
+ * @param {string} search
  */
 export function matches({ path, value }, search) {
   const text = `${path} ${value}`.toLowerCase();

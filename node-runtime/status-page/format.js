@@ -86,8 +86,8 @@ export function shortId(id) {
 
 /**
  * Formats a health check detail with the unit from its name's suffix.
- *
- * @param {string} name @param {unknown} value
+ * @param {string} name
+ * @param {unknown} value
  * @returns {{ name: string, value: string }}
  */
 export function formatDetail(name, value) {

@@ -43,7 +43,10 @@ let authError = "";
 /** The requests that failed in this poll, with their reasons. @type {string[]} */
 let errors = [];
 
-/** Polls the node once. @returns {Promise<boolean>} whether the node responded */
+/**
+ * Polls the node once.
+ * @returns {Promise<boolean>} whether the node responded
+ */
 async function refresh() {
   try {
     const probe = await client.ready();
@@ -83,7 +86,10 @@ async function refreshDetails(ready) {
   if (status !== undefined) latest.status = unwrap("status", status);
 }
 
-/** Fetches the data that changes only with the process or its config. @param {Ready} ready */
+/**
+ * Fetches the data that changes only with the process or its config.
+ * @param {Ready} ready
+ */
 async function refreshStaticData({ started_at: started, config }) {
   const origin = `${started} ${config.checksum} ${config.generation} ${config.last_reload?.at ?? ""}`;
   if (origin === latest.origin) return;
@@ -96,9 +102,9 @@ async function refreshStaticData({ started_at: started, config }) {
 
 /**
  * Returns the body of a response. On an error, records the reason and returns undefined.
- *
  * @template Body
- * @param {string} label @param {ApiResult<Body>} response
+ * @param {string} label
+ * @param {ApiResult<Body>} response
  */
 function unwrap(label, response) {
   if (response.ok) return response.body;

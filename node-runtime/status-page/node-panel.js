@@ -12,7 +12,10 @@ import { formatDateTime, formatDetail, formatName, formatNumber } from "./format
  * Details
  */
 
-/** @param {Ready} ready @param {Details} details */
+/**
+ * @param {Ready} ready
+ * @param {Details} details
+ */
 export function showNodeInfo(ready, { status, nodes, version, config }) {
   const self = nodes?.nodes.find((node) => node.self);
   const placement = [self?.region, self?.zone, self?.rack].filter((part) => typeof part === "string").join(" / ");
@@ -62,7 +65,10 @@ function metricsAddress(config) {
   return `${String(monitoring["metrics_host"] ?? api?.["host"])}:${String(monitoring["metrics_port"])}/metrics`;
 }
 
-/** @param {Ready} ready @param {Health | undefined} health undefined if the node denies access */
+/**
+ * @param {Ready} ready
+ * @param {Health | undefined} health undefined if the node denies access
+ */
 export function showHealth(ready, health) {
   const reasons = [...new Set([...ready.reasons, ...(health?.reasons ?? [])])];
   render(byId("reasons"), reasons, () => reasons.map((reason) => element("li", {}, reason)));

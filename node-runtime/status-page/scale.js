@@ -2,8 +2,8 @@
 
 /**
  * Rounds the top of an axis up to 1, 2, 2.5 or 5 times a power of ten.
- *
- * @param {number} highest @param {number} minimum the minimum axis range
+ * @param {number} highest
+ * @param {number} minimum the minimum axis range
  */
 export function axisTop(highest, minimum) {
   const wanted = Math.max(highest, minimum);
@@ -40,8 +40,8 @@ export function linePath(values, times, { x, y, gap }) {
 
 /**
  * Finds the time that is nearest to `wanted`.
- *
- * @param {readonly number[]} times ascending, not empty @param {number} wanted
+ * @param {readonly number[]} times ascending, not empty
+ * @param {number} wanted
  * @returns {number} its index
  */
 export function nearest(times, wanted) {
@@ -54,8 +54,8 @@ export function nearest(times, wanted) {
 
 /**
  * Returns a third, two thirds or all of the retention, so that a recently started node's samples fill the chart.
- *
- * @param {readonly number[]} times ascending, milliseconds @param {number} retention milliseconds
+ * @param {readonly number[]} times ascending, milliseconds
+ * @param {number} retention milliseconds
  */
 export function chartWindow(times, retention) {
   const covered = (times.at(-1) ?? 0) - (times[0] ?? 0);

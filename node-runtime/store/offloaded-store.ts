@@ -19,9 +19,15 @@ export interface ReferencedValue extends Reference {
 
 /** The engine that holds offloaded values. */
 export interface Offload {
-  /** Returns undefined for a value that the engine does not have. @throws StoreUnavailableError */
+  /**
+   * Returns undefined for a value that the engine does not have.
+   * @throws StoreUnavailableError
+   */
   read(values: readonly ReferencedValue[]): Promise<(string | undefined)[]>;
-  /** Resolves when etcd has space for values that are not offloaded yet. @throws StoreUnavailableError */
+  /**
+   * Resolves when etcd has space for values that are not offloaded yet.
+   * @throws StoreUnavailableError
+   */
   admit(): Promise<void>;
 }
 

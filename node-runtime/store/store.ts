@@ -239,9 +239,9 @@ export interface Store {
 
   /**
    * Runs one transaction. Once acknowledged, it is durable and visible to every linearizable read. The `outcome` of a
-   * StoreUnavailableError indicates whether it may have been applied. @throws InvalidRequestError, DuplicateKeyError,
-   * TooManyOperationsError, KeyTooLargeError, ValueTooLargeError, TransactionTooLargeError, LeaseNotFoundError; in these
-   * cases nothing is changed
+   * StoreUnavailableError indicates whether it may have been applied.
+   * @throws InvalidRequestError, DuplicateKeyError, TooManyOperationsError, KeyTooLargeError, ValueTooLargeError,
+   *   TransactionTooLargeError, LeaseNotFoundError; in these cases nothing is changed
    */
   txn(request: TxnRequest): Promise<TxnResult>;
 
@@ -249,28 +249,34 @@ export interface Store {
    * Streams all changes of the selected keys from `fromRevision` on, in order, without gaps or duplicates, as one batch per
    * revision that touches them. The first batch is always a progress notification with the starting point (`fromRevision -
    * 1`, or the current revision). Further ones follow periodically if other keys have changed. The watch starts between this
-   * call and the first batch, and ends when the loop exits. It can be iterated only once. @throws (from the iterator)
-   * RevisionCompactedError if undelivered revisions have been compacted, in which case start over with a range;
-   * StoreClosedError if the store is closed
+   * call and the first batch, and ends when the loop exits. It can be iterated only once.
+   * @throws (from the iterator) RevisionCompactedError if undelivered revisions have been compacted, in which case
+   *   start over with a range; StoreClosedError if the store is closed
    */
   watch(options: WatchOptions): AsyncIterable<WatchBatch>;
 
   /**
    * Grants a lease. Unless it is kept alive, it expires after its TTL and its keys are deleted in one revision. Expiry uses
-   * monotonic time, and a restart of the store resets every lease to its full TTL. @param ttlMilliseconds a positive
-   * integer, at most ten years
+   * monotonic time, and a restart of the store resets every lease to its full TTL.
+   * @param ttlMilliseconds a positive integer, at most ten years
    */
   grantLease(ttlMilliseconds: number): Promise<Lease>;
 
-  /** Renews a lease to its full TTL. @throws LeaseNotFoundError if it has expired or was revoked */
+  /**
+   * Renews a lease to its full TTL.
+   * @throws LeaseNotFoundError if it has expired or was revoked
+   */
   keepAliveLease(id: LeaseId): Promise<Lease>;
 
-  /** Revokes a lease and deletes its keys. @throws LeaseNotFoundError */
+  /**
+   * Revokes a lease and deletes its keys.
+   * @throws LeaseNotFoundError
+   */
   revokeLease(id: LeaseId): Promise<{ readonly revision: number }>;
 
   /**
-   * Discards the history before `revision`. Live keys remain, and watches can start from `revision` on. @throws
-   * RevisionCompactedError at or below the compacted revision; RevisionInFutureError above the current one
+   * Discards the history before `revision`. Live keys remain, and watches can start from `revision` on.
+   * @throws RevisionCompactedError at or below the compacted revision; RevisionInFutureError above the current one
    */
   compact(revision: number): Promise<void>;
 

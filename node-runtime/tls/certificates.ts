@@ -33,7 +33,10 @@ export class CertificateFiles {
   #checking: Promise<boolean> = Promise.resolve(false);
   #lastRejection = "";
 
-  /** Reads the files and starts watching them. @throws Error that names the option and the file */
+  /**
+   * Reads the files and starts watching them.
+   * @throws Error that names the option and the file
+   */
   static async open(settings: CertificateSettings): Promise<CertificateFiles> {
     const material = await readMaterial(settings.option, settings.paths);
     return new CertificateFiles(settings, material);
@@ -63,7 +66,10 @@ export class CertificateFiles {
     return () => this.#listeners.delete(listener);
   }
 
-  /** Rereads the files. Never throws. @returns whether new certificates were applied */
+  /**
+   * Rereads the files. Never throws.
+   * @returns whether new certificates were applied
+   */
   check(): Promise<boolean> {
     this.#checking = this.#checking.then(() => this.#checkNow());
     return this.#checking;
@@ -137,7 +143,10 @@ export class CertificateSet {
     this.#now = now;
   }
 
-  /** Opens the files for one purpose, or returns those that are already open. @throws Error that names the option and the file */
+  /**
+   * Opens the files for one purpose, or returns those that are already open.
+   * @throws Error that names the option and the file
+   */
   async open({ use, option, paths }: Omit<CertificateSettings, "log" | "now">): Promise<CertificateFiles> {
     const known = this.#files.get(use);
     if (known !== undefined) return known;

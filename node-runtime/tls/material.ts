@@ -83,7 +83,10 @@ export async function readPem(option: string, path: string): Promise<Buffer> {
   }
 }
 
-/** Parses the certificates in a PEM file. @param label prefix for error messages */
+/**
+ * Parses the certificates in a PEM file.
+ * @param label prefix for error messages
+ */
 function parseChain(label: string, pem: Buffer): [X509Certificate, ...X509Certificate[]] {
   const blocks = pem.toString("latin1").match(/-----BEGIN CERTIFICATE-----[\s\S]+?-----END CERTIFICATE-----/g) ?? [];
   try {

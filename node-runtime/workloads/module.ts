@@ -23,7 +23,11 @@ export interface RestoredData {
   signal: AbortSignal;
 }
 
-/** Verifies the bulk data that the restored keys refer to. @returns a summary @throws Error that describes the damage */
+/**
+ * Verifies the bulk data that the restored keys refer to.
+ * @returns a summary
+ * @throws Error that describes the damage
+ */
 export type RestoreVerifier = (restored: RestoredData) => Promise<string>;
 
 /** `proxy` relays many small bodies and occasional large ones. `blobs` streams and caches large ones. */

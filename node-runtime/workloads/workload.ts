@@ -45,7 +45,10 @@ export interface RestorePoints {
 export interface ManagedFiles {
   /** @returns the files that a backup must contain, with paths that start with the dataset's name */
   list(): Promise<ManagedFile[]>;
-  /** Undefined if the file is optional and exists nowhere. @throws if it cannot be read */
+  /**
+   * Undefined if the file is optional and exists nowhere.
+   * @throws if it cannot be read
+   */
   read(file: ManagedFile): Promise<Uint8Array | undefined>;
 }
 
@@ -55,7 +58,10 @@ export interface ManagedFile {
   readonly isOptional?: boolean;
 }
 
-/** Sends a GET with the admin token to another region. Undefined for 410. @throws for other failures */
+/**
+ * Sends a GET with the admin token to another region. Undefined for 410.
+ * @throws for other failures
+ */
 export type RegionDownload = (path: string) => Promise<Buffer | undefined>;
 
 /** Replicated keys that a standby region is about to write. */
@@ -74,7 +80,10 @@ export interface WorkloadContext {
   nodeId: string;
   /** Returns the current config. Hot options may change between calls. */
   config: () => NodeConfig;
-  /** Subscribes to changes of hot options. @returns a function that unsubscribes */
+  /**
+   * Subscribes to changes of hot options.
+   * @returns a function that unsubscribes
+   */
   onConfig: (listener: () => void) => () => void;
   store: Store;
   /**
@@ -189,6 +198,9 @@ export interface Workload {
   repairIndex?(acceptPartialData?: boolean): Promise<{ checked: number; repaired: number }>;
   /** Serves the keyspace that the workload declares as offloaded. Undefined if this node has no engine for it. */
   readonly offload?: Offload | undefined;
-  /** Moves the workload's data off a member before it is removed. @throws ApiProblem, for example `member-draining` */
+  /**
+   * Moves the workload's data off a member before it is removed.
+   * @throws ApiProblem, for example `member-draining`
+   */
   drain?(nodeId: string): Promise<void>;
 }

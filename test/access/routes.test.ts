@@ -16,7 +16,10 @@ import {
   readOperations,
 } from "./table.ts";
 
-/** Starts a single node on loopback and stops it after the test. @returns its address */
+/**
+ * Starts a single node on loopback and stops it after the test.
+ * @returns its address
+ */
 async function startNode(t: TestContext, config: Readonly<Record<string, unknown>>): Promise<string> {
   const place = await createNodeSetup(config);
   t.after(place.remove);

@@ -220,7 +220,10 @@ export async function startMembers(t: TestContext, count: number, config: Config
   return RunningCluster.start(t, count, { system: "maif", ...config });
 }
 
-/** Starts a cache node. @returns its ID */
+/**
+ * Starts a cache node.
+ * @returns its ID
+ */
 export async function addGateway(cluster: RunningCluster, config: Config = {}): Promise<string> {
   const setup = await cluster.cluster.addSetup();
   const admission = { node_id: setup.id, address: `127.0.0.1:${setup.ports.api}`, role: "gateway" };

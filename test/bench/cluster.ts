@@ -54,7 +54,10 @@ export interface ClusterReport {
   aims: typeof aims;
 }
 
-/** Measures a three-member cluster. @param command the node executable */
+/**
+ * Measures a three-member cluster.
+ * @param command the node executable
+ */
 export async function measureCluster(seconds: number, kills: number, command: string): Promise<ClusterReport> {
   const cluster = await createCluster(3, { consensus: presetTiming });
   const setups = cluster.members.map((place) => ({ ...place, command }));
@@ -167,8 +170,8 @@ async function measureMemory(members: readonly Member[]): Promise<ClusterReport[
 }
 
 /**
- * Kills the leader node and its etcd, then writes to the other members. @returns milliseconds until a write that began after
- * the kill was acknowledged
+ * Kills the leader node and its etcd, then writes to the other members.
+ * @returns milliseconds until a write that began after the kill was acknowledged
  */
 async function killLeader(members: Member[]): Promise<number> {
   const leader = await findLeader(members);

@@ -119,7 +119,10 @@ export interface FaultToleranceReport {
   within: boolean;
 }
 
-/** Measures a single node, then three members. @param seconds a quarter of each measurement's duration */
+/**
+ * Measures a single node, then three members.
+ * @param seconds a quarter of each measurement's duration
+ */
 export async function measureFaultTolerance(seconds: number): Promise<FaultToleranceReport> {
   const folder = await mkdtemp(join(tmpdir(), "quorumkit-backups-"));
   try {

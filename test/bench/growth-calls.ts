@@ -44,7 +44,10 @@ function createIndexSequence(size: number): () => number {
   return () => (count++ * 7_919) % size;
 }
 
-/** Fills a node with `size` pending tasks, `size` keys and about as many operations log records. @returns the read-only calls */
+/**
+ * Fills a node with `size` pending tasks, `size` keys and about as many operations log records.
+ * @returns the read-only calls
+ */
 export async function fill(node: GrowthNode, size: number): Promise<Call[]> {
   const running = 100;
   const ids: string[] = [];

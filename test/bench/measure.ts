@@ -36,7 +36,8 @@ export interface Measurement extends Load {
 export type Generator = "load.ts" | "raw-load.ts";
 
 /**
- * Runs a load with the clients spread over the addresses. @param kind `unique` writes a new value each time (only `load.ts`)
+ * Runs a load with the clients spread over the addresses.
+ * @param kind `unique` writes a new value each time (only `load.ts`)
  * @param core the core to pin the clients to, if any
  */
 export async function measure(

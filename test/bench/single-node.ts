@@ -18,7 +18,10 @@ export interface SingleNodeReport {
   aims: typeof aims;
 }
 
-/** Measures startup time, load and memory. @param command the node executable */
+/**
+ * Measures startup time, load and memory.
+ * @param command the node executable
+ */
 export async function measureSingleNode(seconds: number, command: string): Promise<SingleNodeReport> {
   const place = { ...(await createNodeSetup()), command };
   const bare = await startBareServer();

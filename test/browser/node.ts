@@ -34,7 +34,10 @@ export class NodeProcess {
     await this.#setup.remove();
   }
 
-  /** Sends a POST request. @throws Error with the response body unless the request succeeds */
+  /**
+   * Sends a POST request.
+   * @throws Error with the response body unless the request succeeds
+   */
   async call(path: string, body: unknown): Promise<Record<string, unknown>> {
     const headers = { "content-type": "application/json" };
     const response = await fetch(`${this.url}${path}`, { method: "POST", headers, body: JSON.stringify(body) });

@@ -17,7 +17,10 @@ interface Written {
   outcome: string | undefined;
 }
 
-/** Creates keys concurrently through all nodes until a write is rejected. @returns the last writes */
+/**
+ * Creates keys concurrently through all nodes until a write is rejected.
+ * @returns the last writes
+ */
 async function fill(nodes: RunningCluster, prefix: string, concurrency: number): Promise<Written[]> {
   const headers = { "if-none-match": "*" };
   for (let round = 0; round < 500; round += 1) {

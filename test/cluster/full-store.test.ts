@@ -12,7 +12,10 @@ interface Scenario {
   /** Returns the node's config. */
   configure?: (t: TestContext) => Promise<Record<string, Record<string, unknown>>>;
   write: (send: Send, index: number) => ReturnType<Send>;
-  /** Returns the requests that empty the store. @param written the responses to the accepted writes */
+  /**
+   * Returns the requests that empty the store.
+   * @param written the responses to the accepted writes
+   */
   listDeletions: (written: readonly { id?: string; key?: string }[]) => Parameters<Send>[];
 }
 

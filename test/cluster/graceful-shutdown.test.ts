@@ -33,7 +33,10 @@ async function put(url: string, agent: http.Agent) {
   return { status: response.statusCode, headers: response.headers, code };
 }
 
-/** Writes over one keep-alive connection, without retries, until a request fails. @returns how it ended */
+/**
+ * Writes over one keep-alive connection, without retries, until a request fails.
+ * @returns how it ended
+ */
 async function write(url: string, agent: http.Agent, prefix: string, pause: number, acknowledged: string[]) {
   let connection: string | undefined;
   for (let count = 0; ; count += 1) {

@@ -26,7 +26,10 @@ function code(before: string, offset: number, after: string): Buffer {
 /** Restores the clock of a process. */
 export type Undo = () => Promise<void>;
 
-/** Steps the clock of a process forward or back by whole seconds. @throws Error if this host does not support it */
+/**
+ * Steps the clock of a process forward or back by whole seconds.
+ * @throws Error if this host does not support it
+ */
 export async function stepClock(pid: number, seconds: number): Promise<Undo> {
   if (process.arch !== "x64") throw new Error(`clocks of processes are stepped on x64 only; this is ${process.arch}`);
   const vdso = await findVdso(pid);

@@ -82,7 +82,10 @@ function databasePath(member: Member): string {
   return join(member.dataDirectory, "etcd", "member", "snap", "db");
 }
 
-/** Flips random bytes in a range. @returns how many */
+/**
+ * Flips random bytes in a range.
+ * @returns how many
+ */
 async function flip(path: string, random: Random, count: number, [from, to]: [number, number]): Promise<number> {
   const file = await open(path, "r+");
   try {

@@ -95,7 +95,10 @@ async function startNeighbour(group: MemoryGroup): Promise<{ kill: (signal: Node
   return child;
 }
 
-/** Restarts a killed node, like a service supervisor. @returns a phrase for the notes */
+/**
+ * Restarts a killed node, like a service supervisor.
+ * @returns a phrase for the notes
+ */
 async function restartIfKilled(cluster: Cluster, member: Member): Promise<string> {
   if ((await cluster.processes(member, "node")).length > 0) return ", the node lived on";
   await cluster.launch(member);

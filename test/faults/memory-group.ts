@@ -47,7 +47,10 @@ export class MemoryGroup {
     this.processesFile = join(directory, "cgroup.procs");
   }
 
-  /** Creates a group without a limit. @throws Error if the host has no memory cgroups or the user lacks permission */
+  /**
+   * Creates a group without a limit.
+   * @throws Error if the host has no memory cgroups or the user lacks permission
+   */
   static async create(name: string): Promise<MemoryGroup> {
     const layout = await detectLayout();
     await removeLeftovers(layout.root);

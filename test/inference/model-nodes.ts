@@ -32,7 +32,10 @@ export interface ModelNode {
   start: () => Promise<void>;
 }
 
-/** Starts a node that stops with the test. @param preload model names */
+/**
+ * Starts a node that stops with the test.
+ * @param preload model names
+ */
 export async function startModelNode(
   t: Pick<TestContext, "after">,
   { nodeId, store, others, preload = [] }: { nodeId: string; store: Store; others: ModelNode[]; preload?: string[] },

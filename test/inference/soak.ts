@@ -64,7 +64,10 @@ const kinds = [
 ];
 type Kind = (typeof kinds)[number];
 
-/** Runs the traffic. @throws if the node exits */
+/**
+ * Runs the traffic.
+ * @throws if the node exits
+ */
 export async function soak({ seconds, rate = defaultRate }: SoakOptions): Promise<SoakReport> {
   const behaviour = {
     models: [{ name: "tiny:latest" }],
@@ -137,7 +140,10 @@ async function sendTraffic(url: string, seconds: number, rate: number): Promise<
   return outcomes;
 }
 
-/** Sends one request. @returns its status or outcome */
+/**
+ * Sends one request.
+ * @returns its status or outcome
+ */
 async function sendRequest(url: string, kind: Kind, number: number): Promise<string> {
   const abort = new AbortController();
   const messages = [{ role: "user", content: `question ${number % 5_000}` }];

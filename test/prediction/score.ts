@@ -200,7 +200,10 @@ function formatNumber(value: number | null, digits: number): string {
   return value === null ? "-" : value.toFixed(digits);
 }
 
-/** Extracts the summary from the document. @throws if its markers are missing */
+/**
+ * Extracts the summary from the document.
+ * @throws if its markers are missing
+ */
 export function extractSummary(text: string): string {
   const [from, to] = [text.indexOf(begin), text.indexOf(end)];
   if (from === -1 || to < from) throw new Error(`docs/benchmarks.md must contain the lines ${begin} and ${end}`);

@@ -60,7 +60,10 @@ export class DisasterRecovery {
     await this.project.write(stack, { cluster: layer(config["quorumkit:cluster"], { backup }, changes) });
   }
 
-  /** Runs the commands under a heading, which must succeed. @returns their output */
+  /**
+   * Runs the commands under a heading, which must succeed.
+   * @returns their output
+   */
   runSection(heading: string): Promise<string> {
     return this.#run(block(heading, "sh"));
   }

@@ -21,7 +21,10 @@ export async function unmountDisk(directory: string): Promise<void> {
   await tryRun("umount", ["--lazy", directory]);
 }
 
-/** Fills a disk completely. @returns a function that frees the space again */
+/**
+ * Fills a disk completely.
+ * @returns a function that frees the space again
+ */
 export async function fillDisk(directory: string): Promise<() => Promise<void>> {
   const filler = join(directory, "filler");
   const { bavail: blocks, bsize } = await statfs(directory);
@@ -47,7 +50,11 @@ async function exists(pid: number): Promise<boolean> {
   );
 }
 
-/** Delays every fsync of a process, or only those of one file. @param delay in ms @returns a function that ends the delay */
+/**
+ * Delays every fsync of a process, or only those of one file.
+ * @param delay in ms
+ * @returns a function that ends the delay
+ */
 export async function slowSyncs(pid: number, delay: number, file?: string): Promise<() => Promise<void>> {
   await ensureDebianPackages(["strace"]);
   const calls = "fsync,fdatasync";

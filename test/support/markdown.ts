@@ -36,7 +36,10 @@ export function readSteps(page: string): Step[] {
   return parseSteps(readFileSync(join(root, page), "utf8"));
 }
 
-/** Returns the content of each `sh` code block. @param page relative to the repository */
+/**
+ * Returns the content of each `sh` code block.
+ * @param page relative to the repository
+ */
 export function readShellBlocks(page: string): string[] {
   return readSteps(page).map(({ commands }) => commands);
 }

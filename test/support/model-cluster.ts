@@ -16,7 +16,10 @@ export interface ChatResponse {
   backend: string;
 }
 
-/** Sends a chat request. @throws AssertionError with the response if it is not valid */
+/**
+ * Sends a chat request.
+ * @throws AssertionError with the response if it is not valid
+ */
 export async function chat(address: string, model: string): Promise<ChatResponse> {
   const response = await fetch(`${address}/api/chat`, {
     method: "POST",
@@ -52,7 +55,10 @@ export async function provideModel(t: TestContext, stack: Stack, address: string
   t.diagnostic(`${model} was answered by ${backend}`);
 }
 
-/** Waits until `count` nodes have a copy of the model. @returns their ids, sorted */
+/**
+ * Waits until `count` nodes have a copy of the model.
+ * @returns their ids, sorted
+ */
 export function waitForCopies(address: string, model: string, count: number): Promise<string[]> {
   return until(`${count} copies of ${model}`, 180_000, async () => {
     const response = await fetch(`${address}/api/v1/inference/models`);
@@ -75,7 +81,8 @@ export function waitForHealthyBackends(address: string, count: number): Promise<
 
 /**
  * Kills the model server that responded last, and checks that all further requests succeed. The model must have a copy
- * elsewhere. @param kill kills the model server of the node with that id
+ * elsewhere.
+ * @param kill kills the model server of the node with that id
  */
 export async function assertSurvivesBackendLoss(
   t: TestContext,

@@ -17,7 +17,10 @@ export interface NodeClient {
   task: (id: string) => Promise<{ id: string; status: string; payload: unknown }>;
 }
 
-/** @param address for example `http://127.0.0.1:8080` @param token a credential that the node accepts */
+/**
+ * @param address for example `http://127.0.0.1:8080`
+ * @param token a credential that the node accepts
+ */
 export function createNodeClient(address: string, token: string): NodeClient {
   const request = async <Body>(method: string, path: string, body?: unknown): Promise<Body> => {
     const response = await fetch(`${address}${path}`, {

@@ -94,8 +94,9 @@ export interface ProgramLocation {
 }
 
 /**
- * Starts a Prometheus and waits until it is ready. It is stopped after the test. @param config builds prometheus.yml from
- * its address and folder @param files additional files by name, for example `rules/cluster.yaml`
+ * Starts a Prometheus and waits until it is ready. It is stopped after the test.
+ * @param config builds prometheus.yml from its address and folder
+ * @param files additional files by name, for example `rules/cluster.yaml`
  */
 export async function startPrometheus(
   test: Pick<TestContext, "after">,

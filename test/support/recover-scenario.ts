@@ -57,7 +57,10 @@ export class RecoverScenario {
     assert.ok(printed.includes(text), printed);
   }
 
-  /** Runs the `quorumkit recover` commands of a page under docs/. @returns their output */
+  /**
+   * Runs the `quorumkit recover` commands of a page under docs/.
+   * @returns their output
+   */
   async runPageCommands(t: TestContext, page: string): Promise<string> {
     const text = await readFile(join(root, "docs", page), "utf8");
     const commands = [...text.matchAll(/^ *npx quorumkit (recover .*)$/gm)].map(([, command = ""]) => command);

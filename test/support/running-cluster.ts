@@ -400,7 +400,10 @@ export class RunningCluster {
     }
   }
 
-  /** Stops a node gracefully. @returns its exit code */
+  /**
+   * Stops a node gracefully.
+   * @returns its exit code
+   */
   async stop(id: string): Promise<number | string> {
     const node = this.#node(id);
     node.process.kill("SIGTERM");

@@ -49,7 +49,10 @@ const startMilliseconds = 30_000;
 const keptCharacters = 20_000;
 const owner: Credentials = { accessKeyId: "test-owner", secretAccessKey: "test-owner-secret" };
 
-/** Starts a server and waits until it responds. @throws Error with its output if it does not start */
+/**
+ * Starts a server and waits until it responds.
+ * @throws Error with its output if it does not start
+ */
 export async function startS3Server({
   directory,
   host = "127.0.0.1",

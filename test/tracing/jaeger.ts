@@ -38,7 +38,10 @@ export interface Jaeger {
   stop: () => Promise<void>;
 }
 
-/** @param otlpPort by default a free one @param otlpHost the address on which it receives spans */
+/**
+ * @param otlpPort by default a free one
+ * @param otlpHost the address on which it receives spans
+ */
 export async function startJaeger(
   t: Pick<TestContext, "after">,
   otlpPort?: number,

@@ -41,7 +41,10 @@ export class ApiClient {
     return this.addresses.map((address) => new ApiClient([address], this.#ca, this.#credential));
   }
 
-  /** Returns the body of the response, which must be successful. @param path below /api/v1/ */
+  /**
+   * Returns the body of the response, which must be successful.
+   * @param path below /api/v1/
+   */
   async request<Body>(method: string, path: string, body?: unknown): Promise<Body> {
     const options = { method, body, agent: this.agent, headers: { authorization: `Bearer ${this.#credential}` } };
     const response = await until(`a member responds to ${method} ${path}`, 20_000, async () => {

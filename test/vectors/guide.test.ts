@@ -43,7 +43,11 @@ const commands: [string, RegExp][] = [
   ["curl -s http://localhost/admin/cluster/sync-status", /node-1/],
 ];
 
-/** @param entry what the guide calls `localhost` @param node what it calls `localhost:8080` @param token sent with every request */
+/**
+ * @param entry what the guide calls `localhost`
+ * @param node what it calls `localhost:8080`
+ * @param token sent with every request
+ */
 async function createShell(t: TestContext, entry: string, node: string, token?: string) {
   const cwd = folderFor(t);
   await writeFile(join(cwd, ".curlrc"), token === undefined ? "" : `oauth2-bearer = ${token}\n`);

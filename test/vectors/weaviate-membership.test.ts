@@ -9,7 +9,10 @@ import { assertFound, batchOf, documentOf, GrapeCluster, seedsOf, untilRedundant
 
 const initial = Array.from({ length: 500 }, (_, seed) => seed);
 
-/** Searches for old documents until the test ends. @returns the counts so far */
+/**
+ * Searches for old documents until the test ends.
+ * @returns the counts so far
+ */
 function searchContinuously(t: TestContext, cluster: GrapeCluster, id: string) {
   const counts = { found: 0, failed: 0, wrong: 0 };
   const stop = new AbortController();

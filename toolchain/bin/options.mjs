@@ -11,7 +11,8 @@ import { Problem, runMain } from "../installer/problem.mjs";
 
 /**
  * Prints the help if requested, and otherwise runs `work`. Reports an unknown or malformed option by name.
- * @param {Command} command @param {(values: Values, positionals: string[]) => Promise<number>} work returns the exit code
+ * @param {Command} command
+ * @param {(values: Values, positionals: string[]) => Promise<number>} work returns the exit code
  */
 export function runCommand(command, work) {
   return runMain(async () => {
@@ -22,7 +23,10 @@ export function runCommand(command, work) {
   });
 }
 
-/** @param {Command} command @returns {{ values: Values, positionals: string[] }} */
+/**
+ * @param {Command} command
+ * @returns {{ values: Values, positionals: string[] }}
+ */
 function readOptions({ name, options, positionals: allowPositionals = false }) {
   const step = `Parsing the options of ${name}`;
   /** @type {{ values: Values, positionals: string[] }} */

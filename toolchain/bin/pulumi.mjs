@@ -22,7 +22,10 @@ const backendlessCommands = new Set([
 /** Commands that run the program, and therefore the provider plugins. */
 const providerCommands = new Set(["up", "update", "preview", "destroy", "refresh", "import", "watch"]);
 
-/** @param {string[]} args @returns {string | undefined} */
+/**
+ * @param {string[]} args
+ * @returns {string | undefined}
+ */
 function parseStackFlag(args) {
   for (const [index, arg] of args.entries()) {
     if (arg === "--stack" || arg === "-s") return args[index + 1];
@@ -31,7 +34,10 @@ function parseStackFlag(args) {
   return undefined;
 }
 
-/** @param {string} cli @param {NodeJS.ProcessEnv} env */
+/**
+ * @param {string} cli
+ * @param {NodeJS.ProcessEnv} env
+ */
 async function getSelectedStack(cli, env) {
   const result = await capture(cli, ["stack", "--show-name", "--non-interactive"], { env });
   return result.code === 0 ? result.stdout.trim() : undefined;

@@ -7,7 +7,11 @@ import { root } from "../installer/environment.mjs";
 import { capture } from "../installer/process.mjs";
 import { temporaryFolder } from "../testing/temporary.mjs";
 
-/** @param {string} name @param {string[]} args @param {NodeJS.ProcessEnv} [env] */
+/**
+ * @param {string} name
+ * @param {string[]} args
+ * @param {NodeJS.ProcessEnv} [env]
+ */
 function run(name, args, env = process.env) {
   return capture(process.execPath, [join(root, "toolchain", "bin", name), ...args], { env, timeout: 60_000 });
 }
@@ -72,7 +76,10 @@ test("npm test and npm run test:system: reject an unknown name and list the vali
   assert.match(part.stderr, /choose from: properties, store, cluster/);
 });
 
-/** Simulates a host without Pulumi, Go or network. @param {import("node:test").TestContext} context */
+/**
+ * Simulates a host without Pulumi, Go or network.
+ * @param {import("node:test").TestContext} context
+ */
 function createBareHost(context) {
   const folder = temporaryFolder(context, {
     "offline.mjs":

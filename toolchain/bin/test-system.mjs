@@ -22,7 +22,10 @@ Each run prints its random seed; set TEST_SEED to reproduce it. With CI=true, a 
 
 /** @typedef {import("../testing/run-phase.mjs").Phase} Phase */
 
-/** @param {string[]} args @returns {Promise<string[]>} the lines that git prints */
+/**
+ * @param {string[]} args
+ * @returns {Promise<string[]>} the lines that git prints
+ */
 async function git(...args) {
   const result = await capture("git", args, { cwd: root });
   if (result.code === 0) return result.stdout.split("\n").filter(Boolean);
@@ -42,7 +45,11 @@ async function listChangedFiles() {
   return [...(await git("diff", "--name-only", base)), ...(await git("ls-files", "--others", "--exclude-standard"))];
 }
 
-/** @param {Phase[]} parts @param {string[]} names of parts and files @returns {Phase[]} */
+/**
+ * @param {Phase[]} parts
+ * @param {string[]} names of parts and files
+ * @returns {Phase[]}
+ */
 function selectParts(parts, names) {
   const files = names.filter((name) => existsSync(name) && name.endsWith(".ts"));
   const unknown = names.filter((name) => !files.includes(name) && !parts.some((part) => part.name === name));

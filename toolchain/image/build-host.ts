@@ -7,7 +7,10 @@ const systems: Readonly<Record<string, string>> = { darwin: "macOS", win32: "Win
 
 const released = "install the package of a release, which needs no build: see docs/installing.md";
 
-/** @param architecture of the hosts that will run the images. Default: any. @throws Problem with remedies */
+/**
+ * @param architecture of the hosts that will run the images. Default: any.
+ * @throws Problem with remedies
+ */
 export function checkBuildHost(
   architecture?: Architecture,
   { platform, arch }: { platform: string; arch: string } = process,

@@ -31,7 +31,10 @@ export interface BuiltImage {
   layers: string[];
 }
 
-/** Builds one image. @throws Problem with remedies */
+/**
+ * Builds one image.
+ * @throws Problem with remedies
+ */
 export async function buildImage(request: BuildRequest): Promise<BuiltImage> {
   const { target, context, host, fresh = false, onProgress } = request;
   const name = request.name ?? imageNames()[target];

@@ -32,7 +32,10 @@ export interface ImagesResult {
   references: Partial<Record<ImageTarget, string>>;
 }
 
-/** Checks that this host can run {@link provideImages} with a registry. @throws Problem with remedies */
+/**
+ * Checks that this host can run {@link provideImages} with a registry.
+ * @throws Problem with remedies
+ */
 export async function checkImageTools(architecture: Architecture): Promise<void> {
   if (releasedImages === undefined) {
     checkBuildHost(architecture);
@@ -90,7 +93,10 @@ export async function buildImages(request: ImagesRequest): Promise<ImagesResult>
   }
 }
 
-/** Builds the images that a stack's containers need and that their engine lacks. @param text the stack file, or the program */
+/**
+ * Builds the images that a stack's containers need and that their engine lacks.
+ * @param text the stack file, or the program
+ */
 export async function buildMissingImages(text: string): Promise<void> {
   // A stack that names images supplies its own, and Docker pulls those of a release.
   if (releasedImages !== undefined || /\bimage["']?\s*:/.test(text)) return;

@@ -27,7 +27,10 @@ export function checkRegistryName(name: string): void {
   ]);
 }
 
-/** Pushes an image to `<registry>/<target>` and returns its reference by digest. @throws Problem with remedies */
+/**
+ * Pushes an image to `<registry>/<target>` and returns its reference by digest.
+ * @throws Problem with remedies
+ */
 export async function pushImage(
   image: BuiltImage,
   target: ImageTarget,
@@ -53,7 +56,10 @@ export async function pushImage(
   }
 }
 
-/** Installs crane, and checks that this host can read an image. @throws Problem with remedies */
+/**
+ * Installs crane, and checks that this host can read an image.
+ * @throws Problem with remedies
+ */
 export async function checkSourceImage(source: string): Promise<void> {
   const { code, stderr } = await capture(await ensureCrane(), ["manifest", source], { timeout: 120_000 });
   if (code === 0) return;

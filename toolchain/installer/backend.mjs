@@ -11,7 +11,8 @@ const pulumiCloudUrl = "https://api.pulumi.com";
 
 /**
  * Returns the URL of the state backend set by the environment or by `pulumi login`, if any.
- * @param {NodeJS.ProcessEnv} env @returns {string | undefined}
+ * @param {NodeJS.ProcessEnv} env
+ * @returns {string | undefined}
  */
 export function getConfiguredBackend(env = process.env) {
   if (env.PULUMI_BACKEND_URL) return env.PULUMI_BACKEND_URL;
@@ -25,7 +26,10 @@ export function getConfiguredBackend(env = process.env) {
   return current || (env.PULUMI_ACCESS_TOKEN ? pulumiCloudUrl : undefined);
 }
 
-/** @param {string} url @returns {boolean} whether it is a Pulumi service, which manages the encryption keys */
+/**
+ * @param {string} url
+ * @returns {boolean} whether it is a Pulumi service, which manages the encryption keys
+ */
 export function isServiceBackend(url) {
   return /^https?:/.test(url);
 }
@@ -37,7 +41,8 @@ export function passphraseFile(env = process.env) {
 
 /**
  * Creates the file with a random passphrase, readable only by its owner, unless it exists.
- * @param {string} file @returns {boolean} whether this call created it
+ * @param {string} file
+ * @returns {boolean} whether this call created it
  */
 export function ensurePassphrase(file) {
   if (existsSync(file)) return false;
@@ -59,7 +64,9 @@ export function ensurePassphrase(file) {
 /**
  * Ensures a backend and, if secrets are encrypted locally, a passphrase. The defaults are a local file backend and a
  * generated passphrase.
- * @param {string} cli @param {(message: string) => void} log @param {NodeJS.ProcessEnv} env
+ * @param {string} cli
+ * @param {(message: string) => void} log
+ * @param {NodeJS.ProcessEnv} env
  * @returns {Promise<NodeJS.ProcessEnv>} the variables to add for Pulumi
  */
 export async function prepareBackend(cli, log, env = process.env) {

@@ -39,7 +39,10 @@ test("the passphrase is random, readable only by its owner, and generated once",
   assert.deepEqual(readdirSync(join(file, "..")), ["passphrase"]);
 });
 
-/** A CLI that records its arguments. @param {import("node:test").TestContext} context */
+/**
+ * A CLI that records its arguments.
+ * @param {import("node:test").TestContext} context
+ */
 function recordingCli(context) {
   const folder = temporaryFolder(context, { pulumi: '#!/bin/sh\necho "$@" >> "$(dirname "$0")/calls"\n', calls: "" });
   return { cli: join(folder, "pulumi"), calls: () => readFileSync(join(folder, "calls"), "utf8") };

@@ -19,12 +19,18 @@ import { setTimeout as sleep } from "node:timers/promises";
 const lockStaleAfterMs = 30_000;
 const lockRefreshMs = 5_000;
 
-/** @param {NodeJS.ProcessEnv} env @returns {string} the cache folder for downloaded and built tools */
+/**
+ * @param {NodeJS.ProcessEnv} env
+ * @returns {string} the cache folder for downloaded and built tools
+ */
 export function toolsDirectory(env = process.env) {
   return join(env.XDG_CACHE_HOME || join(homedir(), ".cache"), "quorumkit", "tools");
 }
 
-/** @param {string} folder @returns {string[]} all files under it, in a deterministic order */
+/**
+ * @param {string} folder
+ * @returns {string[]} all files under it, in a deterministic order
+ */
 function listFiles(folder) {
   return readdirSync(folder, { withFileTypes: true })
     .flatMap((entry) => (entry.isDirectory() ? listFiles(join(folder, entry.name)) : [join(folder, entry.name)]))
@@ -33,7 +39,8 @@ function listFiles(folder) {
 
 /**
  * Computes a cache key from the inputs of a build. It does not depend on the location of the folders.
- * @param {string[]} folders whose files are hashed @param {string[]} settings flags, versions, platform
+ * @param {string[]} folders whose files are hashed
+ * @param {string[]} settings flags, versions, platform
  * @returns {string} 16 hexadecimal digits
  */
 export function contentKey(folders, settings) {
@@ -52,7 +59,8 @@ export function contentKey(folders, settings) {
 /**
  * Creates a folder atomically: `fill` writes to a temporary folder, which is then renamed. If a concurrent run has created
  * the folder first, that one is kept.
- * @param {string} directory @param {(temporary: string) => Promise<void>} fill
+ * @param {string} directory
+ * @param {(temporary: string) => Promise<void>} fill
  */
 export async function publishDirectory(directory, fill) {
   mkdirSync(dirname(directory), { recursive: true });
@@ -69,7 +77,10 @@ export async function publishDirectory(directory, fill) {
   }
 }
 
-/** @param {string} file @returns {{ pid: number, stale: boolean } | undefined} */
+/**
+ * @param {string} file
+ * @returns {{ pid: number, stale: boolean } | undefined}
+ */
 function readLock(file) {
   try {
     const { pid, host } = JSON.parse(readFileSync(file, "utf8"));
@@ -92,8 +103,10 @@ function readLock(file) {
  * Runs `work` while holding the lock file, so that two runs do not build the same tool. The lock only saves work: {@link
  * publishDirectory} is correct without it, so a stale lock is simply removed.
  * @template T
- * @param {string} file @param {(pid: number) => void} onWait called once with the owner's pid
- * @param {() => Promise<T>} work @returns {Promise<T>}
+ * @param {string} file
+ * @param {(pid: number) => void} onWait called once with the owner's pid
+ * @param {() => Promise<T>} work
+ * @returns {Promise<T>}
  */
 export async function withLock(file, onWait, work) {
   mkdirSync(dirname(file), { recursive: true });

@@ -4,8 +4,9 @@ import { createInterface } from "node:readline";
 /**
  * Prints the lines and, on a terminal, asks whether to continue. The default is no. Without a terminal the result is
  * yes, because scripts rely on that.
- *
- * @param {readonly string[]} lines @param {boolean} yes skips the question @returns {Promise<boolean>}
+ * @param {readonly string[]} lines
+ * @param {boolean} yes skips the question
+ * @returns {Promise<boolean>}
  */
 export async function confirm(lines, yes) {
   const output = !yes && process.stdin.isTTY && [process.stderr, process.stdout].find(({ isTTY }) => isTTY);

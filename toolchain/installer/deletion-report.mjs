@@ -8,8 +8,8 @@ import { style } from "./terminal.mjs";
 
 /**
  * What `stop` would do, for the summary of `start`.
- *
- * @param {readonly import("./deletion.mjs").StateResource[]} resources @returns {string} empty if there is nothing to say
+ * @param {readonly import("./deletion.mjs").StateResource[]} resources
+ * @returns {string} empty if there is nothing to say
  */
 export function describeStop(resources, exists = existsSync) {
   if (resources.some(({ protect }) => protect)) return "blocked while resources are protected";
@@ -28,8 +28,9 @@ function abbreviate([first, ...others]) {
 
 /**
  * The report after `pulumi destroy` has succeeded.
- *
- * @param {string} stack @param {Impact} planned @param {string} start the command that starts the stack again
+ * @param {string} stack
+ * @param {Impact} planned
+ * @param {string} start the command that starts the stack again
  */
 export function describeStopped(stack, planned, start, exists = existsSync) {
   // The provider leaves a node and its directory alone if a different resource has adopted them.
@@ -50,7 +51,11 @@ export function describeStopped(stack, planned, start, exists = existsSync) {
   return [headline, ...section("Its data is kept in:", kept), again].join("\n");
 }
 
-/** @param {Impact} impact @param {"planned" | "done"} stage @returns {string[]} lines */
+/**
+ * @param {Impact} impact
+ * @param {"planned" | "done"} stage
+ * @returns {string[]} lines
+ */
 export function describeImpact({ deleted, kept, foreign, unknown, unmanaged }, stage) {
   const are = stage === "planned" ? "will be" : "were";
   const locations = deleted.map(({ location, advice }) =>
@@ -66,7 +71,11 @@ export function describeImpact({ deleted, kept, foreign, unknown, unmanaged }, s
   ];
 }
 
-/** @param {string} title @param {readonly string[]} items @returns {string[]} */
+/**
+ * @param {string} title
+ * @param {readonly string[]} items
+ * @returns {string[]}
+ */
 export function section(title, items) {
   return items.length === 0 ? [] : [title, ...items.map((item) => `  - ${item}`)];
 }

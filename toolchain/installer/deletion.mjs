@@ -20,8 +20,8 @@ export const workloadTypes = /:(?:NodeProcess|NodeUnit|Container|StatefulSet|Dep
 
 /**
  * Call it before the deletion: it checks which directories exist.
- *
- * @param {readonly StateResource[]} resources those to be deleted @returns {Impact}
+ * @param {readonly StateResource[]} resources those to be deleted
+ * @returns {Impact}
  */
 export function assessDeletion(resources, exists = existsSync) {
   const managed = resources.filter(isManaged);
@@ -58,7 +58,10 @@ export function assessDeletion(resources, exists = existsSync) {
   };
 }
 
-/** Whether the operator has to be asked. @param {Impact} impact */
+/**
+ * Whether the operator has to be asked.
+ * @param {Impact} impact
+ */
 export function isDestructive({ deleted, foreign, unknown }) {
   return deleted.length + foreign.length + unknown.length > 0;
 }
@@ -68,7 +71,10 @@ export function describeResource({ urn, type }) {
   return `${parseUrn(urn).name} (${type})`;
 }
 
-/** Components, providers and resources that were only read have nothing to delete. @param {StateResource} resource */
+/**
+ * Components, providers and resources that were only read have nothing to delete.
+ * @param {StateResource} resource
+ */
 export function isManaged({ custom, external, type }) {
   return custom === true && external !== true && !type.startsWith("pulumi:providers:");
 }
@@ -83,13 +89,20 @@ export function isOwned({ urn, type, parent = "" }) {
   return type.startsWith("quorumkit:") || (isChild && parseUrn(urn).name.startsWith(`${parseUrn(parent).name}-`));
 }
 
-/** @param {StoredData} data @param {StateResource} resource @returns {StoredData & { resource: StateResource }} */
+/**
+ * @param {StoredData} data
+ * @param {StateResource} resource
+ * @returns {StoredData & { resource: StateResource }}
+ */
 function withOptions(data, resource) {
   if (resource.retainOnDelete) return { ...data, resource, onDelete: "kept" };
   return { ...data, resource, onDelete: resource.deletedWith ? "unknown" : data.onDelete };
 }
 
-/** @param {StateResource} resource @returns {string[]} */
+/**
+ * @param {StateResource} resource
+ * @returns {string[]}
+ */
 function describeUncertainty(resource) {
   const name = describeResource(resource);
   if (resource.deletedWith)
@@ -100,8 +113,8 @@ function describeUncertainty(resource) {
 
 /**
  * Nodes keep a copy of the generated password in their data directory, so it is lost only together with the data.
- *
- * @param {StateResource} token @param {readonly (StoredData & { resource: StateResource })[]} kept
+ * @param {StateResource} token
+ * @param {readonly (StoredData & { resource: StateResource })[]} kept
  */
 function lostBackupPassword({ urn, type, parent, inputs }, kept) {
   const isGenerated = type === "quorumkit:security:RandomToken" && inputs?.given === undefined;
@@ -112,12 +125,20 @@ function lostBackupPassword({ urn, type, parent, inputs }, kept) {
   return [{ location, advice: "Save it first: `pulumi stack export --show-secrets` shows it." }];
 }
 
-/** Members share their backup location. @template {StoredData} Data @param {readonly Data[]} data @returns {Data[]} */
+/**
+ * Members share their backup location.
+ * @template {StoredData} Data
+ * @param {readonly Data[]} data
+ * @returns {Data[]}
+ */
 function distinct(data) {
   return [...new Map(data.map((each) => [`${each.path} ${each.location}`, each])).values()];
 }
 
-/** @param {string} urn @returns {{ type: string, name: string }} */
+/**
+ * @param {string} urn
+ * @returns {{ type: string, name: string }}
+ */
 export function parseUrn(urn) {
   const [, , types = "", ...name] = urn.split("::");
   return { type: types.split("$").at(-1) ?? "", name: name.join("::") };

@@ -18,7 +18,10 @@ import { capture } from "./process.mjs";
 /** The timeout for the response, and then for each further chunk. */
 const idleTimeoutMs = 20_000;
 
-/** @param {unknown} error @returns {string} the message, with the cause behind fetch's "fetch failed" */
+/**
+ * @param {unknown} error
+ * @returns {string} the message, with the cause behind fetch's "fetch failed"
+ */
 function describeFetchError(error) {
   if (!(error instanceof Error)) return String(error);
   const cause = error.cause instanceof Error ? error.cause.message || /** @type {any} */ (error.cause).code : "";
@@ -26,7 +29,8 @@ function describeFetchError(error) {
 }
 
 /**
- * @param {string} url @param {(response: Response, resetTimeout: () => void) => Promise<void>} read
+ * @param {string} url
+ * @param {(response: Response, resetTimeout: () => void) => Promise<void>} read
  */
 async function get(url, read) {
   const controller = new AbortController();
@@ -50,7 +54,9 @@ async function get(url, read) {
 
 /**
  * Finds a file's SHA-256 in a checksums file, which has `<hex> <name>` lines or a single bare checksum.
- * @param {string} text @param {string} name @returns {string | undefined}
+ * @param {string} text
+ * @param {string} name
+ * @returns {string | undefined}
  */
 export function findChecksum(text, name) {
   if (/^[0-9a-f]{64}$/i.test(text.trim())) return text.trim().toLowerCase();
@@ -63,7 +69,8 @@ export function findChecksum(text, name) {
 
 /**
  * Downloads an official release, verifies its published SHA-256 and only then unpacks it into a folder.
- * @param {import("./releases.mjs").Release} release @param {string} folder
+ * @param {import("./releases.mjs").Release} release
+ * @param {string} folder
  * @param {(text: string) => void} onProgress
  */
 export async function downloadRelease(release, folder, onProgress) {
@@ -114,7 +121,8 @@ export async function downloadRelease(release, folder, onProgress) {
 /**
  * Unpacks an archive's executables directly into `folder`, and removes the archive. An archive has one folder that contains
  * the executables or a `bin` folder. The system's tar also reads zip files on macOS and Windows.
- * @param {string} file @param {string} folder
+ * @param {string} file
+ * @param {string} folder
  */
 async function unpack(file, folder) {
   const unpacked = join(folder, "unpacked");

@@ -13,7 +13,8 @@ const pulumiFiles = { "pulumi/pulumi": "#!/bin/sh\necho v1.0.0\n", "pulumi/pulum
 
 /**
  * Serves a real archive. `checksums` returns the checksums file for the archive's SHA-256.
- * @param {import("node:test").TestContext} context @param {(sha256: string) => string} checksums
+ * @param {import("node:test").TestContext} context
+ * @param {(sha256: string) => string} checksums
  * @param {Record<string, string>} files
  */
 async function serve(context, checksums, files = pulumiFiles) {

@@ -15,12 +15,18 @@ const goSettings = {
   ...{ GOGC: "off", GOMEMLIMIT: "2GiB" },
 };
 
-/** @param {import("./tools.mjs").GoBuild} build @returns {string} the folder of its Go module */
+/**
+ * @param {import("./tools.mjs").GoBuild} build
+ * @returns {string} the folder of its Go module
+ */
 export function sourceFolder(build) {
   return resolve(modules, build.folder);
 }
 
-/** @param {import("./tools.mjs").GoBuild} build @returns {string[]} the flags of `go build` */
+/**
+ * @param {import("./tools.mjs").GoBuild} build
+ * @returns {string[]} the flags of `go build`
+ */
 export function buildFlags(build) {
   // Debug information is not linked (-s -w), so it is not generated either. This saves 5% of the build time.
   const ldflags = ["-s", "-w", build.ldflags].filter(Boolean).join(" ");
@@ -48,7 +54,9 @@ export async function findGo(env = process.env) {
 
 /**
  * Downloads a module if needed, verifies it against the go.sum in `cwd`, and returns its read-only folder.
- * @param {string} module required by the go.mod in `cwd` @param {string} cwd @returns {Promise<string>}
+ * @param {string} module required by the go.mod in `cwd`
+ * @param {string} cwd
+ * @returns {Promise<string>}
  */
 export async function downloadModule(module, cwd) {
   const result = await capture("go", ["mod", "download", "-json", module], {
@@ -60,7 +68,10 @@ export async function downloadModule(module, cwd) {
   throw new Error(`fetching the Go module ${module}: ${output.Error ?? errorLines(result.stderr)}`);
 }
 
-/** @param {string} text @returns {string} Go's last output lines, without progress messages */
+/**
+ * @param {string} text
+ * @returns {string} Go's last output lines, without progress messages
+ */
 function errorLines(text) {
   const lines = text.split("\n").filter((line) => line.trim() && !/^go: (downloading|extracting|finding)/.test(line));
   return lines.slice(-8).join("\n");
@@ -68,8 +79,9 @@ function errorLines(text) {
 
 /**
  * Builds one pinned Go program into a folder.
- *
- * @param {import("./tools.mjs").GoBuild} build @param {string} folder @param {(text: string) => void} onProgress
+ * @param {import("./tools.mjs").GoBuild} build
+ * @param {string} folder
+ * @param {(text: string) => void} onProgress
  */
 export async function goBuild(build, folder, onProgress) {
   const env = { ...process.env, ...goSettings };

@@ -10,7 +10,10 @@ import { isAtLeast, parseVersion } from "./versions.mjs";
 
 const wrapper = fileURLToPath(new URL("../bin/pulumi.mjs", import.meta.url));
 
-/** @param {string} name @returns {string} the executable's file name on this platform */
+/**
+ * @param {string} name
+ * @returns {string} the executable's file name on this platform
+ */
 export function executableName(name) {
   return process.platform === "win32" ? `${name}.exe` : name;
 }
@@ -27,7 +30,8 @@ export function isExecutable(file) {
 
 /**
  * Returns Pulumi's folder for plugins and credentials. Like Pulumi, it uses the passwd entry, not HOME.
- * @param {NodeJS.ProcessEnv} env @returns {string}
+ * @param {NodeJS.ProcessEnv} env
+ * @returns {string}
  */
 export function pulumiHome(env = process.env) {
   return env.PULUMI_HOME || join(userInfo().homedir, ".pulumi");
@@ -36,7 +40,9 @@ export function pulumiHome(env = process.env) {
 /**
  * Returns all executables of this name in PATH order, without duplicates. Skips node_modules/.bin, which has only wrappers,
  * including ours.
- * @param {string} name @param {NodeJS.ProcessEnv} env @returns {string[]}
+ * @param {string} name
+ * @param {NodeJS.ProcessEnv} env
+ * @returns {string[]}
  */
 export function findOnPath(name, env = process.env) {
   const found = (env.PATH ?? "")
@@ -77,7 +83,8 @@ export async function locatePulumi({ env = process.env, minimumVersion, onReject
 
 /**
  * Whether the CLI will find the Node.js language host, in its own folder or on PATH.
- * @param {string} cli @param {NodeJS.ProcessEnv} env
+ * @param {string} cli
+ * @param {NodeJS.ProcessEnv} env
  */
 export function hasLanguageHost(cli, env = process.env) {
   const name = "pulumi-language-nodejs";
@@ -89,8 +96,10 @@ export function hasLanguageHost(cli, env = process.env) {
 
 /**
  * Finds a provider plugin as the CLI does: on PATH, or in Pulumi's home folder.
- * @param {string} name e.g. `pulumi-resource-docker` @param {string} version the minimum
- * @param {NodeJS.ProcessEnv} env @returns {string | undefined} the executable
+ * @param {string} name e.g. `pulumi-resource-docker`
+ * @param {string} version the minimum
+ * @param {NodeJS.ProcessEnv} env
+ * @returns {string | undefined} the executable
  */
 export function locatePlugin(name, version, env = process.env) {
   const [onPath] = findOnPath(name, env);
@@ -136,7 +145,12 @@ export async function locateEtcd({
   return undefined;
 }
 
-/** @param {string} path @param {string} minorVersion @param {NodeJS.ProcessEnv} env @returns {Promise<string | undefined>} */
+/**
+ * @param {string} path
+ * @param {string} minorVersion
+ * @param {NodeJS.ProcessEnv} env
+ * @returns {Promise<string | undefined>}
+ */
 async function checkEtcdVersion(path, minorVersion, env) {
   const result = await capture(path, ["--version"], { env, timeout: 20_000 });
   if (result.code !== 0) return `it fails to run: ${result.stderr.trim().split("\n")[0]}`;
@@ -186,7 +200,11 @@ export async function locateByVersion({ variable, candidates, args, env, minimum
   return undefined;
 }
 
-/** @param {string} path @param {string[]} names @returns {string | undefined} */
+/**
+ * @param {string} path
+ * @param {string[]} names
+ * @returns {string | undefined}
+ */
 export function checkSiblings(path, names) {
   const missing = names.filter((name) => !isExecutable(join(dirname(realpathSync(path)), executableName(name))));
   return missing.length > 0 ? `its directory has no ${missing.join(" and no ")}` : undefined;

@@ -11,7 +11,10 @@ import { temporaryFolder, writeFile } from "../testing/temporary.mjs";
 const minimumVersion = "3.200.0";
 const cli = (/** @type {string} */ version) => `#!/bin/sh\necho ${version}\n`;
 
-/** @param {string} folder @param {string[]} path */
+/**
+ * @param {string} folder
+ * @param {string[]} path
+ */
 function environment(folder, ...path) {
   const folders = [...path.map((name) => join(folder, name)), "/usr/bin", "/bin"];
   return { PATH: folders.join(delimiter), HOME: join(folder, "home"), PULUMI_HOME: join(folder, "home", ".pulumi") };

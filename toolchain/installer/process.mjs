@@ -10,7 +10,10 @@ import process from "node:process";
 /**
  * Runs a command and returns its output. Never throws: if the command cannot start, is killed by a signal or exceeds the
  * timeout (in ms), the code is non-zero and `stderr` has the reason.
- * @param {string} command @param {string[]} args @param {CaptureOptions} [options] @returns {Promise<Captured>}
+ * @param {string} command
+ * @param {string[]} args
+ * @param {CaptureOptions} [options]
+ * @returns {Promise<Captured>}
  */
 export function capture(command, args, options = {}) {
   return new Promise((resolve) => {
@@ -51,7 +54,8 @@ export function capture(command, args, options = {}) {
 
 /**
  * Runs a command in the foreground, forwards signals to it, and returns its exit code.
- * @param {string} command @param {string[]} args
+ * @param {string} command
+ * @param {string[]} args
  * @param {{ cwd?: string, env?: NodeJS.ProcessEnv, stdout?: "inherit" | 2 }} [options] `stdout: 2` sends it to stderr
  * @returns {Promise<number>}
  */

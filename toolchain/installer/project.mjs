@@ -8,19 +8,29 @@ import { engineTools } from "./workloads/index.mjs";
 
 const projectFiles = ["Pulumi.yaml", "Pulumi.yml", "Pulumi.json"];
 
-/** @param {string} directory @returns {string | undefined} */
+/**
+ * @param {string} directory
+ * @returns {string | undefined}
+ */
 function findProjectFile(directory) {
   return projectFiles.map((name) => join(directory, name)).find((file) => existsSync(file));
 }
 
-/** @param {string} from @returns {string | undefined} the directory of the nearest enclosing project */
+/**
+ * @param {string} from
+ * @returns {string | undefined} the directory of the nearest enclosing project
+ */
 export function findProject(from) {
   const directory = resolve(from);
   if (findProjectFile(directory)) return directory;
   return dirname(directory) === directory ? undefined : findProject(dirname(directory));
 }
 
-/** @param {string} stack @param {string} project its directory @returns {string} the stack's file */
+/**
+ * @param {string} stack
+ * @param {string} project its directory
+ * @returns {string} the stack's file
+ */
 export function stackFile(stack, project) {
   const file = findProjectFile(project) ?? join(project, "Pulumi.yaml");
   const configDir = /^\s*"?stackConfigDir"?:\s*(["']?)(.+?)\1\s*,?\s*(#.*)?$/m.exec(readFileSync(file, "utf8"))?.[2];
@@ -29,7 +39,8 @@ export function stackFile(stack, project) {
 
 /**
  * Throws if this stack has no file but other stacks do.
- * @param {string} stack @param {string} project its directory
+ * @param {string} stack
+ * @param {string} project its directory
  */
 export function checkStackFile(stack, project) {
   const file = stackFile(stack, project);
@@ -49,7 +60,8 @@ export function checkStackFile(stack, project) {
 /**
  * Guesses the required tools from the source of a stack or program: the Docker or Kubernetes plugin for those targets, and
  * etcd for a local cluster. A false positive only costs time, and Pulumi downloads a missed plugin itself.
- * @param {string} text @returns {Need[]}
+ * @param {string} text
+ * @returns {Need[]}
  */
 export function detectNeeds(text) {
   const mentions = (/** @type {string} */ values, /** @type {string} */ classes) =>
@@ -67,7 +79,9 @@ export function detectNeeds(text) {
 
 /**
  * Returns the source that defines a stack's clusters: the stack file and its referenced spec, or else the program.
- * @param {string} stack @param {string} project its directory @returns {string}
+ * @param {string} stack
+ * @param {string} project its directory
+ * @returns {string}
  */
 export function readStackSource(stack, project) {
   const file = stackFile(stack, project);
@@ -79,12 +93,19 @@ export function readStackSource(stack, project) {
   return /^\s*["']?quorumkit:cluster\b/m.test(text) ? text : readProgramSources(project);
 }
 
-/** @param {string | undefined} stack @param {string} project its directory @returns {Need[]} */
+/**
+ * @param {string | undefined} stack
+ * @param {string} project its directory
+ * @returns {Need[]}
+ */
 export function getStackNeeds(stack, project) {
   return stack ? detectNeeds(readStackSource(stack, project)) : [];
 }
 
-/** @param {string} directory @returns {string} all sources under it, excluding node_modules */
+/**
+ * @param {string} directory
+ * @returns {string} all sources under it, excluding node_modules
+ */
 function readProgramSources(directory) {
   return readdirSync(directory, { withFileTypes: true })
     .map((entry) => {

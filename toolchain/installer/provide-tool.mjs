@@ -19,7 +19,8 @@ import { minimumGoVersion } from "./tools.mjs";
 
 /**
  * Gets a tool from the fastest source: the cache, its official release, conda-forge, or a Go build.
- * @param {Tool} tool @param {string[]} [failures] why previous attempts failed
+ * @param {Tool} tool
+ * @param {string[]} [failures] why previous attempts failed
  * @returns {Promise<string>} the folder of its executables
  */
 export async function ensureTool(tool, failures = []) {
@@ -48,7 +49,8 @@ export async function ensureTool(tool, failures = []) {
 
 /**
  * Downloads a tool's official release, unless it or a build is cached.
- * @param {Tool} tool @returns {Promise<InstallResult>}
+ * @param {Tool} tool
+ * @returns {Promise<InstallResult>}
  */
 export async function ensureDownloaded(tool) {
   const release = resolveRelease(tool);
@@ -64,12 +66,19 @@ export async function ensureDownloaded(tool) {
   );
 }
 
-/** @param {Tool} tool @returns {Release | Release[] | undefined} its official release for this host */
+/**
+ * @param {Tool} tool
+ * @returns {Release | Release[] | undefined} its official release for this host
+ */
 export function resolveRelease({ release, version }) {
   return release?.(version, process.platform, process.arch);
 }
 
-/** @param {Tool} tool @param {Release | Release[]} release @returns {string} its folder in the cache */
+/**
+ * @param {Tool} tool
+ * @param {Release | Release[]} release
+ * @returns {string} its folder in the cache
+ */
 function releaseDirectory(tool, release) {
   const [{ archive, program } = { archive: "", program: "" }] = [release].flat();
   const isVersioned = !program && archive.includes(tool.version);
@@ -79,7 +88,9 @@ function releaseDirectory(tool, release) {
 
 /**
  * Installs a tool's conda-forge packages once, if micromamba is available.
- * @param {Tool} tool @param {NodeJS.ProcessEnv} env @returns {Promise<InstallResult>}
+ * @param {Tool} tool
+ * @param {NodeJS.ProcessEnv} env
+ * @returns {Promise<InstallResult>}
  */
 export async function ensureFromConda(tool, env = process.env) {
   const folder = condaFolder(tool, env);
@@ -98,15 +109,23 @@ export async function ensureFromConda(tool, env = process.env) {
   );
 }
 
-/** Returns undefined if the tool is not on conda-forge. @param {Tool} tool @param {NodeJS.ProcessEnv} env */
+/**
+ * Returns undefined if the tool is not on conda-forge.
+ * @param {Tool} tool
+ * @param {NodeJS.ProcessEnv} env
+ */
 function condaFolder({ name, condaPackages }, env = process.env) {
   // micromamba rejects an existing folder as the prefix.
   return condaPackages && join(toolsDirectory(env), `${name}-conda-${contentKey([], condaPackages)}`, "prefix", "bin");
 }
 
 /**
- * @param {string} source @param {string} title @param {string} done @param {string} folder
- * @param {(update: (detail: string) => void) => Promise<void>} fill @returns {Promise<InstallResult>}
+ * @param {string} source
+ * @param {string} title
+ * @param {string} done
+ * @param {string} folder
+ * @param {(update: (detail: string) => void) => Promise<void>} fill
+ * @returns {Promise<InstallResult>}
  */
 async function tryInstall(source, title, done, folder, fill) {
   try {
@@ -119,7 +138,8 @@ async function tryInstall(source, title, done, folder, fill) {
 
 /**
  * Builds the tool from its pinned Go modules, unless a build is cached.
- * @param {Tool} tool @param {string[]} failures why previous attempts failed
+ * @param {Tool} tool
+ * @param {string[]} failures why previous attempts failed
  * @returns {Promise<string>} its folder
  */
 export async function ensureBuilt(tool, failures) {
@@ -149,7 +169,8 @@ export async function ensureBuilt(tool, failures) {
 
 /**
  * Finds a cached build by the installed Go version, or by any version if Go is not installed.
- * @param {Tool} tool @returns {Promise<string | undefined>} its folder
+ * @param {Tool} tool
+ * @returns {Promise<string | undefined>} its folder
  */
 export async function findCachedBuild(tool) {
   const go = await findGo();
@@ -162,7 +183,11 @@ export async function findCachedBuild(tool) {
   return name && join(dirname(directory), name);
 }
 
-/** Returns a build's cache folder, keyed by all build inputs. @param {Tool} tool @param {string} goVersion */
+/**
+ * Returns a build's cache folder, keyed by all build inputs.
+ * @param {Tool} tool
+ * @param {string} goVersion
+ */
 function buildDirectory(tool, goVersion) {
   const builds = tool.builds.flatMap((build) => [
     build.binary,
@@ -174,13 +199,19 @@ function buildDirectory(tool, goVersion) {
   return join(toolsDirectory(), `${tool.name}-${key}-${goVersion}`);
 }
 
-/** Tells the user how to avoid the wait before it begins. @param {Tool} tool */
+/**
+ * Tells the user how to avoid the wait before it begins.
+ * @param {Tool} tool
+ */
 function announceBuild({ name, version, install, buildTime = "a few minutes" }) {
   logWarning(`${name} ${version} must be compiled from source. This takes ${buildTime}, and the result is cached.`);
   logWarning(`To avoid it, press Ctrl+C, install it yourself and run this again: ${install}`);
 }
 
-/** @param {Tool} tool @param {string} directory */
+/**
+ * @param {Tool} tool
+ * @param {string} directory
+ */
 async function build(tool, directory) {
   await publishDirectory(directory, async (temporary) => {
     for (const part of tool.builds) {

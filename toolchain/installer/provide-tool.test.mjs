@@ -12,7 +12,8 @@ import { dockerCliTool, versitygwTool } from "../testing/tools.mjs";
 
 /**
  * Returns an environment with a stub micromamba that records its arguments.
- * @param {import("node:test").TestContext} context @param {string} script what the stub runs afterwards
+ * @param {import("node:test").TestContext} context
+ * @param {string} script what the stub runs afterwards
  */
 function withMicromamba(context, script) {
   const home = temporaryFolder(context);
@@ -22,7 +23,11 @@ function withMicromamba(context, script) {
   return { env, calls: () => readFileSync(join(home, "calls"), "utf8").trim().split("\n") };
 }
 
-/** @param {import("node:test").TestContext} context @param {string} name @param {string} value */
+/**
+ * @param {import("node:test").TestContext} context
+ * @param {string} name
+ * @param {string} value
+ */
 function setVariable(context, name, value) {
   const before = process.env[name];
   process.env[name] = value;

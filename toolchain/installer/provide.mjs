@@ -33,7 +33,8 @@ const plugins = { docker: dockerPlugin, kubernetes: kubernetesPlugin };
 
 /**
  * Ensures the Pulumi CLI, its language host and the requested tools.
- * @param {{ needs?: readonly Need[] }} [options] @returns {Promise<InstalledTools>}
+ * @param {{ needs?: readonly Need[] }} [options]
+ * @returns {Promise<InstalledTools>}
  */
 export async function ensureTools({ needs = [] } = {}) {
   /** @type {string[]} */
@@ -46,7 +47,11 @@ export async function ensureTools({ needs = [] } = {}) {
   return { ...tools, programs: await ensurePrograms(needs) };
 }
 
-/** Ensures the requested executables that nodes start. @param {readonly Need[]} needs @returns {Promise<Program[]>} */
+/**
+ * Ensures the requested executables that nodes start.
+ * @param {readonly Need[]} needs
+ * @returns {Promise<Program[]>}
+ */
 export async function ensurePrograms(needs) {
   const programs = needs.includes("etcd")
     ? [{ name: "etcd", variable: "QUORUMKIT_ETCD", path: await ensureEtcd() }]
@@ -57,7 +62,10 @@ export async function ensurePrograms(needs) {
   return programs;
 }
 
-/** @param {string[]} rejected collects the reasons for skipping candidates @returns {Promise<InstalledTools>} */
+/**
+ * @param {string[]} rejected collects the reasons for skipping candidates
+ * @returns {Promise<InstalledTools>}
+ */
 async function ensureCli(rejected) {
   const { minimumVersion, version } = pulumiTool;
   const found = await locatePulumi({ minimumVersion, onRejected: (message) => rejected.push(message) });
@@ -76,7 +84,8 @@ async function ensureCli(rejected) {
 }
 
 /**
- * @param {string} cli @param {keyof typeof plugins} name
+ * @param {string} cli
+ * @param {keyof typeof plugins} name
  * @returns {Promise<string[]>} folders that must be on PATH for this CLI to find the plugin
  */
 async function ensurePlugin(cli, name) {
@@ -98,7 +107,9 @@ async function ensurePlugin(cli, name) {
 
 /**
  * Installs a plugin so that any Pulumi CLI finds it.
- * @param {string} cli @param {keyof typeof plugins} name @returns {Promise<string>} its path
+ * @param {string} cli
+ * @param {keyof typeof plugins} name
+ * @returns {Promise<string>} its path
  */
 export async function installPlugin(cli, name) {
   const plugin = plugins[name];
@@ -113,7 +124,10 @@ export async function installPlugin(cli, name) {
   return locatePlugin(plugin.name, plugin.version) ?? join(pulumiHome(), "plugins");
 }
 
-/** @param {string} cli @param {string[]} args */
+/**
+ * @param {string} cli
+ * @param {string[]} args
+ */
 function runPluginInstall(cli, args) {
   const env = { ...process.env, PULUMI_SKIP_UPDATE_CHECK: "true" };
   return capture(cli, ["plugin", "install", "resource", ...args], { env, timeout: 300_000 });
@@ -134,7 +148,11 @@ export async function ensureEtcd(options = {}) {
   return join(await ensureTool(etcdTool, rejected), executableName("etcd"));
 }
 
-/** Finds, builds or downloads an engine. @param {EngineTool} tool @returns {Promise<string>} the executable */
+/**
+ * Finds, builds or downloads an engine.
+ * @param {EngineTool} tool
+ * @returns {Promise<string>} the executable
+ */
 export async function ensureEngine(tool) {
   /** @type {string[]} */
   const rejected = [];
@@ -150,7 +168,8 @@ export async function ensureCrane() {
 
 /**
  * Ensures a Linux Node.js of this version for images: from the installed npm package `node`, else from the npm registry.
- * @param {string} version @returns {Promise<string>} the executable
+ * @param {string} version
+ * @returns {Promise<string>} the executable
  */
 export async function ensureNode(version) {
   const found = findPackages("node", dirname(fileURLToPath(import.meta.url)))
@@ -180,7 +199,11 @@ export async function ensureNode(version) {
   }
 }
 
-/** @param {string} name @param {string} from @returns {{ folder: string, version: string }[]} its copies, the nearest first */
+/**
+ * @param {string} name
+ * @param {string} from
+ * @returns {{ folder: string, version: string }[]} its copies, the nearest first
+ */
 function findPackages(name, from) {
   const folder = join(from, "node_modules", name);
   const manifest = join(folder, "package.json");

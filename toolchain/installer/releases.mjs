@@ -50,13 +50,22 @@ export const craneRelease = (version, platform, architecture) => {
   );
 };
 
-/** @param {string} repository @param {string} version @param {string} archive @param {string} checksums @returns {Release} */
+/**
+ * @param {string} repository
+ * @param {string} version
+ * @param {string} archive
+ * @param {string} checksums
+ * @returns {Release}
+ */
 export function githubRelease(repository, version, archive, checksums = `${archive}.sha256`) {
   const base = `https://github.com/${repository}/releases/download/v${version}`;
   return { archive, url: `${base}/${archive}`, checksumsUrl: `${base}/${checksums}` };
 }
 
-/** @param {(version: string, goArch: "amd64" | "arm64") => Release | Release[]} resolve @returns {ReleaseResolver} */
+/**
+ * @param {(version: string, goArch: "amd64" | "arm64") => Release | Release[]} resolve
+ * @returns {ReleaseResolver}
+ */
 export function linuxRelease(resolve) {
   return (version, platform, architecture) => {
     const goArch = toLinuxGoArch(platform, architecture);
@@ -64,7 +73,11 @@ export function linuxRelease(resolve) {
   };
 }
 
-/** @param {string} platform @param {string} architecture @returns {"amd64" | "arm64" | undefined} */
+/**
+ * @param {string} platform
+ * @param {string} architecture
+ * @returns {"amd64" | "arm64" | undefined}
+ */
 export function toLinuxGoArch(platform, architecture) {
   const architectures = /** @type {const} */ ({ x64: "amd64", arm64: "arm64" });
   return platform === "linux" ? architectures[/** @type {keyof typeof architectures} */ (architecture)] : undefined;

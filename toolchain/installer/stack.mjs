@@ -96,8 +96,10 @@ export async function stopStack({ project, stack, start, yes = false }) {
 /**
  * Asks before `pulumi up` deletes data, or resources that quorumkit does not own. The preview takes seconds, so it runs
  * only if the state has any of these.
- *
- * @param {PulumiContext} pulumi @param {string} stack @param {State} state @param {boolean} yes
+ * @param {PulumiContext} pulumi
+ * @param {string} stack
+ * @param {State} state
+ * @param {boolean} yes
  */
 async function confirmUpdate(pulumi, stack, state, yes) {
   if (!isDestructive(assessDeletion(state.resources))) return;
@@ -110,7 +112,13 @@ async function confirmUpdate(pulumi, stack, state, yes) {
   if (isDestructive(impact)) await confirmOrAbort(pulumi, stack, state, describeImpact(impact, "planned"), yes);
 }
 
-/** @param {PulumiContext} pulumi @param {string} stack @param {State} state @param {string[]} lines @param {boolean} yes */
+/**
+ * @param {PulumiContext} pulumi
+ * @param {string} stack
+ * @param {State} state
+ * @param {string[]} lines
+ * @param {boolean} yes
+ */
 async function confirmOrAbort(pulumi, stack, state, lines, yes) {
   const step = `Changing stack "${stack}"`;
   if (!(await confirm(lines, yes))) throw new Problem(step, "Not confirmed. Nothing was changed.", []);
@@ -125,7 +133,8 @@ const credentialSuffixes = ["-certificates", "-token", "-admin-token", "-backup-
 
 /**
  * Rotates the credentials that the nodes of a stack share, while they keep serving.
- * @param {ConfirmableRequest} request @returns {Promise<string>} the report to print
+ * @param {ConfirmableRequest} request
+ * @returns {Promise<string>} the report to print
  */
 export async function replaceKeys({ project, stack, yes = false }) {
   const pulumi = await openStack(stack, project);
@@ -181,7 +190,8 @@ export function findCredentialUrns({ deployment }) {
 
 /**
  * Installs Pulumi and the plugins, etcd and engine that the stack needs, so that any Pulumi CLI can deploy it.
- * @param {StackRef} request @returns {Promise<string>} the path of each tool, and the remaining manual steps
+ * @param {StackRef} request
+ * @returns {Promise<string>} the path of each tool, and the remaining manual steps
  */
 export async function installTools({ project, stack }) {
   checkStackFile(stack, project);
@@ -207,7 +217,8 @@ export async function installTools({ project, stack }) {
 
 /**
  * Returns the variable for the passphrase file of an earlier `start`, which Pulumi cannot find without it.
- * @param {NodeJS.ProcessEnv} env @returns {string[]}
+ * @param {NodeJS.ProcessEnv} env
+ * @returns {string[]}
  */
 export function getPassphraseExports(env) {
   const file = passphraseFile(env);
@@ -216,7 +227,12 @@ export function getPassphraseExports(env) {
   return [`PULUMI_CONFIG_PASSPHRASE_FILE="${file}"`];
 }
 
-/** Prepares the tools and the backend. @param {string} stack @param {string} project @returns {Promise<PulumiContext>} */
+/**
+ * Prepares the tools and the backend.
+ * @param {string} stack
+ * @param {string} project
+ * @returns {Promise<PulumiContext>}
+ */
 async function openStack(stack, project) {
   const tools = await ensureTools({ needs: getStackNeeds(stack, project) });
   logNote(tools.source);
@@ -224,12 +240,22 @@ async function openStack(stack, project) {
   return { cli: tools.cli, env: { ...toolEnvironment(tools, process.env, project), ...backend }, project };
 }
 
-/** @param {PulumiContext} pulumi @param {string} stack @param {string[]} [options] */
+/**
+ * @param {PulumiContext} pulumi
+ * @param {string} stack
+ * @param {string[]} [options]
+ */
 function selectStack({ cli, env, project }, stack, options = []) {
   return capture(cli, ["stack", "select", stack, ...options, "--non-interactive"], { cwd: project, env });
 }
 
-/** @param {PulumiContext} pulumi @param {string} stack @param {string} remedy @param {boolean} json @param {string[]} [extraArgs] */
+/**
+ * @param {PulumiContext} pulumi
+ * @param {string} stack
+ * @param {string} remedy
+ * @param {boolean} json
+ * @param {string[]} [extraArgs]
+ */
 async function update(pulumi, stack, remedy, json, extraArgs = []) {
   const code = await runPulumi(pulumi, "up", stack, json, extraArgs);
   if (code === 0) return;
@@ -238,8 +264,12 @@ async function update(pulumi, stack, remedy, json, extraArgs = []) {
 }
 
 /**
- * @param {PulumiContext} pulumi @param {"up" | "destroy"} command @param {string} stack @param {boolean} [json]
- * @param {string[]} [extraArgs] @returns {Promise<number>} the exit code
+ * @param {PulumiContext} pulumi
+ * @param {"up" | "destroy"} command
+ * @param {string} stack
+ * @param {boolean} [json]
+ * @param {string[]} [extraArgs]
+ * @returns {Promise<number>} the exit code
  */
 function runPulumi({ cli, env, project }, command, stack, json = false, extraArgs = []) {
   const options = /** @type {const} */ ({ cwd: project, env, stdout: json ? 2 : "inherit" });
@@ -248,8 +278,9 @@ function runPulumi({ cli, env, project }, command, stack, json = false, extraArg
 
 /**
  * With secrets, because one secret value encrypts the whole property that says whether data is kept.
- *
- * @param {PulumiContext} pulumi @param {string} stack @returns {Promise<State>}
+ * @param {PulumiContext} pulumi
+ * @param {string} stack
+ * @returns {Promise<State>}
  */
 async function readState({ cli, env, project }, stack) {
   const result = await capture(cli, ["stack", "export", "--show-secrets", "--stack", stack], { cwd: project, env });
@@ -260,8 +291,11 @@ async function readState({ cli, env, project }, stack) {
 }
 
 /**
- * @param {PulumiContext} pulumi @param {string} stack @param {State} state
- * @returns {Promise<StateResource[] | undefined>} what `pulumi up` would delete or replace; undefined if the preview fails
+ * @param {PulumiContext} pulumi
+ * @param {string} stack
+ * @param {State} state
+ * @returns {Promise<StateResource[] | undefined>} what `pulumi up` would delete or replace; undefined if the preview
+ *   fails
  */
 async function previewDeletions({ cli, env, project }, stack, { resources }) {
   const args = ["preview", "--json", "--show-replacement-steps", "--non-interactive", "--stack", stack];
@@ -276,14 +310,22 @@ async function previewDeletions({ cli, env, project }, stack, { resources }) {
     .map(({ oldState }) => resources.find(({ urn, id }) => urn === oldState.urn && id === oldState.id) ?? oldState);
 }
 
-/** Omits secret values. @param {PulumiContext} pulumi @param {string} stack @returns {Promise<Record<string, unknown>>} */
+/**
+ * Omits secret values.
+ * @param {PulumiContext} pulumi
+ * @param {string} stack
+ * @returns {Promise<Record<string, unknown>>}
+ */
 async function readOutputs({ cli, env, project }, stack) {
   const result = await capture(cli, ["stack", "output", "--json", "--stack", stack], { cwd: project, env });
   if (result.code !== 0) throw new Problem(`Reading the outputs of stack "${stack}"`, result.stderr.trim(), []);
   return JSON.parse(result.stdout);
 }
 
-/** @param {string} step @param {string} stderr */
+/**
+ * @param {string} step
+ * @param {string} stderr
+ */
 function toStackProblem(step, stderr) {
   const remedies = /incorrect passphrase/.test(stderr)
     ? [
@@ -294,7 +336,10 @@ function toStackProblem(step, stderr) {
   return new Problem(step, stderr.trim(), remedies);
 }
 
-/** @param {Record<string, unknown>} outputs @param {{ stack: string, stop: string, pulumiCommand: string, stopNote: string }} run */
+/**
+ * @param {Record<string, unknown>} outputs
+ * @param {{ stack: string, stop: string, pulumiCommand: string, stopNote: string }} run
+ */
 function summarize(outputs, { stack, stop, pulumiCommand, stopNote }) {
   const tryIt = outputs.tryIt ?? (outputs.address && `curl -fsS ${outputs.address}/api/v1/ready`);
   const lines = [

@@ -55,10 +55,17 @@ export function storedData({ type, inputs, outputs }) {
   }
 }
 
-/** @param {string} provider @param {string} kinds separated by spaces @returns {string[]} */
+/**
+ * @param {string} provider
+ * @param {string} kinds separated by spaces
+ * @returns {string[]}
+ */
 export const qualifyKinds = (provider, kinds) => kinds.split(" ").map((kind) => `${provider}:${kind}`);
 
-/** @param {string} type `docker:index/container:Container` @returns {string} `docker:Container` */
+/**
+ * @param {string} type `docker:index/container:Container`
+ * @returns {string} `docker:Container`
+ */
 export function typeToKind(type) {
   const [provider = "", , kind = type] = type.split(":");
   return `${provider}:${kind}`;
@@ -93,7 +100,12 @@ const statelessKinds = [
   ...qualifyKinds("aws", "HealthCheck Record"),
 ];
 
-/** A process or a systemd unit. @param {Reader} read @param {Property} [host] @returns {StoredData[]} */
+/**
+ * A process or a systemd unit.
+ * @param {Reader} read
+ * @param {Property} [host]
+ * @returns {StoredData[]}
+ */
 function nodeData(read, host) {
   // The output stays readable when the config is secret.
   const output = read("dataDirectory");
@@ -106,8 +118,9 @@ function nodeData(read, host) {
 
 /**
  * The backups that a node config names. No resource that has a node config deletes them.
- *
- * @param {Reader} read @param {(path: Property) => Storage | undefined} locate @returns {StoredData[]}
+ * @param {Reader} read
+ * @param {(path: Property) => Storage | undefined} locate
+ * @returns {StoredData[]}
  */
 function backups(read, locate) {
   if (read("config", "backup", "enabled").value !== true) return [];
@@ -119,7 +132,10 @@ function backups(read, locate) {
   return [{ ...storage, location: `${storage.location} (backups)`, onDelete: "kept", backups: { encrypted } }];
 }
 
-/** @param {Reader} read @returns {Property} */
+/**
+ * @param {Reader} read
+ * @returns {Property}
+ */
 function defaultBackupDirectory(read) {
   const { value, secret } = read("config", "storage", "data_dir");
   return { value: typeof value === "string" ? `${value.replace(/\/+$/, "")}-backups` : value, secret };
@@ -127,8 +143,10 @@ function defaultBackupDirectory(read) {
 
 /**
  * For an option whose default keeps the data.
- *
- * @param {Property} option @param {unknown} keeps @param {unknown} deletes @returns {StoredData["onDelete"]}
+ * @param {Property} option
+ * @param {unknown} keeps
+ * @param {unknown} deletes
+ * @returns {StoredData["onDelete"]}
  */
 function outcome({ value }, keeps, deletes) {
   if (value === undefined || value === keeps) return "kept";
@@ -137,14 +155,23 @@ function outcome({ value }, keeps, deletes) {
 
 /** @typedef {Pick<StoredData, "location" | "path" | "directory">} Storage */
 
-/** @param {Property} path @param {Property} [host] @returns {Storage} */
+/**
+ * @param {Property} path
+ * @param {Property} [host]
+ * @returns {Storage}
+ */
 function directory(path, host) {
   const name = String(path.value).replace(/\/+$/, "");
   if (host !== undefined) return { location: `${mask(path)} on ${mask(host)}`, path: `ssh/${host.value}${name}` };
   return { location: mask(path), path: `local${name}`, ...(typeof path.value === "string" && { directory: name }) };
 }
 
-/** @param {string} kind @param {string} root @param {Property[]} names @returns {Storage} */
+/**
+ * @param {string} kind
+ * @param {string} root
+ * @param {Property[]} names
+ * @returns {Storage}
+ */
 function named(kind, root, ...names) {
   return {
     location: `${kind} ${names.map(mask).join("/")}`,
@@ -152,7 +179,11 @@ function named(kind, root, ...names) {
   };
 }
 
-/** @param {string} kind @param {Reader} read @returns {Storage} */
+/**
+ * @param {string} kind
+ * @param {Reader} read
+ * @returns {Storage}
+ */
 function namespaced(kind, read) {
   const { location, path } = named(kind, "kubernetes", read("metadata", "namespace"), read("metadata", "name"));
   return { location, path: `${path}/${kind}` };
@@ -166,7 +197,11 @@ function namespaced(kind, read) {
 /** The key that marks a secret in Pulumi's state. */
 const signatureKey = "4dabf18193072939515e22adb298388d";
 
-/** @param {any} value @param {readonly string[]} path @returns {Property} */
+/**
+ * @param {any} value
+ * @param {readonly string[]} path
+ * @returns {Property}
+ */
 export function readProperty(value, path, secret = false) {
   if (value === undefined || value === null) return { value: undefined, secret };
   if (typeof value === "object" && signatureKey in value) {

@@ -8,30 +8,44 @@ const defaultIntervalMs = 10_000;
 /** @type {Output} */
 let output = process.stderr;
 
-/** Redirects progress and notes, for example to a Pulumi plugin's log. @param {Output} stream */
+/**
+ * Redirects progress and notes, for example to a Pulumi plugin's log.
+ * @param {Output} stream
+ */
 export function sendProgressTo(stream) {
   output = stream;
 }
 
-/** Prints a dimmed note to the progress stream. @param {string} message */
+/**
+ * Prints a dimmed note to the progress stream.
+ * @param {string} message
+ */
 export function logNote(message) {
   output.write(`${style("dim", message, output)}\n`);
 }
 
-/** Prints a highlighted note to the progress stream. @param {string} message */
+/**
+ * Prints a highlighted note to the progress stream.
+ * @param {string} message
+ */
 export function logWarning(message) {
   output.write(`${style("yellow", message, output)}\n`);
 }
 
 /**
  * Colours the text if the stream is a terminal and NO_COLOR is not set.
- * @param {keyof typeof codes} name @param {string} text @param {{ isTTY?: boolean }} stream
+ * @param {keyof typeof codes} name
+ * @param {string} text
+ * @param {{ isTTY?: boolean }} stream
  */
 export function style(name, text, stream = process.stderr) {
   return stream.isTTY && !process.env.NO_COLOR ? `\x1b[${codes[name]}m${text}\x1b[0m` : text;
 }
 
-/** @param {number} milliseconds @returns {string} e.g. `4.2 s`, `3 min 07 s` */
+/**
+ * @param {number} milliseconds
+ * @returns {string} e.g. `4.2 s`, `3 min 07 s`
+ */
 export function formatDuration(milliseconds) {
   const seconds = milliseconds / 1000;
   if (seconds < 60) return `${seconds.toFixed(1)} s`;
@@ -41,7 +55,8 @@ export function formatDuration(milliseconds) {
 /**
  * Shows the progress of one step. On a terminal it redraws one line. Otherwise it prints a line at the start and at the
  * stream's `interval` (in ms, ten seconds by default).
- * @param {string} title @param {Output} stream
+ * @param {string} title
+ * @param {Output} stream
  */
 export function startProgress(title, stream = output) {
   const started = Date.now();
@@ -67,7 +82,10 @@ export function startProgress(title, stream = output) {
     update(text) {
       detail = text;
     },
-    /** Prints other output above the progress line. @param {() => void} print */
+    /**
+     * Prints other output above the progress line.
+     * @param {() => void} print
+     */
     printAbove(print) {
       if (stream.isTTY) stream.write("\r\x1b[2K");
       print();
@@ -89,8 +107,10 @@ export function startProgress(title, stream = output) {
 /**
  * Shows progress while `work` runs. On failure it prints nothing, because the caller reports the error.
  * @template Result
- * @param {string} title @param {(update: (detail: string) => void) => Promise<Result>} work
- * @param {string} [done] the success message; defaults to the title @returns {Promise<Result>}
+ * @param {string} title
+ * @param {(update: (detail: string) => void) => Promise<Result>} work
+ * @param {string} [done] the success message; defaults to the title
+ * @returns {Promise<Result>}
  */
 export async function withProgress(title, work, done = title) {
   const progress = startProgress(title);

@@ -1,6 +1,7 @@
 /**
  * Parses the first `major.minor.patch` in a string such as `v3.259.0`, `go1.26` or `3.200.0-alpha.1`. A missing patch is 0.
- * @param {string} text @returns {[number, number, number] | undefined}
+ * @param {string} text
+ * @returns {[number, number, number] | undefined}
  */
 export function parseVersion(text) {
   const match = /(\d+)\.(\d+)(?:\.(\d+))?/.exec(text);
@@ -9,7 +10,9 @@ export function parseVersion(text) {
 
 /**
  * Whether `version` is `minimum` or later. False if either string contains no version.
- * @param {string} version @param {string} minimum @returns {boolean}
+ * @param {string} version
+ * @param {string} minimum
+ * @returns {boolean}
  */
 export function isAtLeast(version, minimum) {
   const [have, want] = [parseVersion(version), parseVersion(minimum)];

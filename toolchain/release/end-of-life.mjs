@@ -15,7 +15,11 @@ export function readVersionTable(text = readFileSync(join(root, "docs", "version
   });
 }
 
-/** A row without a date counts as expired. @param {number} now @returns {string[]} */
+/**
+ * A row without a date counts as expired.
+ * @param {number} now
+ * @returns {string[]}
+ */
 export function findExpired(now, rows = readVersionTable()) {
   return rows
     .filter(({ date }) => !(Date.parse(/\d{4}-\d\d-\d\d/.exec(date)?.[0] ?? "") > now))

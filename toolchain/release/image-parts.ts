@@ -29,7 +29,10 @@ export async function buildImageParts(folder: string): Promise<ImageParts> {
   return describeParts(inputs);
 }
 
-/** Fills `toolchain/image` of the package, whose `runtime` folder is the bundle. @param inputs as returned by `bundleRuntime` */
+/**
+ * Fills `toolchain/image` of the package, whose `runtime` folder is the bundle.
+ * @param inputs as returned by `bundleRuntime`
+ */
 export function writeImageParts(directory: string, inputs: readonly string[]): void {
   rmSync(directory, { recursive: true, force: true });
   copyBuildFiles(join(directory, "context"));

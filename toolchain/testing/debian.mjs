@@ -7,7 +7,10 @@ import { startProgress } from "../installer/terminal.mjs";
 /** Debian packages run this before they start a service. Exit code 101 forbids the start. */
 const policyFile = "/usr/sbin/policy-rc.d";
 
-/** @param {string[]} packages @returns {Promise<string[]>} those that aren't installed */
+/**
+ * @param {string[]} packages
+ * @returns {Promise<string[]>} those that aren't installed
+ */
 async function findMissingPackages(packages) {
   const result = await capture("dpkg-query", ["-W", "-f", "${Package} ${db:Status-Status}\n", ...packages]);
   const installed = new Set(

@@ -15,7 +15,10 @@ export const releasedTools = /** @type {Tool[]} */ (
   )
 );
 
-/** Downloads the releases for this host. @returns {Promise<string[]>} the problems */
+/**
+ * Downloads the releases for this host.
+ * @returns {Promise<string[]>} the problems
+ */
 export async function checkDownloads(tools = releasedTools) {
   const problems = [];
   for (const tool of tools.filter(resolveRelease)) {

@@ -83,7 +83,10 @@ async function ensureControlPlane() {
   return found ?? ensureClusterTool(kubernetesTool);
 }
 
-/** @param {import("../installer/tools.mjs").Tool} tool @returns {Promise<string>} its folder */
+/**
+ * @param {import("../installer/tools.mjs").Tool} tool
+ * @returns {Promise<string>} its folder
+ */
 async function ensureClusterTool(tool) {
   return getKubernetesOverride(tool.builds.map(({ binary }) => binary)) ?? ensureTool(tool);
 }
@@ -117,14 +120,18 @@ export const crdProjects = /** @type {CrdProject[]} */ (Object.keys(sources));
 
 /**
  * Downloads the upstream CRD files once, and returns their paths.
- * @param {readonly CrdProject[]} projects @returns {Promise<string[]>}
+ * @param {readonly CrdProject[]} projects
+ * @returns {Promise<string[]>}
  */
 export async function ensureCrds(projects) {
   const folders = await Promise.all(projects.map(ensureProjectCrds));
   return folders.flatMap((folder) => readdirSync(folder).map((name) => join(folder, name)));
 }
 
-/** @param {CrdProject} name @returns {Promise<string>} */
+/**
+ * @param {CrdProject} name
+ * @returns {Promise<string>}
+ */
 async function ensureProjectCrds(name) {
   const { module, list = moduleList, folder, files } = sources[name];
   const pinned = goModule(list);
@@ -159,7 +166,8 @@ async function ensureProjectCrds(name) {
 
 /**
  * Replaces Helm template expressions with a placeholder. They occur only in labels, which have no effect.
- * @param {string} text a CRD that may contain Helm templates @returns {string} YAML
+ * @param {string} text a CRD that may contain Helm templates
+ * @returns {string} YAML
  */
 export function withoutTemplate(text) {
   return text.replaceAll(/'\{\{[^']*\}\}'/g, "chart");

@@ -8,7 +8,10 @@ import { pulumiTool } from "../installer/tools.mjs";
 import { providePython } from "./python.mjs";
 import { languageHostsTool } from "./tools.mjs";
 
-/** Builds the hosts and installs Pulumi's Python SDK. @returns {Promise<{ hosts: string, python: string }>} */
+/**
+ * Builds the hosts and installs Pulumi's Python SDK.
+ * @returns {Promise<{ hosts: string, python: string }>}
+ */
 export async function ensureLanguageHosts() {
   return {
     hosts: await ensureBuilt(languageHostsTool, []),
@@ -18,7 +21,8 @@ export async function ensureLanguageHosts() {
 
 /**
  * Copies the hosts to a folder, with the script that the Python host expects next to it.
- * @param {string} folder @returns {Promise<string>} the Python interpreter that has Pulumi's SDK
+ * @param {string} folder
+ * @returns {Promise<string>} the Python interpreter that has Pulumi's SDK
  */
 export async function installLanguageHosts(folder) {
   const { hosts, python } = await ensureLanguageHosts();

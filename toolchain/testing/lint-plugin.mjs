@@ -28,14 +28,20 @@ const layers = {
 
 const root = join(import.meta.dirname, "..", "..");
 
-/** @param {string} folder @returns {Record<string, any>} */
+/**
+ * @param {string} folder
+ * @returns {Record<string, any>}
+ */
 const readManifest = (folder) => JSON.parse(readFileSync(join(root, folder, "package.json"), "utf8"));
 
 /** @type {string[]} */
 const workspaces = readManifest(".").workspaces;
 const manifests = new Map([".", ...workspaces].map((folder) => [folder, readManifest(folder)]));
 
-/** @param {string} path relative to the root @returns {string} its workspace, or "." for the root package */
+/**
+ * @param {string} path relative to the root
+ * @returns {string} its workspace, or "." for the root package
+ */
 const findWorkspace = (path) => workspaces.find((folder) => path.startsWith(`${folder}/`)) ?? ".";
 
 /**

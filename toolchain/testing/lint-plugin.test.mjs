@@ -4,7 +4,11 @@ import { test } from "node:test";
 import { root } from "../installer/environment.mjs";
 import plugin from "./lint-plugin.mjs";
 
-/** @param {string} file @param {string} specifier @returns {string[]} the rules that reject the import */
+/**
+ * @param {string} file
+ * @param {string} specifier
+ * @returns {string[]} the rules that reject the import
+ */
 function violations(file, specifier) {
   const found = [];
   for (const [name, rule] of Object.entries(plugin.rules)) {

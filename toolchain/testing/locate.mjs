@@ -29,7 +29,9 @@ export async function locateKubernetes({ env = process.env, minorVersion, progra
 /**
  * Returns the folder in QUORUMKIT_KUBERNETES if it has all of these programs. Their versions are not checked. The caller
  * searches elsewhere if any is missing.
- * @param {string[]} programs @param {NodeJS.ProcessEnv} env @returns {string | undefined}
+ * @param {string[]} programs
+ * @param {NodeJS.ProcessEnv} env
+ * @returns {string | undefined}
  */
 export function getKubernetesOverride(programs, env = process.env) {
   const named = env.QUORUMKIT_KUBERNETES;
@@ -43,7 +45,10 @@ export function getKubernetesOverride(programs, env = process.env) {
   return programs.every((name) => isExecutable(join(named, executableName(name)))) ? resolve(named) : undefined;
 }
 
-/** Lists the folders of Docker CLI plugins. @param {NodeJS.ProcessEnv} env */
+/**
+ * Lists the folders of Docker CLI plugins.
+ * @param {NodeJS.ProcessEnv} env
+ */
 function dockerPluginFolders(env) {
   const own = env.DOCKER_CONFIG || join(env.HOME || homedir(), ".docker");
   const shared = ["/usr/local/lib", "/usr/local/libexec", "/usr/lib", "/usr/libexec"];

@@ -27,7 +27,8 @@ import { ensureKubeconform, ensureKubernetes } from "./kubernetes.mjs";
 
 /**
  * Finds, downloads or builds the tools.
- * @param {readonly Need[]} needs @returns {Promise<NodeJS.ProcessEnv>} the environment for the tests
+ * @param {readonly Need[]} needs
+ * @returns {Promise<NodeJS.ProcessEnv>} the environment for the tests
  */
 export async function ensureNeeds(needs) {
   const programs = {
@@ -98,7 +99,10 @@ export async function provideLlamaServer() {
   return process.env.QUORUMKIT_LLAMA_SERVER || ensureExecutable(llamaServerTool);
 }
 
-/** @param {import("../installer/tools.mjs").Tool} tool @returns {Promise<string>} the executable */
+/**
+ * @param {import("../installer/tools.mjs").Tool} tool
+ * @returns {Promise<string>} the executable
+ */
 async function ensureExecutable(tool) {
   return join(await ensureTool(tool), executableName(tool.name));
 }

@@ -24,7 +24,10 @@ const seed = new URL("seed.mjs", import.meta.url).href;
 export const ownNetworkPrefix =
   process.getuid?.() === 0 ? ["unshare", "--net", "sh", "-c", 'ip link set lo up && exec "$@"', "sh"] : [];
 
-/** @param {string} line @returns {any} the reporter's object, or undefined for any other line */
+/**
+ * @param {string} line
+ * @returns {any} the reporter's object, or undefined for any other line
+ */
 function parseLine(line) {
   if (!line.startsWith('{"kind":')) return undefined;
   try {

@@ -7,7 +7,10 @@ import { temporaryFolder } from "./temporary.mjs";
 
 const imports = 'import { test, describe, before } from "node:test";\n';
 
-/** @param {import("node:test").TestContext} context @param {Record<string, string>} files */
+/**
+ * @param {import("node:test").TestContext} context
+ * @param {Record<string, string>} files
+ */
 function runFiles(context, files, env = process.env, options = {}) {
   const root = temporaryFolder(
     context,

@@ -6,7 +6,10 @@ import { join, relative } from "node:path";
 
 const skippedFolders = new Set(["node_modules", "dist"]);
 
-/** @param {string} folder @returns {string[]} the test files under it, in a fixed order */
+/**
+ * @param {string} folder
+ * @returns {string[]} the test files under it, in a fixed order
+ */
 function findTestFiles(folder) {
   if (!existsSync(folder)) return [];
   const entries = readdirSync(folder, { withFileTypes: true }).sort((a, b) => (a.name < b.name ? -1 : 1));
@@ -19,14 +22,18 @@ function findTestFiles(folder) {
   });
 }
 
-/** Outside test/, a test that needs a real engine or long waits is named `*.system.test.*`. @param {string} file */
+/**
+ * Outside test/, a test that needs a real engine or long waits is named `*.system.test.*`.
+ * @param {string} file
+ */
 function isSystemTest(file) {
   return file.startsWith("test/") || /\.system\.test\.\w+$/.test(file);
 }
 
 /**
  * Lists the test files: fast `unit` tests next to the code, and slow `system` tests that use real engines.
- * @param {string} root @returns {{ unit: string[], system: string[] }} relative to it, with forward slashes
+ * @param {string} root
+ * @returns {{ unit: string[], system: string[] }} relative to it, with forward slashes
  */
 export function listTestFiles(root) {
   const files = findTestFiles(root).map((file) => relative(root, file).replaceAll("\\", "/"));
@@ -207,13 +214,20 @@ export const parts = {
   },
 };
 
-/** @param {string} name @param {string} file @returns {number} the length of the part's longest matching folder, or 0 */
+/**
+ * @param {string} name
+ * @param {string} file
+ * @returns {number} the length of the part's longest matching folder, or 0
+ */
 function matchLength(name, file) {
   const folders = [`test/${name}`, ...(parts[name]?.folders ?? [])];
   return Math.max(0, ...folders.filter((folder) => `${file}/`.startsWith(`${folder}/`)).map(({ length }) => length));
 }
 
-/** @param {string} file @returns {string | undefined} the part that a system test belongs to */
+/**
+ * @param {string} file
+ * @returns {string | undefined} the part that a system test belongs to
+ */
 export function findPart(file) {
   const names = Object.keys(parts).filter((name) => matchLength(name, file) > 0);
   return names.sort((a, b) => matchLength(b, file) - matchLength(a, file))[0];
@@ -221,7 +235,8 @@ export function findPart(file) {
 
 /**
  * Lists the parts. `properties` has the property tests, which `npm test` runs with a fixed seed and this with a new one.
- * @param {string} root @returns {Phase[]}
+ * @param {string} root
+ * @returns {Phase[]}
  */
 export function listParts(root) {
   const { unit, system } = listTestFiles(root);
@@ -235,7 +250,10 @@ export function listParts(root) {
   return [properties, ...engines].filter(({ files }) => files.length > 0);
 }
 
-/** @param {readonly string[]} changed files, relative to the root @returns {string[]} the parts that they must pass */
+/**
+ * @param {readonly string[]} changed files, relative to the root
+ * @returns {string[]} the parts that they must pass
+ */
 export function findAffectedParts(changed) {
   return Object.keys(parts).filter((name) => changed.some((file) => matchLength(name, file) > 0));
 }
@@ -243,7 +261,8 @@ export function findAffectedParts(changed) {
 /**
  * Lists the steps of `npm test`. The lists in `beside` run in parallel, each in order. The smoke tests run last, because
  * they must not compete for the host.
- * @param {string} root @returns {{ beside: Phase[][], smoke: Phase }}
+ * @param {string} root
+ * @returns {{ beside: Phase[][], smoke: Phase }}
  */
 export function listSteps(root) {
   return {

@@ -136,7 +136,9 @@ export const publishedFiles = {
 
 /**
  * Writes a release to `<site>/<host>/<path>`.
- * @param {string} site @param {Published} published @param {(name: string) => string} locate returns an executable's file
+ * @param {string} site
+ * @param {Published} published
+ * @param {(name: string) => string} locate returns an executable's file
  */
 export function publish(site, [base, file, content, checksums, line], locate) {
   const target = join(site, base, file);

@@ -2,7 +2,10 @@
 import { inspect } from "node:util";
 import { wrapperPrefix } from "./shared-process.mjs";
 
-/** Unwraps the test's own error from node:test's wrapper (see test/support/violation.ts). @param {any} error */
+/**
+ * Unwraps the test's own error from node:test's wrapper (see test/support/violation.ts).
+ * @param {any} error
+ */
 function describeFailure(error) {
   const cause = error?.cause ?? error;
   const text = cause instanceof Error ? inspect(cause, { depth: 4 }) : String(cause?.message ?? cause);

@@ -24,8 +24,11 @@ import { runNodeTests } from "./node-tests.mjs";
 const slowMilliseconds = 10_000;
 
 /**
- * @param {Phase} phase @param {NodeJS.ProcessEnv} env @param {(text: string) => void} onProgress @param {(failure: Failure)
- * => void} onFailure @returns {Promise<Outcome>}
+ * @param {Phase} phase
+ * @param {NodeJS.ProcessEnv} env
+ * @param {(text: string) => void} onProgress
+ * @param {(failure: Failure) => void} onFailure
+ * @returns {Promise<Outcome>}
  */
 async function run(phase, env, onProgress, onFailure) {
   if (!phase.command) {
@@ -39,7 +42,12 @@ async function run(phase, env, onProgress, onFailure) {
   return failPhase(phase, `${result.stdout}${result.stderr}`.trim(), onFailure);
 }
 
-/** @param {Phase} phase @param {string} text @param {(failure: Failure) => void} onFailure @returns {Outcome} */
+/**
+ * @param {Phase} phase
+ * @param {string} text
+ * @param {(failure: Failure) => void} onFailure
+ * @returns {Outcome}
+ */
 function failPhase({ name }, text, onFailure) {
   const failure = { title: name, text };
   onFailure(failure);
@@ -49,8 +57,9 @@ function failPhase({ name }, text, onFailure) {
 /**
  * Installs the phase's tools, runs it and prints its outcome. Failures are printed as they occur. A phase that cannot start
  * counts as one failure.
- * @param {Phase} phase @param {{ progress: Progress, env: NodeJS.ProcessEnv, withNotes?: boolean }} options `env` is added
- * to the tests' environment
+ * @param {Phase} phase
+ * @param {{ progress: Progress, env: NodeJS.ProcessEnv, withNotes?: boolean }} options `env` is added to the tests'
+ *   environment
  * @returns {Promise<Outcome>}
  */
 export async function runPhase(phase, { progress, env, withNotes = false }) {
@@ -71,7 +80,12 @@ export async function runPhase(phase, { progress, env, withNotes = false }) {
   return outcome;
 }
 
-/** @param {Phase} phase @param {Outcome} outcome @param {number} milliseconds @param {boolean} withNotes */
+/**
+ * @param {Phase} phase
+ * @param {Outcome} outcome
+ * @param {number} milliseconds
+ * @param {boolean} withNotes
+ */
 function printOutcome(phase, outcome, milliseconds, withNotes) {
   const mark = outcome.failed ? style("red", "✗", process.stdout) : style("green", "✓", process.stdout);
   const skipped = outcome.skipped ? `, ${outcome.skipped} skipped` : "";
@@ -84,12 +98,18 @@ function printOutcome(phase, outcome, milliseconds, withNotes) {
   for (const text of withNotes ? (outcome.notes ?? []) : []) console.log(style("dim", `  ${text}`, process.stdout));
 }
 
-/** @param {string} phase @param {Failure} failure */
+/**
+ * @param {string} phase
+ * @param {Failure} failure
+ */
 function printFailure(phase, { title, text }) {
   console.log(`\n${style("red", `✗ ${phase}: ${title}`, process.stdout)}\n  ${text.trim().replaceAll("\n", "\n  ")}`);
 }
 
-/** @param {readonly { phase: Phase, outcome: Outcome, milliseconds: number }[]} results @returns {string} a row per part */
+/**
+ * @param {readonly { phase: Phase, outcome: Outcome, milliseconds: number }[]} results
+ * @returns {string} a row per part
+ */
 export function formatTable(results) {
   const rows = [
     ["part", "passed", "failed", "time"],
@@ -106,7 +126,9 @@ export function formatTable(results) {
 
 /**
  * Prints all failures again, because they may have scrolled away, and then the table and the totals.
- * @param {readonly { phase: Phase, outcome: Outcome }[]} results @param {string} [table] @returns {number} the exit code
+ * @param {readonly { phase: Phase, outcome: Outcome }[]} results
+ * @param {string} [table]
+ * @returns {number} the exit code
  */
 export function printTotals(results, table) {
   for (const { phase, outcome } of results) for (const failure of outcome.failures) printFailure(phase.name, failure);
@@ -120,7 +142,8 @@ export function printTotals(results, table) {
 /**
  * Retries a failed run once. If the retry passes, reports the run as flaky with the first error. An invariant violation,
  * such as a lost acknowledged write, is never retried.
- * @param {() => Promise<Outcome>} run @returns {Promise<Outcome>}
+ * @param {() => Promise<Outcome>} run
+ * @returns {Promise<Outcome>}
  */
 export async function runWithRetry(run) {
   const first = await run();

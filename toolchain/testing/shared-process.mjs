@@ -16,7 +16,10 @@ const ownProcessComment = /^\/\/ Runs in its own process/m;
 
 /**
  * Writes one entry point per folder into `directory`.
- * @param {string} root @param {readonly string[]} files @param {string} directory @returns {string[]} the files to run instead
+ * @param {string} root
+ * @param {readonly string[]} files
+ * @param {string} directory
+ * @returns {string[]} the files to run instead
  */
 export function groupByFolder(root, files, directory) {
   /** @type {Map<string, string[]>} */

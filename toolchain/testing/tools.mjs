@@ -5,7 +5,10 @@ import { pulumiDependencies } from "../installer/tools.mjs";
 
 /** @typedef {import("../installer/tools.mjs").Tool} Tool */
 
-/** @param {string} name @returns {string} the folder of a Go module under `go/` */
+/**
+ * @param {string} name
+ * @returns {string} the folder of a Go module under `go/`
+ */
 export const goModule = (name) => fileURLToPath(new URL(`go/${name}`, import.meta.url));
 
 /** Standalone Docker Compose, with which tests start the generated compose.yaml. @type {Tool & { minimumVersion: string }} */

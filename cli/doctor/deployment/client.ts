@@ -66,7 +66,10 @@ export class Client {
     this.#timeout = timeout;
   }
 
-  /** Returns at least one address. @throws with the code ENOTFOUND or ENODATA if the name has no record */
+  /**
+   * Returns at least one address.
+   * @throws with the code ENOTFOUND or ENODATA if the name has no record
+   */
   async resolve(host: string): Promise<string[]> {
     if (isIP(host) !== 0) return [host];
     if (this.#dnsServer === undefined || host === "localhost") {

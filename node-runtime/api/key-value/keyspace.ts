@@ -19,7 +19,10 @@ export function readKey(store: Store, key: string, consistency: Consistency): Pr
   return store.get(keyspacePrefix + key, { consistency });
 }
 
-/** Writes a value. @returns the new revision, or the key's current revision if the condition failed */
+/**
+ * Writes a value.
+ * @returns the new revision, or the key's current revision if the condition failed
+ */
 export async function writeKey(
   store: Store,
   key: string,

@@ -200,7 +200,10 @@ function writeRoutes(parent: FastifyInstance, deps: AppDeps): void {
   );
 }
 
-/** Returns the validated key of a request. @throws ApiProblem */
+/**
+ * Returns the validated key of a request.
+ * @throws ApiProblem
+ */
 function parseKey({ params, holderLimits }: KeyRequest, store: Store): string {
   const key = checkKey(params["*"], store);
   requireKeyAccess(holderLimits, key);

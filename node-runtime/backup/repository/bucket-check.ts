@@ -13,7 +13,10 @@ export interface BucketFindings {
   readonly versioned: boolean;
 }
 
-/** Overwrites the test object `name` with a multipart upload, and reads it back. @throws BackupError if backups cannot work */
+/**
+ * Overwrites the test object `name` with a multipart upload, and reads it back.
+ * @throws BackupError if backups cannot work
+ */
 export async function checkBucket(store: S3ObjectStore, name: string, bytes: number): Promise<BucketFindings> {
   const { client } = store;
   const warnings: string[] = [];

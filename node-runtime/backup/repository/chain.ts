@@ -55,7 +55,10 @@ export function findUnreachable(chain: Chain, { backups, problems }: TimelineLis
   };
 }
 
-/** Rejects a chain that stops before later backups, so that their writes are never dropped silently. @throws BackupError */
+/**
+ * Rejects a chain that stops before later backups, so that their writes are never dropped silently.
+ * @throws BackupError
+ */
 export function requireNoGap(chain: Chain, listing: TimelineListing): void {
   const { toRevision, toTime } = lastBackup(chain);
   const covered = toTime.toISOString();

@@ -12,8 +12,8 @@ import { objectNames } from "./record.ts";
 type StoredDigest = Pick<BackupRecord, "sizeBytes" | "storedDigest">;
 
 /**
- * Stores blocks of lines. Errors from `blocks` are rethrown unchanged. @throws BackupError if the object store rejects the
- * write
+ * Stores blocks of lines. Errors from `blocks` are rethrown unchanged.
+ * @throws BackupError if the object store rejects the write
  */
 export async function writeContent(
   { place, cipher, spool }: RepositoryContext,
@@ -33,8 +33,8 @@ export async function writeContent(
 }
 
 /**
- * Reads the object back, because a backup counts only if it is readable. @throws BackupError backup-damaged, object store
- * errors
+ * Reads the object back, because a backup counts only if it is readable.
+ * @throws BackupError backup-damaged, object store errors
  */
 export async function verifyStored(
   { place }: Pick<RepositoryContext, "place">,
@@ -174,7 +174,10 @@ class Meter {
   }
 }
 
-/** Reads the stream into one buffer. @throws RangeError if it exceeds the limit */
+/**
+ * Reads the stream into one buffer.
+ * @throws RangeError if it exceeds the limit
+ */
 export async function readAll(blocks: AsyncIterable<Uint8Array>, limit: number): Promise<Buffer> {
   const parts: Uint8Array[] = [];
   let bytes = 0;

@@ -70,7 +70,10 @@ export class DatasetWriter {
     return found;
   }
 
-  /** Stores the files that have changed, and then the manifest. @throws BackupError, errors of the file system */
+  /**
+   * Stores the files that have changed, and then the manifest.
+   * @throws BackupError, errors of the file system
+   */
   async store(scanned: readonly LocalFile[], request: SnapshotRequest): Promise<DatasetSnapshot> {
     const known = (this.#files ??= await this.#readNewestManifest());
     // A concurrent backup may add newer files meanwhile, which must stay known.

@@ -20,7 +20,10 @@ export class DiskReserve {
     this.#dataDirectory = dataDirectory;
   }
 
-  /** Call it before writing `bytes`. @throws BackupError backup-storage-full */
+  /**
+   * Call it before writing `bytes`.
+   * @throws BackupError backup-storage-full
+   */
   async take(bytes: number): Promise<void> {
     if (this.#granted < bytes) this.#granted = await this.#grant(bytes);
     this.#granted -= bytes;

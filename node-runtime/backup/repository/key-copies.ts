@@ -16,7 +16,10 @@ function recipientSuffix(recipient: string): string {
   return recipient.slice(-12);
 }
 
-/** Replaces the set of recipients that can open the repository. @throws BackupError */
+/**
+ * Replaces the set of recipients that can open the repository.
+ * @throws BackupError
+ */
 export async function writeKeyCopies(
   store: ObjectStore,
   keyring: Keyring,

@@ -11,13 +11,19 @@ import type { ObjectStore } from "../../object-store/object-store.ts";
 export const keyName = "key";
 const passwordsFolder = "passwords";
 
-/** Returns undefined if there is no key. @throws BackupError backup-wrong-key, backup-damaged, object store errors */
+/**
+ * Returns undefined if there is no key.
+ * @throws BackupError backup-wrong-key, backup-damaged, object store errors
+ */
 export async function readKey(store: ObjectStore, password: string): Promise<Cipher | undefined> {
   const found = await readKeyring(store, [password]);
   return found && createCipher(...found.keyring);
 }
 
-/** One atomic write changes both the password and the keys, so a crash cannot separate them. @throws BackupError */
+/**
+ * One atomic write changes both the password and the keys, so a crash cannot separate them.
+ * @throws BackupError
+ */
 export async function replaceKey(store: ObjectStore, keyring: Keyring, password: string): Promise<void> {
   await store.put(keyName, singleChunk(await encryptKey(keyring, password)));
 }
@@ -70,7 +76,10 @@ export async function readKeyring(
   );
 }
 
-/** Returns the encrypted object, or undefined if it is missing. @throws BackupError */
+/**
+ * Returns the encrypted object, or undefined if it is missing.
+ * @throws BackupError
+ */
 export async function readStoredKey(store: ObjectStore, name = keyName): Promise<Buffer | undefined> {
   const stored = await store.get(name);
   if (stored === undefined) return undefined;
@@ -94,14 +103,20 @@ async function decryptKey(
   }
 }
 
-/** Adds a password that opens the repository until the next password rotation. Idempotent. @throws BackupError */
+/**
+ * Adds a password that opens the repository until the next password rotation. Idempotent.
+ * @throws BackupError
+ */
 export async function storePassword(store: ObjectStore, keyring: Keyring, password: string): Promise<void> {
   if (isSameKeyring((await readKeyring(store, [password]).catch(ignoreWrongKey))?.keyring, keyring)) return;
   const name = `${passwordsFolder}/${keyring.length}-${randomBytes(8).toString("hex")}`;
   await store.put(name, singleChunk(await encryptKey(keyring, password)));
 }
 
-/** Stores the key again if the location was emptied, because later backups would be unreadable. @throws BackupError */
+/**
+ * Stores the key again if the location was emptied, because later backups would be unreadable.
+ * @throws BackupError
+ */
 export async function restoreKey(
   store: ObjectStore,
   keyring: Keyring,
@@ -115,7 +130,10 @@ export async function restoreKey(
   await writeKeyCopies(store, keyring, recipients);
 }
 
-/** Creates the key. If another node has just created one, that key wins. @throws BackupError */
+/**
+ * Creates the key. If another node has just created one, that key wins.
+ * @throws BackupError
+ */
 export async function createKey(
   store: ObjectStore,
   password: string,
@@ -125,7 +143,10 @@ export async function createKey(
   return readBackKey(store, password);
 }
 
-/** The stored key is authoritative, because another node may have written it too. @throws BackupError */
+/**
+ * The stored key is authoritative, because another node may have written it too.
+ * @throws BackupError
+ */
 export async function readBackKey(store: ObjectStore, password: string): Promise<Keyring> {
   const found = await readKeyring(store, [password]);
   if (found !== undefined) return found.keyring;

@@ -60,7 +60,10 @@ export class ChangeLines implements ChangeBatch {
     this.#nextEnd = `]],${earliest === null ? "null" : at - earliest}]\n`;
   }
 
-  /** Revisions must be added in ascending order. @param value null if the key was deleted */
+  /**
+   * Revisions must be added in ascending order.
+   * @param value null if the key was deleted
+   */
   add(revision: number, key: string, value: string | null): void {
     this.addPair(revision, `${JSON.stringify(key)},${JSON.stringify(value)}`);
   }
@@ -120,7 +123,10 @@ export async function* toBlocks(lines: AsyncIterable<string> | Iterable<string>)
   if (block !== "") yield Buffer.from(block);
 }
 
-/** Yields the lines of each block, without newlines. @throws Error if the last line is unterminated */
+/**
+ * Yields the lines of each block, without newlines.
+ * @throws Error if the last line is unterminated
+ */
 export async function* toLines(blocks: AsyncIterable<Uint8Array>, digest?: Hash): AsyncGenerator<readonly string[]> {
   const rest: Uint8Array[] = [];
   let restBytes = 0;
@@ -211,7 +217,10 @@ export class EncodedChanges {
     return this.#bytes;
   }
 
-  /** All lines, UTF-8. @throws Error after {@link release} */
+  /**
+   * All lines, UTF-8.
+   * @throws Error after {@link release}
+   */
   get blocks(): readonly Uint8Array[] {
     if (this.#released) throw new Error(`the changes up to revision ${this.#last} were released`);
     return this.#used === 0 ? [...this.#full] : [...this.#full, this.#block.subarray(0, this.#used)];

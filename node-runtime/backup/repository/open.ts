@@ -102,12 +102,18 @@ async function prepareSpool(
   return storage.type === "filesystem" && (await isSameDisk(description, dataDirectory)) ? undefined : dataDirectory;
 }
 
-/** Returns the object store that backups are written to and read from. @throws BackupError backup-config */
+/**
+ * Returns the object store that backups are written to and read from.
+ * @throws BackupError backup-config
+ */
 export async function openBackupStore(settings: RepositorySettings): Promise<ObjectStore> {
   return new SegmentedObjectStore(new TimeoutObjectStore(await openObjectStore(settings), undefined, settings.onRead));
 }
 
-/** Returns the bare object store, without timeouts. Sends no request. @throws BackupError backup-config */
+/**
+ * Returns the bare object store, without timeouts. Sends no request.
+ * @throws BackupError backup-config
+ */
 export async function openObjectStore(
   settings: Pick<RepositorySettings, "storage" | "options" | "defaults" | "dataDirectory" | "create" | "versionsAt">,
 ): Promise<ObjectStore> {
@@ -213,7 +219,10 @@ export async function addPasswordToCopies(settings: RepositorySettings, password
 /** Bounds the time that an outage takes to report. */
 const maxRecordsTried = 10;
 
-/** Skips unreadable records. @throws BackupError if none is readable, since it is then unknown whether a key was lost */
+/**
+ * Skips unreadable records.
+ * @throws BackupError if none is readable, since it is then unknown whether a key was lost
+ */
 async function newestRecord(
   store: ObjectStore,
 ): Promise<{ readonly name: string; readonly encrypted: boolean } | undefined> {

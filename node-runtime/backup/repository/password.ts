@@ -9,8 +9,8 @@ import { BackupError } from "../errors.ts";
 import type { BackupStorage, Identity } from "./location.ts";
 
 /**
- * Returns the first line of backup.storage.password_file, or undefined if backups are not encrypted. @throws BackupError
- * backup-config
+ * Returns the first line of backup.storage.password_file, or undefined if backups are not encrypted.
+ * @throws BackupError backup-config
  */
 export async function readBackupPassword(
   storage: Pick<BackupStorage, "encryption" | "passwordFile">,
@@ -44,7 +44,10 @@ export async function readBackupPassword(
   return password;
 }
 
-/** Reads an identity file in the format of age-keygen. @throws BackupError backup-config */
+/**
+ * Reads an identity file in the format of age-keygen.
+ * @throws BackupError backup-config
+ */
 export async function readIdentity(file: string): Promise<Identity> {
   const text = await readFile(file, "utf8").catch((error: unknown) => {
     const code = error instanceof Error && "code" in error ? String(error.code) : "unknown";
@@ -97,7 +100,8 @@ export async function identifyPassword(password: string, cluster: string): Promi
 
 /**
  * Encrypts or decrypts in a worker thread, because scrypt would block the event loop and key pair operations slow down all
- * promises (see cipher.ts). @throws Error from age
+ * promises (see cipher.ts).
+ * @throws Error from age
  */
 export function runInWorker(task: KeyTask): Promise<Uint8Array> {
   return scryptMutex.runExclusive(() => runTask(task));

@@ -7,7 +7,10 @@ import { decodeChange, decodeEntry, toPages } from "./lines.ts";
 import type { RepositoryContext } from "./location.ts";
 import { StateDigest, StateOrderError } from "./state-digest.ts";
 
-/** Reads the changes immediately, and the full backup during iteration. @throws BackupError */
+/**
+ * Reads the changes immediately, and the full backup during iteration.
+ * @throws BackupError
+ */
 export async function readRestorePoint(
   source: RepositoryContext,
   point: RestorePoint,

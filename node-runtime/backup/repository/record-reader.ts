@@ -24,7 +24,10 @@ export class RecordReader {
     this.#source = source;
   }
 
-  /** Oldest first. @throws BackupError if listing fails */
+  /**
+   * Oldest first.
+   * @throws BackupError if listing fails
+   */
   async list(): Promise<BackupListing> {
     const objects = new Map<string, StoredObject>();
     for (const folder of ["full", "delta"]) {
@@ -115,8 +118,8 @@ export class RecordReader {
 }
 
 /**
- * Distinguishes an outage from one bad object by reading a different object. "Not found" is a valid response. @throws
- * BackupError
+ * Distinguishes an outage from one bad object by reading a different object. "Not found" is a valid response.
+ * @throws BackupError
  */
 async function requireReadableStorage(store: ObjectStore): Promise<void> {
   await readFirstBlock(store, "key").catch((error: unknown) => {

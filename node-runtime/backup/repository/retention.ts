@@ -53,7 +53,10 @@ export function unreadableFullBackups(
     .filter(({ kind }) => kind === "full");
 }
 
-/** Returns the total time up to `now` that does not count as age. @param previous the newest full backup */
+/**
+ * Returns the total time up to `now` that does not count as age.
+ * @param previous the newest full backup
+ */
 export function uncountedUntil(now: Date, previous: BackupRecord | undefined, schedule: string): number {
   if (previous === undefined) return 0;
   const finished = Number(previous.toTime) + previous.tookMilliseconds;
@@ -64,8 +67,8 @@ export function uncountedUntil(now: Date, previous: BackupRecord | undefined, sc
 }
 
 /**
- * Returns the ids to delete, oldest first. @param listing the backups of the cluster's timeline and its ancestors, in
- * timeline order
+ * Returns the ids to delete, oldest first.
+ * @param listing the backups of the cluster's timeline and its ancestors, in timeline order
  */
 export function expiredBackups({ backups, problems }: BackupListing, options: RetentionOptions): string[] {
   const { policy, now, verified } = options;

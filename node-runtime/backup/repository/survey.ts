@@ -11,7 +11,10 @@ export interface LocationSurvey {
   readonly fullBackups: readonly string[];
 }
 
-/** Writes nothing. @throws BackupError */
+/**
+ * Writes nothing.
+ * @throws BackupError
+ */
 export async function surveyLocation(
   settings: Pick<RepositorySettings, "storage" | "options" | "defaults">,
 ): Promise<LocationSurvey> {

@@ -64,7 +64,10 @@ function splitLegacy(backups: readonly BackupRecord[]): BackupRecord[] {
   );
 }
 
-/** Returns the newest timeline first. @param backups in timeline order */
+/**
+ * Returns the newest timeline first.
+ * @param backups in timeline order
+ */
 export function groupByTimeline(backups: readonly BackupRecord[]): History[] {
   const groups = Map.groupBy(backups, ({ cluster, system, timeline }) => `${cluster} ${system} ${timeline}`);
   return [...groups.values()]

@@ -17,7 +17,10 @@ interface BootstrapOptions {
   readonly signal: AbortSignal;
 }
 
-/** Finds the restore point and runs every check that needs no data directory. Writes nothing. @throws BackupError */
+/**
+ * Finds the restore point and runs every check that needs no data directory. Writes nothing.
+ * @throws BackupError
+ */
 export function planBootstrap(
   config: NodeConfig,
   restore: RestoreOption,
@@ -28,7 +31,10 @@ export function planBootstrap(
   }));
 }
 
-/** The data directory must be empty, and no other member may have data. @throws BackupError, in which case nothing has changed */
+/**
+ * The data directory must be empty, and no other member may have data.
+ * @throws BackupError, in which case nothing has changed
+ */
 export function bootstrapFromBackup(
   config: NodeConfig,
   restore: RestoreOption,

@@ -58,7 +58,10 @@ interface SnapshotRestore {
   readonly signal?: AbortSignal | undefined;
 }
 
-/** Creates an etcd data directory from a snapshot. @throws BackupError restore-failed with etcdutl's error */
+/**
+ * Creates an etcd data directory from a snapshot.
+ * @throws BackupError restore-failed with etcdutl's error
+ */
 async function restoreSnapshot(request: SnapshotRestore): Promise<void> {
   const { etcdutl, snapshot, dataDirectory, walDirectory, name, peerUrl, token, bumpRevision, signal } = request;
   const args = [
@@ -99,8 +102,8 @@ export interface EtcdBuildRequest extends BuildRequest {
 }
 
 /**
- * Creates `<directory>/etcd` and `<directory>/formation.json`. @throws EtcdError, StoreError, BackupError restore-failed,
- * and errors from `finish`
+ * Creates `<directory>/etcd` and `<directory>/formation.json`.
+ * @throws EtcdError, StoreError, BackupError restore-failed, and errors from `finish`
  */
 export async function buildEtcd(request: EtcdBuildRequest): Promise<void> {
   const { config, directory, entries, revisionBeyond, finish, walDirectory, signal } = request;
@@ -146,7 +149,10 @@ interface SnapshotBootstrap {
   readonly signal: AbortSignal | undefined;
 }
 
-/** Bootstraps a new single-member cluster from a snapshot. @throws the same errors as {@link buildEtcd} */
+/**
+ * Bootstraps a new single-member cluster from a snapshot.
+ * @throws the same errors as {@link buildEtcd}
+ */
 export async function bootstrapFromSnapshot(request: SnapshotBootstrap): Promise<void> {
   const { config, directory, walDirectory, snapshot, raiseRevision, fill, signal } = request;
   const binary = await locateEtcd(config.consensus.binary);

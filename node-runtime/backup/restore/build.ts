@@ -36,7 +36,10 @@ export interface BuildRequest {
   readonly signal?: AbortSignal | undefined;
 }
 
-/** Builds the embedded store in `<directory>/store`. @throws StoreError, and errors from SQLite and `finish` */
+/**
+ * Builds the embedded store in `<directory>/store`.
+ * @throws StoreError, and errors from SQLite and `finish`
+ */
 async function buildEmbedded({ entries, directory, revisionBeyond, finish, signal }: BuildRequest): Promise<void> {
   const storeDirectory = join(directory, "store");
   await mkdir(storeDirectory, { recursive: true, mode: 0o700 });

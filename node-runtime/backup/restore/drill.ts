@@ -242,7 +242,10 @@ const mebibyte = 1024 * 1024;
 /** Measured memory use of an idle node, this command and etcd, plus some headroom. */
 const neededBytes: Readonly<Record<Engine, number>> = { embedded: 200 * mebibyte, etcd: 280 * mebibyte };
 
-/** Checks that the host has enough free memory for a drill. @throws BackupError restore-no-room */
+/**
+ * Checks that the host has enough free memory for a drill.
+ * @throws BackupError restore-no-room
+ */
 export async function requireMemory(engine: Engine, available = availableMemory): Promise<void> {
   const free = await available();
   const needed = neededBytes[engine];

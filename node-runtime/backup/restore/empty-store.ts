@@ -21,7 +21,10 @@ function markerPath({ storage }: NodeConfig): string {
   return join(storage.dataDir, "empty.json");
 }
 
-/** Call it once the node has stopped accepting requests. Needs no quorum. @throws StoreError, EtcdError */
+/**
+ * Call it once the node has stopped accepting requests. Needs no quorum.
+ * @throws StoreError, EtcdError
+ */
 export async function markIfEmpty(config: NodeConfig, store: Pick<Store, "get" | "range">): Promise<void> {
   if (!config.backup.enabled || (await readBackupStatus(store)).conflict === null) return;
   const { entries, more } = await store.range({ prefix: "", keysOnly: true, limit: maxKeys, consistency: "stale" });

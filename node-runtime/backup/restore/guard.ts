@@ -65,7 +65,10 @@ export async function requireNoData(paths: DataPaths): Promise<void> {
   );
 }
 
-/** A dataset outside of the data directory may belong to the cluster that is being cloned. @throws BackupError */
+/**
+ * A dataset outside of the data directory may belong to the cluster that is being cloned.
+ * @throws BackupError
+ */
 export async function requireUnused(directory: string): Promise<void> {
   if (!(await isLocked(join(directory, ".lock")))) return;
   throw new BackupError(
@@ -74,7 +77,10 @@ export async function requireUnused(directory: string): Promise<void> {
   );
 }
 
-/** Prevents creating a second cluster next to a running one. @throws BackupError restore-target-in-use */
+/**
+ * Prevents creating a second cluster next to a running one.
+ * @throws BackupError restore-target-in-use
+ */
 export async function requirePeersStopped(config: NodeConfig, joinToken: string | undefined): Promise<void> {
   if (joinToken === undefined || !isManagedMember(config)) return;
   const signer = new PeerSigner({ nodeId: config.node.id, cluster: config.cluster.name, token: joinToken });

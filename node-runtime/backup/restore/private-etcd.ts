@@ -48,7 +48,10 @@ interface PrivateEtcd {
   stop(): Promise<void>;
 }
 
-/** Starts etcd and waits until it serves requests. @throws EtcdError */
+/**
+ * Starts etcd and waits until it serves requests.
+ * @throws EtcdError
+ */
 export async function startPrivateEtcd(options: PrivateEtcdOptions): Promise<PrivateEtcd> {
   const { binary, signal } = options;
   const plan = await privatePlan(options);

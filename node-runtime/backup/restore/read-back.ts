@@ -17,7 +17,10 @@ import type { StateEntry } from "../types.ts";
 
 const callMilliseconds = 30_000;
 
-/** Reads the restored revision from the running etcd with linearizable reads. @param cuts split points of the restored state */
+/**
+ * Reads the restored revision from the running etcd with linearizable reads.
+ * @param cuts split points of the restored state
+ */
 export async function* etcdStateAt(
   clientUrl: string,
   { revision, cuts }: { revision: number; cuts: readonly string[] },

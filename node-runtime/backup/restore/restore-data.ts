@@ -35,7 +35,10 @@ export function describePoint({ full, deltas }: RestorePoint): string {
   return deltas.length === 0 ? full.id : `${full.id} and ${changes}`;
 }
 
-/** Suggests a similar id if the given one looks mistyped. @throws BackupError backup-not-found */
+/**
+ * Suggests a similar id if the given one looks mistyped.
+ * @throws BackupError backup-not-found
+ */
 function requireKnown({ backups, problems }: BackupListing, id: string): void {
   if ([...backups, ...problems].some((backup) => backup.id === id)) return;
   const ids = backups.filter(({ kind }) => kind === "full").map((backup) => backup.id);
@@ -58,7 +61,10 @@ export function requireSameOwner(point: RestorePoint, { cluster, system }: State
   );
 }
 
-/** Finds a restore point of the config's cluster or, with `force`, of any cluster. @throws BackupError */
+/**
+ * Finds a restore point of the config's cluster or, with `force`, of any cluster.
+ * @throws BackupError
+ */
 export async function findOwnPoint(
   config: NodeConfig,
   repository: BackupRepository,

@@ -29,7 +29,10 @@ export interface RestoreSource {
   readonly identity?: Identity | undefined;
 }
 
-/** Returns settings that open the source read-only. @throws BackupError backup-config */
+/**
+ * Returns settings that open the source read-only.
+ * @throws BackupError backup-config
+ */
 export async function sourceSettings(config: NodeConfig, source: RestoreSource = {}): Promise<RepositorySettings> {
   const { from, region, versionsAt, password, identity } = source;
   const copy = findCopy(config, from);

@@ -39,7 +39,10 @@ export function isSwitchPending(dataDirectory: string): Promise<boolean> {
   return exists(journalPath(dataDirectory));
 }
 
-/** Performs all moves or none. The data must not be in use. @throws EtcdError if the journal cannot be written */
+/**
+ * Performs all moves or none. The data must not be in use.
+ * @throws EtcdError if the journal cannot be written
+ */
 export async function switchData(dataDirectory: string, journal: SwitchJournal): Promise<void> {
   await scheduleSwitch(dataDirectory, journal);
   await finishSwitch(dataDirectory);
@@ -74,7 +77,8 @@ export async function finishSwitch(dataDirectory: string): Promise<boolean> {
 
 /**
  * Runs before a node starts. Completes a committed restore. If a restore was interrupted before its commit, prevents the
- * node from starting without the intended data. @throws ForeignDataError
+ * node from starting without the intended data.
+ * @throws ForeignDataError
  */
 export async function recoverPendingRestore(
   config: Pick<NodeConfig, "storage" | "recovery" | "restore">,

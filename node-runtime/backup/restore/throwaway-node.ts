@@ -24,7 +24,10 @@ const stopMilliseconds = 20_000;
 const maxStderrCharacters = 16_000;
 
 interface ThrowawayNode {
-  /** Resolves when the node logs that it is ready. @throws BackupError restore-failed if it exits first */
+  /**
+   * Resolves when the node logs that it is ready.
+   * @throws BackupError restore-failed if it exits first
+   */
   ready(signal: AbortSignal): Promise<void>;
   stop(): Promise<void>;
 }

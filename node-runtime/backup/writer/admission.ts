@@ -37,7 +37,10 @@ export function timelineConflict(
   );
 }
 
-/** Writes nothing to the location. @throws TimelineConflictError, BackupError, StoreError */
+/**
+ * Writes nothing to the location.
+ * @throws TimelineConflictError, BackupError, StoreError
+ */
 export async function admit({ store, repository, maker, copy }: AdmissionOptions): Promise<Admission> {
   const { place } = repository;
   const [listing, owner] = await Promise.all([repository.list(), repository.getOwner(maker)]);

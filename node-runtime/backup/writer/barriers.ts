@@ -21,7 +21,10 @@ export class ReadBarriers {
   #timer: NodeJS.Timeout | undefined;
   #closed = false;
 
-  /** Starts reading immediately. @param readRevision a linearizable read of the store's revision */
+  /**
+   * Starts reading immediately.
+   * @param readRevision a linearizable read of the store's revision
+   */
   constructor(readRevision: () => Promise<number>, now: () => number) {
     this.#readRevision = readRevision;
     this.#now = now;

@@ -88,7 +88,10 @@ export class BackupCopy {
     this.#location = location;
   }
 
-  /** Copies what is missing, applies retention and records the status. @throws BackupError, StoreError */
+  /**
+   * Copies what is missing, applies retention and records the status.
+   * @throws BackupError, StoreError
+   */
   async update(signal: AbortSignal): Promise<void> {
     try {
       await this.#report(await this.#update(signal));

@@ -104,7 +104,10 @@ interface DeltaRecorderOptions {
   seenRevision: number;
   intervalMilliseconds: () => number;
   retries: () => RetryPolicy;
-  /** Returns the store's revision, which includes all previously acknowledged writes. @throws StoreError */
+  /**
+   * Returns the store's revision, which includes all previously acknowledged writes.
+   * @throws StoreError
+   */
   currentRevision: () => Promise<number>;
   /** Called when coverage advances, with the new backup if one was written. Must not throw. */
   onStored: (coverage: Coverage, record: BackupRecord | null) => Promise<void>;
@@ -167,7 +170,10 @@ export class DeltaRecorder {
     this.#writeLoop.wake();
   }
 
-  /** Writes the changes received so far. They stay buffered on failure. @throws BackupError */
+  /**
+   * Writes the changes received so far. They stay buffered on failure.
+   * @throws BackupError
+   */
   async flush(): Promise<void> {
     const before = this.#currentWrite;
     const write = before.catch(() => undefined).then(() => this.#write());

@@ -28,7 +28,10 @@ export class DrillScheduler {
     this.#signal = signal;
   }
 
-  /** Starts a drill if one is due. @param oldestFull the schedule counts from this time until the first drill */
+  /**
+   * Starts a drill if one is due.
+   * @param oldestFull the schedule counts from this time until the first drill
+   */
   tick(schedule: string, oldestFull: Date): void {
     const { drill, maker } = this.#options;
     const now = new Date(maker.now());

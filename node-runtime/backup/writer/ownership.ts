@@ -52,7 +52,10 @@ export class Ownership {
     await this.#claiming;
   }
 
-  /** Claims the location for this cluster. @throws BackupError if a different cluster owns it */
+  /**
+   * Claims the location for this cluster.
+   * @throws BackupError if a different cluster owns it
+   */
   async claim(): Promise<void> {
     const { repository, maker } = this.#options;
     const now = maker.now();

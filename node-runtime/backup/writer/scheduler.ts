@@ -70,8 +70,8 @@ export class BackupScheduler {
   }
 
   /**
-   * Returns a session for the current config, or undefined if this is not the backup node or backups are disabled. @throws
-   * BackupError, StoreError
+   * Returns a session for the current config, or undefined if this is not the backup node or backups are disabled.
+   * @throws BackupError, StoreError
    */
   session(): Promise<BackupSession | undefined> {
     return this.#reconcile();

@@ -164,7 +164,10 @@ export class BackupSession {
     this.#recorder?.wake();
   }
 
-  /** Creates a full backup, or joins the one in progress. @throws BackupError, StoreError */
+  /**
+   * Creates a full backup, or joins the one in progress.
+   * @throws BackupError, StoreError
+   */
   createFull(): Promise<BackupRecord> {
     if (this.#full !== null) return this.#full.record;
     const { maker, failures } = this.#options;

@@ -40,7 +40,10 @@ function getEntryScript(): string {
   return realpathSync(process.argv[1] ?? "");
 }
 
-/** Prompts for confirmation. Without a terminal, `--yes` is required. @throws CommandError if not confirmed */
+/**
+ * Prompts for confirmation. Without a terminal, `--yes` is required.
+ * @throws CommandError if not confirmed
+ */
 export async function confirm(
   description: string,
   { yes = false }: Pick<CommonOptions, "yes">,

@@ -33,7 +33,10 @@ interface MemberRemoverOptions {
   leadership: LeadershipTransferer;
   admissions: Admissions;
   presence: Pick<PresencePublisher, "withdraw" | "start">;
-  /** Moves the workload's data off a member. @throws ApiProblem if the member cannot be removed yet */
+  /**
+   * Moves the workload's data off a member.
+   * @throws ApiProblem if the member cannot be removed yet
+   */
   drain?: ((nodeId: string) => Promise<void>) | undefined;
 }
 

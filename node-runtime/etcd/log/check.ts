@@ -17,7 +17,10 @@ const preallocatedBytes = 1024 * 1024;
 const scanBytes = 64 * 1024;
 const zeros = Buffer.alloc(scanBytes);
 
-/** Whether synced records follow an unreadable one. @param end end of the unreadable record, according to its frame */
+/**
+ * Whether synced records follow an unreadable one.
+ * @param end end of the unreadable record, according to its frame
+ */
 async function hasSyncedRecordsAfter(file: LogFile, at: number, end: number): Promise<boolean> {
   let stage: "nothing" | "entry" | "state" = "nothing";
   for await (const record of recordsAfter(file, at)) {
@@ -149,8 +152,8 @@ async function checkFile(file: LogFile, before: number | undefined, last: boolea
 
 /**
  * etcd mistakes corruption in its last WAL file for a torn write, drops everything after it, and keeps serving. A member
- * that loses acknowledged writes can cause the whole cluster to lose them. @throws EtcdError etcd-data-damaged, or the
- * reason why the log is unreadable
+ * that loses acknowledged writes can cause the whole cluster to lose them.
+ * @throws EtcdError etcd-data-damaged, or the reason why the log is unreadable
  */
 export async function requireIntactLog(plan: EtcdPlan): Promise<void> {
   const problem = await checkEndOfLog(plan.logDirectory).catch((error: unknown) => {

@@ -42,7 +42,10 @@ export function detectionSettings({ faultTolerance }: Pick<NodeConfig, "faultTol
 interface DetectionOptions {
   signals: SignalSources;
   suspicion: SuspicionSources;
-  /** Called after every round. @param seconds duration of the round */
+  /**
+   * Called after every round.
+   * @param seconds duration of the round
+   */
   onRound?: (round: PredictionRound, seconds: number) => void;
   /** Called with the outcome of an alarm, or for a problem that was missed. */
   onOutcome?: (outcome: PredictionOutcome) => void;

@@ -23,8 +23,8 @@ const minSpreadRatio = 0.01;
 /**
  * Detects a signal that is far from its baseline and approaching its limit (enable_statistical), using a z-score against an
  * exponentially weighted mean and variance. An unusual value alone is not enough, because a load step also causes that.
- * Confidence grows with the progress towards the limit: 0.65 at a third, 0.9 at three quarters. @param threshold
- * predictive_detection.threshold: 0 means 2 standard deviations, 1 means 8
+ * Confidence grows with the progress towards the limit: 0.65 at a third, 0.9 at three quarters.
+ * @param threshold predictive_detection.threshold: 0 means 2 standard deviations, 1 means 8
  */
 export function detectAnomaly({ signal, points, limit }: Series, threshold: number): DetectorFinding | undefined {
   if (points.length < minPoints + testedPoints) return undefined;

@@ -80,7 +80,10 @@ export const signalLimits: Readonly<Record<SignalName, SignalLimit>> = {
   },
 };
 
-/** Returns the effective limit. @param baseline null while it is unknown */
+/**
+ * Returns the effective limit.
+ * @param baseline null while it is unknown
+ */
 export function getLimit(signal: SignalName, baseline: number | null): number {
   const { limit, factor } = signalLimits[signal];
   return factor === undefined || baseline === null ? limit : Math.max(limit, factor * baseline);

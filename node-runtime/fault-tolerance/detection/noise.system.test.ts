@@ -15,7 +15,10 @@ const sensitivities = [
 const windowMilliseconds = 60_000;
 const roundsEvery = 6;
 
-/** Runs a series through the predictor. @returns the predictions and the number of rounds */
+/**
+ * Runs a series through the predictor.
+ * @returns the predictions and the number of rounds
+ */
 function predict(
   settings: Pick<PredictorSettings, "confidenceThreshold" | "threshold">,
   signal: SignalName,

@@ -87,7 +87,10 @@ class SignalTrack {
     return { signal: this.signal, points: this.#points, limit: this.limit, window: this.#window };
   }
 
-  /** Records a prediction. @returns whether it starts a new alarm */
+  /**
+   * Records a prediction.
+   * @returns whether it starts a new alarm
+   */
   raise(detector: DetectorName, time: number): boolean {
     if (this.#alarm !== undefined) return false;
     this.#alarm = { detector, raised: time };
@@ -183,7 +186,10 @@ export class Predictor {
     return this.#track(signal).limit;
   }
 
-  /** Adds a sample. @returns the prediction outcomes that it resolves */
+  /**
+   * Adds a sample.
+   * @returns the prediction outcomes that it resolves
+   */
   push({ values, elapsed }: TimedSample): readonly PredictionOutcome[] {
     return [...this.#tracks].flatMap(([signal, track]) => {
       const value = values[signal];
@@ -191,7 +197,11 @@ export class Predictor {
     });
   }
 
-  /** Runs the detectors. @param elapsed milliseconds on the samples' clock @param at milliseconds since the epoch */
+  /**
+   * Runs the detectors.
+   * @param elapsed milliseconds on the samples' clock
+   * @param at milliseconds since the epoch
+   */
   round(elapsed: number, at: number): PredictionRound {
     const time = elapsed / 1000;
     const predictions: Prediction[] = [];

@@ -10,7 +10,8 @@ import { allowedMemory, cores, readCpuTime, residentMemory, readDiskUsage } from
 
 /**
  * Returns how far a member's applied index is behind the longest log in the same poll. On the leader, which can act on it,
- * this is the largest lag of any responding member. @returns null if the member did not respond or there is no poll
+ * this is the largest lag of any responding member.
+ * @returns null if the member did not respond or there is no poll
  */
 export function followerLag(poll: Pick<MemberStatusPoll, "reports"> | undefined, nodeId: string): number | null {
   if (poll === undefined) return null;
@@ -225,7 +226,10 @@ export class SignalCollector {
     return this.#samples?.items() ?? [];
   }
 
-  /** Subscribes to samples. @returns a function that unsubscribes */
+  /**
+   * Subscribes to samples.
+   * @returns a function that unsubscribes
+   */
   onSample(listener: (sample: TimedSample) => void): () => void {
     this.#listeners.add(listener);
     return () => this.#listeners.delete(listener);

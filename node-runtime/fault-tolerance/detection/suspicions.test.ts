@@ -100,7 +100,10 @@ test("keeps no state while disabled", () => {
 
 const expectedMilliseconds = 5_000;
 
-/** Sends heartbeats at these intervals. @returns the time of the last heartbeat */
+/**
+ * Sends heartbeats at these intervals.
+ * @returns the time of the last heartbeat
+ */
 function beats(detector: PhiAccrual, intervals: readonly number[]): number {
   let time = 0;
   for (const interval of intervals) detector.heartbeat((time += interval));

@@ -11,13 +11,19 @@ class ObserverClock {
   #observed = 0;
   #latest: number;
 
-  /** @param maxGapMilliseconds a gap between ticks counts for at most this long @param begin monotonic, like all times here */
+  /**
+   * @param maxGapMilliseconds a gap between ticks counts for at most this long
+   * @param begin monotonic, like all times here
+   */
   constructor(maxGapMilliseconds: number, begin: number) {
     this.#maxGap = maxGapMilliseconds;
     this.#latest = begin;
   }
 
-  /** Records that the process is running. @returns the total observed time in milliseconds */
+  /**
+   * Records that the process is running.
+   * @returns the total observed time in milliseconds
+   */
   tick(time: number): number {
     this.#observed += Math.min(Math.max(0, time - this.#latest), this.#maxGap);
     this.#latest = Math.max(time, this.#latest);

@@ -39,7 +39,10 @@ export abstract class Reconciler<State, Action> {
   protected abstract observe(signal: AbortSignal | undefined): Promise<State>;
   /** Selects at most one action, so that its effect is observed before the next one starts. */
   protected abstract plan(state: State): Action | undefined;
-  /** Applies the guards that need I/O. @throws RefusedError */
+  /**
+   * Applies the guards that need I/O.
+   * @throws RefusedError
+   */
   protected abstract admit(action: Action): Promise<AdmittedAction>;
   protected abstract record(action: Action, outcome: ActionOutcome): Promise<void> | void;
 

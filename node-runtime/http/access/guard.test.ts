@@ -132,7 +132,10 @@ test("client_networks rejects clients from other networks", async (t) => {
   assert.equal((await call(node.url, "/api/v1/ready")).status, 200);
 });
 
-/** Sends the headers unchanged, because `fetch` overrides Host. @returns the status and the body */
+/**
+ * Sends the headers unchanged, because `fetch` overrides Host.
+ * @returns the status and the body
+ */
 function sendRequest(
   port: number,
   method: string,

@@ -59,7 +59,10 @@ export class Guard {
     for (const listener of this.#listeners) listener();
   }
 
-  /** Calls the listener after each change. @returns a function that unsubscribes */
+  /**
+   * Calls the listener after each change.
+   * @returns a function that unsubscribes
+   */
   subscribe(listener: () => void): () => void {
     this.#listeners.add(listener);
     return () => this.#listeners.delete(listener);
@@ -85,8 +88,8 @@ export class Guard {
   }
 
   /**
-   * Prevents DNS rebinding if access depends solely on being on this host. @throws ApiProblem if the Host header is not
-   * allowed
+   * Prevents DNS rebinding if access depends solely on being on this host.
+   * @throws ApiProblem if the Host header is not allowed
    */
   requireAllowedHost({ headers }: Pick<FastifyRequest, "headers">): void {
     const { ownNames } = this.#state;
@@ -94,7 +97,10 @@ export class Guard {
       throw new ApiProblem("forbidden", ownNames.formatRejection(headers.host));
   }
 
-  /** Counts the request against the rate limit of its address. @throws ApiProblem if the limit is exceeded */
+  /**
+   * Counts the request against the rate limit of its address.
+   * @throws ApiProblem if the limit is exceeded
+   */
   limitAddress(request: FastifyRequest): void {
     const { addresses } = this.#state;
     if (addresses === undefined) return;
@@ -104,8 +110,9 @@ export class Guard {
 
   /**
    * Returns the request's principal, or undefined if no credential is required. Returns a promise only if a token must be
-   * verified. @param permission the required permission, if access level and method do not determine it @throws ApiProblem
-   * (or rejects with it) if the request is denied
+   * verified.
+   * @param permission the required permission, if access level and method do not determine it
+   * @throws ApiProblem (or rejects with it) if the request is denied
    */
   admit(request: FastifyRequest, access: Access, permission?: string): Principal | undefined | Promise<Principal> {
     const principal = this.check(request, access, permission);
@@ -276,8 +283,8 @@ function tokenProblem(error: unknown): unknown {
 }
 
 /**
- * Creates a guard that tracks the config, and warns at startup if the admin routes are open or closed to all. @param
- * adminToken reports the valid admin tokens, including previous ones
+ * Creates a guard that tracks the config, and warns at startup if the admin routes are open or closed to all.
+ * @param adminToken reports the valid admin tokens, including previous ones
  */
 export function createGuard(
   live: LiveConfig,

@@ -62,8 +62,9 @@ export class LoginLimits {
   }
 
   /**
-   * Counts an attempt as a failure in advance, so concurrent attempts cannot exceed the limits. @returns a function that
-   * refunds the attempt @throws ApiProblem `too-many-requests` (as a rejection)
+   * Counts an attempt as a failure in advance, so concurrent attempts cannot exceed the limits.
+   * @returns a function that refunds the attempt
+   * @throws ApiProblem `too-many-requests` (as a rejection)
    */
   async count({ username, address, isUser, isKnownAddress }: Attempt, now: number): Promise<() => void> {
     const { users, others, atKnownAddresses, byAddress } = this.#currentAccounts();

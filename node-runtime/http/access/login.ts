@@ -41,7 +41,10 @@ class PasswordThread {
     return this.#waiting.size;
   }
 
-  /** Whether a password matches a hash. @throws if the thread fails */
+  /**
+   * Whether a password matches a hash.
+   * @throws if the thread fails
+   */
   check(password: string, hash: string): Promise<boolean> {
     clearTimeout(this.#idle);
     const worker = (this.#worker ??= this.#start());
@@ -124,8 +127,8 @@ export class Login {
   }
 
   /**
-   * An unknown user gets the same latency and response as a wrong password. @throws ApiProblem `login-refused`,
-   * `too-many-requests`, or `not-found` if login is not configured
+   * An unknown user gets the same latency and response as a wrong password.
+   * @throws ApiProblem `login-refused`, `too-many-requests`, or `not-found` if login is not configured
    */
   async logIn({ username, password, address }: LoginAttempt): Promise<LoginToken> {
     const { users, auth } = this.#security();

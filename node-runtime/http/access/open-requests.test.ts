@@ -23,7 +23,10 @@ async function startGuarded(t: TestContext, apiKey: Record<string, unknown> = wa
   return { node, change };
 }
 
-/** Opens a watch. @returns a function that resolves to everything sent, once the node ends the watch */
+/**
+ * Opens a watch.
+ * @returns a function that resolves to everything sent, once the node ends the watch
+ */
 async function watch({ url }: TestNode): Promise<() => Promise<string>> {
   const response = await fetch(`${url}/api/v1/kv-watch`, { headers });
   assert.equal(response.status, 200);

@@ -30,8 +30,9 @@ export function getPrincipalLimits(principal: Principal): PrincipalLimits {
 }
 
 /**
- * Restricts a request to the key prefixes of its credential. @param start a key, or the prefix of all requested keys @throws
- * ApiProblem `forbidden`, which names the allowed prefixes
+ * Restricts a request to the key prefixes of its credential.
+ * @param start a key, or the prefix of all requested keys
+ * @throws ApiProblem `forbidden`, which names the allowed prefixes
  */
 export function requireKeyAccess(allowance: PrincipalLimits | null, start: string): void {
   if (allowance === null || allowance.keyValuePrefixes.length === 0) return;

@@ -50,7 +50,8 @@ export class Quotas {
   }
 
   /**
-   * Takes the whole amount or nothing. @returns whether it was available; synchronously if this node can decide locally
+   * Takes the whole amount or nothing.
+   * @returns whether it was available; synchronously if this node can decide locally
    * @throws store errors (as a rejection), in which case nothing was taken
    */
   take(quota: Quota, amount = 1): boolean | Promise<boolean> {
@@ -131,13 +132,19 @@ export class Quotas {
     }
   }
 
-  /** Returns how much of today's quota all nodes have used or leased. @throws store errors */
+  /**
+   * Returns how much of today's quota all nodes have used or leased.
+   * @throws store errors
+   */
   async readLeased(quota: Quota): Promise<number> {
     await this.settled(quota);
     return (await this.#getCounter(quota).shared.read()).used;
   }
 
-  /** Returns this node's unused leases to the cluster. Call it after the last request. @throws store errors */
+  /**
+   * Returns this node's unused leases to the cluster. Call it after the last request.
+   * @throws store errors
+   */
   async releaseLeases(): Promise<void> {
     const today = toUtcDay(this.#now());
     const release = async (counter: LocalCounter): Promise<void> => {

@@ -15,7 +15,10 @@ export class TokenBucket {
     this.#at = now;
   }
 
-  /** Takes one token. @returns 0 if the request may proceed, otherwise the milliseconds until one may */
+  /**
+   * Takes one token.
+   * @returns 0 if the request may proceed, otherwise the milliseconds until one may
+   */
   take(now: number): number {
     const wait = this.wait(now);
     if (wait === 0) this.#tokens -= 1;
@@ -61,7 +64,10 @@ export class BucketTable {
     return this.#young.size + this.#old.size;
   }
 
-  /** Takes one token. @returns 0 if the request may proceed, otherwise the milliseconds until one may */
+  /**
+   * Takes one token.
+   * @returns 0 if the request may proceed, otherwise the milliseconds until one may
+   */
   take(name: string, now: number): number {
     return this.getBucket(name, now).take(now);
   }

@@ -25,8 +25,10 @@ export class SharedCounter<Value> {
   }
 
   /**
-   * Calls `change` again each time another node has written first. Updates must not overlap. @param change returns the new
-   * value, or undefined to write nothing @returns whether it wrote @throws store errors
+   * Calls `change` again each time another node has written first. Updates must not overlap.
+   * @param change returns the new value, or undefined to write nothing
+   * @returns whether it wrote
+   * @throws store errors
    */
   async update(change: (value: Value) => Value | undefined): Promise<boolean> {
     const { store, key, prune } = this.#options;
@@ -48,7 +50,10 @@ export class SharedCounter<Value> {
     return false;
   }
 
-  /** Returns the current value in the store. @throws store errors */
+  /**
+   * Returns the current value in the store.
+   * @throws store errors
+   */
   async read(): Promise<Value> {
     const { store, key } = this.#options;
     const { results } = await store.txn({ then: [{ operation: "get", key }] });

@@ -36,8 +36,8 @@ import { startStretched, type EtcdConnection } from "./stretched.ts";
 type NodeKind = "member" | "gateway" | "external";
 
 /**
- * Joins or bootstraps the cluster, without a timeout, and opens everything. @throws EtcdError, ForeignDataError, StoreError,
- * or the reason of the node's stop signal
+ * Joins or bootstraps the cluster, without a timeout, and opens everything.
+ * @throws EtcdError, ForeignDataError, StoreError, or the reason of the node's stop signal
  */
 export async function openEtcdEngine(node: NodeComponents): Promise<Engine> {
   const cleanup = new CleanupStack();
@@ -319,7 +319,10 @@ interface KnownPeer {
 
 const intervalMilliseconds = 2_000;
 
-/** Syncs the member list to p2p, and this node's peer ID to the cluster. @returns a function that stops it */
+/**
+ * Syncs the member list to p2p, and this node's peer ID to the cluster.
+ * @returns a function that stops it
+ */
 function syncPeers(node: NodeComponents, cluster: EtcdCluster): () => void {
   const { p2p } = node.deps;
   const known = new Map<string, KnownPeer>();

@@ -60,7 +60,10 @@ async function getPresentedName(port: number, secret: MountedSecret): Promise<st
   }
 }
 
-/** Starts all nodes, each with its own mounted secret for peer traffic. @returns the secrets by node ID */
+/**
+ * Starts all nodes, each with its own mounted secret for peer traffic.
+ * @returns the secrets by node ID
+ */
 async function startWithSecrets(
   running: RunningCluster,
   directory: string,

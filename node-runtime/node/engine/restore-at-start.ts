@@ -12,7 +12,10 @@ export async function willReplaceData(config: NodeConfig): Promise<boolean> {
   return (await willDiscard(config)) || isSwitchPending(config.storage.dataDir);
 }
 
-/** Finishes an interrupted restore, and moves an empty store aside for a new one. @throws ForeignDataError, StoreError */
+/**
+ * Finishes an interrupted restore, and moves an empty store aside for a new one.
+ * @throws ForeignDataError, StoreError
+ */
 export async function prepareDataDirectory({ deps: { config, log, now } }: NodeComponents): Promise<void> {
   await recoverPendingRestore(config.current);
   // A database on an unmounted volume must not be mistaken for a new node, which would restore a backup or bootstrap.

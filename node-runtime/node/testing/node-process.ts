@@ -12,7 +12,10 @@ export interface NodeProcess {
   /** Resolves when its log has a record with this message. */
   logged: (message: string) => Promise<void>;
   kill: (signal: "SIGHUP" | "SIGTERM") => void;
-  /** Stops the node. @returns the exit code */
+  /**
+   * Stops the node.
+   * @returns the exit code
+   */
   stop: () => Promise<number | null>;
 }
 

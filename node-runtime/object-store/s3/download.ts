@@ -27,7 +27,10 @@ export function download(client: BucketClient, source: DownloadSource): Promise<
   });
 }
 
-/** Yields the content from `offset` on, if the object still has this ETag. @throws the owner's errors and the SDK's */
+/**
+ * Yields the content from `offset` on, if the object still has this ETag.
+ * @throws the owner's errors and the SDK's
+ */
 export async function* readFrom(
   client: BucketClient,
   { name, versionId }: DownloadSource,

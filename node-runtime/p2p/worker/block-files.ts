@@ -12,7 +12,10 @@ interface OpenBlock {
 }
 
 export interface BlockSource {
-  /** @param digest SHA-256 as 64 lowercase hex digits @returns null if the block is not available */
+  /**
+   * @param digest SHA-256 as 64 lowercase hex digits
+   * @returns null if the block is not available
+   */
   open(digest: string, offset: number, folder?: string): Promise<OpenBlock | null>;
 }
 
@@ -119,7 +122,10 @@ export class PartialBlock {
     return this.#hash.digest("hex") === this.#digest;
   }
 
-  /** Syncs the block and renames it to its final name. @returns the path */
+  /**
+   * Syncs the block and renames it to its final name.
+   * @returns the path
+   */
   async publish(): Promise<string> {
     await this.#file.sync();
     await this.#file.close();

@@ -54,7 +54,10 @@ export class BlockExchange {
     });
   }
 
-  /** Fetches a block. Concurrent fetches of the same block share one transfer. @throws P2pError */
+  /**
+   * Fetches a block. Concurrent fetches of the same block share one transfer.
+   * @throws P2pError
+   */
   async fetch(wanted: FetchRequest, signal: AbortSignal): Promise<FetchedBlock> {
     const { digest, size } = wanted;
     if (!digestPattern.test(digest)) {

@@ -45,7 +45,10 @@ export function signHello(key: KeyObject, nodeId: string, { cluster, from, to }:
     .sign(key);
 }
 
-/** @returns the node ID that the peer claims @throws Error that names the invalid part of the proof */
+/**
+ * @returns the node ID that the peer claims
+ * @throws Error that names the invalid part of the proof
+ */
 export async function verifyHello(key: KeyObject, proof: string, { cluster, from, to }: HelloParties): Promise<string> {
   const { payload } = await jwtVerify(proof, key, {
     algorithms: ["HS256"],

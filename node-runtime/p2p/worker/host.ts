@@ -65,7 +65,10 @@ async function loadDht({ dht, cluster }: WorkerSettings, trust: Trust) {
   };
 }
 
-/** Creates and starts the host. @throws P2pError p2p-port-in-use, p2p-start-failed */
+/**
+ * Creates and starts the host.
+ * @throws P2pError p2p-port-in-use, p2p-start-failed
+ */
 export async function startHost(
   settings: WorkerSettings,
   privateKey: Ed25519PrivateKey,

@@ -10,7 +10,10 @@ import { getErrorMessage, P2pError } from "../errors.ts";
 /** Larger than any key file. */
 const fileLimitBytes = 16_384;
 
-/** Loads the key, or generates it. Never overwrites a file. @throws P2pError p2p-identity, naming the file and the fix */
+/**
+ * Loads the key, or generates it. Never overwrites a file.
+ * @throws P2pError p2p-identity, naming the file and the fix
+ */
 export async function loadIdentity(path: string): Promise<Ed25519PrivateKey> {
   const existing = await readKey(path);
   const key = existing ?? (await generateKey(path));

@@ -47,7 +47,10 @@ export class Peer {
     this.#components = components;
   }
 
-  /** Starts the host and begins dialling. @throws P2pError */
+  /**
+   * Starts the host and begins dialling.
+   * @throws P2pError
+   */
   static async start(settings: WorkerSettings, links: PeerLinks): Promise<Peer> {
     const { timings } = settings;
     const key = await loadIdentity(settings.identityFile);

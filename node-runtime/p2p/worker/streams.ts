@@ -39,7 +39,10 @@ function nextEvent(stream: Stream, names: readonly ("drain" | "message" | "end" 
   });
 }
 
-/** Sends data and waits for the stream to drain. @throws StreamEndedError, StreamStalledError */
+/**
+ * Sends data and waits for the stream to drain.
+ * @throws StreamEndedError, StreamStalledError
+ */
 async function write(stream: Stream, data: Uint8Array, stallMilliseconds: number): Promise<void> {
   requireOpen(stream);
   if (stream.send(data)) return;
@@ -86,7 +89,10 @@ export class StreamReader {
     return parts.length === 1 && parts[0] !== undefined ? parts[0] : Buffer.concat(parts);
   }
 
-  /** Reads between one and `limit` bytes. @throws StreamEndedError, StreamStalledError */
+  /**
+   * Reads between one and `limit` bytes.
+   * @throws StreamEndedError, StreamStalledError
+   */
   async readSome(limit: number): Promise<Uint8Array> {
     let chunk = this.#chunks[0];
     while (chunk === undefined) {
@@ -149,7 +155,10 @@ function writeFrame(stream: Stream, payload: Uint8Array, stallMilliseconds: numb
   return write(stream, frame, stallMilliseconds);
 }
 
-/** Reads one frame. @throws FrameError if it exceeds the limit */
+/**
+ * Reads one frame.
+ * @throws FrameError if it exceeds the limit
+ */
 export async function readFrame(reader: StreamReader, limitBytes: number): Promise<Uint8Array> {
   const header = await reader.readExactly(4);
   const length = new DataView(header.buffer, header.byteOffset, 4).getUint32(0);
@@ -161,7 +170,10 @@ export function writeJson(stream: Stream, value: unknown, stallMilliseconds: num
   return writeFrame(stream, new TextEncoder().encode(JSON.stringify(value)), stallMilliseconds);
 }
 
-/** Reads a JSON frame. @throws FrameError if it does not match the schema */
+/**
+ * Reads a JSON frame.
+ * @throws FrameError if it does not match the schema
+ */
 export async function readJson<Value>(
   reader: StreamReader,
   schema: z.ZodType<Value>,
@@ -176,7 +188,10 @@ export async function readJson<Value>(
   return parsed.data;
 }
 
-/** Sends a body as frames, followed by the end marker. @throws FrameError if it exceeds the limit */
+/**
+ * Sends a body as frames, followed by the end marker.
+ * @throws FrameError if it exceeds the limit
+ */
 export async function writeBody(
   stream: Stream,
   body: AsyncIterable<Uint8Array>,

@@ -182,7 +182,10 @@ class EmbeddedStore implements Store {
     return this.#run(() => this.#trackScan(computeChecksum(this.#components.file)));
   }
 
-  /** Copies the store at one revision to a new local file, for backups. @throws InvalidRequestError if the path exists */
+  /**
+   * Copies the store at one revision to a new local file, for backups.
+   * @throws InvalidRequestError if the path exists
+   */
   snapshotTo(path: string): Promise<Snapshot> {
     return this.#run(() => this.#trackScan(writeSnapshot(this.#components.file, path)));
   }

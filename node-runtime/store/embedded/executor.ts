@@ -155,7 +155,10 @@ export class Executor {
     }
   }
 
-  /** Rolls back a failed batch's open transaction and attempts a commit the size of a small batch. @throws if it fails */
+  /**
+   * Rolls back a failed batch's open transaction and attempts a commit the size of a small batch.
+   * @throws if it fails
+   */
   probe(): void {
     if (this.#database.isTransaction) this.#database.exec("ROLLBACK");
     this.#database.exec(

@@ -89,7 +89,10 @@ async function assertAcknowledgedWritesPersist(directory: string, told: readonly
   }
 }
 
-/** Creates a store with some data and closes it. @returns the path of its file */
+/**
+ * Creates a store with some data and closes it.
+ * @returns the path of its file
+ */
 async function createStore(directory: string): Promise<string> {
   const store = await openEmbeddedStore({ directory });
   for (let index = 0; index < 50; index += 1) {

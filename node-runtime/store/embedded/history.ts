@@ -84,7 +84,10 @@ export class StoredRevisions {
     this.rows = rows;
   }
 
-  /** Decodes each row once for all watches. @throws StoreError if the row is corrupted */
+  /**
+   * Decodes each row once for all watches.
+   * @throws StoreError if the row is corrupted
+   */
   getEvents(revision: number): readonly StoredEvent[] {
     const index = revision - this.first;
     return (this.#events[index] ??= translateReadErrors(() => decodeEvents(this.rows[index] ?? "")));

@@ -47,7 +47,8 @@ function readHolder(file: string): number | null {
 /**
  * Locks a data directory with an exclusive transaction on a small database in it, so the OS releases the lock when the
  * process exits. Nothing else in this process may open `lock.sqlite`, because closing any descriptor of it releases the
- * lock. @throws StoreLockedError, InvalidRequestError
+ * lock.
+ * @throws StoreLockedError, InvalidRequestError
  */
 export function lockDirectory(directory: string): DirectoryLock {
   prepareDirectory(directory);
@@ -59,7 +60,10 @@ export function lockDirectory(directory: string): DirectoryLock {
   return lock;
 }
 
-/** Locks a database outside the store's directory, to which a copy of that directory would link too. @throws InvalidRequestError */
+/**
+ * Locks a database outside the store's directory, to which a copy of that directory would link too.
+ * @throws InvalidRequestError
+ */
 export function lockLinkedDatabase(file: string): DirectoryLock {
   const lock = tryLock(`${file}-lock`);
   if (lock === undefined)

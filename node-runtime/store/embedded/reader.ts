@@ -153,8 +153,8 @@ async function syncPath(path: string): Promise<void> {
 
 /**
  * Copies the store at one revision to a new file while writes continue. The file gets its final name only when it is
- * complete and synced. To restore it, put it in an empty data directory as `store.sqlite`. @throws InvalidRequestError if
- * the path exists
+ * complete and synced. To restore it, put it in an empty data directory as `store.sqlite`.
+ * @throws InvalidRequestError if the path exists
  */
 export async function writeSnapshot(file: string, path: string): Promise<Snapshot> {
   if (existsSync(path)) throw new InvalidRequestError(`snapshot path ${path} already exists; use a new path`);

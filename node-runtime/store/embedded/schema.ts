@@ -115,7 +115,10 @@ function migrate(database: DatabaseSync, file: string): void {
   database.exec("COMMIT");
 }
 
-/** Opens or creates the file for writing and migrates it. @throws StoreCorruptError, StoreFormatError */
+/**
+ * Opens or creates the file for writing and migrates it.
+ * @throws StoreCorruptError, StoreFormatError
+ */
 export function openForWriting(
   file: string,
   quickCheckLimitBytes: number,
@@ -196,7 +199,10 @@ export function openForReading(file: string, cachePages: number = defaultPragmas
   return database;
 }
 
-/** Runs a read and translates SQLite errors. @throws StoreCorruptError, StoreUnavailableError */
+/**
+ * Runs a read and translates SQLite errors.
+ * @throws StoreCorruptError, StoreUnavailableError
+ */
 export function translateReadErrors<Result>(read: () => Result): Result {
   try {
     return read();

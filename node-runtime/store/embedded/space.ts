@@ -97,8 +97,8 @@ export class SpaceManager {
   }
 
   /**
-   * Deletes one chunk of history that is compacted or exceeds the limits. Always keeps the latest revision. @returns the new
-   * compact revision, or undefined if there was nothing to do
+   * Deletes one chunk of history that is compacted or exceeds the limits. Always keeps the latest revision.
+   * @returns the new compact revision, or undefined if there was nothing to do
    */
   trim(store: StoreState): number | undefined {
     if (!this.#needsTrim(store)) return undefined;
@@ -123,7 +123,10 @@ export class SpaceManager {
     return Math.max(targetRevision, deleted === 0 ? 0 : this.#first);
   }
 
-  /** Releases one chunk of free pages. The file shrinks at the next checkpoint. @returns whether there were any */
+  /**
+   * Releases one chunk of free pages. The file shrinks at the next checkpoint.
+   * @returns whether there were any
+   */
   shrink(): boolean {
     if (!this.#shrinking) return false;
     const end = performance.now() + shrinkMilliseconds;

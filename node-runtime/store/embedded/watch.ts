@@ -75,8 +75,8 @@ export class WatchHub {
   }
 
   /**
-   * Publishes the revisions committed up to `revision`. @param changes the changes of the last commit, if it is the only
-   * commit since the previous call
+   * Publishes the revisions committed up to `revision`.
+   * @param changes the changes of the last commit, if it is the only commit since the previous call
    */
   advance(revision: number, changes?: CommitChanges): void {
     const affected = [...this.#synced].filter(

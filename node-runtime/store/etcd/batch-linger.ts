@@ -29,8 +29,8 @@ export class BatchLinger {
   }
 
   /**
-   * Lingers for at most twice the duration of the completed call. @param openRequests the requests that the call completed plus all
-   * other open requests
+   * Lingers for at most twice the duration of the completed call.
+   * @param openRequests the requests that the call completed plus all other open requests
    */
   recordResponse(openRequests: number, milliseconds: number): void {
     this.#expected = openRequests < minRequestsToLinger ? 0 : openRequests;

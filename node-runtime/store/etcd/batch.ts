@@ -39,7 +39,10 @@ export class BatchSize {
     return this.#items >= this.#maximumItems;
   }
 
-  /** Adds the item if it fits. The first item always fits. @returns whether it was added */
+  /**
+   * Adds the item if it fits. The first item always fits.
+   * @returns whether it was added
+   */
   add({ request, bytes }: BatchItem): boolean {
     const { compare = [], then = [], else: otherwise = [] } = request;
     const nested = isConditional(request);

@@ -139,7 +139,10 @@ export class Cache {
     return result(false);
   }
 
-  /** Applies all events of a revision. @returns the events, with the previous entries that were cached */
+  /**
+   * Applies all events of a revision.
+   * @returns the events, with the previous entries that were cached
+   */
   apply(revision: number, events: readonly WatchEvent[]): WatchEvent[] {
     this.#revision = revision;
     return events.map((event) => (event.type === "put" ? this.#put(event.entry) : this.#delete(event)));

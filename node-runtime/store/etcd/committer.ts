@@ -96,7 +96,10 @@ export class Committer {
     });
   }
 
-  /** The caller must validate the request first. @throws the other errors of `Store.txn` */
+  /**
+   * The caller must validate the request first.
+   * @throws the other errors of `Store.txn`
+   */
   submit(request: TxnRequest, bytes: number): Promise<TxnResult> {
     if (this.#closed) throw new StoreClosedError();
     if (this.#holdTimer === undefined) this.#options.leadership.assertAvailable();

@@ -252,8 +252,8 @@ async function openFeed(options: ChangeFeedOptions, health: StoreHealth): Promis
 }
 
 /**
- * Opens the store on etcd. Needs a responsive endpoint but no leader; stale reads work until there is one. @throws
- * StoreUnavailableError if no endpoint can be read
+ * Opens the store on etcd. Needs a responsive endpoint but no leader; stale reads work until there is one.
+ * @throws StoreUnavailableError if no endpoint can be read
  */
 export async function openEtcdStore(options: EtcdStoreOptions): Promise<EtcdStore> {
   const { client, monitor, cacheBytes, maximumBatch, requestTimeoutMilliseconds, onHealthChange } = options;

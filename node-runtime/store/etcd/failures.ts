@@ -43,7 +43,10 @@ export function isFutureRevision(error: unknown): boolean {
   return error instanceof GrpcError && error.details.includes("future revision");
 }
 
-/** Converts a final failure to the error for the caller. @param full as in {@link classifyFailure} */
+/**
+ * Converts a final failure to the error for the caller.
+ * @param full as in {@link classifyFailure}
+ */
 export function toStoreError(error: unknown, full = false): StoreError {
   if (error instanceof StoreError) return error;
   if (!(error instanceof GrpcError)) {

@@ -20,15 +20,18 @@ interface KeySnapshot {
   readonly entries: readonly Entry[] | null;
 }
 
-/** Counts the endpoint's keys without loading them. Works without a leader. @throws GrpcError */
+/**
+ * Counts the endpoint's keys without loading them. Works without a leader.
+ * @throws GrpcError
+ */
 async function countAll(client: EtcdClient): Promise<KeySnapshot> {
   const { header, count } = await client.range({ ...allKeys, count_only: true, serializable: true });
   return { revision: Number(header.revision), keys: Number(count), entries: null };
 }
 
 /**
- * Reads all of the endpoint's keys in pages, at one revision. Works without a leader. @throws GrpcError, also if the
- * revision is compacted meanwhile, in which case start over
+ * Reads all of the endpoint's keys in pages, at one revision. Works without a leader.
+ * @throws GrpcError, also if the revision is compacted meanwhile, in which case start over
  */
 async function loadAll(client: EtcdClient, maximumBytes: number): Promise<KeySnapshot> {
   if (maximumBytes === 0) return countAll(client);

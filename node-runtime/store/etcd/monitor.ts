@@ -34,7 +34,10 @@ export interface MemberMonitor {
   readonly current: MemberView | undefined;
   /** The error of the latest TLS handshake that failed since the member last responded. Listeners are called when it is set. */
   readonly tlsFailure?: string | undefined;
-  /** Polls now. @returns the member's status, or undefined if it does not respond */
+  /**
+   * Polls now.
+   * @returns the member's status, or undefined if it does not respond
+   */
   poll(): Promise<MemberView | undefined>;
   /**
    * Calls the listener whenever leader, term, learner, errors or reachability change, or the size crosses its limit.

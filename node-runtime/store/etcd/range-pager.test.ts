@@ -27,7 +27,10 @@ function start(size: number) {
       state.apply(state.revision + 1, [{ type: "put", entry: createEntry(formatKey(index)), previous: null }]),
     remove: (index: number) =>
       state.apply(state.revision + 1, [{ type: "delete", key: formatKey(index), modRevision: 1, previous: null }]),
-    /** Asserts that the page is correct. @returns the number of keys scanned for it */
+    /**
+     * Asserts that the page is correct.
+     * @returns the number of keys scanned for it
+     */
     cost: async (shape: RangeShape, interval = all): Promise<number> => {
       scanned = 0;
       assert.deepEqual(await pages.read(interval, shape, read), state.range(interval, shape));

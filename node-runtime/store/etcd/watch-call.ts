@@ -112,7 +112,10 @@ export class CompactionProbe {
     this.#timeoutMilliseconds = timeoutMilliseconds;
   }
 
-  /** Returns the oldest revision from which a watch can start, or 0 before the first compaction. @throws GrpcError */
+  /**
+   * Returns the oldest revision from which a watch can start, or 0 before the first compaction.
+   * @throws GrpcError
+   */
   async compactRevision(): Promise<number> {
     // Read once: a concurrent caller may advance it, and a watch from the new value would never be rejected.
     const revision = Math.max(1, this.#known);

@@ -80,7 +80,10 @@ export class Catalog {
     });
   }
 
-  /** Stores the manifest and moves its tags in one transaction. @throws ApiProblem, StoreError */
+  /**
+   * Stores the manifest and moves its tags in one transaction.
+   * @throws ApiProblem, StoreError
+   */
   async push(name: string, push: ManifestPush): Promise<{ digest: string; record: ManifestRecord; at: number }> {
     const { store, locks, uploads, metrics, now } = this.#deps;
     const { bytes, manifest, tags, condition } = push;
@@ -139,7 +142,10 @@ export class Catalog {
     });
   }
 
-  /** Deletes a manifest with its tags and version. @throws ApiProblem, StoreError */
+  /**
+   * Deletes a manifest with its tags and version.
+   * @throws ApiProblem, StoreError
+   */
   deleteManifest(name: string, digest: string): Promise<void> {
     const { store, locks, reverseIndex } = this.#deps;
     return locks.update(name, async (commit) => {
@@ -172,7 +178,10 @@ export class Catalog {
     });
   }
 
-  /** Garbage collection removes its blobs later. @throws ApiProblem, StoreError */
+  /**
+   * Garbage collection removes its blobs later.
+   * @throws ApiProblem, StoreError
+   */
   deleteRepository(name: string): Promise<void> {
     const { store, locks } = this.#deps;
     return locks.update(name, async (commit) => {
@@ -182,7 +191,10 @@ export class Catalog {
     });
   }
 
-  /** @param retention undefined for the default policy @throws ApiProblem, StoreError */
+  /**
+   * @param retention undefined for the default policy
+   * @throws ApiProblem, StoreError
+   */
   setRetention(name: string, retention: RetentionPolicy | undefined): Promise<void> {
     const { store, locks } = this.#deps;
     return locks.update(name, async (commit) => {

@@ -60,7 +60,10 @@ export class Content {
     }
   }
 
-  /** Reads a whole blob or upload, bypassing all caches. @throws ApiProblem, StoreError */
+  /**
+   * Reads a whole blob or upload, bypassing all caches.
+   * @throws ApiProblem, StoreError
+   */
   async *readStored(store: Reader, id: string, size: number): AsyncGenerator<Buffer, void> {
     const blocks = listBlocks(id, await readBlockList(store, id, size), { start: 0, end: size });
     const fetch = async (block: BlockRef): Promise<Lease> => {

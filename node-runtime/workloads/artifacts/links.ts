@@ -27,7 +27,10 @@ export class Links {
     return now() - touchedAt < (1 + renewalShare) * settings().collection.gracePeriod;
   }
 
-  /** Protects the blob for the grace period. @returns false if it has just been removed */
+  /**
+   * Protects the blob for the grace period.
+   * @returns false if it has just been removed
+   */
   async renew(link: Stored<LinkRecord>): Promise<boolean> {
     const { store, settings, now } = this.#deps;
     if (now() - link.value.touchedAt < renewalShare * settings().collection.gracePeriod) return true;

@@ -71,7 +71,11 @@ export class Monitor {
     gauge(definitions.diskSize, async () => (await disk())?.size);
   }
 
-  /** The leader counts, and all nodes report its result. @returns the delay until the next call @throws StoreError */
+  /**
+   * The leader counts, and all nodes report its result.
+   * @returns the delay until the next call
+   * @throws StoreError
+   */
   async refresh(): Promise<number> {
     const { rawStore, cluster, topology } = this.#deps;
     const local: Reader = {

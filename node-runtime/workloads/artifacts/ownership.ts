@@ -32,7 +32,10 @@ export class BucketOwnership {
     this.#deps = deps;
   }
 
-  /** Replaces the identity that a restore has copied from the source. Idempotent. @throws ApiProblem, StoreError */
+  /**
+   * Replaces the identity that a restore has copied from the source. Idempotent.
+   * @throws ApiProblem, StoreError
+   */
   async ensureIdentity(): Promise<void> {
     if (!(await this.#needsIdentity())) return;
     await this.#deps.store.txn({
@@ -41,7 +44,10 @@ export class BucketOwnership {
     });
   }
 
-  /** A standby region has the identity of its primary, even if the region was once restored. @throws StoreError */
+  /**
+   * A standby region has the identity of its primary, even if the region was once restored.
+   * @throws StoreError
+   */
   async followPrimary(): Promise<void> {
     if (await this.#needsIdentity()) await this.#deps.rawStore.txn({ then: [put(keys.identified, true)] });
   }

@@ -13,7 +13,10 @@ const conflict = new Error("a compared key has changed");
 /** Commits the operations if the comparisons hold. Otherwise the work that called it starts again. */
 export type Commit = (operations: readonly Operation[], compare?: readonly Compare[]) => Promise<number>;
 
-/** Runs `work` until its commits succeed. It must read again whatever they compare. @throws ApiProblem, StoreError */
+/**
+ * Runs `work` until its commits succeed. It must read again whatever they compare.
+ * @throws ApiProblem, StoreError
+ */
 export async function transact<Result>(store: Store, work: (commit: Commit) => Promise<Result>): Promise<Result> {
   const commit: Commit = async (then, compare = []) => {
     const { succeeded, revision } = await store.txn({ compare, then });

@@ -74,7 +74,10 @@ export class Uploads {
     this.#deps = deps;
   }
 
-  /** @param length the size of the content, if it is known @throws ApiProblem */
+  /**
+   * @param length the size of the content, if it is known
+   * @throws ApiProblem
+   */
   async create(repository: string, length = 0): Promise<Upload> {
     const { store, config, admission, ownership, metrics, now } = this.#deps;
     const dataClass = classOfRepository(config(), repository);
@@ -106,7 +109,10 @@ export class Uploads {
     return { ...record.value, id, revision: record.revision, isClaimed: false };
   }
 
-  /** Uploads a whole blob. A failure leaves nothing behind. @param digest the expected one, if it is known */
+  /**
+   * Uploads a whole blob. A failure leaves nothing behind.
+   * @param digest the expected one, if it is known
+   */
   async upload(repository: string, body: Body, digest: string | undefined): Promise<BlobRef> {
     const upload = await this.create(repository, body.length);
     try {
@@ -119,7 +125,10 @@ export class Uploads {
     }
   }
 
-  /** Like {@link upload}, but stores nothing if the cluster has an intact copy. @param digest that of the bytes */
+  /**
+   * Like {@link upload}, but stores nothing if the cluster has an intact copy.
+   * @param digest that of the bytes
+   */
   async uploadSmall(repository: string, bytes: Buffer, digest: string): Promise<BlobRef> {
     const { store, config, links } = this.#deps;
     const dataClass = classOfRepository(config(), repository);
@@ -172,7 +181,10 @@ export class Uploads {
     }
   }
 
-  /** Verifies the content and links it. An upload with the wrong digest is discarded. @throws ApiProblem, StoreError */
+  /**
+   * Verifies the content and links it. An upload with the wrong digest is discarded.
+   * @throws ApiProblem, StoreError
+   */
   async complete(upload: Upload, expected: string | undefined): Promise<BlobRef> {
     const { store, metrics, now } = this.#deps;
     const digest = await this.#computeDigest(upload, algorithmOf(expected));

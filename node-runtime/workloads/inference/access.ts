@@ -49,8 +49,8 @@ export function modelNotAllowed(model: string): ApiProblem {
 const ranks: Readonly<Record<Priority, number>> = { high: 0, normal: 1, low: 2 };
 
 /**
- * Returns the key's priority, or a lower one if the header requests it. @throws ApiProblem if the header is not a valid
- * priority
+ * Returns the key's priority, or a lower one if the header requests it.
+ * @throws ApiProblem if the header is not a valid priority
  */
 export function resolvePriority(header: string | string[] | undefined, limits: PrincipalLimits | null): Priority {
   const highest = limits?.priority ?? "normal";

@@ -37,7 +37,10 @@ export function resolveAlias(alias: Alias, use: AliasUse, fleet: Pick<Fleet, "ho
   return [model];
 }
 
-/** Model management needs one definite model. @throws ApiProblem invalid-request if the name is an alias */
+/**
+ * Model management needs one definite model.
+ * @throws ApiProblem invalid-request if the name is an alias
+ */
 export function rejectAlias(aliases: Aliases, field: string, name: string): void {
   if (!aliases.has(modelKey(name))) return;
   const detail = `body ${field}: '${name}' is an alias in inference.aliases; use the name of a model`;

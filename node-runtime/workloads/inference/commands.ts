@@ -89,7 +89,10 @@ class InferenceClient {
     return (await this.#request({ method: "GET", path: "/api/v1/inference/models" }, modelsResponse)).models;
   }
 
-  /** Starts or ends a drain. @throws CommandError */
+  /**
+   * Starts or ends a drain.
+   * @throws CommandError
+   */
   async setDraining(
     { node_id: node, name }: Pick<ListedBackend, "node_id" | "name">,
     draining: boolean,
@@ -115,8 +118,8 @@ class InferenceClient {
 }
 
 /**
- * Creates a client for the node in the config files. @throws ConfigError if the files are invalid; CommandError if the node
- * runs a different workload
+ * Creates a client for the node in the config files.
+ * @throws ConfigError if the files are invalid; CommandError if the node runs a different workload
  */
 async function createInferenceClient(files: readonly string[], output: Output): Promise<InferenceClient> {
   const { config, warnings } = await checkConfig({ file: files, environment: process.env });
@@ -279,7 +282,10 @@ function parseBackendId(id: string): { node_id: string; name: string } {
   return { node_id: node, name };
 }
 
-/** Returns the model servers that match a name. @throws CommandError with the closest name if none matches */
+/**
+ * Returns the model servers that match a name.
+ * @throws CommandError with the closest name if none matches
+ */
 function chooseBackends(name: string, backends: readonly ListedBackend[]): ListedBackend[] {
   const chosen = backends.filter(({ id, node_id: node }) => id === name || node === name);
   if (chosen.length > 0) return chosen;

@@ -200,7 +200,10 @@ test("stops processes that outlived a killed node before starting a new one", as
   for (const ended of [pid, model]) assert.deepEqual((await identifyProcess(ended))?.command ?? [], []);
 });
 
-/** Leaves a worker in the process group of an engine that has exited. @returns the group and the worker */
+/**
+ * Leaves a worker in the process group of an engine that has exited.
+ * @returns the group and the worker
+ */
 async function leaveWorker(t: TestContext, runId: string): Promise<[number, number]> {
   const env = { PATH: process.env["PATH"], QUORUMKIT_ENGINE_RUN: runId };
   const engine = spawn("sh", ["-c", "sleep 600 >/dev/null 2>&1 & echo $!"], { detached: true, env });

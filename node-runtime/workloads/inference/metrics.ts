@@ -15,7 +15,10 @@ import type { Backend } from "./types.ts";
 
 const breakerValues = { closed: 0, "half-open": 0.5, open: 1 } as const;
 
-/** Registers the gauges. @returns a function that counts model loads */
+/**
+ * Registers the gauges.
+ * @returns a function that counts model loads
+ */
 export function registerFleetMetrics(
   metrics: Metrics,
   fleet: Pick<LiveFleet, "list" | "served">,
@@ -71,7 +74,10 @@ export function registerFleetMetrics(
   };
 }
 
-/** Registers the metrics of the managed model server. @returns a function that counts a restart */
+/**
+ * Registers the metrics of the managed model server.
+ * @returns a function that counts a restart
+ */
 export function registerServerMetrics(metrics: Metrics): () => void {
   const restarts = metrics.counter(inferenceMetrics.modelServerRestarts);
   restarts.inc(0);
@@ -212,13 +218,19 @@ export class InferenceMetrics {
     for (const won of ["first", "second"]) this.#hedges.inc({ won }, 0);
   }
 
-  /** Subscribes to finished requests. @returns an unsubscribe function */
+  /**
+   * Subscribes to finished requests.
+   * @returns an unsubscribe function
+   */
   onFinished(listener: (request: FinishedRequest) => void): () => void {
     this.#listeners.add(listener);
     return () => this.#listeners.delete(listener);
   }
 
-  /** Subscribes to interrupted responses. @returns an unsubscribe function */
+  /**
+   * Subscribes to interrupted responses.
+   * @returns an unsubscribe function
+   */
   onInterrupted(listener: () => void): () => void {
     this.#interruptionListeners.add(listener);
     return () => this.#interruptionListeners.delete(listener);

@@ -254,7 +254,10 @@ export function inferenceRoutes(parent: FastifyInstance, deps: InferenceRouteDep
   drainRoutes(parent, fleet);
 }
 
-/** Returns the model that a chat request under `/v1` would use now. @throws ApiProblem model-not-allowed */
+/**
+ * Returns the model that a chat request under `/v1` would use now.
+ * @throws ApiProblem model-not-allowed
+ */
 function chooseModel({ aliases, fleet, scheduler }: InferenceRouteDeps, name: string, mayUse: ModelFilter): string {
   const alias = aliases().get(modelKey(name));
   if (alias === undefined) {

@@ -91,7 +91,10 @@ export class RequestStats {
   }
 }
 
-/** Records each request when it finishes. @returns an unsubscribe function */
+/**
+ * Records each request when it finishes.
+ * @returns an unsubscribe function
+ */
 export function trackRequests(
   stats: RequestStats,
   requests: Pick<InferenceMetrics, "onFinished" | "onInterrupted">,

@@ -218,6 +218,9 @@ export interface Fleet {
   served(model: string): ModelCopy | undefined;
   /** Polls a local backend now, for example after a pull, and announces any changes. */
   refresh(name: string): Promise<void>;
-  /** Subscribes to changes of any of the above. @returns an unsubscribe function */
+  /**
+   * Subscribes to changes of any of the above.
+   * @returns an unsubscribe function
+   */
   onChange(listener: () => void): () => void;
 }

@@ -20,7 +20,10 @@ export const idempotencyHeaders = z.object({
     ),
 });
 
-/** Returns the body with the header's key. @throws ApiProblem `invalid-request` if the body has a different key */
+/**
+ * Returns the body with the header's key.
+ * @throws ApiProblem `invalid-request` if the body has a different key
+ */
 export function withIdempotencyHeader<Body extends { readonly idempotency_key?: string }>(
   body: Body,
   { "idempotency-key": header }: z.output<typeof idempotencyHeaders>,

@@ -161,7 +161,10 @@ export class TaskService {
     throw createConflictError("the submission");
   }
 
-  /** Extends a claim by the heartbeat timeout. @throws ApiProblem `not-found`, `fencing-token-stale` */
+  /**
+   * Extends a claim by the heartbeat timeout.
+   * @throws ApiProblem `not-found`, `fencing-token-stale`
+   */
   async heartbeat(id: string, token: number): Promise<LocatedTask> {
     const { reader, committer, settings, now } = this.#deps;
     for (let attempt = 0; attempt < maxAttemptsOnConflict; attempt += 1) {

@@ -34,7 +34,10 @@ export class Embedder {
     return embedding === null ? undefined : (await this.#request(embedding, ["dimension"], undefined))[0]?.length;
   }
 
-  /** Returns one vector per text. @throws ApiProblem `embedding-failed`, or `conflict` if the model has changed */
+  /**
+   * Returns one vector per text.
+   * @throws ApiProblem `embedding-failed`, or `conflict` if the model has changed
+   */
   async embed(collection: Collection, texts: readonly string[], signal: AbortSignal): Promise<Float32Array[]> {
     const { embedding } = this.#settings();
     if (embedding?.model !== collection.embeddingModel) {

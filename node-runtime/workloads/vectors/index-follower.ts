@@ -67,13 +67,19 @@ export class IndexFollower implements VectorEngine {
     return this.#current.totals;
   }
 
-  /** An open index can be behind the store; see {@link reach}. @throws ApiProblem `index-unavailable` */
+  /**
+   * An open index can be behind the store; see {@link reach}.
+   * @throws ApiProblem `index-unavailable`
+   */
   get #current(): Replicator {
     if (this.#replicator === undefined || !this.isOpen) throw this.#unavailable();
     return this.#replicator;
   }
 
-  /** Resolves when the index has caught up, or has failed and will be retried. @throws store errors */
+  /**
+   * Resolves when the index has caught up, or has failed and will be retried.
+   * @throws store errors
+   */
   async start(): Promise<void> {
     const failure = Promise.withResolvers<unknown>();
     const caughtUp = this.#indexed.reach(1).catch(() => failure.promise);
@@ -104,7 +110,10 @@ export class IndexFollower implements VectorEngine {
     this.#replicator?.index.call("configure", this.#deps.settings().index).catch(() => undefined);
   }
 
-  /** Resolves when the index contains this revision. @throws ApiProblem `index-unavailable`, or the signal's reason */
+  /**
+   * Resolves when the index contains this revision.
+   * @throws ApiProblem `index-unavailable`, or the signal's reason
+   */
   async reach(revision: number, signal?: AbortSignal): Promise<void> {
     if (revision <= this.revision) return;
     if (this.failure !== null) throw this.#unavailable();

@@ -50,7 +50,10 @@ export class Monitor {
     await this.#loop?.close();
   }
 
-  /** @returns the current stats, sorted by name @throws ApiProblem `index-unavailable` */
+  /**
+   * @returns the current stats, sorted by name
+   * @throws ApiProblem `index-unavailable`
+   */
   async refresh(exact: boolean): Promise<readonly CollectionStats[]> {
     const { engine, capacity, metrics } = this.#deps;
     const { collections, diskBytes, events } = await engine.stats(exact);

@@ -35,7 +35,10 @@ export class ReadBarrier {
     this.#acknowledged = Math.max(this.#acknowledged, revision);
   }
 
-  /** Returns undefined if there is nothing to wait for. @param createSignal called only if the read has to wait */
+  /**
+   * Returns undefined if there is nothing to wait for.
+   * @param createSignal called only if the read has to wait
+   */
   pass(level: ConsistencyLevel | undefined, createSignal?: () => AbortSignal): Promise<void> | undefined {
     const settings = this.#settings();
     if (allowsStale(level, settings)) return undefined;

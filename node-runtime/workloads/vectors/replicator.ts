@@ -48,7 +48,8 @@ export class Replicator {
 
   /**
    * Compares every document with the store. Revisions alone cannot show what is missing, because a restore or a recovery
-   * can reuse them. @returns the revision after which {@link apply} must continue
+   * can reuse them.
+   * @returns the revision after which {@link apply} must continue
    */
   async reconcile(trust: "digest" | "nothing", signal: AbortSignal): Promise<ReconcileResult & { revision: number }> {
     const { entries, revision } = await this.#store.range({ prefix: collectionsPrefix });

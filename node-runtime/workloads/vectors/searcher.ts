@@ -33,7 +33,10 @@ export class Searcher {
     this.#deps = deps;
   }
 
-  /** @param body the request body, which identifies the search in the cache @returns the response body */
+  /**
+   * @param body the request body, which identifies the search in the cache
+   * @returns the response body
+   */
   async search(name: string, request: SearchRequest, body: Buffer): Promise<JsonParts> {
     const began = performance.now();
     const { engine, barrier, embedder, metrics } = this.#deps;
@@ -109,7 +112,10 @@ export class Searcher {
   }
 }
 
-/** @param collection undefined if the default collection does not exist yet @throws ApiProblem if the search is impossible */
+/**
+ * @param collection undefined if the default collection does not exist yet
+ * @throws ApiProblem if the search is impossible
+ */
 function chooseMode({ mode: requested, text, vector }: SearchRequest, collection: Collection | undefined): SearchMode {
   const canEmbed = collection !== undefined && collection.embeddingModel !== null;
   const mode = requested ?? (vector === null ? (canEmbed ? "vector" : "keyword") : text === null ? "vector" : "hybrid");

@@ -36,7 +36,10 @@ function createBatcher(
   };
 }
 
-/** Serves the calls of the parent thread. @param listMoved returns the buffers of a result that are moved instead of copied */
+/**
+ * Serves the calls of the parent thread.
+ * @param listMoved returns the buffers of a result that are moved instead of copied
+ */
 export function serve<Api extends Methods<Api>>(
   api: Api,
   listMoved?: (method: string, result: unknown) => ArrayBuffer[],

@@ -27,7 +27,10 @@ async function succeed(...words: string[]): Promise<string> {
   return errors;
 }
 
-/** The first call may join a backup that began earlier. @returns the ID of the second */
+/**
+ * The first call may join a backup that began earlier.
+ * @returns the ID of the second
+ */
 async function backUp(file: string, client: Client): Promise<string> {
   for (let call = 0; call < 2; call += 1) await succeed("backup-data", "--config", file);
   return ((await client.expect(200, "GET", "/api/v1/backups")).json["latest"] as { last_full: string }).last_full;

@@ -95,7 +95,10 @@ function buildRequest(port: number, conversation: number): Buffer {
   );
 }
 
-/** @param scheduled the scheduled send time @param after called when the request has ended */
+/**
+ * @param scheduled the scheduled send time
+ * @param after called when the request has ended
+ */
 function sendRequest(scheduled: number, after?: () => void): void {
   const position = turn % ports.length;
   const bytes = messages[position]?.[Math.floor(turn / ports.length) % conversations];

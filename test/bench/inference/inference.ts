@@ -84,7 +84,11 @@ async function load(pins: Pinning, request: LoadRequest): Promise<LoadResult> {
 
 const mockModel = { models: [{ name: "mock:latest" }], loaded: ["mock:latest"], keep: 0 };
 
-/** Measures every target. @param seconds duration of each measurement @param only the targets to measure */
+/**
+ * Measures every target.
+ * @param seconds duration of each measurement
+ * @param only the targets to measure
+ */
 export async function measureInference(
   seconds: number,
   only: readonly TargetName[] = targetNames,

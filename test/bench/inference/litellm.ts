@@ -6,7 +6,11 @@ import { providePython } from "../../support/toolchain.ts";
 
 const requirements = join(import.meta.dirname, "litellm-requirements.txt");
 
-/** Returns the command line, with one worker. @param directory for its config @param upstreams ports of the model servers */
+/**
+ * Returns the command line, with one worker.
+ * @param directory for its config
+ * @param upstreams ports of the model servers
+ */
 export async function litellmCommand(
   directory: string,
   { port, upstreams }: { port: number; upstreams: readonly number[] },

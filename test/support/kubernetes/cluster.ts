@@ -76,7 +76,10 @@ export class Kubernetes {
     this.#stop = stop;
   }
 
-  /** Runs kubectl as admin; it must succeed. @returns its stdout */
+  /**
+   * Runs kubectl as admin; it must succeed.
+   * @returns its stdout
+   */
   kubectl(...args: readonly string[]): Promise<string> {
     return run(this.#context.programs.kubectl, ["--kubeconfig", this.kubeconfig, ...args]);
   }

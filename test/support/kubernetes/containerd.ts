@@ -9,7 +9,10 @@ import { type SimulatedHost, tail } from "./simulated-host.ts";
 /** The image of toolchain/testing/go/pod: the sandbox (pause) image of every pod, which tests can also run directly. */
 export const podImage = "docker.io/quorumkit-test/pod:1";
 
-/** Writes a single-binary image in `docker save` format. It runs as user `nobody`. @returns the file */
+/**
+ * Writes a single-binary image in `docker save` format. It runs as user `nobody`.
+ * @returns the file
+ */
 export async function writeProgramImage(folder: string, name: string, program: string): Promise<string> {
   const content = join(folder, "content");
   const image = join(folder, "image");

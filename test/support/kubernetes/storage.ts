@@ -20,7 +20,10 @@ const servedProvisioners = [provisionerName, "ebs.csi.eks.amazonaws.com"];
 export const provisionerAnnotation = "volume.kubernetes.io/storage-provisioner";
 const merge = setHeaderOptions("Content-Type", PatchStrategy.MergePatch);
 
-/** Reconciles claims until it is stopped. @param folder holds the volumes */
+/**
+ * Reconciles claims until it is stopped.
+ * @param folder holds the volumes
+ */
 export function startProvisioner(config: KubeConfig, folder: string): { stop: () => Promise<void> } {
   const api = config.makeApiClient(CoreV1Api);
   const claims = watchObjects(

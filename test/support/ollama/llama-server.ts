@@ -25,7 +25,10 @@ export interface RunningLlamaServer {
   kill: () => Promise<void>;
 }
 
-/** Starts the server and waits until it has loaded the model. @throws Error with its output if it exits before that */
+/**
+ * Starts the server and waits until it has loaded the model.
+ * @throws Error with its output if it exits before that
+ */
 export async function startLlamaServer({ model, apiKey, port = 0 }: LlamaServerOptions): Promise<RunningLlamaServer> {
   const program = await provideLlamaServer();
   const directory = await mkdtemp(join(tmpdir(), "quorumkit-llama-"));

@@ -37,7 +37,10 @@ const stopMilliseconds = 10_000;
 const startMilliseconds = 60_000;
 const maxLogLines = 200;
 
-/** Starts Ollama and waits until it listens. @throws Error with its output if it does not */
+/**
+ * Starts Ollama and waits until it listens.
+ * @throws Error with its output if it does not
+ */
 export async function startOllama(options: OllamaOptions = {}): Promise<RunningOllama> {
   const program = await provideOllama();
   const directory = await mkdtemp(join(tmpdir(), "quorumkit-ollama-"));

@@ -15,7 +15,10 @@ const words = ["▁the", "▁a", "▁node", "▁is", "▁up", "▁leader", "e", 
 /** The chat template. */
 const template = "{{ range .Messages }}{{ .Role }}: {{ .Content }}\n{{ end }}";
 
-/** Builds the model file, deterministically for a seed. @param padding bytes of text to enlarge the file */
+/**
+ * Builds the model file, deterministically for a seed.
+ * @param padding bytes of text to enlarge the file
+ */
 export function tinyModelFile(seed = 7, padding = 0): Buffer {
   const tokens = vocabulary();
   const normal = normalNumbers(seed);
@@ -55,9 +58,11 @@ export function tinyModelFile(seed = 7, padding = 0): Buffer {
 }
 
 /**
- * Creates the model on an Ollama server. It supports generate, chat and embeddings. @param name the tag defaults to `latest`
- * @param options.seed different seeds give different digests @param options.parameters model parameters, for example
- * `num_predict` @throws Error with Ollama's response
+ * Creates the model on an Ollama server. It supports generate, chat and embeddings.
+ * @param name the tag defaults to `latest`
+ * @param options.seed different seeds give different digests
+ * @param options.parameters model parameters, for example `num_predict`
+ * @throws Error with Ollama's response
  */
 export async function provideTinyModel(
   url: string,

@@ -55,7 +55,10 @@ export function mergeInventories(inventories: readonly Inventory[]): Inventory {
   };
 }
 
-/** Returns the inventory of an image's Debian packages. @param release the content of its os-release */
+/**
+ * Returns the inventory of an image's Debian packages.
+ * @param release the content of its os-release
+ */
 export function describeDebian(release: string, packages: readonly DebianPackage[]): Inventory {
   const value = (key: string) => new RegExp(`^${key}="?([^"\\n]*)`, "m").exec(release)?.[1] ?? "";
   const [id, version] = [value("ID"), value("VERSION_ID")];

@@ -26,7 +26,10 @@ const inlineStringsFlag = 2;
 /** The length of the markers around the module list. */
 const sentinelSize = 16;
 
-/** Reads the build information of an executable. @throws Error if it has none, or was built before Go 1.18 */
+/**
+ * Reads the build information of an executable.
+ * @throws Error if it has none, or was built before Go 1.18
+ */
 export function readGoBuildInfo(program: Buffer): GoBuildInfo {
   for (let at = program.indexOf(magic); at !== -1; at = program.indexOf(magic, at + 1)) {
     // An executable that reads build information itself also has the magic bytes among its constants.

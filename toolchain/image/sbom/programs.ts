@@ -16,7 +16,10 @@ interface LockFile {
   packages: Record<string, { name?: string; version?: string; license?: string; integrity?: string }>;
 }
 
-/** Returns the inventory of the runtime bundle. @param inputs its source files, relative to the repository's root */
+/**
+ * Returns the inventory of the runtime bundle.
+ * @param inputs its source files, relative to the repository's root
+ */
 export function describeBundle(root: string, inputs: readonly string[]): Inventory {
   const lock = JSON.parse(readFileSync(join(root, "package-lock.json"), "utf8")) as LockFile;
   const program = workspaceComponent(root, "node-runtime", "application");
@@ -65,7 +68,10 @@ function npmComponent(lock: LockFile, folder: string): Component {
   };
 }
 
-/** Returns the inventory of Node.js and its linked libraries. @param versions its `process.versions` */
+/**
+ * Returns the inventory of Node.js and its linked libraries.
+ * @param versions its `process.versions`
+ */
 export function describeNode(file: string, versions: Readonly<Record<string, string | undefined>>): Inventory {
   const version = versions["node"] ?? "";
   const purl = packageUrl("generic", "node", version);

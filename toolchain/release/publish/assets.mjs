@@ -13,7 +13,10 @@ const targets = ["node", "load-balancer"];
 
 /**
  * Writes `dist/release`. It checks all inputs before it pushes anything.
- * @param {string} dist @param {string} version @param {string} registry @param {string} [repositoryUrl]
+ * @param {string} dist
+ * @param {string} version
+ * @param {string} registry
+ * @param {string} [repositoryUrl]
  * @returns {Promise<string[]>} the published images
  */
 export async function assembleRelease(dist, version, registry, repositoryUrl) {
@@ -47,7 +50,10 @@ export async function assembleRelease(dist, version, registry, repositoryUrl) {
   return references;
 }
 
-/** @param {string} version @returns {Record<string, string>} each asset's file or folder in `dist`, by the asset's name */
+/**
+ * @param {string} version
+ * @returns {Record<string, string>} each asset's file or folder in `dist`, by the asset's name
+ */
 function listAssets(version) {
   const sboms = targets.flatMap((target) =>
     architectures.map((architecture) => [
@@ -64,7 +70,11 @@ function listAssets(version) {
   };
 }
 
-/** @param {string} folder @param {string} repository @returns {string} its image in the folder's images.txt */
+/**
+ * @param {string} folder
+ * @param {string} repository
+ * @returns {string} its image in the folder's images.txt
+ */
 function readReference(folder, repository) {
   const file = join(folder, "images.txt");
   const lines = readFileSync(file, "utf8").split("\n");
@@ -75,7 +85,10 @@ function readReference(folder, repository) {
   ]);
 }
 
-/** Uses the format of `sha256sum --check`. @param {string} folder */
+/**
+ * Uses the format of `sha256sum --check`.
+ * @param {string} folder
+ */
 function writeChecksums(folder) {
   const hash = (/** @type {string} */ name) => createHash("sha256").update(readFileSync(join(folder, name)));
   const names = readdirSync(folder).sort();

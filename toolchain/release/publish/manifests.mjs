@@ -8,14 +8,23 @@ import { capture } from "../../installer/process.mjs";
  * reference by digest for each architecture
  */
 
-/** @param {string} command @param {string} reference @param {string[]} args */
+/**
+ * @param {string} command
+ * @param {string} reference
+ * @param {string[]} args
+ */
 function dockerManifest(command, reference, ...args) {
   // The Docker daemon allows plain HTTP on loopback by default, but this command does not.
   const flags = /^(localhost|127\.0\.0\.1)[:/]/.test(reference) ? ["--insecure"] : [];
   return capture("docker", ["manifest", command, ...flags, reference, ...args]);
 }
 
-/** @param {string} command @param {string} reference @param {string[]} args @returns {Promise<string>} */
+/**
+ * @param {string} command
+ * @param {string} reference
+ * @param {string[]} args
+ * @returns {Promise<string>}
+ */
 async function dockerManifestOrThrow(command, reference, ...args) {
   const { code, stdout, stderr } = await dockerManifest(command, reference, ...args);
   if (code === 0) return stdout;
@@ -24,7 +33,10 @@ async function dockerManifestOrThrow(command, reference, ...args) {
   ]);
 }
 
-/** @param {ManifestList} list @throws Problem if an image has the wrong architecture, or if the tag has different images */
+/**
+ * @param {ManifestList} list
+ * @throws Problem if an image has the wrong architecture, or if the tag has different images
+ */
 export async function checkManifestList({ tagged, images }) {
   for (const [expected, reference] of Object.entries(images)) {
     const { Descriptor: descriptor } = JSON.parse(await dockerManifestOrThrow("inspect", reference, "--verbose"));
@@ -47,7 +59,11 @@ export async function checkManifestList({ tagged, images }) {
   ]);
 }
 
-/** Idempotent. @param {ManifestList} list @returns {Promise<string>} REPOSITORY:TAG@DIGEST */
+/**
+ * Idempotent.
+ * @param {ManifestList} list
+ * @returns {Promise<string>} REPOSITORY:TAG@DIGEST
+ */
 export async function pushManifestList({ tagged, images }) {
   await dockerManifestOrThrow("create", tagged, ...Object.values(images));
   try {

@@ -6,7 +6,8 @@ import { join } from "node:path";
 
 /**
  * Writes a package whose default images are those of the release.
- * @param {string} tarball as `npm run build` wrote it @param {string} output the folder for the new tarball, of the same name
+ * @param {string} tarball as `npm run build` wrote it
+ * @param {string} output the folder for the new tarball, of the same name
  * @param {Record<"node" | "loadBalancer", string>} images by digest
  * @param {string} [repository] its URL, which npm compares with the provenance
  */

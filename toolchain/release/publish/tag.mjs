@@ -3,13 +3,20 @@ import { readFileSync } from "node:fs";
 import { join } from "node:path";
 import { Problem } from "../../installer/problem.mjs";
 
-/** @param {string} folder @returns {{ version: string, workspaces?: string[] }} */
+/**
+ * @param {string} folder
+ * @returns {{ version: string, workspaces?: string[] }}
+ */
 const readManifest = (folder) => JSON.parse(readFileSync(join(folder, "package.json"), "utf8"));
 
 /** @param {string} folder of a package */
 export const readVersion = (folder) => readManifest(folder).version;
 
-/** @param {string} root @param {string} tag @throws Problem unless the tag names the version of the package and all workspaces */
+/**
+ * @param {string} root
+ * @param {string} tag
+ * @throws Problem unless the tag names the version of the package and all workspaces
+ */
 export function checkTag(root, tag) {
   const mismatches = [".", ...(readManifest(root).workspaces ?? [])]
     .map((folder) => ({ file: join(folder, "package.json"), version: readVersion(join(root, folder)) }))
@@ -23,7 +30,8 @@ export function checkTag(root, tag) {
 
 /**
  * Returns a repository's prefix in the container registry of its GitHub instance.
- * @param {string} server as in GITHUB_SERVER_URL @param {string} repository as in GITHUB_REPOSITORY
+ * @param {string} server as in GITHUB_SERVER_URL
+ * @param {string} repository as in GITHUB_REPOSITORY
  */
 export function getRegistry(server, repository) {
   const { host } = new URL(server);

@@ -18,7 +18,10 @@ export class ActionError extends Error {
 
 const changeTimeoutMilliseconds = 30_000;
 
-/** Tries each node in turn until one succeeds. @throws ActionError with the last error */
+/**
+ * Tries each node in turn until one succeeds.
+ * @throws ActionError with the last error
+ */
 export async function requestAny(
   asker: NodeApiClient,
   targets: readonly NodeTarget[],
@@ -51,7 +54,10 @@ export async function moveLeadership(asker: NodeApiClient, to: string): Promise<
   await requestAny(asker, targets, request);
 }
 
-/** Reclaims space in the databases of all listed members and disarms the alarm. @throws ActionError */
+/**
+ * Reclaims space in the databases of all listed members and disarms the alarm.
+ * @throws ActionError
+ */
 export async function freeEngineSpace(config: NodeConfig, onProgress: (text: string) => void): Promise<void> {
   if (engineOfNode(config) !== "etcd" || config.consensus.mode === "external") {
     throw new ActionError("the cluster has no managed etcd, so there is no space to free");

@@ -44,8 +44,9 @@ const stopTimeoutMilliseconds = 30_000;
 /**
  * Copies the data, runs etcd with force-new-cluster on the copy, and bootstraps a single-member cluster from the result.
  * Revisions are raised far above the old ones so that none is reused. The new data then replaces the old, which is moved
- * aside unmodified. The node must be stopped. @throws BackupError if the node is running or the data cannot be built;
- * ActionError with the reason. Nothing is changed on failure
+ * aside unmodified. The node must be stopped.
+ * @throws BackupError if the node is running or the data cannot be built; ActionError with the reason. Nothing is
+ *   changed on failure
  */
 export async function forceSingle(
   config: NodeConfig,

@@ -50,7 +50,10 @@ export async function stopLocal(
   return "killed";
 }
 
-/** Call it before stopping a node that must start again. @throws ActionError if its etcd or its engine is missing */
+/**
+ * Call it before stopping a node that must start again.
+ * @throws ActionError if its etcd or its engine is missing
+ */
 export async function requirePrograms(config: NodeConfig): Promise<void> {
   const { consensus, node, system } = config;
   const { engine, clusterEngine } = getWorkload(system);
@@ -64,7 +67,10 @@ export async function requirePrograms(config: NodeConfig): Promise<void> {
   }
 }
 
-/** Starts the node unless it is running, and waits for it. @throws ActionError */
+/**
+ * Starts the node unless it is running, and waits for it.
+ * @throws ActionError
+ */
 export async function startLocal(node: LocalNode, enough: "ready" | "waiting" = "ready"): Promise<"ready" | "waiting"> {
   const { config, files, report } = node;
   let ended: Promise<string> | undefined;
@@ -136,8 +142,9 @@ export async function chooseLogFile(
 }
 
 /**
- * Resyncs the node from the other members: removes it, moves its data aside, and rejoins it empty. @returns the location of
- * the old data @throws ActionError if the removal is rejected, the move fails, or the node does not come back
+ * Resyncs the node from the other members: removes it, moves its data aside, and rejoins it empty.
+ * @returns the location of the old data
+ * @throws ActionError if the removal is rejected, the move fails, or the node does not come back
  */
 export async function replaceLocalData(
   node: LocalNode,
@@ -238,8 +245,9 @@ async function startProcess(
 
 /**
  * Moves the state, WAL and identity files to `<recovery dir>/replaced-<time>`. Nothing is deleted. The node must be stopped,
- * because this takes its lock. @returns the new location, or undefined if there was no data @throws StoreLockedError if the
- * node is running; Error if the move fails
+ * because this takes its lock.
+ * @returns the new location, or undefined if there was no data
+ * @throws StoreLockedError if the node is running; Error if the move fails
  */
 export async function moveDataAside(config: NodeConfig, now: number): Promise<string | undefined> {
   const { dataDir, walDir } = config.storage;

@@ -183,7 +183,10 @@ function restart(finding: Finding, { facts, limits, attempts }: PlanInputs, why:
   return { finding, action: { kind: "restart-node", node }, reason: `restarting ${node}: ${why}`, guide };
 }
 
-/** Checks the attempt limit and cooldown. @returns why the action is not allowed now */
+/**
+ * Checks the attempt limit and cooldown.
+ * @returns why the action is not allowed now
+ */
 function checkAttempts(
   node: string,
   kind: RecoveryAction["kind"],
@@ -199,7 +202,10 @@ function checkAttempts(
   return wait > 0 ? `the next attempt is in ${Math.ceil(wait / 1000)} s (recovery.restart_cooldown)` : undefined;
 }
 
-/** Checks that the others have a quorum without this node. @returns why it must not be stopped */
+/**
+ * Checks that the others have a quorum without this node.
+ * @returns why it must not be stopped
+ */
 function checkRemovable(node: string, facts: ClusterFacts): string | undefined {
   const remaining = getRemainingVoters(facts, node);
   // If no peer can reach its etcd, its vote is already lost.

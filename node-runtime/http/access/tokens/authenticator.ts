@@ -74,8 +74,9 @@ export class TokenAuthenticator {
   }
 
   /**
-   * Returns the token's principal, synchronously if it is cached. Undefined if no provider handles such tokens. @param
-   * digest keyed digest of the token @throws TokenRefusedError, ProviderUnavailableError (or rejects with them)
+   * Returns the token's principal, synchronously if it is cached. Undefined if no provider handles such tokens.
+   * @param digest keyed digest of the token
+   * @throws TokenRefusedError, ProviderUnavailableError (or rejects with them)
    */
   find(token: string, digest: Buffer): Principal | Promise<Principal> | undefined {
     if (this.#providers.length === 0) return undefined;

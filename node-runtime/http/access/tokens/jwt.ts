@@ -90,7 +90,10 @@ export function remoteJwks(url: string): JWTVerifyGetKey {
 
 export type JwtProviderConfig = Extract<NodeConfig["security"]["auth"]["providers"][number], { type: "jwt" }>;
 
-/** @param publicKeys the keys from the providers' key files, by path @param users the users that may currently log in */
+/**
+ * @param publicKeys the keys from the providers' key files, by path
+ * @param users the users that may currently log in
+ */
 export function createJwtProvider(
   config: JwtProviderConfig,
   publicKeys: ReadonlyMap<string, KeyObject>,

@@ -41,8 +41,8 @@ export async function signToken(user: User, provider: JwtProviderConfig, now: nu
 
 /**
  * Returns the current roles of a verified token's user. Returns undefined for tokens from other issuers or from releases
- * without the login claim, whose own claims apply. @throws TokenRefusedError if the user was removed or the password has
- * changed
+ * without the login claim, whose own claims apply.
+ * @throws TokenRefusedError if the user was removed or the password has changed
  */
 export function getCurrentRoles(
   payload: JWTPayload,

@@ -164,8 +164,8 @@ const maxIntrospections = 32;
 let running = 0;
 
 /**
- * Introspects an opaque token at its issuer (RFC 7662) and returns its claims if it is valid. @throws TokenRefusedError,
- * ProviderUnavailableError
+ * Introspects an opaque token at its issuer (RFC 7662) and returns its claims if it is valid.
+ * @throws TokenRefusedError, ProviderUnavailableError
  */
 async function introspect(
   token: string,

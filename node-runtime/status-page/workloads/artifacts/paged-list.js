@@ -39,8 +39,9 @@ export class PagedList {
   /**
    * Fetches and shows the current page. Errors stay in the list: a key that is limited to some repositories can get a 403
    * here and still use the rest of the status page.
-   *
-   * @param {Client} client @param {string} path @param {Record<string, string>} [parameters]
+   * @param {Client} client
+   * @param {string} path
+   * @param {Record<string, string>} [parameters]
    */
   async load(client, path, parameters = {}) {
     const { field, cursorParameter, build } = this.#options;
@@ -81,7 +82,11 @@ export class PagedList {
     this.#options.reload();
   }
 
-  /** @param {unknown} inputs @param {() => Node[]} build @param {string} [next] */
+  /**
+   * @param {unknown} inputs
+   * @param {() => Node[]} build
+   * @param {string} [next]
+   */
   #show(inputs, build, next) {
     const { id } = this.#options;
     const isFirst = this.#cursors.length === 0;

@@ -62,7 +62,11 @@ filter.addEventListener("input", () => {
   reload();
 });
 
-/** @param {number} count @param {string} one @param {string} many */
+/**
+ * @param {number} count
+ * @param {string} one
+ * @param {string} many
+ */
 function countOf(count, one, many) {
   return `${formatNumber(count)} ${count === 1 ? one : many}`;
 }

@@ -7,7 +7,10 @@
 const imageConfig = /^application\/vnd\.(?:oci\.image\.config|docker\.container\.image)\.v1\+json$/;
 const index = /^application\/vnd\.(?:oci\.image\.index\.v1|docker\.distribution\.manifest\.list\.v2)\+json$/;
 
-/** An image can have one layer, so `file` does not distinguish it from a file. @param {Types} version */
+/**
+ * An image can have one layer, so `file` does not distinguish it from a file.
+ * @param {Types} version
+ */
 function isImage({ media_type: mediaType, artifact_type: artifactType }) {
   return artifactType === null ? index.test(mediaType) : imageConfig.test(artifactType);
 }
@@ -21,9 +24,9 @@ export function describeType(version) {
 
 /**
  * The command has no file name or tag. Users paste it into a shell, and whoever pushed the version chose those.
- *
  * @param {Types & Pick<ArtifactVersion, "name" | "version" | "manifest" | "file">} version
- * @param {URL} node @param {boolean} authenticated
+ * @param {URL} node
+ * @param {boolean} authenticated
  */
 export function pullCommand(version, { origin, host, protocol }, authenticated) {
   const reference = `${host}/${version.name}@${version.manifest}`;

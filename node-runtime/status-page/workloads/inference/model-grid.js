@@ -17,8 +17,8 @@ const natural = new Intl.Collator("en", { numeric: true });
 
 /**
  * Sorts under-replicated models first, then by name. Nodes are in natural order.
- *
- * @param {readonly Backend[]} backends @param {readonly Model[]} models
+ * @param {readonly Backend[]} backends
+ * @param {readonly Model[]} models
  * @returns {Grid}
  */
 export function modelGrid(backends, models) {
@@ -37,7 +37,9 @@ export function modelGrid(backends, models) {
 }
 
 /**
- * @param {string} node @param {Model} model @param {ReadonlyMap<string, Backend>} byId
+ * @param {string} node
+ * @param {Model} model
+ * @param {ReadonlyMap<string, Backend>} byId
  * @returns {Cell}
  */
 function toCell(node, { name, digest, copies }, byId) {

@@ -89,7 +89,10 @@ function showBackends(backends) {
   });
 }
 
-/** @param {Backend} backend @returns {Child[]} */
+/**
+ * @param {Backend} backend
+ * @returns {Child[]}
+ */
 function backendCells(backend) {
   const { id, api, tier, version, breaker, models, via, url, local, node_id: node } = backend;
   const tags = [api === "openai" ? "OpenAI API" : version, tier > 1 ? `tier ${tier}` : null].filter(
@@ -163,7 +166,10 @@ function getHeadings(nodes) {
   return { narrow, ...(narrow ? shortNames(nodes) : { prefix: "", names: nodes }) };
 }
 
-/** @param {readonly string[]} nodes @param {readonly Row[]} rows */
+/**
+ * @param {readonly string[]} nodes
+ * @param {readonly Row[]} rows
+ */
 function gridTable(nodes, rows) {
   const { narrow, names } = getHeadings(nodes);
   const heading = (/** @type {string} */ text, /** @type {string} */ kind = "") =>
@@ -199,7 +205,11 @@ function gridTable(nodes, rows) {
   );
 }
 
-/** @param {Cell} cell @param {boolean} narrow @returns {Child[]} */
+/**
+ * @param {Cell} cell
+ * @param {boolean} narrow
+ * @returns {Child[]}
+ */
 function cellContent({ state, usable, current, memory, backends }, narrow) {
   if (state === "none") return [element("span", { class: "unseen" }, "not present")];
   const description = [

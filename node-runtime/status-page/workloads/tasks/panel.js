@@ -32,7 +32,10 @@ export const tasksPanel = {
   },
 };
 
-/** @param {Health | undefined} health @returns {TasksActivity | undefined} undefined on nodes of other workloads */
+/**
+ * @param {Health | undefined} health
+ * @returns {TasksActivity | undefined} undefined on nodes of other workloads
+ */
 function getActivity(health) {
   const { counts, queue, maintenance } = health?.activity ?? {};
   if (counts === undefined || queue === undefined || maintenance === undefined) return undefined;
@@ -48,7 +51,10 @@ function tasksPath() {
 
 const operationsPath = `/api/v1/operations?limit=${rows}&order=descending`;
 
-/** @param {TasksActivity | undefined} activity undefined for other workloads @param {() => void} onSelect reloads the tasks */
+/**
+ * @param {TasksActivity | undefined} activity undefined for other workloads
+ * @param {() => void} onSelect reloads the tasks
+ */
 function showCounts(activity, onSelect) {
   byId("tasks").hidden = activity === undefined;
   byId("operations").hidden = activity === undefined;
@@ -69,7 +75,10 @@ function showCounts(activity, onSelect) {
   }
 }
 
-/** @param {string} state @param {() => void} onSelect */
+/**
+ * @param {string} state
+ * @param {() => void} onSelect
+ */
 function tile(state, onSelect) {
   const button = element("button", { type: "button", class: "tile", "data-state": state }, element("b"), ` ${state}`);
   button.addEventListener("click", () => {
@@ -134,7 +143,11 @@ function showOperations(operations) {
   });
 }
 
-/** @param {string} type @param {string} id @param {string | undefined} remark */
+/**
+ * @param {string} type
+ * @param {string} id
+ * @param {string | undefined} remark
+ */
 function taskLabel(type, id, remark) {
   const short = element("code", { title: id }, shortId(id));
   return element(

@@ -3,7 +3,10 @@ import { describe } from "node:test";
 import type { Store } from "../../store.ts";
 import { currentRevision, put, startWatch, withStore, type OpenStore } from "./harness.ts";
 
-/** Increments a counter by compare-and-set, retrying until it succeeds. @returns the number of lost races */
+/**
+ * Increments a counter by compare-and-set, retrying until it succeeds.
+ * @returns the number of lost races
+ */
 async function increment(store: Store, key: string): Promise<number> {
   for (let lost = 0; ; lost += 1) {
     const current = await store.get(key);

@@ -38,7 +38,10 @@ async function putWithShortLease(
   }
 }
 
-/** Keeps a short lease alive for twice its TTL. @returns false if it expired before it could be renewed */
+/**
+ * Keeps a short lease alive for twice its TTL.
+ * @returns false if it expired before it could be renewed
+ */
 async function outlivesTtl(store: Store): Promise<boolean> {
   let renewed = performance.now();
   const { id, ttlMilliseconds } = await store.grantLease(shortTtl);

@@ -18,7 +18,10 @@ export interface BlockStorage {
   read(block: BlockRef): Promise<Buffer>;
   /** Resolves when the block is durable. It takes over the bytes, and recycles them. */
   write(block: BlockRef, bytes: Buffer): Promise<void>;
-  /** Whether the block is as durable as after a write. @param verify whether a listing is not proof enough */
+  /**
+   * Whether the block is as durable as after a write.
+   * @param verify whether a listing is not proof enough
+   */
   has(block: BlockRef, verify: boolean): Promise<boolean>;
   /** Deletes this node's share of a blob's blocks. Idempotent. */
   remove(id: string): Promise<void>;

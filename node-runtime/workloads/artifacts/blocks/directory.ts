@@ -35,7 +35,10 @@ export class BlockDirectory {
     return readUpTo(join(this.root, pathOf(block)), block.size).catch(ignoreMissing);
   }
 
-  /** The file appears atomically. @param durable whether it must survive a power loss */
+  /**
+   * The file appears atomically.
+   * @param durable whether it must survive a power loss
+   */
   async write(block: BlockRef, bytes: Buffer, durable: boolean): Promise<void> {
     // Other members send blocks while this one is still starting, and the cleanup must not run during a write.
     await this.prepare();

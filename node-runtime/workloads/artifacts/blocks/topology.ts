@@ -22,7 +22,10 @@ export class Topology {
     this.#settings = settings;
   }
 
-  /** Notes which members are lost or draining. @throws StoreError */
+  /**
+   * Notes which members are lost or draining.
+   * @throws StoreError
+   */
   async refresh(consistency: Consistency): Promise<void> {
     const { rawStore, cluster, now } = this.#context;
     const time = performance.now();

@@ -54,7 +54,10 @@ export class Collector {
     this.#deps = deps;
   }
 
-  /** Safe to run on several nodes at once. @throws ApiProblem, StoreError */
+  /**
+   * Safe to run on several nodes at once.
+   * @throws ApiProblem, StoreError
+   */
   run(signal: AbortSignal): Promise<CollectionReport> {
     return this.#mutex.runExclusive(async () => {
       const { store, rawStore, outOfStep, log, now } = this.#deps;

@@ -60,7 +60,10 @@ export class Repairer {
     if (block.isLost) this.#lost += 1;
   }
 
-  /** @returns whether the block was replaced @throws StoreError */
+  /**
+   * @returns whether the block was replaced
+   * @throws StoreError
+   */
   async repair(block: BlockRef, signal: AbortSignal): Promise<boolean> {
     const { rawStore, replicas } = this.#deps;
     const isNeeded = await isLive(rawStore, block.id);
@@ -75,7 +78,10 @@ export class Repairer {
     return isNeeded;
   }
 
-  /** Stores the list, so that a restart does not resolve the alert and all nodes know what is lost. @throws StoreError */
+  /**
+   * Stores the list, so that a restart does not resolve the alert and all nodes know what is lost.
+   * @throws StoreError
+   */
   async publish(): Promise<void> {
     const { nodeId, rawStore } = this.#deps;
     const key = keys.missing(nodeId);

@@ -90,7 +90,11 @@ export class Scrubber {
       : 0;
   }
 
-  /** Does whatever is due. @returns 0 if there is more to do @throws StoreError */
+  /**
+   * Does whatever is due.
+   * @returns 0 if there is more to do
+   * @throws StoreError
+   */
   async tick(signal: AbortSignal): Promise<0 | undefined> {
     const { nodeId, rawStore, topology, repairer, settings, now } = this.#deps;
     // A full store rejects these writes, which must not keep the member from catching up.
@@ -123,7 +127,11 @@ export class Scrubber {
     this.#reported = settled;
   }
 
-  /** Checks all blocks. @param verify whether to read them, or only check that they exist @throws StoreError */
+  /**
+   * Checks all blocks.
+   * @param verify whether to read them, or only check that they exist
+   * @throws StoreError
+   */
   run(verify: boolean, signal: AbortSignal): Promise<ScrubReport> {
     return this.#mutex.runExclusive(async () => {
       const { topology, log, now } = this.#deps;
@@ -159,7 +167,10 @@ export class Scrubber {
     });
   }
 
-  /** Checks each new list of blocks, until the signal aborts. @throws StoreError */
+  /**
+   * Checks each new list of blocks, until the signal aborts.
+   * @throws StoreError
+   */
   async follow(signal: AbortSignal): Promise<void> {
     const { rawStore, topology } = this.#deps;
     try {

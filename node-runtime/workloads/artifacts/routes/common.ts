@@ -79,7 +79,10 @@ export function listRepositories(
   return list(view, keys.repository(), { ...page, within });
 }
 
-/** @returns the repository in the path @throws ApiProblem if it is not valid, or the credential is limited to others */
+/**
+ * @returns the repository in the path
+ * @throws ApiProblem if it is not valid, or the credential is limited to others
+ */
 export function authorize(deps: RouteDeps, request: FastifyRequest, action: "read" | "write"): string {
   const name = parseName((request.params as { name: string }).name);
   if (action === "read" ? mayRead(deps, request, name) : isWithinLimits(request, name)) return name;

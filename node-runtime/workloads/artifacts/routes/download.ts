@@ -65,7 +65,10 @@ export async function sendBlob(
   }
 }
 
-/** Waits until the socket has taken the bytes. @returns false if the client has disconnected or stopped reading */
+/**
+ * Waits until the socket has taken the bytes.
+ * @returns false if the client has disconnected or stopped reading
+ */
 function write(response: ServerResponse, bytes: Buffer, idleTimeout: number): Promise<boolean> {
   if (response.destroyed) return Promise.resolve(false);
   return new Promise((resolve) => {

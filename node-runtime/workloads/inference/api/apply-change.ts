@@ -25,7 +25,9 @@ export interface Replacement extends Change {
   origin: "registry" | "insecure-registry" | "client";
   /**
    * Returns the backends that get the request. The first one decides whether the change happens.
-   * @param candidates the backends that may hold the model @param all all Ollamas @throws ApiProblem
+   * @param candidates the backends that may hold the model
+   * @param all all Ollamas
+   * @throws ApiProblem
    */
   chooseTargets: (
     candidates: readonly Inventory[],
@@ -36,7 +38,10 @@ export interface Replacement extends Change {
 /** How long a change waits for health checks and announcements. */
 const settleMilliseconds = 3_000;
 
-/** Pulls, creates or copies a model. @throws ApiProblem, or store errors */
+/**
+ * Pulls, creates or copies a model.
+ * @throws ApiProblem, or store errors
+ */
 export function replaceModel(deps: InferenceApiDeps, change: Replacement): Promise<void> {
   const { model, outgoing, response, origin } = change;
   const isPull = origin !== "client";
@@ -75,7 +80,11 @@ export function replaceModel(deps: InferenceApiDeps, change: Replacement): Promi
   });
 }
 
-/** Deletes a model. @param notFound creates the error if there is nothing to delete @throws ApiProblem, or store errors */
+/**
+ * Deletes a model.
+ * @param notFound creates the error if there is nothing to delete
+ * @throws ApiProblem, or store errors
+ */
 export function deleteModel(deps: InferenceApiDeps, change: Change, notFound: () => Error): Promise<void> {
   const { model } = change;
   return withLock(deps, change, "exclusive", async (lock) => {
@@ -121,7 +130,8 @@ async function sendToAll(deps: InferenceApiDeps, change: Change, backends: reado
 
 /**
  * Removes the superseded copies, so that even a node that has not seen the record cannot serve them. Then waits until this
- * node's view, and the store, show the change. @throws ApiProblem if a healthy backend keeps its copy
+ * node's view, and the store, show the change.
+ * @throws ApiProblem if a healthy backend keeps its copy
  */
 async function removeCopies(
   deps: InferenceApiDeps,

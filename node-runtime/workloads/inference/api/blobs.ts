@@ -55,7 +55,10 @@ async function handleHead(deps: InferenceApiDeps, request: FastifyRequest, reply
   return reply.code((await locateBlob(deps, request)).missing.length === 0 ? 200 : 404).send();
 }
 
-/** Returns the upload backends that lack the blob, and whether any has it. @throws ApiProblem if none of them responds */
+/**
+ * Returns the upload backends that lack the blob, and whether any has it.
+ * @throws ApiProblem if none of them responds
+ */
 async function locateBlob(
   deps: InferenceApiDeps,
   request: FastifyRequest,

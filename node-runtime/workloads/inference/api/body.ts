@@ -26,8 +26,9 @@ export class ReceivedBody {
 export type Fields = Readonly<Record<string, unknown>>;
 
 /**
- * Reads every body as bytes and ignores the content type, as Ollama does: curl labels JSON as a form. @param limit in bytes;
- * may change between requests @param sweeper times out slow bodies, because api.request_timeout does not apply to model routes
+ * Reads every body as bytes and ignores the content type, as Ollama does: curl labels JSON as a form.
+ * @param limit in bytes; may change between requests
+ * @param sweeper times out slow bodies, because api.request_timeout does not apply to model routes
  */
 export function acceptRawBodies(app: FastifyInstance, limit: () => number, sweeper: TimeoutSweeper): void {
   app.removeAllContentTypeParsers();
@@ -106,7 +107,8 @@ const smallBytes = 256 * 1024;
 
 /**
  * Appends each chunk as it arrives, because concatenating 20 MB at the end would block all other requests. Unwritten buffer
- * space uses no memory. @param maxBytes maximum size of the body
+ * space uses no memory.
+ * @param maxBytes maximum size of the body
  */
 function append(buffer: Buffer, used: number, chunk: Buffer, maxBytes: number): Buffer {
   const needed = used + chunk.length;
@@ -147,7 +149,10 @@ export function requireBody(body: unknown): ReceivedBody {
 /** Token IDs are the only values that come in such numbers. */
 const shapeLimits = { values: 2_000_000, allocations: 200_000 };
 
-/** Parses a JSON body. Large images are replaced by empty strings. @throws ApiProblem with the position of the syntax error */
+/**
+ * Parses a JSON body. Large images are replaced by empty strings.
+ * @throws ApiProblem with the position of the syntax error
+ */
 export function parseBody(given: unknown): { received: ReceivedBody; fields: Fields } {
   const body = requireBody(given);
   checkShape(body.bytes, shapeLimits);

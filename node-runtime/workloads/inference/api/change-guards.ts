@@ -17,7 +17,10 @@ export function requirePullsEnabled({ enabled }: Pulls): void {
   throw new ApiProblem("forbidden", "models cannot be changed through this gateway: inference.pulls.enabled is off");
 }
 
-/** Validates a name that is only used on the model server and never fetched. @throws ApiProblem if it is invalid */
+/**
+ * Validates a name that is only used on the model server and never fetched.
+ * @throws ApiProblem if it is invalid
+ */
 export function requireName(field: string, name: string): void {
   if (!plainName.test(name) || name.includes("//") || parseModelName(name) === undefined) {
     throw invalidField(field, `'${name.slice(0, 300)}' is not a valid model name, such as llama3.2:1b`);
@@ -52,7 +55,10 @@ export function requireSafeOptions(fields: Fields, { insecure }: Pulls): void {
   }
 }
 
-/** Checks that the files of a new model refer to uploaded blobs. @throws ApiProblem otherwise */
+/**
+ * Checks that the files of a new model refer to uploaded blobs.
+ * @throws ApiProblem otherwise
+ */
 export function requireBlobs(field: string, files: unknown): void {
   if (files === undefined || files === null) return;
   for (const [name, digest] of Object.entries(files as Fields)) {

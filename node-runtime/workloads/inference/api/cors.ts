@@ -18,7 +18,8 @@ function isAllowed(origin: string, host: string | undefined, allowed: readonly s
 
 /**
  * Rejects other origins, because browsers send simple requests without a preflight. Authenticated requests are exempt: a
- * page cannot make a visitor's browser send a credential. @throws ApiProblem forbidden
+ * page cannot make a visitor's browser send a credential.
+ * @throws ApiProblem forbidden
  */
 export function requireOrigin(
   { headers: { origin, host }, holder }: Pick<FastifyRequest, "headers" | "holder">,

@@ -35,7 +35,10 @@ export function describeBody(table: FieldTable, models: readonly string[]): z.Zo
     .describe("The fields that the gateway checks. It passes all others to the model server");
 }
 
-/** A response of the model server. @param streamType the content type if it is streamed */
+/**
+ * A response of the model server.
+ * @param streamType the content type if it is streamed
+ */
 export function describeResponse(streamType?: string): object {
   const stream = streamType === undefined ? {} : { [streamType]: { schema: z.unknown() } };
   return { description: "Success", content: { "application/json": { schema: object }, ...stream } };

@@ -61,7 +61,8 @@ function restoreContents(outline: Buffer, contents: ReadonlyMap<string, Buffer>)
 
 /**
  * Parses a form and encodes it again, so that a backend with a different parser cannot find a model name that was never
- * checked. @throws ApiProblem if the form is invalid
+ * checked.
+ * @throws ApiProblem if the form is invalid
  */
 export async function parseForm(bytes: Buffer, givenType: string): Promise<ParsedForm> {
   const { outline, contents } = extractContents(bytes, givenType);

@@ -13,7 +13,10 @@ import {
 /** Larger bodies are returned in parts rather than copied. */
 const maxCopyBytes = 256 * 1024;
 
-/** Replaces or adds members. @param body a valid JSON object with at least one member and without duplicates */
+/**
+ * Replaces or adds members.
+ * @param body a valid JSON object with at least one member and without duplicates
+ */
 export function setMembers(body: Buffer, members: Readonly<Record<string, unknown>>): Buffer | Buffer[] {
   const missing = new Map(Object.entries(members));
   if (missing.size === 0) return body;

@@ -12,7 +12,10 @@ import { handleOtherMethods, retryIfUnknown, routeOptions, unknownModel } from "
 
 type Catalog = Pick<InferenceApiDeps, "fleet" | "settings">;
 
-/** Returns the served build of each model and alias. @param ollamaOnly omit the models that no Ollama has */
+/**
+ * Returns the served build of each model and alias.
+ * @param ollamaOnly omit the models that no Ollama has
+ */
 function listModels({ fleet, settings }: Catalog, mayUse: ModelFilter, ollamaOnly: boolean): ModelCopy[] {
   const { aliases } = settings();
   const models = visibleModels(fleet, mayUse).filter(

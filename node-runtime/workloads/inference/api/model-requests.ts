@@ -157,7 +157,10 @@ function getPromptBytes(fields: Fields): number {
   return textBytes({ ...fields, model: null }) + (Array.isArray(context) ? 4 * context.length : 0);
 }
 
-/** Returns the model name as the client wrote it. @throws ApiProblem if it is missing */
+/**
+ * Returns the model name as the client wrote it.
+ * @throws ApiProblem if it is missing
+ */
 export function requireModel(fields: Fields, field = "model"): string {
   const name = fields[field];
   if (typeof name !== "string" || name === "") throw invalidField(field, `${field} is required`);

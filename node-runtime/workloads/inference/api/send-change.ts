@@ -27,7 +27,10 @@ interface SendOptions {
 const pathsWithProgress: ReadonlySet<string> = new Set(["/api/pull", "/api/push", "/api/create"]);
 const maxRecordLength = 1024 * 1024;
 
-/** Resolves if the backend reports success. @throws ApiProblem for the client; the cause is logged */
+/**
+ * Resolves if the backend reports success.
+ * @throws ApiProblem for the client; the cause is logged
+ */
 export async function sendChange(
   deps: BackendCallDeps,
   backend: Backend,

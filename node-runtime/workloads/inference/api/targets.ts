@@ -14,7 +14,8 @@ type Targets = [Backend, ...Backend[]];
 
 /**
  * Returns the holders of a model, or else one backend. Every node starts with the same one, because Ollama merges concurrent
- * pulls of a model. @throws ApiProblem if no backend is available
+ * pulls of a model.
+ * @throws ApiProblem if no backend is available
  */
 export function backendsForPull(inventories: readonly Inventory[], model: string): Targets {
   const reached = inventories.filter((inventory) => inventory.reached);
@@ -25,7 +26,8 @@ export function backendsForPull(inventories: readonly Inventory[], model: string
 
 /**
  * Returns the holders of a model, and further backends up to the desired number of copies.
- * @param able the backends that have what the model is created from @throws ApiProblem if there are none
+ * @param able the backends that have what the model is created from
+ * @throws ApiProblem if there are none
  */
 export function backendsForCreate(able: readonly Inventory[], model: string, copies: number): Targets {
   const holders = able.filter((inventory) => holds(inventory, model)).map(toBackend);
@@ -47,7 +49,8 @@ export function backendsForUpload(fleet: Pick<Fleet, "list">, copies: number): T
 
 /**
  * Returns the backends that have the served build of a model. All other backends would pull the model, or use a different
- * build. @returns undefined if the cluster has no usable copy
+ * build.
+ * @returns undefined if the cluster has no usable copy
  */
 export function findSourceHolders(
   inventories: readonly Inventory[],

@@ -18,7 +18,10 @@ export function findLoadedBackends(fleet: Fleet, model: string): Backend[] {
     .filter(({ models }) => models.some(({ name, loaded }) => loaded !== null && modelKey(name) === model));
 }
 
-/** @returns the response of one of the backends @throws ApiProblem if any backend failed to unload the model */
+/**
+ * @returns the response of one of the backends
+ * @throws ApiProblem if any backend failed to unload the model
+ */
 export async function unload(
   deps: BackendCallDeps,
   backends: readonly Backend[],

@@ -28,21 +28,30 @@ export class CircuitBreaker {
     return this.state(now) === "half-open" && !this.#probing;
   }
 
-  /** Starts a probe. @returns false if {@link canProbe} is false */
+  /**
+   * Starts a probe.
+   * @returns false if {@link canProbe} is false
+   */
   beginProbe(now: number): boolean {
     if (!this.canProbe(now)) return false;
     this.#probing = true;
     return true;
   }
 
-  /** Records a successful request or probe. @returns whether this closed the breaker */
+  /**
+   * Records a successful request or probe.
+   * @returns whether this closed the breaker
+   */
   succeed(probe: boolean): boolean {
     if (this.#state === "closed" || !probe) return false;
     this.close();
     return true;
   }
 
-  /** Records that the backend is unreachable. @returns whether this opened the breaker, including from half-open */
+  /**
+   * Records that the backend is unreachable.
+   * @returns whether this opened the breaker, including from half-open
+   */
   trip(now: number, probe: boolean, settings: BreakerSettings): boolean {
     if (probe) this.#probing = false;
     if (!settings.enabled || this.state(now) === "open") return false;

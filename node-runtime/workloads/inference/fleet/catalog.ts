@@ -36,7 +36,8 @@ export function getBuild(copy: ModelCopy): string {
 
 /**
  * Returns the newest copy, to which the others should converge. Next to the result of a change through the gateway, any other
- * copy is newer, because the older ones are superseded. @param held at least one
+ * copy is newer, because the older ones are superseded.
+ * @param held at least one
  */
 export function findNewestCopy(held: readonly HeldCopy<Backend>[]): ModelCopy {
   return held

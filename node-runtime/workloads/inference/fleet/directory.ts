@@ -172,7 +172,10 @@ export class DrainRegistry {
     return this.#written.get(id) ?? this.#mirror?.values.has(id) ?? false;
   }
 
-  /** Drains or undrains a backend. @throws store errors; nothing has changed unless the error indicates otherwise */
+  /**
+   * Drains or undrains a backend.
+   * @throws store errors; nothing has changed unless the error indicates otherwise
+   */
   async set(id: BackendId, draining: boolean): Promise<void> {
     if (this.has(id) === draining) return;
     const { store, now, onChange } = this.#options;

@@ -15,7 +15,10 @@ import {
   waitForFleet,
 } from "./testing/fixtures.ts";
 
-/** Starts a node with one backend. @param peer the only other node, which it can call */
+/**
+ * Starts a node with one backend.
+ * @param peer the only other node, which it can call
+ */
 async function startNode(t: TestContext, store: Store, nodeId: string, peer: { url: string }) {
   const stub = await startStubOllama(t);
   const settings = testSettings({ backends: [{ name: "local", url: stub.url }] });

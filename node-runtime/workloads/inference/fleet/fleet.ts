@@ -69,11 +69,17 @@ export interface LiveFleet extends Fleet {
   holders(model: string): readonly LiveBackend[];
   /** Acquires a slot for a forwarded request. Returns undefined if the request must wait or the backend is not local. */
   acquireSlot(name: string, runner: Runner): ForwardedSlot | undefined;
-  /** Drains or undrains a backend on all nodes and under all of its IDs. @throws store errors */
+  /**
+   * Drains or undrains a backend on all nodes and under all of its IDs.
+   * @throws store errors
+   */
   drain(id: BackendId, draining: boolean): Promise<void>;
   /** Returns whether this ID is drained, even if the backend is no longer listed. */
   isDrained(id: BackendId): boolean;
-  /** Subscribes to the end of requests on any backend. @returns an unsubscribe function */
+  /**
+   * Subscribes to the end of requests on any backend.
+   * @returns an unsubscribe function
+   */
   onSlotFreed(listener: (backend: LiveBackend) => void): () => void;
   start(): Promise<void>;
   stop(): Promise<void>;

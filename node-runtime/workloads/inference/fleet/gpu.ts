@@ -48,7 +48,10 @@ export class GpuHistory {
     for (const url of urls) this.#urls.add(url);
   }
 
-  /** Records the loaded models of a backend. @returns whether it has ever used a GPU */
+  /**
+   * Records the loaded models of a backend.
+   * @returns whether it has ever used a GPU
+   */
   observe(url: string, models: readonly ModelCopy[]): boolean {
     if (this.#urls.has(url)) return true;
     if (!models.some(({ loaded }) => (loaded?.sizeVramBytes ?? 0) > 0)) return false;

@@ -11,7 +11,10 @@ const maxResponseBytes = 16 * 1024 * 1024;
 /** Ollama 0.40 does not respond to /api/ps while it loads a model, which can take minutes. */
 const processesTimeoutMilliseconds = 2_000;
 
-/** Sends a GET to the backend at `url`, or a POST of `json`. @throws unless the response has status 200 and a JSON body */
+/**
+ * Sends a GET to the backend at `url`, or a POST of `json`.
+ * @throws unless the response has status 200 and a JSON body
+ */
 export type FetchJson = (url: string, path: string, signal: AbortSignal, json?: object) => Promise<unknown>;
 
 type Server = Pick<AnnouncedBackend, "url" | "api">;
@@ -72,7 +75,8 @@ function getExtraFields(entry: Record<string, unknown>): Pick<ModelCopy, "extra"
 
 /**
  * Fetches the version, the models and which of them are loaded. If only the last query times out, those of the known `models`
- * that were loaded still count as loaded. @throws UnexpectedResponseError, or the error of `fetchJson`
+ * that were loaded still count as loaded.
+ * @throws UnexpectedResponseError, or the error of `fetchJson`
  */
 export async function fetchBackendStatus(
   fetchJson: FetchJson,
@@ -108,7 +112,8 @@ async function rejectOpenAiServer(fetchJson: FetchJson, url: string, signal: Abo
 
 /**
  * Checks the key of an OpenAI-compatible server, because some (llama.cpp) list their models without one. An empty request
- * runs no model. @throws the same errors as {@link fetchBackendStatus}
+ * runs no model.
+ * @throws the same errors as {@link fetchBackendStatus}
  */
 export async function checkApiKey(fetchJson: FetchJson, url: string, signal: AbortSignal): Promise<void> {
   try {
@@ -118,7 +123,10 @@ export async function checkApiKey(fetchJson: FetchJson, url: string, signal: Abo
   }
 }
 
-/** Parses the response to `/api/tags`. No copy is marked as loaded. @returns undefined if it is not in Ollama's format */
+/**
+ * Parses the response to `/api/tags`. No copy is marked as loaded.
+ * @returns undefined if it is not in Ollama's format
+ */
 export function parseTags(body: unknown): ModelCopy[] | undefined {
   const { data: tags } = tagsResponse.safeParse(body);
   return tags === undefined ? undefined : toCopies(tags);
@@ -171,7 +179,10 @@ async function fetchOllamaStatus(
   return { version, models: models.sort((a, b) => (a.name < b.name ? -1 : a.name > b.name ? 1 : 0)) };
 }
 
-/** Checks only that the backend is up. @throws the same errors as {@link fetchBackendStatus} */
+/**
+ * Checks only that the backend is up.
+ * @throws the same errors as {@link fetchBackendStatus}
+ */
 export async function checkUp(fetchJson: FetchJson, { url, api }: Server, signal: AbortSignal): Promise<void> {
   const body = await fetchJson(url, pingPaths[api], signal);
   if ((api === "ollama" ? versionResponse : modelsResponse).safeParse(body).success) return;

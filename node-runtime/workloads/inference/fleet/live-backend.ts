@@ -120,7 +120,10 @@ export class LiveBackend implements Backend {
     this.update(announced, local);
   }
 
-  /** Applies its node's announcement. @returns whether its health changed */
+  /**
+   * Applies its node's announcement.
+   * @returns whether its health changed
+   */
   update(announced: AnnouncedBackend, local: boolean): boolean {
     const before = this.healthy;
     const { models, runners } = announced;
@@ -257,7 +260,10 @@ export class LiveBackend implements Backend {
     return this.#track(runner, now, false);
   }
 
-  /** Starts tracking a request that another node forwarded. @returns undefined if the request must wait */
+  /**
+   * Starts tracking a request that another node forwarded.
+   * @returns undefined if the request must wait
+   */
   beginForwarded(runner: Runner): ActiveRequest | undefined {
     const now = this.#now();
     if (this.full || this.memory.mustWait(runner, now)) return undefined;
@@ -368,7 +374,10 @@ export class LiveBackend implements Backend {
     if (this.#othersLoad > 0 && total >= this.maxConcurrent) this.#busyUntil = now + busyPauseMilliseconds;
   }
 
-  /** Starts a health check as the probe of a half-open breaker. @returns whether a probe should be sent */
+  /**
+   * Starts a health check as the probe of a half-open breaker.
+   * @returns whether a probe should be sent
+   */
   beginProbe(): boolean {
     return this.#settings().breaker.enabled && this.#breaker.beginProbe(this.#now());
   }

@@ -93,7 +93,10 @@ export class LoadedModels {
     return this.#listed.size > 0 || this.#uses.size > 0;
   }
 
-  /** Records the start of a request. @returns the load that it waits for, to pass to {@link leave} */
+  /**
+   * Records the start of a request.
+   * @returns the load that it waits for, to pass to {@link leave}
+   */
   joinLoad(runner: Runner, now: number): ModelLoad | undefined {
     if (this.isLoaded(runner, now)) return undefined;
     this.#load ??= { model: runner.model, loadOptions: runner.loadOptions, waiting: 0 };
@@ -107,8 +110,8 @@ export class LoadedModels {
   }
 
   /**
-   * Records that a model has started to respond, so it is in memory. @param ttl how long to assume that while it is not
-   * listed
+   * Records that a model has started to respond, so it is in memory.
+   * @param ttl how long to assume that while it is not listed
    */
   markLoaded(runner: Runner, now: number, ttl: number): void {
     if (this.alwaysLoaded) return;

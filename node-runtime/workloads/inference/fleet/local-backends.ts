@@ -66,7 +66,10 @@ class BackendPoller {
     this.#loop?.wake();
   }
 
-  /** Polls now, or right after the poll in progress. @returns whether the backend responded */
+  /**
+   * Polls now, or right after the poll in progress.
+   * @returns whether the backend responded
+   */
   poll(): Promise<boolean> {
     if (this.#running === undefined) {
       this.#running = this.#pollOnce().finally(() => {
@@ -183,7 +186,10 @@ export class LocalBackends {
     this.#changed();
   }
 
-  /** Polls one backend now. @returns whether it responded; undefined if the name is unknown */
+  /**
+   * Polls one backend now.
+   * @returns whether it responded; undefined if the name is unknown
+   */
   async poll(name: string): Promise<boolean | undefined> {
     return this.#backends.get(name)?.poll();
   }

@@ -55,7 +55,10 @@ export class ChangeLocks {
     return [...(this.#mirror?.values.keys() ?? [])].some((key) => key.startsWith(start));
   }
 
-  /** {@link isLocked} with a linearizable read. @throws store errors */
+  /**
+   * {@link isLocked} with a linearizable read.
+   * @throws store errors
+   */
   async readLocked(model: string): Promise<boolean> {
     return (await this.#list(model)).length > 0;
   }

@@ -59,7 +59,8 @@ export function createRecord(result: ChangeResult, previous: ChangeRecord | unde
 
 /**
  * `current`: the change produced the copy. `superseded`: the change replaced or deleted it. `later`: it was put directly on
- * the backend after the change. @param listedBefore whether this node got the backend's model list before the record
+ * the backend after the change.
+ * @param listedBefore whether this node got the backend's model list before the record
  */
 export function classifyCopy(
   record: ChangeRecord,

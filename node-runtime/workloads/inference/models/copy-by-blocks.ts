@@ -15,7 +15,10 @@ import { freeBytes, reservedBytes } from "./disk-space.ts";
 const suffix = ".incoming";
 const markerSchema = z.array(z.string().regex(/^[0-9a-f]{64}$/));
 
-/** @param digest digest of the manifest @param layers digests of the blocks */
+/**
+ * @param digest digest of the manifest
+ * @param layers digests of the blocks
+ */
 export async function writeTransferMarker(
   blocksDirectory: string,
   digest: string,
@@ -30,7 +33,10 @@ async function removeTransferMarker(blocksDirectory: string, digest: string): Pr
   await rm(join(blocksDirectory, `${digest}${suffix}`), { force: true });
 }
 
-/** Removes the leftovers of transfers whose models are no longer wanted. @returns the number of such transfers */
+/**
+ * Removes the leftovers of transfers whose models are no longer wanted.
+ * @returns the number of such transfers
+ */
 export async function cleanUpTransfers(
   blocksDirectory: string,
   isWanted: (digest: string) => boolean,
@@ -87,7 +93,10 @@ interface CopyDeps {
   measure?: (directory: string) => Promise<number>;
 }
 
-/** Skips existing blobs and resumes failed attempts. The model appears atomically. @throws Error that describes the problem */
+/**
+ * Skips existing blobs and resumes failed attempts. The model appears atomically.
+ * @throws Error that describes the problem
+ */
 export async function copyByBlocks(request: CopyRequest, deps: CopyDeps, signal: AbortSignal): Promise<void> {
   const { model, digest, modelsDirectory } = request;
   const { p2p, blocksDirectory } = deps;

@@ -68,7 +68,10 @@ export class DiskSpaceTracker {
     return this.#mirror?.ready ?? Promise.resolve();
   }
 
-  /** Publishes the changed values of the local backends. @throws store errors */
+  /**
+   * Publishes the changed values of the local backends.
+   * @throws store errors
+   */
   async announce(): Promise<void> {
     const { store, localBackends, measure = freeBytes } = this.#options;
     for (const { id, modelsDirectory } of localBackends()) {

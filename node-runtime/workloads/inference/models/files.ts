@@ -34,7 +34,10 @@ export function manifestDigest(bytes: Uint8Array): string {
   return createHash("sha256").update(bytes).digest("hex");
 }
 
-/** Returns the distinct blobs that a manifest references. @throws ManifestError */
+/**
+ * Returns the distinct blobs that a manifest references.
+ * @throws ManifestError
+ */
 export function parseLayers(bytes: Uint8Array): Layer[] {
   const value = parseJson(Buffer.from(bytes).toString("utf8"));
   if (value === undefined) throw new ManifestError("the manifest is not valid JSON");
@@ -48,7 +51,10 @@ export function parseLayers(bytes: Uint8Array): Layer[] {
   return [...sizes].map(([digest, sizeBytes]) => ({ digest, sizeBytes }));
 }
 
-/** Returns the path of a model's manifest. @throws ManifestError if the name is invalid */
+/**
+ * Returns the path of a model's manifest.
+ * @throws ManifestError if the name is invalid
+ */
 export function manifestFile(modelsDirectory: string, model: string): string {
   const parts = parseModelName(model);
   // Only the host needs the dot check. The other path segments must start with a letter, digit or underscore.
@@ -59,7 +65,10 @@ export function manifestFile(modelsDirectory: string, model: string): string {
   return join(modelsDirectory, "manifests", host, namespace, name, tag);
 }
 
-/** Returns the path of a blob. @param digest 64 lower-case hex digits */
+/**
+ * Returns the path of a blob.
+ * @param digest 64 lower-case hex digits
+ */
 export function blobFile(modelsDirectory: string, digest: string): string {
   return join(modelsDirectory, "blobs", `sha256-${digest}`);
 }
@@ -89,9 +98,9 @@ export async function installBlob(modelsDirectory: string, digest: string, from:
 }
 
 /**
- * Writes the manifest, which must come last because it publishes the model. @param modifiedAt the source's modification
- * time, so that copying does not change which build is newest @throws Error if a blob is missing, for example after a
- * concurrent delete; no manifest is left then
+ * Writes the manifest, which must come last because it publishes the model.
+ * @param modifiedAt the source's modification time, so that copying does not change which build is newest
+ * @throws Error if a blob is missing, for example after a concurrent delete; no manifest is left then
  */
 export async function installManifest(
   modelsDirectory: string,

@@ -5,7 +5,10 @@ import type { Backend, BackendId, Fleet } from "../types.ts";
 
 const debounceMilliseconds = 500;
 
-/** @param notify called at most once per pause, and only for relevant changes @returns an unsubscribe function */
+/**
+ * @param notify called at most once per pause, and only for relevant changes
+ * @returns an unsubscribe function
+ */
 function watchFleet(
   fleet: Pick<Fleet, "list" | "onChange">,
   notify: () => void,
@@ -101,7 +104,10 @@ export class BackoffTable {
     return (this.#entries.get(key)?.dueAt ?? 0) <= this.#now();
   }
 
-  /** @param limits in milliseconds @returns the wait, in milliseconds */
+  /**
+   * @param limits in milliseconds
+   * @returns the wait, in milliseconds
+   */
   failed(key: string, { first, most }: { first: number; most: number }): number {
     const failures = (this.#entries.get(key)?.failures ?? 0) + 1;
     const wait = Math.min(first * 2 ** (failures - 1), most);

@@ -127,8 +127,8 @@ const fetchTimeoutMilliseconds = 10_000;
 const maxManifestBytes = 1024 ** 2;
 
 /**
- * @param nodeUrl API URL of the other node @throws Error if the node is unreachable, rejects the request or has a different
- * manifest
+ * @param nodeUrl API URL of the other node
+ * @throws Error if the node is unreachable, rejects the request or has a different manifest
  */
 export async function fetchManifest(
   client: BackendClient,

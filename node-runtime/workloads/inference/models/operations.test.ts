@@ -10,7 +10,10 @@ import { ModelOperations } from "./operations.ts";
 const never = new AbortController().signal;
 const operations = new ModelOperations(new BackendClient(undefined));
 
-/** Serves a status and a body for each path. @returns the server's URL and the recorded requests */
+/**
+ * Serves a status and a body for each path.
+ * @returns the server's URL and the recorded requests
+ */
 async function serve(t: TestContext, responses: Record<string, [number, string]>) {
   const asked: string[] = [];
   const server = createServer((request, response) => {

@@ -92,7 +92,10 @@ export class ModelRecords {
     return this.#getIndex().get(modelKey(model))?.[0];
   }
 
-  /** Returns a model's record with a linearizable read. @throws store errors */
+  /**
+   * Returns a model's record with a linearizable read.
+   * @throws store errors
+   */
   async read(model: string): Promise<StoredRecord | undefined> {
     const then = this.#getKeys(model).map((key): Operation => ({ operation: "get", key }));
     const { results } = await this.#options.store.txn({ then });
@@ -120,7 +123,11 @@ export class ModelRecords {
     return { ...backend, ...applied };
   }
 
-  /** Records a change. @returns the revision of the record @throws store errors, or ApiProblem if the lock was lost */
+  /**
+   * Records a change.
+   * @returns the revision of the record
+   * @throws store errors, or ApiProblem if the lock was lost
+   */
   async commit(model: string, result: ChangeResult, lock: Pick<ChangeLock, "key">): Promise<number> {
     const { store, now } = this.#options;
     const value = JSON.stringify(createRecord(result, await this.read(model), now()));
@@ -140,7 +147,10 @@ export class ModelRecords {
     );
   }
 
-  /** Removes the old records of models that no backend has. @throws store errors */
+  /**
+   * Removes the old records of models that no backend has.
+   * @throws store errors
+   */
   async prune(isHeld: (model: string) => boolean): Promise<void> {
     const { store, now } = this.#options;
     for (const [model, records] of this.#getIndex()) {

@@ -54,7 +54,10 @@ async function prepare(t: TestContext, respond: (asked: RecordedRequest) => { st
   const changes = new ModelRecords({ store, log, now: () => now });
   const locks = new ChangeLocks({ store, log, onChange: () => undefined });
   setModels([]);
-  /** Records a client's change, and waits until this node has seen it. @param digests none for a delete */
+  /**
+   * Records a client's change, and waits until this node has seen it.
+   * @param digests none for a delete
+   */
   const change = async (digests: string[]): Promise<void> => {
     const seen = new Promise<void>((resolve) => changes.onChange(resolve));
     const lock = await locks.acquire("tiny", "exclusive", t.signal);

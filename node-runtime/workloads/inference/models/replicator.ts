@@ -172,7 +172,8 @@ export class ModelReplicator {
 
   /**
    * Checks with the store that no client has changed a model, because this node's view may lag.
-   * @param revision of the model's record when the work was planned @throws ModelChangedError, or store errors
+   * @param revision of the model's record when the work was planned
+   * @throws ModelChangedError, or store errors
    */
   async #requireUnchanged(model: string, revision: number | undefined): Promise<void> {
     const { records, locks } = this.#options;

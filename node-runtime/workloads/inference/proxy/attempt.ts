@@ -167,7 +167,10 @@ export interface BufferedResponse {
 const maxResponseBytes = 64 * 1024 * 1024;
 const callTimeoutMilliseconds = 30_000;
 
-/** Checks that a backend is up. @throws the same errors as {@link callBackend} */
+/**
+ * Checks that a backend is up.
+ * @throws the same errors as {@link callBackend}
+ */
 export async function pingBackend(client: BackendClient, backend: Backend, signal: AbortSignal): Promise<void> {
   const { status } = await callBackend(client, backend, bodilessRequest("GET", pingPaths[backend.api], "probe"), {
     signal,
@@ -176,8 +179,9 @@ export async function pingBackend(client: BackendClient, backend: Backend, signa
 }
 
 /**
- * Calls a backend and buffers the response, for results that the gateway reads or combines itself. @param throughNode always
- * route through the backend's node @throws BackendRequestError, or the abort reason of `signal`
+ * Calls a backend and buffers the response, for results that the gateway reads or combines itself.
+ * @param throughNode always route through the backend's node
+ * @throws BackendRequestError, or the abort reason of `signal`
  */
 export function callBackend(
   client: BackendClient,

@@ -60,8 +60,8 @@ class Pools {
   }
 
   /**
-   * Returns the pools for another node's API, synchronously if no certificate must be read. @throws Error naming an
-   * unreadable file
+   * Returns the pools for another node's API, synchronously if no certificate must be read.
+   * @throws Error naming an unreadable file
    */
   peer(url: string): Destination | Promise<Destination> {
     if (!url.startsWith("https:") || this.#tls === undefined) return this.direct(url);
@@ -205,7 +205,10 @@ export class BackendClient {
     this.#peers = peers;
   }
 
-  /** Calls a backend directly. The caller must consume the body. @throws undici's errors */
+  /**
+   * Calls a backend directly. The caller must consume the body.
+   * @throws undici's errors
+   */
   request(url: string, { method, path, json, signal }: ControlRequest): Promise<Dispatcher.ResponseData> {
     const { control, basePath } = this.#pools.direct(url);
     const headers = this.#withApiKey(url, json === undefined ? [] : ["content-type", "application/json"]);
@@ -219,7 +222,10 @@ export class BackendClient {
     return headers;
   }
 
-  /** Sends a signed GET to another node's API. The caller must consume the body. @throws undici's errors */
+  /**
+   * Sends a signed GET to another node's API. The caller must consume the body.
+   * @throws undici's errors
+   */
   async getFromNode(nodeUrl: string, path: string, signal: AbortSignal): Promise<Dispatcher.ResponseData> {
     if (this.#peers === undefined) throw new NoRouteError(`this node has no join token, so it cannot call ${nodeUrl}`);
     const authorization = await this.#peers.authorize({ method: "GET", path, bodyDigest: computeDigest("") });
@@ -248,8 +254,8 @@ export class BackendClient {
   }
 
   /**
-   * Sends the request. The attempt receives all further events. @param throughNode always route through the backend's node,
-   * so that it sees a change immediately
+   * Sends the request. The attempt receives all further events.
+   * @param throughNode always route through the backend's node, so that it sees a change immediately
    */
   send(backend: Backend, request: BackendRequest, attempt: SentAttempt, throughNode = false): void {
     if (this.#isForwarded(backend, throughNode)) {

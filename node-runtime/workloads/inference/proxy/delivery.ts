@@ -11,7 +11,10 @@ import type { TokenMeter } from "./tokens.ts";
 export interface Delivery {
   /** Handles a chunk of the backend's response. */
   push(chunk: Buffer): Failure | undefined;
-  /** Handles the end of the backend's response. @returns undefined if it was delivered to the client */
+  /**
+   * Handles the end of the backend's response.
+   * @returns undefined if it was delivered to the client
+   */
   end(): Failure | undefined;
   /** Ends a response that has started, so that no client mistakes it for a complete one. */
   interrupt(message: string): void;
@@ -21,7 +24,10 @@ export interface DeliveryContext {
   asked: ModelRequest;
   attempt: Pick<Attempt<never>, "pause" | "resume">;
   meter: TokenMeter;
-  /** Writes the headers, which commits the response to this attempt. @param length undefined if the response is streamed */
+  /**
+   * Writes the headers, which commits the response to this attempt.
+   * @param length undefined if the response is streamed
+   */
   begin: (length?: number) => ServerResponse;
 }
 

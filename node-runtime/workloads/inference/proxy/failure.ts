@@ -52,7 +52,10 @@ export function nodeFailure(status: number, body: string): Failure {
   return { outcome: { kind }, retry: "unreachable", cause };
 }
 
-/** Classifies a backend's error response. @returns undefined if the client should get it unchanged */
+/**
+ * Classifies a backend's error response.
+ * @returns undefined if the client should get it unchanged
+ */
 export function responseFailure(status: number, body: string): Failure | undefined {
   // The body is not logged, because it may quote the key.
   if (isDenied(status))
@@ -133,7 +136,10 @@ export function coldStartFailure(failure: Failure): Failure {
   return { outcome: { kind: "model-failed" }, retry: "error-answer", mayHaveRun: true, cause: failure.cause };
 }
 
-/** Returns the error for the client after all attempts failed. @param executions attempts that a backend may have run */
+/**
+ * Returns the error for the client after all attempts failed.
+ * @param executions attempts that a backend may have run
+ */
 export function finalProblem({ outcome, retry, problem }: Failure, { id }: Backend, executions: number): ApiProblem {
   if (problem !== undefined) return problem;
   if (retry === "busy") {

@@ -36,7 +36,10 @@ export interface ModelRequest extends Runner {
   contentType: string;
   /** If the client named an alias: its models in order of preference, starting with `model`. */
   aliasModels: readonly string[] | undefined;
-  /** Returns the body to send to a backend. @param aliasModel one of `aliasModels`; the first by default */
+  /**
+   * Returns the body to send to a backend.
+   * @param aliasModel one of `aliasModels`; the first by default
+   */
   bodyFor: (backend: Backend, aliasModel?: string) => Buffer | readonly Buffer[];
   /** Whether the gateway requested `usage` in the stream and the client did not. */
   hidesUsage: boolean;

@@ -39,7 +39,10 @@ export function responseHeaders(
   ];
 }
 
-/** Starts a response that bypasses fastify. @param length undefined if the response is streamed */
+/**
+ * Starts a response that bypasses fastify.
+ * @param length undefined if the response is streamed
+ */
 export function beginResponse(
   reply: FastifyReply,
   status: number,

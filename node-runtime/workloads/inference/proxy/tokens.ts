@@ -30,7 +30,10 @@ export class TokenMeter {
     this.#scanner.push(chunk);
   }
 
-  /** Charges a token for each record that a stream has sent so far. @returns whether the stream may continue */
+  /**
+   * Charges a token for each record that a stream has sent so far.
+   * @returns whether the stream may continue
+   */
   charge(): boolean {
     const { quota, outputLimit } = this.#request;
     return quota === undefined || !this.#spendUpTo(Math.min(this.#scanner.records, outputLimit())) || this.hasLeft();
@@ -47,9 +50,9 @@ export class TokenMeter {
   }
 
   /**
-   * Charges the remaining tokens: the backend's counts, or else an estimate above 0. @param complete whether the response is
-   * complete; an incomplete one may have preliminary counts @param silentMilliseconds how long the backend has worked
-   * since it last sent anything
+   * Charges the remaining tokens: the backend's counts, or else an estimate above 0.
+   * @param complete whether the response is complete; an incomplete one may have preliminary counts
+   * @param silentMilliseconds how long the backend has worked since it last sent anything
    */
   close(complete: boolean, silentMilliseconds: number): TokenCount {
     const { input, output, textBytes } = this.#scanner;

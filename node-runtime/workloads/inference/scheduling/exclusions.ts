@@ -6,7 +6,10 @@ import type { Runner, SchedulingQuery } from "../types.ts";
 
 export type Exclusion = ReturnType<typeof rejectionReason | typeof waitReason | typeof lastResortReason> | "lower tier";
 
-/** Returns why the backend is ruled out, or null. @param build the served build; undefined for any */
+/**
+ * Returns why the backend is ruled out, or null.
+ * @param build the served build; undefined for any
+ */
 export function rejectionReason(backend: LiveBackend, query: SchedulingQuery, build: string | undefined, now: number) {
   if (query.ollamaOnly && backend.api !== "ollama") return "lacks the route";
   if (query.exclude.size > 0 && query.exclude.has(backend.id)) return "failed already";

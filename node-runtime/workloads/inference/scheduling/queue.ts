@@ -62,9 +62,9 @@ export class RequestQueue<Item extends QueueItem> {
   }
 
   /**
-   * Tries to place queued items in order until none fits. One failure per model is enough, except for `picky` items. @param
-   * attempt must remove the item if it returns `left` @param isAffected whether anything has changed for a model; other models
-   * are skipped
+   * Tries to place queued items in order until none fits. One failure per model is enough, except for `picky` items.
+   * @param attempt must remove the item if it returns `left`
+   * @param isAffected whether anything has changed for a model; other models are skipped
    */
   serve(attempt: (item: Item) => ServeResult, isAffected: (model: string) => boolean = () => true): void {
     const settled = new Set<string>();

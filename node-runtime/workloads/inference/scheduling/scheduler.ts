@@ -275,7 +275,10 @@ export class RequestScheduler implements StoppableScheduler {
     waiter.request.signal.removeEventListener("abort", waiter.onAbort);
   }
 
-  /** Places queued requests while slots are free. @param freed set if only one backend has changed */
+  /**
+   * Places queued requests while slots are free.
+   * @param freed set if only one backend has changed
+   */
   #serve(freed?: LiveBackend): void {
     if (this.#queue.length === 0) return;
     const { fleet } = this.#options;

@@ -32,8 +32,10 @@ export function computeCapacity(maxConcurrent: number, weight: number, warmth: n
 }
 
 /**
- * @param loaded whether the backend has the model in memory @param preferred whether it last served the conversation and is
- * within the affinity slack @param cost {@link loadCost} @param turn its round-robin position; lower goes first
+ * @param loaded whether the backend has the model in memory
+ * @param preferred whether it last served the conversation and is within the affinity slack
+ * @param cost {@link loadCost}
+ * @param turn its round-robin position; lower goes first
  */
 export function computeScore(
   policy: SchedulingPolicy,

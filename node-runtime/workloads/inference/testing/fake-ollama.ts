@@ -31,7 +31,10 @@ if (mode === "crash") {
 }
 `;
 
-/** Writes the fake into a directory. @returns the path of the executable */
+/**
+ * Writes the fake into a directory.
+ * @returns the path of the executable
+ */
 export async function writeFakeOllama(directory: string): Promise<string> {
   const script = join(directory, "ollama.cjs");
   const program = join(directory, "ollama");

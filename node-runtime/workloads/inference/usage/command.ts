@@ -14,7 +14,10 @@ import { type KeyUsage, usageResponse } from "./route.ts";
 
 const summaryDays = 30;
 
-/** @param key the name of one API key @throws ConfigError, CommandError */
+/**
+ * @param key the name of one API key
+ * @throws ConfigError, CommandError
+ */
 export async function usageCommand(files: readonly string[], key: string | undefined, output: Output): Promise<void> {
   const config = await loadNodeConfig(files, output);
   if (systems[config.system].workload !== "inference") {

@@ -92,14 +92,20 @@ export class UsageLedger {
     unwritten.output_tokens += outputTokens;
   }
 
-  /** Adds everything that was recorded before the call to the totals. @throws store errors; the counts are then kept */
+  /**
+   * Adds everything that was recorded before the call to the totals.
+   * @throws store errors; the counts are then kept
+   */
   flush(): Promise<void> {
     const flushed = this.#flushing.then(() => this.#flushAll());
     this.#flushing = flushed.catch(() => undefined);
     return flushed;
   }
 
-  /** Returns the totals of the last `days` days including today, oldest first. @throws store errors */
+  /**
+   * Returns the totals of the last `days` days including today, oldest first.
+   * @throws store errors
+   */
   async read(days: number): Promise<{ key: string; date: string; usage: Usage }[]> {
     const { store, now } = this.#options;
     const start = prefix + toUtcDay(now() - (days - 1) * dayMilliseconds);

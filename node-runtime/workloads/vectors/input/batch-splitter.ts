@@ -46,7 +46,10 @@ export class BatchSplitter {
     this.#maxCount = maxCount;
   }
 
-  /** @returns the documents that end in this chunk, and null for one that is too large @throws ApiProblem */
+  /**
+   * @returns the documents that end in this chunk, and null for one that is too large
+   * @throws ApiProblem
+   */
   push(chunk: Buffer): (Buffer | null)[] {
     const documents: (Buffer | null)[] = [];
     let start = 0;
@@ -65,7 +68,10 @@ export class BatchSplitter {
     return documents;
   }
 
-  /** @returns the body with an empty list @throws ApiProblem */
+  /**
+   * @returns the body with an empty list
+   * @throws ApiProblem
+   */
   end(): Buffer {
     const envelope = this.#envelope.take();
     if (envelope === null) throw invalidBody("", `has more than ${maxDocumentBytes} bytes outside of documents`);

@@ -59,7 +59,10 @@ export function describeValue(value: unknown): string {
 export const smallBodyBytes = 1024 * 1024;
 export const documentShape = { values: 100_000 };
 
-/** Parses the body only once if it is valid. @throws ApiProblem that locates the syntax error */
+/**
+ * Parses the body only once if it is valid.
+ * @throws ApiProblem that locates the syntax error
+ */
 export function parseJsonBody(body: Buffer): unknown {
   try {
     if (isUtf8(body)) return JSON.parse(body.toString());

@@ -13,7 +13,10 @@ const rangeOperators = new Map<string, Bound["operator"]>([
   ["$lte", "<="],
 ]);
 
-/** Returns null for a missing or empty filter. @throws ApiProblem */
+/**
+ * Returns null for a missing or empty filter.
+ * @throws ApiProblem
+ */
 export function parseFilter(value: unknown, part: "body" | "query"): Filter | null {
   if (value === undefined || value === null || (isObject(value) && Object.keys(value).length === 0)) return null;
   return new FilterParser(part).parse(value, "filter", 0);

@@ -56,7 +56,10 @@ export interface SearchRequest {
   readonly view: DocumentView;
 }
 
-/** @param consistency the level in the query string @throws ApiProblem */
+/**
+ * @param consistency the level in the query string
+ * @throws ApiProblem
+ */
 export function parseSearch(
   body: Buffer,
   metadataField: DocumentView["metadataField"],

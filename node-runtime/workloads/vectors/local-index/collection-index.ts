@@ -114,7 +114,10 @@ export class CollectionIndex {
     this.#rebuildRequested = true;
   }
 
-  /** Does background work until about the time `until`. @returns whether it did any */
+  /**
+   * Does background work until about the time `until`.
+   * @returns whether it did any
+   */
   async maintain(until: number): Promise<boolean> {
     this.#planRebuild();
     if ((await this.extendGraph(Infinity, until)) > 0) return true;

@@ -137,7 +137,10 @@ export class DocumentTable {
     vectors.removed.push(key);
   }
 
-  /** Deletes some rows of a deleted collection. @returns whether rows remain */
+  /**
+   * Deletes some rows of a deleted collection.
+   * @returns whether rows remain
+   */
   purge(): boolean {
     const database = this.#database;
     const keys = database.column<number>("SELECT key FROM documents WHERE collection = ? LIMIT 200", this.number);

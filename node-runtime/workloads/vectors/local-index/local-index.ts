@@ -47,7 +47,10 @@ export class LocalIndex {
     this.configure(settings);
   }
 
-  /** Loads the saved state. @returns the collections that the index has */
+  /**
+   * Loads the saved state.
+   * @returns the collections that the index has
+   */
   async open(): Promise<Collection[]> {
     const sql = "SELECT number, definition FROM collections WHERE definition IS NOT NULL";
     for (const [number, definition] of this.#context.database.all<[number, string]>(sql)) {
@@ -109,7 +112,10 @@ export class LocalIndex {
     });
   }
 
-  /** Makes a range of IDs equal to the store's. @returns the number of documents that differed */
+  /**
+   * Makes a range of IDs equal to the store's.
+   * @returns the number of documents that differed
+   */
   reconcile(uid: string, page: Protocol.DocumentPage, trust: "digest" | "nothing"): Promise<number> {
     return this.#mutex.runExclusive(async () => {
       const index = this.#get(uid);

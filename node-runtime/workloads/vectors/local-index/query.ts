@@ -10,7 +10,10 @@ import type { CollectionIndex } from "./collection-index.ts";
 import { NearestSearch, NeedsLock, type SearchOptions } from "./nearest.ts";
 import type { IndexQuery, ListQuery } from "./protocol.ts";
 
-/** @returns a JSON array @throws NeedsLock */
+/**
+ * @returns a JSON array
+ * @throws NeedsLock
+ */
 export async function runQuery(index: CollectionIndex, query: IndexQuery, options: SearchOptions): Promise<JsonParts> {
   using pacer = new Pacer(query.deadline, !options.locked);
   const { offset, limit, view, filter } = query;

@@ -30,7 +30,10 @@ export class Snapshots {
     this.#directory = directory;
   }
 
-  /** Returns undefined if there is no snapshot. @throws if it is corrupted, or needs more than `freeMemory` */
+  /**
+   * Returns undefined if there is no snapshot.
+   * @throws if it is corrupted, or needs more than `freeMemory`
+   */
   async load(number: number, collection: Collection, freeMemory: number): Promise<Graph | undefined> {
     const sql = "SELECT watermark, header FROM snapshots WHERE collection = ?";
     const row = this.#database.get<[number, string]>(sql, number);

@@ -24,7 +24,10 @@ export class WriteAdmission {
     this.#settings = settings;
   }
 
-  /** Calls `admit` when the request may proceed. @returns a function that ends or cancels the request */
+  /**
+   * Calls `admit` when the request may proceed.
+   * @returns a function that ends or cancels the request
+   */
   enqueue(ticket: Ticket): () => void {
     this.#waiting.add(ticket);
     this.#admitWaiting();

@@ -156,7 +156,10 @@ export class Applier {
     }
   }
 
-  /** Writes and queues the documents of a collection that etcd has in full. @param isNew Weaviate has none of them */
+  /**
+   * Writes and queues the documents of a collection that etcd has in full.
+   * @param isNew Weaviate has none of them
+   */
   async #sweep({ uid }: Collection, isNew: boolean): Promise<void> {
     const { store, mirror, objects, offloader } = this.#deps;
     await this.#retry(uid, (collection) => objects.ensureClass(collection));
@@ -218,7 +221,10 @@ export class Applier {
     }
   }
 
-  /** @param isAwaited whether a writer waits for the new revision @throws if another node has recorded progress */
+  /**
+   * @param isAwaited whether a writer waits for the new revision
+   * @throws if another node has recorded progress
+   */
   #save(isAwaited: boolean, alongside: readonly Operation[] = []): Promise<void> {
     const { store, offloader } = this.#deps;
     return this.#saving.runExclusive(async () => {

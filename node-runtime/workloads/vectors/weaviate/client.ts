@@ -66,7 +66,10 @@ export class WeaviateClient {
     }
   }
 
-  /** @param path below `/v1/` @throws RestError, or the errors of `fetch` */
+  /**
+   * @param path below `/v1/`
+   * @throws RestError, or the errors of `fetch`
+   */
   async rest<Response>(method: string, path: string, body?: object): Promise<Response> {
     await this.leaderChecked;
     const response = await traceCall(
@@ -86,7 +89,10 @@ export class WeaviateClient {
     return (text === "" ? undefined : JSON.parse(text)) as Response;
   }
 
-  /** Reads the instance's own schema, which needs no Raft leader. @throws if it does not respond promptly */
+  /**
+   * Reads the instance's own schema, which needs no Raft leader.
+   * @throws if it does not respond promptly
+   */
   async hasClass(name: string): Promise<boolean> {
     const options = { headers: { ...this.#metadata, consistency: "false" }, signal: AbortSignal.timeout(2_000) };
     const response = await fetch(this.#url(`schema/${name}`), options);
@@ -105,7 +111,10 @@ export class WeaviateClient {
     }
   }
 
-  /** Idempotent. @throws GrpcError */
+  /**
+   * Idempotent.
+   * @throws GrpcError
+   */
   async changePeer(change: PeerChange, raftPort: number): Promise<void> {
     const connection = this.#connect(raftPort + 1);
     await callUnary({ connection, method: toMethod(change), metadata: {} }, change, 10_000, undefined).finally(() => {

@@ -29,7 +29,10 @@ export async function readEntries(
   return entries;
 }
 
-/** Puts a value for each document whose revision is still the current one. @returns the last revision that it wrote, or 0 */
+/**
+ * Puts a value for each document whose revision is still the current one.
+ * @returns the last revision that it wrote, or 0
+ */
 export async function replaceValues(
   store: Store,
   uid: string,

@@ -15,7 +15,10 @@ interface LeaderDeps extends WeaviateDeps {
   readonly topology: Topology;
 }
 
-/** Runs until this node stops leading. @throws if the work has failed and must start again */
+/**
+ * Runs until this node stops leading.
+ * @throws if the work has failed and must start again
+ */
 export async function lead(deps: LeaderDeps, stop: AbortSignal): Promise<void> {
   const { cluster, objects, topology, log } = deps;
   const term = new AbortController();

@@ -165,7 +165,10 @@ export class ObjectStore {
     );
   }
 
-  /** Asks the instances in turn, because a replica may be behind. @throws if none of them responds */
+  /**
+   * Asks the instances in turn, because a replica may be behind.
+   * @throws if none of them responds
+   */
   async read(uid: string, wanted: readonly ExpectedValue[]): Promise<(string | undefined)[]> {
     const values = new Map<ExpectedValue, string | undefined>();
     let failure = new Error("no Weaviate instance is ready");
@@ -196,7 +199,10 @@ export class ObjectStore {
     return (await client.call(methods.search, request, timeoutMilliseconds)).results.map(readVersion);
   }
 
-  /** Lists all objects of a collection. @param through default: any ready instance */
+  /**
+   * Lists all objects of a collection.
+   * @param through default: any ready instance
+   */
   async *scan(uid: string, through?: WeaviateClient): AsyncGenerator<Version[], void> {
     const request: SearchRequest = {
       ...{ collection: toClassName(uid), consistency_level: "ONE", uses_127_api: true, limit: objectsPerCall },

@@ -58,7 +58,10 @@ export class Offloader {
     this.bytes += changes.bytes;
   }
 
-  /** Processes the changes that are due. @param onProgress called after each step */
+  /**
+   * Processes the changes that are due.
+   * @param onProgress called after each step
+   */
   async run(signal: AbortSignal, onProgress: () => Promise<void>): Promise<void> {
     const { mirror, settings } = this.#deps;
     const dueBefore = performance.now() - settings().weaviate.offloadAfter;

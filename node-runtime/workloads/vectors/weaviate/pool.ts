@@ -83,7 +83,10 @@ export class InstancePool {
     return this.#probed.get(name)?.client;
   }
 
-  /** Tries the ready instances in turn. `work` must be idempotent. @throws the first error */
+  /**
+   * Tries the ready instances in turn. `work` must be idempotent.
+   * @throws the first error
+   */
   async use<Result>(work: (client: WeaviateClient) => Promise<Result>, clients = this.ready): Promise<Result> {
     let first: Error | undefined;
     for (const client of clients) {

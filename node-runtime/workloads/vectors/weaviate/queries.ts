@@ -34,7 +34,10 @@ export class Queries {
     this.#availability = availability;
   }
 
-  /** @param classEf the width that Weaviate uses unless more results are requested @returns a JSON array */
+  /**
+   * @param classEf the width that Weaviate uses unless more results are requested
+   * @returns a JSON array
+   */
   async search(collection: Collection, query: IndexQuery, classEf: number): Promise<JsonParts> {
     const { uid, offset, limit, view, filter, deadline } = query;
     const width = query.ef > classEf ? query.ef : 0;

@@ -31,7 +31,10 @@ export class Reconciler {
     this.#objects = objects;
   }
 
-  /** Deletes the objects of replaced and deleted documents. @returns their number */
+  /**
+   * Deletes the objects of replaced and deleted documents.
+   * @returns their number
+   */
   async deleteObsolete(collection: Collection, signal: AbortSignal): Promise<number> {
     await this.#objects.ensureClass(collection);
     let deleted = 0;
@@ -44,7 +47,10 @@ export class Reconciler {
     return deleted;
   }
 
-  /** @param suspects the instances whose graphs are searched for every vector @throws if documents are lost */
+  /**
+   * @param suspects the instances whose graphs are searched for every vector
+   * @throws if documents are lost
+   */
   async repairAll(
     suspects: readonly WeaviateClient[],
     signal: AbortSignal,

@@ -282,7 +282,10 @@ export class Topology {
     };
   }
 
-  /** Deletes the finished transfers, and those that cannot finish. @returns `changed`: the classes that had any */
+  /**
+   * Deletes the finished transfers, and those that cannot finish.
+   * @returns `changed`: the classes that had any
+   */
   async #listTransfers(): Promise<{ running: Transfer[]; changed: Set<string> }> {
     const { pool, mirror } = this.#deps;
     const all = await this.#readTransfers();
