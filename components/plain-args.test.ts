@@ -69,7 +69,10 @@ const components: Record<string, { make: (args: never) => unknown; args: object;
   EksCluster: {
     make: (args) => new aws.EksCluster("orders", args),
     args: {
-      ...{ name: "prod", region: "us-west-2", network: "10.1.0.0/16", publicAccessCidrs: ["192.0.2.0/24"] },
+      name: "prod",
+      region: "us-west-2",
+      network: "10.1.0.0/16",
+      publicAccessCidrs: ["192.0.2.0/24"],
       zones: ["us-west-2a", "us-west-2b", "us-west-2c"],
       access: { deployRoleArn: role, emergencyRoleArn: `${role}-2` },
     },

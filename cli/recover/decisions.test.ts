@@ -7,13 +7,18 @@ const empty = (id: string): MemberData => ({ id, state: "empty" });
 const corrupted = (id: string): MemberData => ({ id, state: "corrupted", detail: "bad checksum" });
 const recovered = (id: string): MemberData => ({ id, state: "recovered" });
 const intact = (id: string, term = 2, index = 10, cluster = "old"): MemberData => ({
-  ...{ id, state: "intact", term, index },
+  id,
+  state: "intact",
+  term,
+  index,
   cluster_id: cluster,
 });
 
 const down = (id: string): MemberStatus => ({ id, state: "down", reasons: [] });
 const ready = (id: string, clusterId = "old", voters = ["a", "b", "c"]): MemberStatus => ({
-  ...{ id, state: "ready", reasons: [] },
+  id,
+  state: "ready",
+  reasons: [],
   view: { clusterId, leader: voters[0], voters },
 });
 

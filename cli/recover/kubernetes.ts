@@ -76,7 +76,10 @@ export async function kubernetesPlatform(cluster: KubernetesCluster, options: Wa
 
   const exec = (pod: string, args: readonly string[], output: CommandOutput): Promise<number> =>
     execInPod(config, {
-      ...{ namespace, pod, container: nodeContainer, signal },
+      namespace,
+      pod,
+      container: nodeContainer,
+      signal,
       command: ["quorumkit-node", ...args],
       stdout: new PassThrough({ encoding: "utf8" }).on("data", output.stdout),
       stderr: new PassThrough({ encoding: "utf8" }).on("data", output.stderr),

@@ -14,7 +14,11 @@ const members = (cluster: string): object => ({
 const onKubernetes = (namespace: string): object => ({
   type: "quorumkit:kubernetes:MembersBefore",
   outputs: {
-    ...{ cluster: "orders", namespace, statefulSet: "orders", joinToken: secret("token"), nodes: [] },
+    cluster: "orders",
+    namespace,
+    statefulSet: "orders",
+    joinToken: secret("token"),
+    nodes: [],
     connection: secret({ kubeconfig: secret("content") }),
   },
 });

@@ -135,7 +135,10 @@ test("merging a pod's config files yields the planned config", () => {
 test("a target passes storage.database.path to its nodes only if the file would persist and not be shared", () => {
   const onVolume = "/var/lib/quorumkit/a.db";
   const args = (path: string, target: object, members = 1) => ({
-    ...{ name: "orders", system: "coordinator", members, target },
+    name: "orders",
+    system: "coordinator",
+    members,
+    target,
     storage: { dataDir: "/var/lib/quorumkit", database: { path } },
   });
   const single = (path: string, singleNode: object) => planSingleNode(args(path, { singleNode }), "/state");

@@ -25,7 +25,8 @@ export function registerAliases(app: FastifyInstance): void {
       const { schema } = route;
       const response = { ...(schema?.response as object), ...problemResponses(401, 403) };
       this.route({
-        ...{ ...route, url },
+        ...route,
+        url,
         ...(url.startsWith("/admin/") ? { schema: { ...schema, tags: ["admin"], response } } : {}),
       });
     }

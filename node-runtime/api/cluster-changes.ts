@@ -55,7 +55,8 @@ export function clusterChangeRoutes(parent: FastifyInstance, deps: AppDeps): voi
     async ({ body }) => {
       const cluster = getCluster(deps);
       const { members, warnings } = await cluster.membership.addNode({
-        ...{ nodeId: body.node_id, address: body.address },
+        nodeId: body.node_id,
+        address: body.address,
         role: body.role === "gateway" ? "gateway" : "member",
       });
       const detail = `${body.node_id} can join now; start it with cluster.join_address and this cluster's join token`;

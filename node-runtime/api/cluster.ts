@@ -164,8 +164,13 @@ export function clusterRoutes(parent: FastifyInstance, deps: AppDeps): void {
         quorum,
         members: reports.map(
           ({ member, reachable, healthy, roundTripMilliseconds, complaints, error, redundancy }) => ({
-            ...{ node_id: getMemberName(member), reachable, healthy, voter: !member.learner },
-            ...{ round_trip_ms: roundTripMilliseconds, complaints: [...complaints], error },
+            node_id: getMemberName(member),
+            reachable,
+            healthy,
+            voter: !member.learner,
+            round_trip_ms: roundTripMilliseconds,
+            complaints: [...complaints],
+            error,
             redundancy: toRedundancyReport(redundancy),
           }),
         ),

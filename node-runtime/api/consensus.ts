@@ -86,8 +86,14 @@ export function consensusRoutes(parent: FastifyInstance, deps: AppDeps): void {
       const { role, leader, term, raftIndex, appliedIndex } = cluster.raftStatus();
       const nameById = new Map(poll.reports.map(({ member }) => [member.id, getMemberName(member)]));
       return {
-        ...{ engine: cluster.engine, node_id: deps.identity.nodeId, role, leader, term },
-        ...{ raft_index: raftIndex, applied_index: appliedIndex, quorum: poll.quorum },
+        engine: cluster.engine,
+        node_id: deps.identity.nodeId,
+        role,
+        leader,
+        term,
+        raft_index: raftIndex,
+        applied_index: appliedIndex,
+        quorum: poll.quorum,
         members: poll.reports.map(({ member, leaderId, ...report }) => ({
           node_id: getMemberName(member),
           member_id: formatEtcdId(member.id),

@@ -81,7 +81,10 @@ export function predictionRoutes(parent: FastifyInstance, { faultTolerance, iden
         false_alarms: view.falseAlarms,
         missed: view.missed,
         predictions: view.predictions.map(({ signal, detector, confidence, at, expectedAt, reason }) => ({
-          ...{ signal, detector, confidence, reason },
+          signal,
+          detector,
+          confidence,
+          reason,
           at: new Date(at).toISOString(),
           expected_at: toTimestamp(expectedAt),
         })),

@@ -133,7 +133,8 @@ function inspectionRoutes(parent: FastifyInstance, deps: AppDeps): void {
     {
       config: { access: "admin" },
       schema: {
-        ...{ tags, summary: "List this region's unreplicated writes after a failover" },
+        tags,
+        summary: "List this region's unreplicated writes after a failover",
         querystring: z.strictObject({ cursor: z.string().max(100).optional() }),
         response: { 200: unreplicatedWritesSchema, ...problemResponses(400), ...errorResponses },
       },
@@ -145,7 +146,8 @@ function inspectionRoutes(parent: FastifyInstance, deps: AppDeps): void {
     {
       config: { access: "admin", untimed: true },
       schema: {
-        ...{ tags, summary: "Discard this region's unreplicated writes" },
+        tags,
+        summary: "Discard this region's unreplicated writes",
         querystring: z.strictObject({
           count: z.coerce.number().int().min(0).describe("Number of unreplicated writes that the caller has reviewed"),
         }),
@@ -168,7 +170,8 @@ function streamRoute(parent: FastifyInstance, deps: AppDeps): void {
     {
       config: { access: "admin", stream: true },
       schema: {
-        ...{ tags, summary: "Stream all changes after a position to a standby" },
+        tags,
+        summary: "Stream all changes after a position to a standby",
         body: z.strictObject({ epoch: z.int(), position: positionSchema.nullable() }),
         response: ndjsonResponses(
           "Changes as newline-delimited JSON. An interrupted stream ends with a line of type error",

@@ -73,7 +73,10 @@ export class BackupService {
     const { identity, config, store, count, log, now } = options;
     this.passwordRotation = new PasswordRotation({ config, store, log });
     this.#failures = new FailureTracker({
-      ...{ nodeId: identity.nodeId, log, count, now },
+      nodeId: identity.nodeId,
+      log,
+      count,
+      now,
       enqueueEvent: this.#enqueueEvent,
     });
   }
@@ -97,7 +100,11 @@ export class BackupService {
       failures: this.#failures,
     };
     const keeper = new BackupScheduler({
-      ...{ ...common, drill, log, enqueueEvent: this.#enqueueEvent, survey: surveyStorage },
+      ...common,
+      drill,
+      log,
+      enqueueEvent: this.#enqueueEvent,
+      survey: surveyStorage,
       settings: (current) => backupSettings(current, this.#options.managedFiles),
       isBackupNode: () => this.backupNode === nodeId,
       recordDrill: (result) => this.recordDrill(result),

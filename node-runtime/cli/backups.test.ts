@@ -27,7 +27,10 @@ test("lists backups from the storage if no node responds", async (t) => {
   const [port] = await freePorts(1);
   const file = join(path, "node.yaml");
   const config = {
-    ...{ system: "coordinator", node: { id: "node-1" }, cluster: { name: "orders" }, api: { port } },
+    system: "coordinator",
+    node: { id: "node-1" },
+    cluster: { name: "orders" },
+    api: { port },
     backup: { enabled: true, storage: { path: defaults.path, encryption: false } },
   };
   await writeFile(file, stringify(config));

@@ -76,7 +76,16 @@ export async function restoreDataCommand(options: RestoreDataCommand, output: Ou
     try {
       return await runLongOperation(output, (signal) =>
         restoreData({
-          ...{ config, repository, joinToken, backupId, at, revision, timeline, copied, force, signal },
+          config,
+          repository,
+          joinToken,
+          backupId,
+          at,
+          revision,
+          timeline,
+          copied,
+          force,
+          signal,
           roundDown,
           onProgress: output.err,
           onPage: (page) => {
@@ -193,8 +202,16 @@ export async function drillCommand(options: DrillCommand, output: Output): Promi
       : openFlaggedSource(config, options);
   const report = await runLongOperation(output, (signal) =>
     runDrill({
-      ...{ config, backupId, timeline, copied, coveredUntil, openRepository, signal },
-      ...{ directory: dir, environment: process.env, onProgress: output.err },
+      config,
+      backupId,
+      timeline,
+      copied,
+      coveredUntil,
+      openRepository,
+      signal,
+      directory: dir,
+      environment: process.env,
+      onProgress: output.err,
       verifyRestore: workloadModules.find(({ system }) => system === config.system)?.verifyRestore,
     }),
   );

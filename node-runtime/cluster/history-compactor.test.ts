@@ -11,8 +11,17 @@ function createFakeEtcd(
   const state = { revision: 0, compacted: 0, leads: true, keys: 100, now: 0 };
   const compactions: number[] = [];
   const view = (): MemberView => ({
-    ...{ clusterId: "1", memberId: "1", leaderId: state.leads ? "1" : "2", term: 1, raftIndex: 1, appliedIndex: 1 },
-    ...{ learner: false, version: "3.6.17", errors: [], sizeBytes: quotaBytes, quotaBytes },
+    clusterId: "1",
+    memberId: "1",
+    leaderId: state.leads ? "1" : "2",
+    term: 1,
+    raftIndex: 1,
+    appliedIndex: 1,
+    learner: false,
+    version: "3.6.17",
+    errors: [],
+    sizeBytes: quotaBytes,
+    quotaBytes,
     revision: state.revision,
     sizeInUseBytes: live + (state.revision - state.compacted) * each,
   });

@@ -138,7 +138,10 @@ function createSingleNodeIntegrity({ identity, store, now }: SingleNodeClusterOp
       const hash = Number.parseInt(checksum.slice(0, 8), 16);
       const member = { name: identity.nodeId, memberId: singleNodeMemberId, hash, state: "equal" } as const;
       integrity.last = {
-        ...{ status: "consistent", checkedAt: new Date(now()), revision, differing: [] },
+        status: "consistent",
+        checkedAt: new Date(now()),
+        revision,
+        differing: [],
         members: [{ ...member, compactRevision: null, missing: null, error: null }],
         reason: "a single node has no other copy to compare with",
       };

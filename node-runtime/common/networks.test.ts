@@ -30,7 +30,10 @@ test("binds the wildcard address as IPv6 on an IPv6-only host", () => {
   const four = (address: string, internal = false) => ({ ...common, family: "IPv4" as const, address, internal });
   const six = (address: string, internal = false) => ({
     ...common,
-    ...{ family: "IPv6" as const, address, internal, scopeid: 0 },
+    family: "IPv6" as const,
+    address,
+    internal,
+    scopeid: 0,
   });
   const lo = [four("127.0.0.1", true), six("::1", true)];
   assert.equal(resolveListenHost("0.0.0.0", { lo, eth0: [six("fd00::7"), six("fe80::1")] }), "::");

@@ -11,7 +11,8 @@ function createRetrier(retries = 3) {
     now: () => now,
   });
   return {
-    ...{ retrier, told },
+    retrier,
+    told,
     pass: (milliseconds: number) => {
       now += milliseconds;
     },

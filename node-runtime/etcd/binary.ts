@@ -21,7 +21,10 @@ const installHint = `Install etcd ${supportedVersion}, then put it on the PATH o
  */
 export async function locateEtcd(configured?: string, environment: Environment = process.env): Promise<EtcdBinary> {
   const path = await locateProgram("etcd", {
-    ...{ configured, option: "consensus.binary", variable: "QUORUMKIT_ETCD", environment },
+    configured,
+    option: "consensus.binary",
+    variable: "QUORUMKIT_ETCD",
+    environment,
     createError: (problem) => new EtcdError("etcd-missing", `${problem}. ${installHint}`),
   });
   const [version, launcher] = await Promise.all([checkVersion(path), getLauncherPrefix(path, environment)]);

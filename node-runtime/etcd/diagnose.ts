@@ -15,8 +15,13 @@ const record = z.looseObject({
 
 /** Maps etcd's log levels, some of which are fatal, to the node's. */
 const levels: Readonly<Record<string, "debug" | "info" | "warn" | "error">> = {
-  ...{ debug: "debug", info: "info", warn: "warn" },
-  ...{ error: "error", dpanic: "error", panic: "error", fatal: "error" },
+  debug: "debug",
+  info: "info",
+  warn: "warn",
+  error: "error",
+  dpanic: "error",
+  panic: "error",
+  fatal: "error",
 };
 
 /** Logged at every start (the last by a member that has committed nothing for four seconds). No action needed. */

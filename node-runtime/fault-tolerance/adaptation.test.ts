@@ -37,7 +37,10 @@ function setUp(config = createConfig()) {
   const told: Adaptation[] = [];
   let facts = quiet;
   const adapter = new ConfigAdapter({
-    ...{ overrides, configured: () => config, facts: () => facts, onChange: () => undefined },
+    overrides,
+    configured: () => config,
+    facts: () => facts,
+    onChange: () => undefined,
     onAdapted: (adaptation) => told.push(adaptation),
     log: { info: () => undefined },
   });

@@ -154,7 +154,14 @@ export class FaultTolerance {
     const rollCall = () => engine()?.cluster?.latestPoll;
     return new Detection({
       signals: {
-        ...{ nodeId, load, loop, store, dataDirectory, now, elapsed, rollCall },
+        nodeId,
+        load,
+        loop,
+        store,
+        dataDirectory,
+        now,
+        elapsed,
+        rollCall,
         enginePid: () => engine()?.pid(),
         renewals: () => engine()?.care?.plannedRestarts ?? 0,
         quotaBytes: () => (engine()?.care === undefined ? null : quotaOf(config.current)),

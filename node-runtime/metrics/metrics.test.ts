@@ -25,7 +25,10 @@ function getSeriesValue(text: string, series: string): number | undefined {
 const standby = {
   security: { admin_token: "the-token-that-these-regions-share-0123" },
   multi_region: {
-    ...{ mode: "standby", region: "east", primary: "east", witness_token: "the-token-of-witnesses-that-are-not-there" },
+    mode: "standby",
+    region: "east",
+    primary: "east",
+    witness_token: "the-token-of-witnesses-that-are-not-there",
     regions: ["east", "west"].map((name) => ({ name, url: "http://127.0.0.1:1" })),
     witnesses: ["http://127.0.0.1:1"],
   },

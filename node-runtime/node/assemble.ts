@@ -122,7 +122,10 @@ export async function assemble(loaded: LoadedConfig, options: StartOptions): Pro
   const now = options.now ?? Date.now;
   const log = options.log ?? createLogger(config);
   const identity = {
-    ...{ nodeId, system: config.system, cluster: config.cluster.name, version },
+    nodeId,
+    system: config.system,
+    cluster: config.cluster.name,
+    version,
     startedAt: new Date(now()),
   };
   const live = new LiveConfig(loaded, { log, now, load: createConfigLoader(options) });
@@ -173,7 +176,13 @@ export async function assemble(loaded: LoadedConfig, options: StartOptions): Pro
   const workloadStore = restrictWrites(fenced?.store ?? values, prefixes);
   const stop = options.stop ?? new AbortController().signal;
   const slot: WorkloadSlot = createWorkload(() => ({
-    ...{ nodeId, config: () => live.current, store: workloadStore, metrics, log, quotas, term },
+    nodeId,
+    config: () => live.current,
+    store: workloadStore,
+    metrics,
+    log,
+    quotas,
+    term,
     apiKeys: () => live.credentials.apiKeys.map((key) => ({ name: key.name, quotas: key.quotas })),
     localStore: {
       range: (range) => values.range(range),
@@ -216,12 +225,19 @@ export async function assemble(loaded: LoadedConfig, options: StartOptions): Pro
     checkpoints: () => backups.checkpoints,
   });
   const recovery = new ConditionMonitor({
-    ...{ nodeId, metrics, log, now },
+    nodeId,
+    metrics,
+    log,
+    now,
     cluster: () => joinedCluster(deps),
     quotaBytes: () => (engineOfNode(config) === "etcd" ? quotaOf(config) : null),
   });
   const backups = new BackupService({
-    ...{ identity, config: live, store, openPeers, log },
+    identity,
+    config: live,
+    store,
+    openPeers,
+    log,
     // One member with a wrong clock must not misdate the cluster's backups.
     now: () => now() - Math.round(clockOffset()),
     cluster: () => getCluster(deps),
@@ -230,7 +246,12 @@ export async function assemble(loaded: LoadedConfig, options: StartOptions): Pro
     drill: createDrillRunner(options, live, log),
   });
   const p2p = createPeerToPeer({
-    ...{ config: live, load, metrics, healing, log, now },
+    config: live,
+    load,
+    metrics,
+    healing,
+    log,
+    now,
     joinToken: () => live.joinToken,
     isReady: () => state.phase === "ready",
     isLeader,
@@ -240,7 +261,15 @@ export async function assemble(loaded: LoadedConfig, options: StartOptions): Pro
     ...(options.ports?.p2p === undefined ? {} : { overrides: { port: options.ports.p2p } }),
   });
   const faultTolerance = new FaultTolerance({
-    ...{ nodeId, dataDirectory: config.storage.dataDir, config: live, metrics, log, loop, load, now, p2p },
+    nodeId,
+    dataDirectory: config.storage.dataDir,
+    config: live,
+    metrics,
+    log,
+    loop,
+    load,
+    now,
+    p2p,
     meter: healing,
     restartP2p: (signal) => restartPeerToPeer(p2p, signal),
     store: () => store.opened,
@@ -250,8 +279,27 @@ export async function assemble(loaded: LoadedConfig, options: StartOptions): Pro
   });
 
   const deps: AppDeps = {
-    ...{ identity, config: live, configFile: options.configFile, log, state, loop, pressure: options.pressure, now },
-    ...{ store, slot, meter, load, guard, quotas, certificates, keys, faultTolerance, recovery, backups, regions, p2p },
+    identity,
+    config: live,
+    configFile: options.configFile,
+    log,
+    state,
+    loop,
+    pressure: options.pressure,
+    now,
+    store,
+    slot,
+    meter,
+    load,
+    guard,
+    quotas,
+    certificates,
+    keys,
+    faultTolerance,
+    recovery,
+    backups,
+    regions,
+    p2p,
     workloadTags: workloadModules.flatMap(({ apiTags = [] }) => apiTags),
     login: new Login({
       security: () => live.current.security,
@@ -265,7 +313,10 @@ export async function assemble(loaded: LoadedConfig, options: StartOptions): Pro
     term,
     cluster,
     formation: {
-      ...{ formation, gate: new PeerAuthenticator(signer, now), version, now },
+      formation,
+      gate: new PeerAuthenticator(signer, now),
+      version,
+      now,
       config: () => live.current,
       membership: () => node.membership,
     },
@@ -275,7 +326,16 @@ export async function assemble(loaded: LoadedConfig, options: StartOptions): Pro
     },
   };
   const node: NodeComponents = {
-    ...{ deps, metrics, loop, drain, formation, openPeerClient: openPeers, breakers, healing, recovery, peer: null },
+    deps,
+    metrics,
+    loop,
+    drain,
+    formation,
+    openPeerClient: openPeers,
+    breakers,
+    healing,
+    recovery,
+    peer: null,
     stop,
     offloaded,
     ports: options.ports ?? {},

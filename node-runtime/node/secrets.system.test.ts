@@ -64,7 +64,9 @@ function variants(directory: string, providerUrl: string): Record<string, Varian
           },
           copies: [
             {
-              ...{ ...bucket, name: "offsite", bucket: "offsite" },
+              ...bucket,
+              name: "offsite",
+              bucket: "offsite",
               access_key_id: secrets["backup.copies.[].accessKeyId"],
               secret_access_key: secrets["backup.copies.[].secretAccessKey"],
               session_token: secrets["backup.copies.[].sessionToken"],

@@ -93,7 +93,9 @@ export async function startProcess(
     child.kill("SIGKILL");
   };
   return {
-    ...{ pid, ended, kill },
+    pid,
+    ended,
+    kill,
     end: async (limitMilliseconds, onTimeout) => {
       stopping = true;
       child.kill("SIGTERM");

@@ -31,7 +31,9 @@ async function promote(store: Store, epoch: number): Promise<Store> {
   const replica = await ReplicaWriter.acquire(store, await getState(store));
   const { life, position, forks } = replica.state;
   await replica.updateState({
-    ...{ role: "primary", as_of_now: true, position: { epoch, life, revision: 0, shift: 0, beat: 0 } },
+    role: "primary",
+    as_of_now: true,
+    position: { epoch, life, revision: 0, shift: 0, beat: 0 },
     forks: position === null ? forks : [...forks, position],
   });
   return store;
@@ -47,7 +49,9 @@ async function catchUp(standby: Store, primary: Store, onLine?: (line: StreamLin
   const { position: own } = state;
   assert.ok(own);
   await follow({
-    ...{ store: standby, state: await getState(standby), log: pino({ level: "silent" }) },
+    store: standby,
+    state: await getState(standby),
+    log: pino({ level: "silent" }),
     async *open(position) {
       for await (const line of streamReplication(
         primary,

@@ -95,8 +95,12 @@ export class RegionHttpClient {
     signal: AbortSignal | undefined,
   ) {
     const sent = request(appendPath(url, path), {
-      ...{ method, dispatcher: this.#agent, signal: signal ?? null, highWaterMark: 1024 * 1024 },
-      ...{ headersTimeout: call.timeoutMilliseconds, bodyTimeout: call.timeoutMilliseconds },
+      method,
+      dispatcher: this.#agent,
+      signal: signal ?? null,
+      highWaterMark: 1024 * 1024,
+      headersTimeout: call.timeoutMilliseconds,
+      bodyTimeout: call.timeoutMilliseconds,
       headers: {
         ...(token === undefined ? {} : { authorization: `Bearer ${token}` }),
         ...(call.body === undefined ? {} : { "content-type": "application/json" }),

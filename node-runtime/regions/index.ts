@@ -54,7 +54,11 @@ export async function createRegions(deps: RegionsDeps): Promise<Regions> {
     config.current.network,
   );
   const region = new Region({
-    ...{ store, settings, isLeader, log, beforeReplication },
+    store,
+    settings,
+    isLeader,
+    log,
+    beforeReplication,
     clock: () => ({ steady: performance.now(), wall: now() }),
     markers: createMarkers(() => config.current),
     others: createRemoteRegions(calls, settings, () => config.credentials.adminToken),
@@ -161,9 +165,11 @@ async function getOverview(region: Region): Promise<Overview> {
   const all = await Promise.all(regions.map(queryRegion));
   const statuses = all.flatMap(({ status }) => status ?? []);
   return {
-    ...{ first_primary: primary, automated_failover: automated },
+    first_primary: primary,
+    automated_failover: automated,
     failover_armed: statuses.some((status) => status.failover_armed) && !statuses.some(({ alone }) => alone),
-    ...{ rto_target_seconds: rto / 1000, rpo_target_seconds: rpo / 1000 },
+    rto_target_seconds: rto / 1000,
+    rpo_target_seconds: rpo / 1000,
     regions: all,
     drill: await latest,
   };

@@ -18,7 +18,11 @@ export function nextRecord(
   const earlier = [before, position, ...known].filter((each) => each !== null);
   return {
     epoch: Math.max(0, ...earlier.map(({ epoch }) => epoch)) + 1,
-    ...{ region, life, revision: 0, beat: position?.beat ?? 0, lease_ms: lease },
+    region,
+    life,
+    revision: 0,
+    beat: position?.beat ?? 0,
+    lease_ms: lease,
     shift: Math.max(0, ...earlier.map(({ shift, revision }) => shift + revision)) + revisionMargin,
   };
 }

@@ -106,8 +106,15 @@ export class Region {
         : state.position;
     const time = clock().wall;
     return {
-      ...{ region: settings().region, role: state.role, life: state.life, writable, position, time },
-      ...{ alone, failover_armed: record !== null, reason: this.#describeProblem() ?? null },
+      region: settings().region,
+      role: state.role,
+      life: state.life,
+      writable,
+      position,
+      time,
+      alone,
+      failover_armed: record !== null,
+      reason: this.#describeProblem() ?? null,
       lag_seconds: writable ? 0 : position && Math.max(0, time - position.beat) / 1000,
       witnessed: failure === undefined,
       primary: record === null ? toSoloPrimary(soloPrimary) : { region: record.region, epoch: record.epoch },
@@ -230,7 +237,9 @@ export class Region {
       this.#problem = undefined;
     };
     const ended = follow({
-      ...{ store, state, log },
+      store,
+      state,
+      log,
       prepare: (changes) =>
         this.parts.beforeReplication?.({ changes, download: (path) => others.download(primary, path, stop.signal) }),
       async *open(position) {

@@ -24,7 +24,11 @@ async function prepareRegions(t: TestContext, recovery: object = {}, api: object
     { empty = false, witnessedBy = "witness" }: { empty?: boolean; witnessedBy?: Name } = {},
   ) => {
     const multiRegion = {
-      ...{ mode: "standby", region: name, primary: "east", witnesses: [url(witnessedBy)], witness_token: token },
+      mode: "standby",
+      region: name,
+      primary: "east",
+      witnesses: [url(witnessedBy)],
+      witness_token: token,
       regions: (["east", "west"] as const).map((each) => ({ name: each, url: url(each) })),
       disaster_recovery: { lease: "6s", ...recovery },
     };

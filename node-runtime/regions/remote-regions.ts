@@ -63,8 +63,12 @@ export function createRemoteRegions(
       client.json({ ...endpoint(region, "digest"), answer: digestSchema, timeoutMilliseconds: settings().rto }),
     stream: (region, body, signal) =>
       client.lines({
-        ...{ ...endpoint(region, "stream"), method: "POST", body, signal },
-        ...{ answer: streamLineSchema, timeoutMilliseconds: idleTimeoutMilliseconds },
+        ...endpoint(region, "stream"),
+        method: "POST",
+        body,
+        signal,
+        answer: streamLineSchema,
+        timeoutMilliseconds: idleTimeoutMilliseconds,
       }),
     download: (region, path, signal) =>
       client

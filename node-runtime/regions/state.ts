@@ -54,8 +54,16 @@ export async function readState(store: Store): Promise<{ state: VersionedState; 
   if (entry !== undefined)
     return { state: withRevision(stateSchema.parse(JSON.parse(entry.value)), entry.modRevision), now };
   const first: RegionState = {
-    ...{ life: randomBytes(8).toString("hex"), role: "standby", position: null, as_of_now: false, base: 0, shift: 0 },
-    ...{ forks: [], staged: false, seeding: false, leaving: null },
+    life: randomBytes(8).toString("hex"),
+    role: "standby",
+    position: null,
+    as_of_now: false,
+    base: 0,
+    shift: 0,
+    forks: [],
+    staged: false,
+    seeding: false,
+    leaving: null,
   };
   await store.txn({ compare: [stateUnchanged(0)], then: [put(first)] });
   return readState(store);

@@ -45,8 +45,19 @@ test("reports the location of a JSON syntax error", () => {
 test("parses plain scalars in stack files as Pulumi does", () => {
   const read = (word: string) => readDocuments(`- ${word}`, "pulumi").documents[0]?.value;
   const expected = {
-    ...{ "07001": 3585, "08001": 8001, "1_2": 12, "0x1F": 31, "1e3": 1000, "1.10": 1.1, "0b11": 3, True: true },
-    ...{ no: "no", "1:30": "1:30", "2027-02-30": "2027-02-30", "1e99999": "1e99999", "~": null },
+    "07001": 3585,
+    "08001": 8001,
+    "1_2": 12,
+    "0x1F": 31,
+    "1e3": 1000,
+    "1.10": 1.1,
+    "0b11": 3,
+    True: true,
+    no: "no",
+    "1:30": "1:30",
+    "2027-02-30": "2027-02-30",
+    "1e99999": "1e99999",
+    "~": null,
     "2027-1-2": "2027-01-02 00:00:00 +0000 UTC",
     "2027-12-31T23:59:59.120+02:00": "2027-12-31 23:59:59.12 +0200 +0200",
   };

@@ -219,7 +219,8 @@ test("credentials are limited to their repositories", async (t) => {
   const both = ["data:read", "data:write"];
   const node = await SingleNode.start(t, {
     security: {
-      ...{ auth: { enabled: true }, rbac: { enabled: true } },
+      auth: { enabled: true },
+      rbac: { enabled: true },
       api_keys: [
         key("all", both, []),
         key("b", both, ["b", "b/*"]),

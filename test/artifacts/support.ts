@@ -61,7 +61,9 @@ export class Client {
     const bytes = Buffer.from(await response.arrayBuffer());
     const parse = (): Record<string, unknown> => JSON.parse(bytes.toString()) as Record<string, unknown>;
     return {
-      ...{ status: response.status, headers: response.headers, bytes },
+      status: response.status,
+      headers: response.headers,
+      bytes,
       get json() {
         return parse();
       },
@@ -287,8 +289,12 @@ export async function startBucket(t: TestContext): Promise<TestBucket> {
   });
   const { accessKeyId, secretAccessKey } = server.owner;
   const s3 = {
-    ...{ bucket: "artifacts", prefix: "test/", endpoint: `http://127.0.0.1:${(proxy.address() as AddressInfo).port}` },
-    ...{ path_style: true, access_key_id: accessKeyId, secret_access_key: secretAccessKey },
+    bucket: "artifacts",
+    prefix: "test/",
+    endpoint: `http://127.0.0.1:${(proxy.address() as AddressInfo).port}`,
+    path_style: true,
+    access_key_id: accessKeyId,
+    secret_access_key: secretAccessKey,
   };
   const directory = join(server.bucketFolder("artifacts"), "test");
   const bucket: TestBucket = { storage: { backend: "s3", s3 }, directory, isDown: false, sentBytes: 0 };

@@ -29,8 +29,13 @@ test("a single node backs up to a bucket, and a separately stored key restores a
         enabled: true,
         drill: { enabled: false },
         storage: {
-          ...{ type: "s3", bucket, endpoint: buckets.url, region: "us-east-1", ...more },
-          ...{ access_key_id: accessKeyId, secret_access_key: secretAccessKey },
+          type: "s3",
+          bucket,
+          endpoint: buckets.url,
+          region: "us-east-1",
+          ...more,
+          access_key_id: accessKeyId,
+          secret_access_key: secretAccessKey,
         },
       },
     });
@@ -79,8 +84,13 @@ test("the store's WAL does not grow while a bucket hangs during a backup", async
   await buckets.createBucket("backups");
   const { accessKeyId, secretAccessKey } = buckets.owner;
   const storage = {
-    ...{ type: "s3", bucket: "backups", endpoint: buckets.url, region: "us-east-1", encryption: false },
-    ...{ access_key_id: accessKeyId, secret_access_key: secretAccessKey },
+    type: "s3",
+    bucket: "backups",
+    endpoint: buckets.url,
+    region: "us-east-1",
+    encryption: false,
+    access_key_id: accessKeyId,
+    secret_access_key: secretAccessKey,
   };
   const setup = await createNodeSetup({
     backup: { enabled: true, delta: { enabled: false }, drill: { enabled: false }, storage },

@@ -39,7 +39,10 @@ test("backup.copies", async (t) => {
     { name: "nas", type: "filesystem", path: directory, prefix: "site/a" },
   ];
   const backup = {
-    ...{ enabled: true, keep: { minimum: 1 }, delta: { interval: "5s" }, drill: { enabled: false } },
+    enabled: true,
+    keep: { minimum: 1 },
+    delta: { interval: "5s" },
+    drill: { enabled: false },
     storage: { ...bucketOf(primary), password_file: passwordFile },
   };
   const cluster = await startMembers(t, 3, { backup: { ...backup, copies: copies.slice(0, 1) } });

@@ -166,8 +166,14 @@ test("the restore option reads deleted backups at versions_at, with a password o
 test("requests have the session token and the checksums of backup.storage, and a restore uses its own region", async (t) => {
   const s3 = await MockS3.start(t);
   const storage = {
-    ...{ type: "s3", bucket: "backups", endpoint: s3.settings().storage.endpoint, encryption: false },
-    ...{ access_key_id: "id", secret_access_key: "secret", session_token: "temporary", checksums: true },
+    type: "s3",
+    bucket: "backups",
+    endpoint: s3.settings().storage.endpoint,
+    encryption: false,
+    access_key_id: "id",
+    secret_access_key: "secret",
+    session_token: "temporary",
+    checksums: true,
   };
   const repository = await s3.repository(testConfig("/unused", { backup: { storage } }).backup.storage);
   await repository.writeFull(createImage(new Map(), 1, noon), testWriter);

@@ -36,7 +36,10 @@ const buckets = await startS3Server();
 await buckets.createBucket("backups");
 
 const client = new S3Client({
-  ...{ endpoint: buckets.url, region: "us-east-1", forcePathStyle: true, credentials: buckets.owner },
+  endpoint: buckets.url,
+  region: "us-east-1",
+  forcePathStyle: true,
+  credentials: buckets.owner,
 });
 
 after(async () => {

@@ -203,7 +203,10 @@ test("restores etcd's WAL to its separate directory, and keeps the old WAL", asy
   const folder = await createBackupFolder(t);
   const log = folderFor(t);
   const setup = await createNodeSetup({
-    ...{ cluster: { name: "test" }, ...folder.config, p2p: { enabled: false }, consensus: { engine: "etcd" } },
+    cluster: { name: "test" },
+    ...folder.config,
+    p2p: { enabled: false },
+    consensus: { engine: "etcd" },
     storage: { wal_dir: log },
   });
   t.after(() => setup.remove());

@@ -87,7 +87,11 @@ async function load(
   const { answered, perSecond, p50Milliseconds, p99Milliseconds, clientMicroseconds, refused, lifeSeconds } = measured;
   const foreign = after.taken - before.taken - (allAfter - allBefore) - lifeSeconds;
   return {
-    ...{ perSecond, p50Milliseconds, p99Milliseconds, clientMicroseconds, refused },
+    perSecond,
+    p50Milliseconds,
+    p99Milliseconds,
+    clientMicroseconds,
+    refused,
     serverMicroseconds: Math.round((1e6 * (ownAfter - ownBefore)) / Math.max(1, answered)),
     foreignShare: foreign / (after.total - before.total),
   };

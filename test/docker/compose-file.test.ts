@@ -119,7 +119,9 @@ describe("a cluster from its compose file", () => {
       name: "orders",
       resources: limited("512Mi", manyCores),
       load_balancer: {
-        ...{ http_port: http, https_port: https, redirect_http: false },
+        http_port: http,
+        https_port: https,
+        redirect_http: false,
         tls: { enabled: true, cert_file: join(folder, "fullchain.pem"), key_file: join(folder, "privkey.pem") },
       },
       observability: {

@@ -190,7 +190,10 @@ test("a released package copies its images without a Docker daemon, and Compose 
 
   const [httpPort, port] = await freePorts(2);
   const cluster = {
-    ...{ name: "released", system: "coordinator", api: { port }, loadBalancer: { httpPort } },
+    name: "released",
+    system: "coordinator",
+    api: { port },
+    loadBalancer: { httpPort },
     observability: { prometheus: { enabled: false } },
     target: { kind: "compose", compose: { dockerHost: docker.host, keepData: false } },
   };

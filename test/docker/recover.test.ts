@@ -23,8 +23,12 @@ before(async () => {
   nodePort = await freePortBlock(3, 1, 1);
   const off = { enabled: false };
   const args = {
-    ...{ name: "orders", system: "coordinator", members: 3, backup: { enabled: true } },
-    ...{ loadBalancer: off, monitoring: { alertingEnabled: false } },
+    name: "orders",
+    system: "coordinator",
+    members: 3,
+    backup: { enabled: true },
+    loadBalancer: off,
+    monitoring: { alertingEnabled: false },
     consensus: { electionTimeout: "2s", heartbeatInterval: "200ms" },
     observability: { prometheus: off, alertmanager: off, grafana: off, nodeExporter: off, nginxExporter: off },
     target: { kind: "compose", compose: { dockerHost: engine.host, nodePort, keepData: false } },

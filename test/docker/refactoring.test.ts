@@ -60,7 +60,10 @@ function createClusters({ wrapped = false, aliases = false, provider }: Program)
   new SingleNode(
     "lone",
     {
-      ...{ ...common, name: "lone", api: { port }, monitoring: { metricsPort } },
+      ...common,
+      name: "lone",
+      api: { port },
+      monitoring: { metricsPort },
       target: { singleNode: { runOn: "container", container: { dockerHost, image } } },
     },
     options(componentUrns.lone),
@@ -68,7 +71,11 @@ function createClusters({ wrapped = false, aliases = false, provider }: Program)
   new ComposeCluster(
     "orders",
     {
-      ...{ ...common, name: "orders", members: 1, loadBalancer: off, monitoring: { alertingEnabled: false } },
+      ...common,
+      name: "orders",
+      members: 1,
+      loadBalancer: off,
+      monitoring: { alertingEnabled: false },
       observability: { prometheus: off, alertmanager: off, grafana: off, nodeExporter: off, nginxExporter: off },
       target: { kind: "compose", compose: { dockerHost, nodePort, image } },
     },

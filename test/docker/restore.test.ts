@@ -28,7 +28,8 @@ test("after losing everything but the bucket, four steps restore every key", asy
   const addresses = [0, 1, 2].map((step) => `http://127.0.0.1:${nodePort + step}`);
   const off = { enabled: false };
   await scenario.deploy("Docker", {
-    ...{ load_balancer: off, monitoring: { alerting_enabled: false } },
+    load_balancer: off,
+    monitoring: { alerting_enabled: false },
     observability: { prometheus: off, alertmanager: off, grafana: off, node_exporter: off, nginx_exporter: off },
     target: { compose: { docker_host: engine.host, node_port: nodePort, start_timeout: "5m" } },
   });

@@ -110,7 +110,11 @@ class Boxes extends pulumi.ComponentResource {
     const host = createHost({ ...parent, plan, dockerHost, option: "target.compose.docker_host" });
     const network = createNetwork({ ...parent, host, plan });
     createService({
-      ...{ ...parent, host, network, cluster: "boxes", startTimeout },
+      ...parent,
+      host,
+      network,
+      cluster: "boxes",
+      startTimeout,
       shape: getServiceShape(planned),
       service: pulumi.output(planned),
       provided: { password: pulumi.secret("swordfish") },

@@ -44,7 +44,9 @@ test("a single node with TLS and backups", async (t) => {
   const [port = 0, tlsPort = 0, metricsPort = 0] = await freePorts(3);
   const backups = join(project.directory, "backups");
   const cluster = {
-    ...{ name: "orders", system: "coordinator", monitoring: { metrics_port: metricsPort } },
+    name: "orders",
+    system: "coordinator",
+    monitoring: { metrics_port: metricsPort },
     api: { port, tls_port: tlsPort, tls: { enabled: true } },
     security: { auth: { enabled: true } },
     backup: { enabled: true, storage: { path: backups }, drill: { schedule: "* * * * *" } },
@@ -143,7 +145,10 @@ test("a local cluster with TLS and backups passes until a member stops", async (
   const project = await openProject(t);
   const base = await freePortBlock(6, 10, 3);
   const cluster = {
-    ...{ name: "orders", system: "coordinator", members: 3, monitoring: { metrics_port: base + 1 } },
+    name: "orders",
+    system: "coordinator",
+    members: 3,
+    monitoring: { metrics_port: base + 1 },
     target: { kind: "local-cluster", local_cluster: { port_step: 10, start_timeout: "5m" } },
     api: { port: base, tls_port: base + 5, tls: { enabled: true } },
     p2p: { listen_addr: `/ip4/127.0.0.1/tcp/${base + 2}` },
@@ -173,7 +178,9 @@ test("a program without a stack file: one cluster of each other system, one with
   const ports = await freePorts(10);
   const tls = { enabled: true, certFile: files.certificate, keyFile: files.key };
   const nodes = ["grape", "maif", "ollamamax"].map((system) => ({
-    ...{ name: system, system, monitoring: { metricsPort: ports.pop() } },
+    name: system,
+    system,
+    monitoring: { metricsPort: ports.pop() },
     p2p: { listenAddr: `/ip4/127.0.0.1/tcp/${ports.pop() ?? 0}` },
     api: { port: ports.pop(), ...(system === "grape" ? { tls, tlsPort: ports.pop() } : {}) },
     ...(system === "ollamamax" ? { inference: { backends: [] } } : {}),

@@ -24,8 +24,11 @@ before(async () => {
   const stack = await project.stack("running");
   await project.write("running", {
     cluster: {
-      ...{ name: "running", system: "coordinator", preset: "development" },
-      ...{ api: { port }, monitoring: { metrics_port: metricsPort } },
+      name: "running",
+      system: "coordinator",
+      preset: "development",
+      api: { port },
+      monitoring: { metrics_port: metricsPort },
       security: { admin_token: { secure: await project.encrypt("running", token) } },
     },
   });

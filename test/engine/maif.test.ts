@@ -16,7 +16,10 @@ test("a file survives the loss of the member that received it, and an update res
   const base = await freePortBlock(step, step, 3);
   await project.write(name, {
     cluster: {
-      ...{ name, members: 3, system: "maif", preset: "development" },
+      name,
+      members: 3,
+      system: "maif",
+      preset: "development",
       target: { kind: "local-cluster", local_cluster: { port_step: step, start_timeout: "5m" } },
       api: { port: base },
       monitoring: { metrics_port: base + 1 },

@@ -32,7 +32,9 @@ test("etcd is installed when a member starts, not during a preview", async () =>
   const [port, metrics, client, peer] = await freePorts(4);
   await project.write(name, {
     cluster: {
-      ...{ name, system: "coordinator", preset: "development" },
+      name,
+      system: "coordinator",
+      preset: "development",
       api: { port },
       monitoring: { metrics_port: metrics },
       consensus: { engine: "etcd", client_port: client, peer_port: peer },

@@ -35,8 +35,13 @@ async function recordOneCall(t: TestContext, operation: Operation, reply: Reply 
   const history = new History(join(folder, "history.jsonl"));
   const host = { namespace: "", address: "127.0.0.1" };
   const member = {
-    ...{ id: "node-1", role: "member" as const, url: `http://127.0.0.1:${port}`, host },
-    ...{ configFile: "", dataDirectory: "", logFile: "" },
+    id: "node-1",
+    role: "member" as const,
+    url: `http://127.0.0.1:${port}`,
+    host,
+    configFile: "",
+    dataDirectory: "",
+    logFile: "",
   };
   const workload = {
     name: "one",
@@ -48,7 +53,12 @@ async function recordOneCall(t: TestContext, operation: Operation, reply: Reply 
   };
   const keys = new KeyPool("k", 1);
   const load: ClientContext = {
-    ...{ members: [member], workload, keys, history, consistency: "linearizable", stop: stop.signal },
+    members: [member],
+    workload,
+    keys,
+    history,
+    consistency: "linearizable",
+    stop: stop.signal,
   };
   try {
     await runClient(0, load, new Random(1));
@@ -76,37 +86,56 @@ const cases: {
 }[] = [
   {
     name: "a read that finds",
-    ...{ operation: read, reply: { status: 200, body: { value: "v", mod_revision: 3 } } },
-    ...{ outcome: "ok", result: { value: "v", revision: 3 } },
+    operation: read,
+    reply: { status: 200, body: { value: "v", mod_revision: 3 } },
+    outcome: "ok",
+    result: { value: "v", revision: 3 },
   },
   {
     name: "a read that finds nothing",
-    ...{ operation: read, reply: problem(404, "not-found"), outcome: "ok", result: {} },
+    operation: read,
+    reply: problem(404, "not-found"),
+    outcome: "ok",
+    result: {},
   },
   {
     name: "a write",
-    ...{ operation: write, reply: { status: 200, body: { mod_revision: 3 } } },
-    ...{ outcome: "ok", result: { applied: true, revision: 3 } },
+    operation: write,
+    reply: { status: 200, body: { mod_revision: 3 } },
+    outcome: "ok",
+    result: { applied: true, revision: 3 },
   },
   {
     name: "a cas that loses",
-    ...{ operation: cas, reply: problem(409, "compare-failed"), outcome: "ok", result: { applied: false } },
+    operation: cas,
+    reply: problem(409, "compare-failed"),
+    outcome: "ok",
+    result: { applied: false },
   },
   {
     name: "a delete of nothing",
-    ...{ operation: remove, reply: problem(404, "not-found"), outcome: "ok", result: { applied: false } },
+    operation: remove,
+    reply: problem(404, "not-found"),
+    outcome: "ok",
+    result: { applied: false },
   },
   {
     name: "a write that certainly was not applied",
-    ...{ operation: write, reply: problem(503, "no-quorum", { outcome: "not-applied" }), outcome: "failed" },
+    operation: write,
+    reply: problem(503, "no-quorum", { outcome: "not-applied" }),
+    outcome: "failed",
   },
   {
     name: "a write that may be applied",
-    ...{ operation: write, reply: problem(503, "store-unavailable", { outcome: "unknown" }), outcome: "unknown" },
+    operation: write,
+    reply: problem(503, "store-unavailable", { outcome: "unknown" }),
+    outcome: "unknown",
   },
   {
     name: "a write that nothing is said of",
-    ...{ operation: write, reply: problem(500, "internal-error"), outcome: "unknown" },
+    operation: write,
+    reply: problem(500, "internal-error"),
+    outcome: "unknown",
   },
   { name: "a read that is refused", operation: read, reply: problem(503, "no-quorum"), outcome: "failed" },
   { name: "a write too many", operation: write, reply: problem(429, "too-many-requests"), outcome: "failed" },

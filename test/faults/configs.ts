@@ -67,7 +67,8 @@ export function buildNodeConfig(
       peers: all
         .filter(({ id }) => id !== node.id)
         .map(({ id, role, host }) => ({
-          ...{ id, role },
+          id,
+          role,
           host: host.address,
           port: apiPort,
           p2p_port: p2pPort,

@@ -108,7 +108,10 @@ test("llama.cpp's server", async (t) => {
   t.after(() => llama.kill());
   const backends = [{ name: "a", url: llama.url, api: "openai", api_key: "backend-key" }];
   const gateway = await Gateway.start(t, {
-    ...{ mocks: {}, servers: { a: llama.url }, key: adminToken, more: { security } },
+    mocks: {},
+    servers: { a: llama.url },
+    key: adminToken,
+    more: { security },
     inference: { backends, limits: { max_output_tokens: limit } },
   });
   const requests = {

@@ -73,13 +73,23 @@ export async function startModelNode(
     changes.start();
     const fleet = new ClusterFleet({
       records: changes,
-      ...{ nodeId, store, metrics, log, now: Date.now },
+      nodeId,
+      store,
+      metrics,
+      log,
+      now: Date.now,
       settings: () => settings,
       nodeUrl: () => url,
       fetchJson: jsonFetcher(client),
     });
     const manager = createModelManager({
-      ...{ nodeId, dataDirectory: directory, fleet, store, metrics, log, now: Date.now },
+      nodeId,
+      dataDirectory: directory,
+      fleet,
+      store,
+      metrics,
+      log,
+      now: Date.now,
       settings: () => settings,
       records: changes,
       client,
@@ -100,7 +110,10 @@ export async function startModelNode(
       await app.close();
     };
     return {
-      ...{ fleet, keeping: manager, changes, metrics },
+      fleet,
+      keeping: manager,
+      changes,
+      metrics,
       stop: () => (stopped ??= end()),
       start: async () => {
         Object.assign(node, await run());

@@ -40,7 +40,8 @@ test("llama.cpp's server beside an Ollama", async (t) => {
   const ollamaEntry = { name: "ollama", url: ollama.url, tier: 2 };
   const aliases = [{ name: "chat", models: [listed, "tiny"] }];
   const gateway = await Gateway.start(t, {
-    ...{ mocks: {}, servers: { llama: llama.url, ollama: ollama.url } },
+    mocks: {},
+    servers: { llama: llama.url, ollama: ollama.url },
     inference: { backends: [llamaEntry, ollamaEntry], aliases, breaker },
   });
   const openai = new OpenAI({ baseURL: `${gateway.url}/v1`, apiKey: "unused", maxRetries: 0 });

@@ -85,7 +85,9 @@ test("with model_affinity a model stays where it is loaded", async (t) => {
 test("returns 503 with Retry-After if the queue is full, and 503 after the queue timeout", async (t) => {
   const queue = { max_length: 1, timeout: "30s" };
   const gateway = await Gateway.start(t, {
-    ...{ mocks: { a: { faults: [{ kind: "hang" }] } }, maxConcurrent: 1, inference: { queue } },
+    mocks: { a: { faults: [{ kind: "hang" }] } },
+    maxConcurrent: 1,
+    inference: { queue },
   });
   const mock = gateway.mock("a");
   const held = gateway.generate();
@@ -118,7 +120,9 @@ test("returns 503 with Retry-After if the queue is full, and 503 after the queue
 test("a client that leaves the queue frees its entry for others", async (t) => {
   const queue = { max_length: 1 };
   const gateway = await Gateway.start(t, {
-    ...{ mocks: { a: { faults: [{ kind: "hang" }] } }, maxConcurrent: 1, inference: { queue } },
+    mocks: { a: { faults: [{ kind: "hang" }] } },
+    maxConcurrent: 1,
+    inference: { queue },
   });
   const mock = gateway.mock("a");
   const held = gateway.generate();

@@ -71,7 +71,10 @@ type Kind = (typeof kinds)[number];
 export async function soak({ seconds, rate = defaultRate }: SoakOptions): Promise<SoakReport> {
   const behaviour = {
     models: [{ name: "tiny:latest" }],
-    ...{ tokens: 12, tokensPerSecond: 200, firstTokenMilliseconds: 5, keep: 0 },
+    tokens: 12,
+    tokensPerSecond: 200,
+    firstTokenMilliseconds: 5,
+    keep: 0,
     faults: [
       { kind: "error", status: 503, share: 0.01 },
       { kind: "error", share: 0.002 },

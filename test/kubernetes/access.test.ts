@@ -76,7 +76,9 @@ test("nodes see the clients' real addresses", async () => {
 test("without a load balancer, three members form a cluster and serve TLS", async (t) => {
   const off = { enabled: false };
   const changes = {
-    ...{ name: "orders", load_balancer: off, monitoring: { alerting_enabled: false } },
+    name: "orders",
+    load_balancer: off,
+    monitoring: { alerting_enabled: false },
     observability: { prometheus: off, alertmanager: off, grafana: off },
     target: { kubernetes: { scheduling: { spread: "preferred" } } },
   };

@@ -52,7 +52,11 @@ before(async () => {
     },
     target: {
       kubernetes: {
-        ...{ cloud: "aws", exposure: "public", storage_class: "standard", balancers: 1, admission_policy: false },
+        cloud: "aws",
+        exposure: "public",
+        storage_class: "standard",
+        balancers: 1,
+        admission_policy: false,
         network_policies: { client_networks: ["192.0.2.0/24"] },
       },
     },

@@ -19,7 +19,10 @@ before(async () => {
   resources.defer(() => kubernetes.stop());
   const off = { enabled: false };
   const changes = {
-    ...{ name: "orders", members: 1, preset: "development", monitoring: { alerting_enabled: false } },
+    name: "orders",
+    members: 1,
+    preset: "development",
+    monitoring: { alerting_enabled: false },
     observability: { prometheus: off, alertmanager: off, grafana: off },
     storage: { max_size: "500MB" },
   };

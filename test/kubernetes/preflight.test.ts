@@ -82,7 +82,8 @@ test("on AWS, the preview passes once the problems are fixed", async () => {
   await kubernetes.apply([
     { apiVersion: "storage.k8s.io/v1", kind: "CSIDriver", metadata: { name: "ebs.csi.aws.com" }, spec: {} },
     {
-      ...{ apiVersion: "apiextensions.k8s.io/v1", kind: "CustomResourceDefinition" },
+      apiVersion: "apiextensions.k8s.io/v1",
+      kind: "CustomResourceDefinition",
       metadata: { name: "targetgroupbindings.elbv2.k8s.aws" },
       spec: { group: "elbv2.k8s.aws", scope: "Namespaced", names, versions },
     },

@@ -22,7 +22,10 @@ before(async () => {
   const storage = { endpoint: buckets.url, access_key_id: accessKeyId, secret_access_key: secretAccessKey };
   const off = { enabled: false };
   const changes = {
-    ...{ name: "orders", load_balancer: off, api: { tls: off }, monitoring: { alerting_enabled: false } },
+    name: "orders",
+    load_balancer: off,
+    api: { tls: off },
+    monitoring: { alerting_enabled: false },
     backup: { enabled: true, storage: { bucket: "backups", ...storage } },
     observability: { prometheus: off, alertmanager: off, grafana: off },
     target: { kubernetes: { scheduling: { spread: "preferred" }, network_policies: { egress_networks: [] } } },

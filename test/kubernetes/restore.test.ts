@@ -9,8 +9,10 @@ test("after losing everything but the bucket, four steps restore every key", asy
   const scenario = await DisasterRecovery.open(t, kubernetes.hostAddress);
   const off = { enabled: false };
   await scenario.deploy("Kubernetes", {
-    ...{ load_balancer: { ...off, service_type: "LoadBalancer" }, monitoring: { alerting_enabled: false } },
-    ...{ security: { auth: off }, api: { tls: off } },
+    load_balancer: { ...off, service_type: "LoadBalancer" },
+    monitoring: { alerting_enabled: false },
+    security: { auth: off },
+    api: { tls: off },
     observability: { prometheus: off, alertmanager: off, grafana: off },
     resources: { requests: { cpu: "100m", memory: "256Mi", storage: "1Gi" } },
     target: { kubernetes: { kubeconfig: kubernetes.kubeconfig, scheduling: { spread: "preferred" } } },

@@ -136,8 +136,11 @@ export async function prepareArtifacts(send: Send): Promise<Examples> {
   const { url } = await send<{ url: string }>("POST", `${base}/read/-/signed-urls`);
   const query = new URLSearchParams(url.split("?")[1]);
   const signed = {
-    ...{ ...read, digest: `sha256:${hash("sha256", content)}`, version: 1 },
-    ...{ expires: Number(query.get("expires")), signature: query.get("signature") },
+    ...read,
+    digest: `sha256:${hash("sha256", content)}`,
+    version: 1,
+    expires: Number(query.get("expires")),
+    signature: query.get("signature"),
   };
   const repository = `${base}/{name}`;
   return {

@@ -48,9 +48,14 @@ async function prepareRegions(t: TestContext) {
     await writeFile(tls.cert_file, certificate);
     await writeFile(tls.key_file, key, { mode: 0o600 });
     const multiRegion = {
-      ...{ mode: "standby", region: name, primary: "east", witnesses: [url("witness")], witness_token: token },
+      mode: "standby",
+      region: name,
+      primary: "east",
+      witnesses: [url("witness")],
+      witness_token: token,
       regions: regionNames.map((each) => ({ name: each, url: url(each) })),
-      ...{ ca_file: caFile, disaster_recovery: { lease: "6s" } },
+      ca_file: caFile,
+      disaster_recovery: { lease: "6s" },
     };
     const backup = { enabled: true, storage: { path: join(directory, `${name}-backups`), encryption: false } };
     const config = {
@@ -93,7 +98,8 @@ async function prepareRegions(t: TestContext) {
   };
   const endpoint = (name: Name) => ({ url: url(name), ca: [ca.certificate], token });
   return {
-    ...{ records, start },
+    records,
+    start,
     stop: async (name: Name) => nodes.get(name)?.stop(),
     post: (name: Name, path: string, body: object) =>
       // The doctor's client sends no POST requests of its own.

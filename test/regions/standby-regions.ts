@@ -84,13 +84,19 @@ export class StandbyRegions {
         (a, b) => Number(b.region === region) - Number(a.region === region),
       );
       const multiRegion = {
-        ...{ mode: "standby", region, primary: "east", disaster_recovery: disasterRecovery },
+        mode: "standby",
+        region,
+        primary: "east",
+        disaster_recovery: disasterRecovery,
         regions: regionNames.map((name) => ({
-          ...{ name, url: this.url(name), ...bucketOf(name) },
+          name,
+          url: this.url(name),
+          ...bucketOf(name),
           // The S3 server redirects these requests to its own region.
           ...(storage && name === "eu" ? { bucket_region: "eu-west-1" } : {}),
         })),
-        ...{ witnesses: nearestFirst.map(getUrl), witness_token: witnessToken },
+        witnesses: nearestFirst.map(getUrl),
+        witness_token: witnessToken,
       };
       const etcd = { engine: "etcd", ...getPorts(node), election_timeout: "2s", heartbeat_interval: "200ms" };
       const config = {

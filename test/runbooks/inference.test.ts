@@ -23,8 +23,11 @@ test("inference", async (t) => {
     nodes: {
       fault_tolerance: { health_check_interval: "5s", redundancy: { enabled: true, default_factor: 2 } },
       inference: {
-        ...{ scheduling: "round_robin", queue: { max_length: 20 }, pulls: { enabled: false } },
-        ...{ retries: { budget_minimum: 0 }, breaker: { open_for: "200ms", slow_start: "0s" } },
+        scheduling: "round_robin",
+        queue: { max_length: 20 },
+        pulls: { enabled: false },
+        retries: { budget_minimum: 0 },
+        breaker: { open_for: "200ms", slow_start: "0s" },
       },
     },
     node: (position) => ({ inference: { backends: [{ name: "local", url: mocks[position]?.url }] } }),

@@ -16,7 +16,9 @@ test("vectors", async (t) => {
     system: "grape",
     nodes: {
       vectors: {
-        ...{ max_documents: 101, weaviate: { offload_after: "1s" }, cache: { query_results: false } },
+        max_documents: 101,
+        weaviate: { offload_after: "1s" },
+        cache: { query_results: false },
         embedding: { url: `${endpoint.url}/v1`, model: "embedder" },
       },
     },

@@ -116,7 +116,15 @@ export async function startObservedCluster(
   const load = options.load === false ? undefined : startLoad(own, urls);
   await prometheus.waitForTargetsUp();
   return {
-    ...{ cluster, balancer, prometheus, alertmanager, authority, system, clusterName, spec, stop },
+    cluster,
+    balancer,
+    prometheus,
+    alertmanager,
+    authority,
+    system,
+    clusterName,
+    spec,
+    stop,
     ...(load === undefined ? {} : { load }),
     pause: (id) => {
       const node = processes.get(id);
@@ -141,7 +149,9 @@ function createCleanupScope(test: CleanupScope): { own: CleanupScope; stop: () =
 
 function createSpec(more: Readonly<Record<string, unknown>>): ClusterSpec {
   const wire = {
-    ...{ name: clusterName, members: 3, monitoring: { scrape_interval: "1s" } },
+    name: clusterName,
+    members: 3,
+    monitoring: { scrape_interval: "1s" },
     // Test certificates expire in a day.
     observability: { alerts: { thresholds: { certificate_expiry: "1h" } } },
     ...more,

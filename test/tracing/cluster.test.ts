@@ -20,7 +20,10 @@ const balancerId = hostname();
 async function startTracedBalancer(t: TestContext, system: string, tracing: object, members: readonly MemberSetup[]) {
   const [port = 0, status = 0, metrics = 0, requests = 0] = await freePorts(4);
   const { value: spec, errors } = readClusterSpec({
-    ...{ name: "test", system, members: 3, monitoring: { tracing } },
+    name: "test",
+    system,
+    members: 3,
+    monitoring: { tracing },
     load_balancer: { http_port: port, rate_limits: { enabled: false } },
   });
   assert.ok(spec !== undefined, JSON.stringify(errors));

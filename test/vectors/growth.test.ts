@@ -18,7 +18,10 @@ test("an update moves the documents to Weaviate, and loses no acknowledged write
   const configure = (members: number) =>
     project.write(name, {
       cluster: {
-        ...{ name, members, system: "grape", preset: "development" },
+        name,
+        members,
+        system: "grape",
+        preset: "development",
         target: { kind: "local-cluster", local_cluster: { port_step: step, start_timeout: "5m" } },
         api: { port: base },
         monitoring: { metrics_port: base + 1 },

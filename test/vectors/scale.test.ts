@@ -78,8 +78,13 @@ test("of 100,000 vectors from concurrent batches, no more are unreachable than i
   }
   const misses = await countMisses(client, documents);
   const peer = new Index({
-    ...{ dimensions: dimension, metric: MetricKind.IP, quantization: ScalarKind.F32, multi: false },
-    ...{ connectivity: hnsw.m, expansion_add: hnsw.ef_construction, expansion_search: hnsw.ef_search },
+    dimensions: dimension,
+    metric: MetricKind.IP,
+    quantization: ScalarKind.F32,
+    multi: false,
+    connectivity: hnsw.m,
+    expansion_add: hnsw.ef_construction,
+    expansion_search: hnsw.ef_search,
   });
   const vectors = documents.map(({ vector }) => prepareVector(Float32Array.from(vector), "cosine"));
   for (const [key, vector] of vectors.entries()) peer.add(BigInt(key), vector, 1);

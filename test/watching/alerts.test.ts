@@ -39,7 +39,8 @@ test("alerts of a live cluster", async (t) => {
       observability: {
         alerts,
         alertmanager: {
-          ...{ group_wait: "0s", group_interval: "1s" },
+          group_wait: "0s",
+          group_interval: "1s",
           receivers: [{ name: "on-call", type: "webhook", url: webhook.url }],
         },
       },

@@ -32,7 +32,9 @@ test("a custom rule reaches the receiver of its severity, and a changed rule nee
   ];
   const plan = (rules: readonly object[]) =>
     planCompose({
-      ...{ name: "orders", system: "coordinator", members: 3 },
+      name: "orders",
+      system: "coordinator",
+      members: 3,
       observability: { alerts: { rules }, alertmanager: { groupWait: "0s", groupInterval: "1s", receivers } },
     });
   const planFile = (rules: readonly object[], service: string, file: string) => {
@@ -44,7 +46,10 @@ test("a custom rule reaches the receiver of its severity, and a changed rule nee
   };
   const text = 'yes: "$HOME" # \\ ü\n- second line';
   const rule = {
-    ...{ alert: "Scraped", expr: 'up{job="self"} * 0.25 > 0', for: "2s", severity: "critical" },
+    alert: "Scraped",
+    expr: 'up{job="self"} * 0.25 > 0',
+    for: "2s",
+    severity: "critical",
     labels: { team_name: "no", source: "{{ $labels.job | toUpper }}" },
     annotations: { summary: '{{ $value | humanizePercentage }} {{ "{{" }}', description: text },
     runbookUrl: "https://wiki.example.com/scraped?a=b",
@@ -73,8 +78,14 @@ test("a custom rule reaches the receiver of its severity, and a changed rule nee
 
   const { labels, annotations } = await received(onCall, "Scraped");
   assert.deepEqual(labels, {
-    ...{ alertname: "Scraped", severity: "critical", system: "coordinator", cluster: "orders" },
-    ...{ job: "self", instance: "self", team_name: "no", source: "SELF" },
+    alertname: "Scraped",
+    severity: "critical",
+    system: "coordinator",
+    cluster: "orders",
+    job: "self",
+    instance: "self",
+    team_name: "no",
+    source: "SELF",
   });
   assert.deepEqual(annotations, { summary: "25% {{", description: text, runbook_url: rule.runbookUrl });
   const unhealthy = (await prometheus.rules()).filter(({ health }) => health === "err");

@@ -10,9 +10,12 @@ import { isAtLeast } from "./versions.mjs";
 
 const modules = join(dirname(fileURLToPath(import.meta.url)), "go");
 const goSettings = {
-  ...{ CGO_ENABLED: "0", GOTOOLCHAIN: "local", GOFLAGS: "-mod=readonly -buildvcs=false" },
+  CGO_ENABLED: "0",
+  GOTOOLCHAIN: "local",
+  GOFLAGS: "-mod=readonly -buildvcs=false",
   // Most compiler runs exit before garbage matters, and collecting it takes an eighth of the build time.
-  ...{ GOGC: "off", GOMEMLIMIT: "2GiB" },
+  GOGC: "off",
+  GOMEMLIMIT: "2GiB",
 };
 
 /**

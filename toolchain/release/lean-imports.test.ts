@@ -21,7 +21,11 @@ export const said = [STATUS_CODES[404], DEFAULT_MIN_VERSION, bytes("1Ki"), z.str
 `,
   );
   const { outputFiles } = await build({
-    ...{ entryPoints: [entry], bundle: true, write: false, format: "esm", platform: "node" },
+    entryPoints: [entry],
+    bundle: true,
+    write: false,
+    format: "esm",
+    platform: "node",
     nodePaths: [join(import.meta.dirname, "..", "..", "node_modules")],
     plugins: [leanImports],
   });

@@ -16,7 +16,10 @@ function evaluate(now: string, changes: Partial<BackupStatus> = {}, backup: obje
   })?.spec;
   assert.ok(spec);
   const status: BackupStatus = {
-    ...{ place: "s3://backups/orders", problems: [], running: null, failure: null },
+    place: "s3://backups/orders",
+    problems: [],
+    running: null,
+    failure: null,
     backups: [{ to_time: at("04T02:00"), took_ms: 1_000 }],
     latest: { covered_until: at(now), drill: { at: at("03T04:00"), succeeded: true, reason: null } },
     ...changes,

@@ -94,7 +94,9 @@ export class Client {
     const socket = connect({
       ...this.#getConnectOptions(endpoint),
       ...(isIP(host) === 0 ? { servername: host } : {}),
-      ...{ host, port: Number(new URL(endpoint.url).port || 443), rejectUnauthorized: false },
+      host,
+      port: Number(new URL(endpoint.url).port || 443),
+      rejectUnauthorized: false,
     });
     try {
       await once(socket, "secureConnect", { signal: AbortSignal.timeout(this.#timeout) });

@@ -132,7 +132,9 @@ function parseComponent(
     .filter((child) => child.parent === urn && child.type === "quorumkit:kubernetes:MembersReady")
     .flatMap((child) => statefulSetSchema.safeParse(child.outputs).data ?? []);
   return {
-    ...{ kind: "cluster", name, spec },
+    kind: "cluster",
+    name,
+    spec,
     address: address === clusterAddress ? undefined : address,
     adminToken: adminToken ?? spec.security.adminToken,
     caCertificate: caCertificate ?? undefined,

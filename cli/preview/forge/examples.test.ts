@@ -42,7 +42,9 @@ function cloneBehindItsBase(folder: string) {
       encoding: "utf8",
       stdio: ["ignore", "pipe", "pipe"],
       env: {
-        ...{ PATH: `${programs}:${process.env["PATH"] ?? ""}`, HOME: folder, GIT_CONFIG_NOSYSTEM: "1" },
+        PATH: `${programs}:${process.env["PATH"] ?? ""}`,
+        HOME: folder,
+        GIT_CONFIG_NOSYSTEM: "1",
         ...env,
       },
     });

@@ -19,10 +19,28 @@ const { getResource, assertDependsOn, resources, statements } = await deploy();
 test("creates the expected resources, each regional one with its region", () => {
   const counts = Object.entries(Object.groupBy(resources, ({ type }) => type.split(":").at(-1) ?? ""));
   assert.deepEqual(Object.fromEntries(counts.map(([type, all]) => [type, all?.length])), {
-    ...{ EksCluster: 1, FixedOptions: 1, Taker: 1, Vpc: 1, InternetGateway: 1, VpcEndpoint: 1 },
-    ...{ Subnet: 6, RouteTable: 4, Route: 4, RouteTableAssociation: 6, Eip: 3, NatGateway: 3 },
-    ...{ Role: 3, RolePolicyAttachment: 5, Cluster: 1, AccessEntry: 2, AccessPolicyAssociation: 2 },
-    ...{ SecurityGroup: 1, SecurityGroupIngressRule: 1, Addon: 5, LaunchTemplate: 1, NodeGroup: 3 },
+    EksCluster: 1,
+    FixedOptions: 1,
+    Taker: 1,
+    Vpc: 1,
+    InternetGateway: 1,
+    VpcEndpoint: 1,
+    Subnet: 6,
+    RouteTable: 4,
+    Route: 4,
+    RouteTableAssociation: 6,
+    Eip: 3,
+    NatGateway: 3,
+    Role: 3,
+    RolePolicyAttachment: 5,
+    Cluster: 1,
+    AccessEntry: 2,
+    AccessPolicyAssociation: 2,
+    SecurityGroup: 1,
+    SecurityGroupIngressRule: 1,
+    Addon: 5,
+    LaunchTemplate: 1,
+    NodeGroup: 3,
   });
   for (const { type, name, inputs } of resources) {
     if (/^aws:(?!iam)/.test(type)) assert.equal(inputs["region"], region, name);

@@ -43,9 +43,19 @@ test("creates the region's own AWS resources, and none that connect it to anothe
   const aws = resources.filter(({ type }) => type.startsWith("aws:"));
   const counts = Object.entries(Object.groupBy(aws, ({ type }) => type.split(":").at(-1) ?? ""));
   assert.deepEqual(Object.fromEntries(counts.map(([type, all]) => [type, all?.length])), {
-    ...{ Eip: 3, NatGateway: 3, Route: 3, SecurityGroup: 1, SecurityGroupIngressRule: 1 },
-    ...{ Role: 2, RolePolicyAttachment: 7, Cluster: 1, PodIdentityAssociation: 1, Repository: 2, Record: 2 },
-    ...{ AccessEntry: 1, AccessPolicyAssociation: 1 },
+    Eip: 3,
+    NatGateway: 3,
+    Route: 3,
+    SecurityGroup: 1,
+    SecurityGroupIngressRule: 1,
+    Role: 2,
+    RolePolicyAttachment: 7,
+    Cluster: 1,
+    PodIdentityAssociation: 1,
+    Repository: 2,
+    Record: 2,
+    AccessEntry: 1,
+    AccessPolicyAssociation: 1,
   });
   for (const { type, name, inputs } of aws) {
     if (!/^aws:(?:iam|route53)/.test(type)) assert.equal(inputs["region"], "us-west-2", name);

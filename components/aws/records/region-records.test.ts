@@ -117,7 +117,9 @@ test("readHost: adds latency records with their own checks behind an alias, and 
 
 test("geoproximity: rounds the coordinates, caps the bias, and reuses the checks of a stretched cluster", async () => {
   const { list, getResource } = await deploy({
-    ...{ zoneId: "Z1", mode: "stretched", readHost },
+    zoneId: "Z1",
+    mode: "stretched",
+    readHost,
     geoproximity: { west: { ...geoproximity.west, capacity: 1e9 }, east: { ...geoproximity.east, capacity: 1 } },
   });
   assert.deepEqual(

@@ -210,7 +210,9 @@ test("config-file-option: locates a problem in the file that contains it, and gi
 
 test("values are accepted in the types that pulumi config set --path writes", () => {
   const written = {
-    ...{ name: "a", system: "coordinator", api: { port: "08080", docs: "False" } },
+    name: "a",
+    system: "coordinator",
+    api: { port: "08080", docs: "False" },
     tasks: { retry: { backoff: "1.5" } },
     placement: { zones: [1, "1.2"], labels: { spot: true, rack: 3 } },
     resources: { limits: { cpu: "1.5" }, requests: { cpu: 1 } },

@@ -44,8 +44,14 @@ const api: LeaderApi = {
   ready: ({ id, address }) => {
     probedAddresses.set(id, address);
     const answer: ReadyResponse = {
-      ...{ ready: model.ready.has(id), nodeId: id, reasons: [], waitingForMembers: false },
-      ...{ checksum: "", generation: 1, lastReload: undefined, version: "" },
+      ready: model.ready.has(id),
+      nodeId: id,
+      reasons: [],
+      waitingForMembers: false,
+      checksum: "",
+      generation: 1,
+      lastReload: undefined,
+      version: "",
     };
     return Promise.resolve(answer);
   },
@@ -80,7 +86,10 @@ function ids(count: number): string[] {
 
 function inputs(count: number, rolls = "b", more: Properties = {}): Properties {
   const nodes = ids(count).map((id, index) => ({
-    ...{ id, address: `http://127.0.0.1:${8080 + index}`, container: `stack-${id}`, rolls },
+    id,
+    address: `http://127.0.0.1:${8080 + index}`,
+    container: `stack-${id}`,
+    rolls,
   }));
   return { cluster: "orders", nodes, dockerHost: "unix:///d", joinToken: "t".repeat(48), ...more };
 }
@@ -312,7 +321,10 @@ test("signs each transfer request individually, and reports a rejection with the
     const [request] = seen;
     assert.deepEqual([request?.url, request?.body], ["/api/v1/cluster/transfer-leadership", '{"target_node":"n3"}']);
     const { payload } = await jwtVerify(request?.signature ?? "", Buffer.from(token), {
-      ...{ issuer: "n1", audience: "orders", typ: "quorumkit-request+jwt", algorithms: ["HS256"] },
+      issuer: "n1",
+      audience: "orders",
+      typ: "quorumkit-request+jwt",
+      algorithms: ["HS256"],
     });
     assert.equal(payload["path"], "/api/v1/cluster/transfer-leadership");
     status = 409;

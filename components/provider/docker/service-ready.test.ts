@@ -95,9 +95,15 @@ test("a refresh records the health, and drops a container that no longer exists"
 test("parses a container's state", () => {
   const health = { Status: "unhealthy", Log: [{ Output: "first" }, { Output: " last\n" }] };
   assert.deepEqual(parseHealth(JSON.stringify({ Status: "running", ExitCode: 0, Health: health })), {
-    ...{ status: "running", exitCode: 0, health: "unhealthy", said: "last" },
+    status: "running",
+    exitCode: 0,
+    health: "unhealthy",
+    said: "last",
   });
   assert.deepEqual(parseHealth(JSON.stringify({ Status: "exited", ExitCode: 1 })), {
-    ...{ status: "exited", exitCode: 1, health: "none", said: "" },
+    status: "exited",
+    exitCode: 1,
+    health: "none",
+    said: "",
   });
 });

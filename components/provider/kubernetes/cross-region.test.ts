@@ -14,8 +14,14 @@ const elsewhere = ["east", "eu"].map((name) => ({
   ports: [8080, 2380],
 }));
 const inputs = {
-  ...{ connection: {}, namespace: "default", statefulSet: "orders-west", cluster: "orders", rolls: "a", elsewhere },
-  ...{ joinToken: "t".repeat(48), nodes: [{ id: own, port: 8080, secure: false, checksum: "x" }] },
+  connection: {},
+  namespace: "default",
+  statefulSet: "orders-west",
+  cluster: "orders",
+  rolls: "a",
+  elsewhere,
+  joinToken: "t".repeat(48),
+  nodes: [{ id: own, port: 8080, secure: false, checksum: "x" }],
 };
 
 let kubernetes: FakeKubernetes;
@@ -30,7 +36,8 @@ const api: NodeApi = {
   },
   view: () => {
     const members = [own, ...elsewhere.map(({ id }) => id)].map((id) => ({
-      ...{ id, voter: true },
+      id,
+      voter: true,
       ...(unreachableIds.includes(id) ? { unreachable: true as const } : {}),
     }));
     return Promise.resolve({ clusterId: "c1", leader: own, members });

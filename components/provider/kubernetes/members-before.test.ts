@@ -18,8 +18,14 @@ let { context, lines } = testContext();
 const api: NodeApi = {
   ready: ({ id }) => {
     const answer: ReadyResponse = {
-      ...{ ready: model.ready.has(id), nodeId: id, reasons: [], waitingForMembers: false },
-      ...{ checksum: "", generation: 1, lastReload: undefined, version: "" },
+      ready: model.ready.has(id),
+      nodeId: id,
+      reasons: [],
+      waitingForMembers: false,
+      checksum: "",
+      generation: 1,
+      lastReload: undefined,
+      version: "",
     };
     return Promise.resolve(answer);
   },
@@ -54,9 +60,14 @@ function ids(count: number): string[] {
 function inputs(count: number, rolls = "a", more: Properties = {}): Properties {
   return {
     connection: {},
-    ...{ namespace: "default", statefulSet: "orders", cluster: "orders" },
+    namespace: "default",
+    statefulSet: "orders",
+    cluster: "orders",
     nodes: ids(count).map((id) => ({ id, port: 8080, secure: false, checksum: "x" })),
-    ...{ rolls, joinToken: "t".repeat(48), patience: "100ms", ...more },
+    rolls,
+    joinToken: "t".repeat(48),
+    patience: "100ms",
+    ...more,
   };
 }
 

@@ -41,9 +41,16 @@ const patientHandler = membersReady({ ...deps, pace: { ...deps.pace, stuck: 60_0
 
 function inputs(more: Properties = {}): Properties {
   return {
-    ...{ connection: {}, namespace: "default", statefulSet: "orders", cluster: "orders", rolls: "a" },
+    connection: {},
+    namespace: "default",
+    statefulSet: "orders",
+    cluster: "orders",
+    rolls: "a",
     nodes: ids.map((id) => ({ id, port: 8080, secure: false, checksum: "x" })),
-    ...{ volumes: [], joinToken: "t".repeat(48), readyTimeout: "60s", ...more },
+    volumes: [],
+    joinToken: "t".repeat(48),
+    readyTimeout: "60s",
+    ...more,
   };
 }
 

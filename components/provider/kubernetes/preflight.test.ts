@@ -71,8 +71,11 @@ describe("missing objects", () => {
       ],
       definitions: [
         {
-          ...{ name: "certificates.cert-manager.io", version: "v1", option: "target.kubernetes.certificates.from" },
-          ...{ value: "cert-manager", remedy: "install cert-manager, or set the option to kit" },
+          name: "certificates.cert-manager.io",
+          version: "v1",
+          option: "target.kubernetes.certificates.from",
+          value: "cert-manager",
+          remedy: "install cert-manager, or set the option to kit",
         },
       ],
     });
@@ -272,8 +275,12 @@ test("warns when keep_data is turned off, listing what a destroy will delete", a
 test("only warns about a missing optional API, including while it is down", async () => {
   const definitions = [
     {
-      ...{ name: "pods.metrics.k8s.io", version: "v1beta1", option: "autoscaling.enabled", value: "true" },
-      ...{ remedy: "install metrics-server, or set the option to false", loss: "gateways are not autoscaled" },
+      name: "pods.metrics.k8s.io",
+      version: "v1beta1",
+      option: "autoscaling.enabled",
+      value: "true",
+      remedy: "install metrics-server, or set the option to false",
+      loss: "gateways are not autoscaled",
     },
   ];
   const warning =

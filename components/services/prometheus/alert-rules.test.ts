@@ -43,15 +43,20 @@ describe("planAlertRules", () => {
 
   test("adds custom rules with the cluster's labels", () => {
     const rule = {
-      ...{ alert: "Backlog", expr: "up > 5", for: "1.5m", keep_firing_for: "10m", severity: "info" },
-      ...{
-        labels: { team_name: "on" },
-        annotations: { summary: "{{ $value }}" },
-        runbook_url: "https://example.com/a",
-      },
+      alert: "Backlog",
+      expr: "up > 5",
+      for: "1.5m",
+      keep_firing_for: "10m",
+      severity: "info",
+      labels: { team_name: "on" },
+      annotations: { summary: "{{ $value }}" },
+      runbook_url: "https://example.com/a",
     };
     assert.deepEqual(planRules({ observability: { alerts: { rules: [rule] } } }).rules.at(-1), {
-      ...{ alert: "Backlog", expr: "up > 5", for: "1m30s", keep_firing_for: "10m" },
+      alert: "Backlog",
+      expr: "up > 5",
+      for: "1m30s",
+      keep_firing_for: "10m",
       labels: { severity: "info", system: "coordinator", cluster: "orders", team_name: "on" },
       annotations: { summary: "{{ $value }}", runbook_url: "https://example.com/a" },
     });

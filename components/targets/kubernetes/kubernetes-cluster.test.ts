@@ -235,7 +235,9 @@ test("a region includes its witness, and values derived from the secret are secr
   const list = ["west", "east", "eu"].map((name, index) => ({
     name,
     role: index === 0 ? ("primary" as const) : ("secondary" as const),
-    ...{ endpoint: `https://${name}.example.com`, domain: `${name}.internal`, networks: [`10.${index}.0.0/16`] },
+    endpoint: `https://${name}.example.com`,
+    domain: `${name}.internal`,
+    networks: [`10.${index}.0.0/16`],
     backups: { bucket: `orders-${name}` },
   }));
   const cluster = await createCluster({

@@ -5,7 +5,10 @@ import { certificateSubjects, getPreflightInputs, getVolumeGrowth } from "./pref
 
 function createPlan(more: Record<string, unknown> = {}, kubernetes: Record<string, unknown> = {}): KubernetesPlan {
   const { value, errors } = planKubernetes({
-    ...{ name: "orders", system: "coordinator", members: 3, ...more },
+    name: "orders",
+    system: "coordinator",
+    members: 3,
+    ...more,
     target: { kind: "kubernetes", kubernetes },
   });
   assert.deepEqual(errors, []);
@@ -91,7 +94,11 @@ test("volumes grow as the storage options say, and only in mode auto", () => {
   const growth = (mode: string) => getVolumeGrowth(createPlan({ autoscaling: { vertical: { mode, storage } } }));
   const gauges = { free: "coordinator_db_disk_free_bytes", total: "coordinator_db_disk_total_bytes" };
   assert.deepEqual(growth("auto"), {
-    ...{ volume: "data", threshold: 70, factor: 1.5, min: "20Gi", max: "2T" },
+    volume: "data",
+    threshold: 70,
+    factor: 1.5,
+    min: "20Gi",
+    max: "2T",
     metrics: { port: 9090, secure: false, ...gauges },
   });
   assert.equal(growth("recommend"), undefined);
@@ -158,7 +165,10 @@ test("recognizes reserved domains, but not private zones or similar names", () =
 
 test("lists a region's placeholder hosts, load balancers and DNS names, including its witness's", () => {
   const list = ["west", "east", "north"].map((name, index) => ({
-    ...{ name, provider: "aws", networks: [`10.${index}.0.0/16`], ...(index === 0 ? { role: "primary" } : {}) },
+    name,
+    provider: "aws",
+    networks: [`10.${index}.0.0/16`],
+    ...(index === 0 ? { role: "primary" } : {}),
     endpoint: `https://${name}.acme.io`,
     backups: { bucket: `orders-${name}` },
     domain: name === "east" ? "east.example.com" : `${name}.internal`,

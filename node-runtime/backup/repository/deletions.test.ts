@@ -7,8 +7,13 @@ import type { ObjectVersion } from "../../object-store/object-store.ts";
 function history(name: string, written: number | undefined, ...deleted: number[]): ObjectVersion[] {
   const times = [...(written === undefined ? [] : [written]), ...deleted];
   return times.map((time, index) => ({
-    ...{ name, sizeBytes: 1, tag: "", versionId: String(index), time: time * 1_000 },
-    ...{ isLatest: index === times.length - 1, isDeleteMarker: written === undefined || index > 0 },
+    name,
+    sizeBytes: 1,
+    tag: "",
+    versionId: String(index),
+    time: time * 1_000,
+    isLatest: index === times.length - 1,
+    isDeleteMarker: written === undefined || index > 0,
   }));
 }
 

@@ -59,7 +59,10 @@ const coverageSchema = z.object({
 export function writeCoverage(source: RepositoryContext, coverage: StoredCoverage): Promise<void> {
   const { cluster, system, timeline, storedRevision, revision, at } = coverage;
   return write(source, coverageName(timeline), {
-    ...{ cluster, system, stored_revision: storedRevision, revision },
+    cluster,
+    system,
+    stored_revision: storedRevision,
+    revision,
     at: at.toISOString(),
   });
 }

@@ -12,7 +12,9 @@ type Write = [earliest: number | null, at: number, key?: string];
 function cut(target: number, writes: Write[], changes: Partial<BackupRecord> = {}, roundDown = false) {
   const delta = deltaRecord([new Date(0), new Date(60_000)], [11, 10 + writes.length], changes);
   const lines = writes.map(([earliest, at, key = "kv/a"], index) => ({
-    ...{ revision: 11 + index, at, earliest },
+    revision: 11 + index,
+    at,
+    earliest,
     changes: [{ key, value: "1" }],
   }));
   const sources = { now: new Date(60_000), coverage: undefined, readChanges: () => ReadableStream.from(lines) };

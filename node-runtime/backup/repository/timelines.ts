@@ -73,7 +73,11 @@ export function groupByTimeline(backups: readonly BackupRecord[]): History[] {
   return [...groups.values()]
     .flatMap((group) =>
       group.slice(-1).map(({ cluster, system, timeline, generation, ancestors }) => ({
-        ...{ cluster, system, timeline, generation, ancestors },
+        cluster,
+        system,
+        timeline,
+        generation,
+        ancestors,
         backups: group.toSorted((one, other) => one.toRevision - other.toRevision),
       })),
     )

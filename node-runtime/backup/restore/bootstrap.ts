@@ -43,7 +43,12 @@ export function bootstrapFromBackup(
   return withSource(config, restore, async (repository) => {
     const point = await findPoint(config, restore, repository);
     return restoreData({
-      ...{ config, repository, force: false, backupId: "latest", point, ...options },
+      config,
+      repository,
+      force: false,
+      backupId: "latest",
+      point,
+      ...options,
       beforeSwitch: () => shareKey(config, restore, options.onProgress),
     });
   });

@@ -161,12 +161,20 @@ export async function bootstrapFromSnapshot(request: SnapshotBootstrap): Promise
   const [filledDirectory, filledSnapshot] = [join(work, "filled"), join(work, "filled.db")];
   await mkdir(filledDirectory, { recursive: true, mode: 0o700 });
   await restoreSnapshot({
-    ...{ etcdutl, signal, snapshot, dataDirectory: join(filledDirectory, "etcd") },
-    ...{ name: "restore", peerUrl: "http://127.0.0.1:1", token: newToken() },
+    etcdutl,
+    signal,
+    snapshot,
+    dataDirectory: join(filledDirectory, "etcd"),
+    name: "restore",
+    peerUrl: "http://127.0.0.1:1",
+    token: newToken(),
     bumpRevision: raiseRevision,
   });
   const filled = await startPrivateEtcd({
-    ...{ binary, quotaBytes: quotaOf(config), directory: filledDirectory, signal },
+    binary,
+    quotaBytes: quotaOf(config),
+    directory: filledDirectory,
+    signal,
   });
   try {
     await fill(await filled.openStore());
@@ -176,11 +184,19 @@ export async function bootstrapFromSnapshot(request: SnapshotBootstrap): Promise
   }
   const peerUrl = ownPeerUrl(config);
   await restoreSnapshot({
-    ...{ etcdutl, signal, snapshot: filledSnapshot, dataDirectory: join(directory, "etcd"), walDirectory },
-    ...{ name: config.node.id, peerUrl, token: newToken() },
+    etcdutl,
+    signal,
+    snapshot: filledSnapshot,
+    dataDirectory: join(directory, "etcd"),
+    walDirectory,
+    name: config.node.id,
+    peerUrl,
+    token: newToken(),
   });
   await writeFormation(directory, {
-    ...{ cluster: config.cluster.name, nodeId: config.node.id, system: config.system },
+    cluster: config.cluster.name,
+    nodeId: config.node.id,
+    system: config.system,
     // No other node has recorded a bootstrap with this id, so a node that starts without data joins.
     formationId: restoredPrefix + newToken(),
     start: { initialCluster: [{ name: config.node.id, peerUrl }], state: "new" },

@@ -152,7 +152,8 @@ class Drill {
       config: throwaway.config,
       directory: dataDir,
       revisionBeyond: revisionBeyond(listing, point),
-      ...{ now, signal },
+      now,
+      signal,
     });
     this.#built = built;
     await repository.restoreDatasets(point, (name) => join(dataDir, name), signal);

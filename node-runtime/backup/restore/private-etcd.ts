@@ -114,19 +114,28 @@ async function privatePlan({ directory, quotaBytes, binary }: PrivateEtcdOptions
   const clientUrl = formatUrl("http", host, clientPort);
   const peerUrl = formatUrl("http", host, peerPort);
   return {
-    ...{ name: memberName, clusterName: memberName, system: memberName },
+    name: memberName,
+    clusterName: memberName,
+    system: memberName,
     dataDirectory: directory,
     etcdDirectory: join(directory, "etcd"),
     walDirectory: undefined,
     logDirectory: logDirectory({ dataDir: directory, walDir: undefined }),
     configFile: join(directory, "etcd.yaml"),
-    ...{ listenHost: host, clientPort, peerPort, clientUrl, peerUrl, localUrl: clientUrl },
+    listenHost: host,
+    clientPort,
+    peerPort,
+    clientUrl,
+    peerUrl,
+    localUrl: clientUrl,
     tls: undefined,
     start: { initialCluster: [{ name: memberName, peerUrl }], state: "new" },
-    ...{ heartbeat: 50, election: 500 },
+    heartbeat: 50,
+    election: 500,
     quota: quotaBytes,
     logRaftEvents: false,
-    ...{ snapshotCount: 10_000, keptRevisions: 5_000 },
+    snapshotCount: 10_000,
+    keptRevisions: 5_000,
     binary: binary.path,
   };
 }

@@ -150,7 +150,10 @@ export async function restoreData(options: RestoreDataOptions): Promise<RestoreR
     await mkdir(work.directory, { mode: 0o700 });
     const state = await openState(repository, point, work);
     const built = await buildState({
-      ...{ config, now, signal, ...work },
+      config,
+      now,
+      signal,
+      ...work,
       state: { point, entries: () => observePages(state.entries(), options.onPage) },
       revisionBeyond: revisionBeyond(listing, point),
       onVerify: () => {
@@ -178,8 +181,12 @@ export async function restoreData(options: RestoreDataOptions): Promise<RestoreR
     replaced = plan.replaced;
     const tookMilliseconds = Math.round(performance.now() - begin);
     return {
-      ...{ point, built, engine, dataDirectory: paths.dataDirectory },
-      ...{ replaced, tookMilliseconds },
+      point,
+      built,
+      engine,
+      dataDirectory: paths.dataDirectory,
+      replaced,
+      tookMilliseconds,
     };
   } finally {
     lock.release();

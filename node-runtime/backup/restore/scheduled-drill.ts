@@ -24,7 +24,12 @@ export async function runScheduledDrill(options: ScheduledDrillOptions): Promise
   const { configFiles, environment, timeoutMilliseconds, log, signal } = options;
   const at = new Date().toISOString();
   const failed = (reason: string): DrillResult => ({
-    ...{ at, succeeded: false, backup: null, rpo_seconds: null, rto_seconds: null, reason },
+    at,
+    succeeded: false,
+    backup: null,
+    rpo_seconds: null,
+    rto_seconds: null,
+    reason,
   });
   const files = configFiles.flatMap((file) => ["--config", file]);
   const child = spawn(process.execPath, [nodeCommand, "drill", ...files, "--json", "--no-report"], {

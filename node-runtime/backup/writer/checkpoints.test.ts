@@ -28,7 +28,10 @@ test("prunes surplus checkpoints even if there is no space for a new one", async
     open: openRepository,
     maker: testWriter,
     failures: new FailureTracker({
-      ...{ nodeId: "orders-1", log: recordingLog().log, enqueueEvent: () => undefined, now: Date.now },
+      nodeId: "orders-1",
+      log: recordingLog().log,
+      enqueueEvent: () => undefined,
+      now: Date.now,
       count: () => failed.dispatchEvent(new Event("failed")),
     }),
   });

@@ -26,7 +26,9 @@ async function setUp(t: TestContext) {
   const copyPath = join(directory, "copy");
   const config = testConfig(directory, {
     backup: {
-      ...{ retention: "3d", keep: { minimum: 1, daily: 3, weekly: 0, monthly: 0 }, delta: { retention: "1h" } },
+      retention: "3d",
+      keep: { minimum: 1, daily: 3, weekly: 0, monthly: 0 },
+      delta: { retention: "1h" },
       copies: [{ name: "nas", type: "filesystem", path: copyPath }],
     },
   });
@@ -47,7 +49,8 @@ async function setUp(t: TestContext) {
     );
     let last: BackupRecord | undefined;
     return {
-      ...{ primary, writer },
+      primary,
+      writer,
       full: async (uncountedMilliseconds = 0) => {
         const image = createImage(new Map([["kv/a", "1"]]), await write(), new Date(clock.now));
         last = await primary.writeFull(image, writer, { parent: null, uncountedMilliseconds });

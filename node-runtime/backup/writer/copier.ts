@@ -118,8 +118,14 @@ export class BackupCopy {
     const present = getLineage(admission.listing.backups, admission.writer);
     const corrupted = this.#getCorrupted();
     const added = await copyBackups({
-      ...{ from: primary.context, to: repository.context, wanted, present, corrupted, signal },
-      ...{ current: admission.writer, schedule: config().backup.schedule },
+      from: primary.context,
+      to: repository.context,
+      wanted,
+      present,
+      corrupted,
+      signal,
+      current: admission.writer,
+      schedule: config().backup.schedule,
     });
     const backups = inTimelineOrder([...present, ...added]);
     const end = chainEnd(backups.filter(({ timeline }) => timeline === writer.timeline));

@@ -60,7 +60,13 @@ async function setUp(t: TestContext, backup: Record<string, unknown> = {}) {
     repository.writeFull = (...args) =>
       storage.broken === undefined ? writeFull(...args) : Promise.reject(storage.broken);
     const session = await BackupSession.open({
-      ...{ config: () => config, store, repository, failures, enqueueEvent: note, log, drill },
+      config: () => config,
+      store,
+      repository,
+      failures,
+      enqueueEvent: note,
+      log,
+      drill,
       source: embeddedSource({ store, file: join(directory, "store", "store.sqlite"), now }),
       maker: { cluster: "orders", system: "coordinator", nodeId: "n1", version: "1", now },
       recordDrill: (result) => recordDrill({ store, nodeId: "n1", enqueueEvent: note }, result),

@@ -262,7 +262,11 @@ export class BackupSession {
   #startRecorder({ seenRevision, ...stored }: ChainEnd & { seenRevision: number }): DeltaRecorder {
     const { source, repository, config, store, failures, log } = this.#options;
     return new DeltaRecorder({
-      ...{ source, repository, maker: this.#writer, stored, seenRevision },
+      source,
+      repository,
+      maker: this.#writer,
+      stored,
+      seenRevision,
       intervalMilliseconds: () => parseDuration(config().backup.delta.interval),
       retries: () => getRetryPolicy(config()),
       currentRevision: async () => (await readCurrentStatus(store)).revision,

@@ -60,8 +60,14 @@ async function stopAfter(t: TestContext, step: Step) {
 }
 
 const lostMember = {
-  ...{ cluster: "test", nodeId: "node-2", system: "coordinator", clusterId: "7", memberId: "2" },
-  ...{ origin: "founded" as const, at: "", removedAt: null },
+  cluster: "test",
+  nodeId: "node-2",
+  system: "coordinator",
+  clusterId: "7",
+  memberId: "2",
+  origin: "founded" as const,
+  at: "",
+  removedAt: null,
 };
 
 for (const step of steps) {

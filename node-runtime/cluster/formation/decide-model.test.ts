@@ -49,7 +49,12 @@ const actions = fc.array(
 
 class Model {
   readonly nodes: ModelNode[] = members.map(() => ({
-    ...{ up: true, prepared: false, dataSince: undefined, lost: [], running: false, marker: false },
+    up: true,
+    prepared: false,
+    dataSince: undefined,
+    lost: [],
+    running: false,
+    marker: false,
     answers: new Map<string, PeerResponse>(),
   }));
   founded = 0;

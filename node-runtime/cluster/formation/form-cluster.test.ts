@@ -60,8 +60,12 @@ class FakeMembership implements MembershipPort {
 
   constructor(started: EtcdStart) {
     this.list = started.initialCluster.map(({ name, peerUrl }, index) => ({
-      ...{ id: String(index + 1), nodeId: name, started: true, learner: false },
-      ...{ peerUrls: [peerUrl], clientUrls: [`${peerUrl}0`] },
+      id: String(index + 1),
+      nodeId: name,
+      started: true,
+      learner: false,
+      peerUrls: [peerUrl],
+      clientUrls: [`${peerUrl}0`],
     }));
   }
 
@@ -110,7 +114,10 @@ test("a single node bootstraps immediately, even without a join token", async (t
   assert.ok(endpoint !== undefined);
   const config = createTestConfig(endpoint, [], await createTestDirectory(t), { cluster: { join_token: undefined } });
   const options = {
-    ...{ config: () => config, peers: undefined, formation: new Formation(), version: "0" },
+    config: () => config,
+    peers: undefined,
+    formation: new Formation(),
+    version: "0",
     signal: new AbortController().signal,
     onWaiting: (reasons: readonly string[]) => {
       assert.deepEqual(reasons, []);
@@ -333,13 +340,18 @@ test("rejects a config that cannot form a cluster before changing anything", asy
   const directory = await createTestDirectory(t);
   const tls = { enabled: true, cert_file: "/x", key_file: "/x", ca_file: "/x" };
   const wildcard = createTestConfig(endpoint, [], directory, {
-    ...{ api: { host: "0.0.0.0" }, p2p: { tls } },
+    api: { host: "0.0.0.0" },
+    p2p: { tls },
     security: { admin_token: "T6b1uJ0aVq8Zc3Xe", auth: { enabled: true } },
   });
   const form = (config: typeof wildcard) =>
     formCluster({
-      ...{ config: () => config, peers: undefined, formation: new Formation(), version: "0" },
-      ...{ signal: new AbortController().signal, onWaiting: () => undefined },
+      config: () => config,
+      peers: undefined,
+      formation: new Formation(),
+      version: "0",
+      signal: new AbortController().signal,
+      onWaiting: () => undefined,
     });
   await assert.rejects(form(wildcard), (error) => {
     assert.ok(error instanceof EtcdError);

@@ -112,8 +112,13 @@ test("a removed node waits until it is admitted, then forms its cluster as a fre
   const formation = new Formation();
   const form = (signal: AbortSignal, onWaiting: (reasons: readonly string[]) => void) =>
     formCluster({
-      ...{ config: () => config, peers: undefined, formation, version: "0.0.0-test" },
-      ...{ signal, onWaiting, admissionFile: file },
+      config: () => config,
+      peers: undefined,
+      formation,
+      version: "0.0.0-test",
+      signal,
+      onWaiting,
+      admissionFile: file,
     });
   const stop = new AbortController();
   const said: string[] = [];

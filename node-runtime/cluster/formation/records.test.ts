@@ -82,8 +82,14 @@ test("writes records atomically, readable only by their owner, and leaves no tem
   assert.equal((await stat(memberPath(dataDir))).mode & 0o777, 0o600);
   assert.deepEqual(await readdir(dataDir), ["member.json"]);
   assert.deepEqual(JSON.parse(await readFile(memberPath(dataDir), "utf8")), {
-    ...{ cluster: "test", node_id: "node-1", system: "coordinator" },
-    ...{ cluster_id: "7", member_id: "1", origin: "founded", at, removed_at: null },
+    cluster: "test",
+    node_id: "node-1",
+    system: "coordinator",
+    cluster_id: "7",
+    member_id: "1",
+    origin: "founded",
+    at,
+    removed_at: null,
   });
 });
 

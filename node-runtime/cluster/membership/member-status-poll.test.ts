@@ -4,7 +4,12 @@ import type { StatusResponse } from "../../store/etcd/generated/messages.ts";
 import { MemberStatusPoller } from "./member-status-poll.ts";
 
 const member = (id: string) => ({
-  ...{ id, nodeId: `node-${id}`, started: true, learner: false, peerUrls: [], clientUrls: [] },
+  id,
+  nodeId: `node-${id}`,
+  started: true,
+  learner: false,
+  peerUrls: [],
+  clientUrls: [],
 });
 const status = { leader: "1", raftTerm: "1", header: { revision: "1" }, version: "3.6.17" };
 

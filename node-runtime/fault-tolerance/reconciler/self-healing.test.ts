@@ -280,8 +280,13 @@ test("acts on a check only if its score is below healing_threshold", async () =>
 
 test("reads each interval and limit from its own option", () => {
   const fault_tolerance = {
-    ...{ retry_attempts: 4, retry_delay: "2s", max_retries: 6, retry_backoff: "3s", replication_factor: 5 },
-    ...{ recovery_timeout: "7m", checkpoint_interval: "8m" },
+    retry_attempts: 4,
+    retry_delay: "2s",
+    max_retries: 6,
+    retry_backoff: "3s",
+    replication_factor: 5,
+    recovery_timeout: "7m",
+    checkpoint_interval: "8m",
     self_healing: { healing_interval: "2m", monitoring_interval: "9s", learning_interval: "11m" },
     redundancy: { default_factor: 3, max_factor: 7, update_interval: "12m" },
     performance_tracking: { window_size: "13m" },
@@ -291,10 +296,13 @@ test("reads each interval and limit from its own option", () => {
   const minute = 60_000;
   assert.partialDeepStrictEqual(faultToleranceSettings(value ?? assert.fail()), {
     retries: { foreground: { retries: 4, delay: 2_000 }, background: { retries: 6, delay: 3_000 } },
-    ...{ replicationFactor: 5, recoveryTimeout: 7 * minute, checkpointInterval: 8 * minute },
+    replicationFactor: 5,
+    recoveryTimeout: 7 * minute,
+    checkpointInterval: 8 * minute,
     healing: { interval: 2 * minute, monitoringInterval: 9_000, learningInterval: 11 * minute },
     redundancy: { defaultFactor: 3, maxFactor: 7, updateInterval: 12 * minute },
-    ...{ trackingWindow: 13 * minute, adaptationInterval: 14 * minute },
+    trackingWindow: 13 * minute,
+    adaptationInterval: 14 * minute,
   });
 });
 

@@ -168,7 +168,10 @@ export class Quotas {
     if (existing?.day === day) return existing;
     const start = `${prefix}${key}/`;
     const shared = new SharedCounter({
-      ...{ store: this.#store, key: `${start}${day}/${kind}`, schema: counterSchema, initial: { used: 0 } },
+      store: this.#store,
+      key: `${start}${day}/${kind}`,
+      schema: counterSchema,
+      initial: { used: 0 },
       // Keeps yesterday's counters, which a node with a slow clock may still use.
       prune: { operation: "deleteRange", start, end: start + toUtcDay(Date.parse(day) - dayMilliseconds) },
     });

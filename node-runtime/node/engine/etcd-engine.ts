@@ -135,13 +135,18 @@ async function open(node: NodeComponents, cleanup: CleanupStack): Promise<Engine
   let maintenance: EtcdMaintenance | undefined;
   if (etcd !== undefined) {
     const compactor = new HistoryCompactor({
-      ...{ client, monitor, log },
+      client,
+      monitor,
+      log,
       keptRevisions: config.consensus.maxLogSize,
       countKeys: async () => (await store.status()).keys,
     });
     cleanup.add(() => compactor.close());
     maintenance = new EtcdMaintenance({
-      ...{ etcd, client, monitor, history: compactor },
+      etcd,
+      client,
+      monitor,
+      history: compactor,
       latestPoll: () => cluster.latestPoll,
       nodeId: config.node.id,
       openClient: openMember,

@@ -86,7 +86,11 @@ async function copyState(config: NodeConfig, work: WorkPaths, signal: AbortSigna
       }
     }
     await buildData({
-      ...{ ...work, config, signal, entries: entries(), revisionBeyond: image.revision + 1 },
+      ...work,
+      config,
+      signal,
+      entries: entries(),
+      revisionBeyond: image.revision + 1,
       finish: async (store) => {
         const expected = source.finish();
         const found = await summarizeState(countProgress("keys verified", allEntries(store, expected.cuts)));

@@ -255,7 +255,12 @@ function toRecord(
   blob: BlobRef,
 ): ManifestRecord {
   return {
-    ...{ mediaType, artifactType, subject, file, size: blob.size, class: blob.class },
+    mediaType,
+    artifactType,
+    subject,
+    file,
+    size: blob.size,
+    class: blob.class,
     contentSize: references.reduce((sum, { size }) => sum + size, 0),
     references: [...new Set(references.map(({ digest }) => digest))],
   };

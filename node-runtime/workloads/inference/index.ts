@@ -31,7 +31,13 @@ export function createInferenceWorkload(context: WorkloadContext): Workload {
   const records = new ModelRecords({ store, log, now });
   const fleet = new ClusterFleet({
     gpuHistory,
-    ...{ nodeId, settings, store, records, metrics, log, now },
+    nodeId,
+    settings,
+    store,
+    records,
+    metrics,
+    log,
+    now,
     nodeUrl: () => getNodeUrl(config()),
     fetchJson: jsonFetcher(client),
     probeThroughNode: (backend, signal) => pingBackend(client, backend, signal),
@@ -45,7 +51,17 @@ export function createInferenceWorkload(context: WorkloadContext): Workload {
   const figures = new RequestStats(now);
   trackRequests(figures, requests);
   const models = createModelManager({
-    ...{ nodeId, dataDirectory, settings, fleet, store, records, client, p2p, metrics, log, now },
+    nodeId,
+    dataDirectory,
+    settings,
+    fleet,
+    store,
+    records,
+    client,
+    p2p,
+    metrics,
+    log,
+    now,
     p2pEnabled: () => peers !== undefined && p2pRuns(config()),
   });
   const usage = new UsageLedger({ nodeId, store, quotas, log, now });
@@ -56,7 +72,9 @@ export function createInferenceWorkload(context: WorkloadContext): Workload {
   });
   let unsubscribe: (() => void) | undefined;
   const health: InferenceHealthDeps = {
-    ...{ nodeId, fleet, scheduler },
+    nodeId,
+    fleet,
+    scheduler,
     queueLimit: () => settings().queue.maxLength,
     stats: () => figures.read(),
     modelServer: () => modelServer?.state,
@@ -94,7 +112,16 @@ export function createInferenceWorkload(context: WorkloadContext): Workload {
       discovery.routes(app);
       usageRoute(app, { usage, quotas, apiKeys: context.apiKeys, now });
       registerInferenceApi(app, {
-        ...{ nodeId, scheduler, fleet, settings, metrics: requests, quotas, usage, client, log, now },
+        nodeId,
+        scheduler,
+        fleet,
+        settings,
+        metrics: requests,
+        quotas,
+        usage,
+        client,
+        log,
+        now,
         refreshModels: discovery.refresh,
         maxBlobBytes: () => parseSize(config().storage.maxSize),
         acquireSlot: (name, runner) => fleet.acquireSlot(name, runner),

@@ -4,8 +4,15 @@ import { Metrics } from "../../metrics/metrics.ts";
 import { InferenceMetrics, type FinishedRequest } from "./metrics.ts";
 
 const request: FinishedRequest = {
-  ...{ operation: "chat", model: "tiny:latest", code: 200, node: "node-1", milliseconds: 1_100 },
-  ...{ firstTokenMilliseconds: 100, inputTokens: 7, outputTokens: 11, overheadMilliseconds: 0.2 },
+  operation: "chat",
+  model: "tiny:latest",
+  code: 200,
+  node: "node-1",
+  milliseconds: 1_100,
+  firstTokenMilliseconds: 100,
+  inputTokens: 7,
+  outputTokens: 11,
+  overheadMilliseconds: 0.2,
 };
 
 test("counts and times a request, and exports unprefixed OpenTelemetry metrics if enabled", async () => {

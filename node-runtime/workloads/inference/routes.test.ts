@@ -59,21 +59,30 @@ describe("the inference routes", () => {
     const { backends } = parseBody(await get("/backends"), backendsResponse);
     assert.deepEqual(backends, [
       {
-        ...{
-          id: "node-1/local",
-          node_id: "node-1",
-          name: "local",
-          url: standIn.url,
-          api: "ollama",
-          tier: 1,
-          via: "node",
-          version: "0.9.6",
-        },
-        ...{ healthy: true, reason: null, draining: false, breaker: "closed", warmth: 1, in_flight: 0, load: 0 },
-        ...{ max_concurrent: 2, weight: 2, latency_ms: null, local: true },
+        id: "node-1/local",
+        node_id: "node-1",
+        name: "local",
+        url: standIn.url,
+        api: "ollama",
+        tier: 1,
+        via: "node",
+        version: "0.9.6",
+        healthy: true,
+        reason: null,
+        draining: false,
+        breaker: "closed",
+        warmth: 1,
+        in_flight: 0,
+        load: 0,
+        max_concurrent: 2,
+        weight: 2,
+        latency_ms: null,
+        local: true,
         models: [
           {
-            ...{ name: "llama3:latest", digest: "b".repeat(64), size: 475_000 },
+            name: "llama3:latest",
+            digest: "b".repeat(64),
+            size: 475_000,
             loaded: { size_vram: 9, expires_at: "2026-01-01T00:00:00Z" },
           },
         ],
@@ -82,7 +91,10 @@ describe("the inference routes", () => {
     const { models } = parseBody(await get("/models"), modelsResponse);
     assert.deepEqual(models, [
       {
-        ...{ name: "llama3:latest", digest: "b".repeat(64), size: 475_000, details: { family: "llama" } },
+        name: "llama3:latest",
+        digest: "b".repeat(64),
+        size: 475_000,
+        details: { family: "llama" },
         copies: [{ backend: "node-1/local", node_id: "node-1", loaded: true, digest: "b".repeat(64) }],
         wanted_copies: 2,
       },

@@ -101,7 +101,12 @@ export function inferenceSettings({
     const { includeModels: include = [], excludeModels: exclude = [] } = backend;
     const managed = modelServer.managed && name === localBackend;
     return {
-      ...{ name, api, apiKey, tier, weight, maxConcurrent },
+      name,
+      api,
+      apiKey,
+      tier,
+      weight,
+      maxConcurrent,
       url: api === "openai" ? url.replace(/(?<!\/)\/v1\/*$/, "") : url,
       ...(backend.gpu === undefined ? {} : { gpu: backend.gpu }),
       filter: include.length + exclude.length === 0 ? undefined : { include, exclude },

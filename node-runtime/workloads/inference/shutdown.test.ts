@@ -17,8 +17,11 @@ const cases: readonly { path: string; body: object; sent?: string; status: numbe
   { path: "/api/chat", body: { messages }, sent: token, status: 200, last: `${ollamaError}\n` },
   { path: "/api/generate", body: { prompt: "hi", stream: false }, status: 503, last: ollamaError },
   {
-    ...{ path: "/v1/chat/completions", body: { messages, stream: true }, sent: event },
-    ...{ status: 200, last: `data: ${openAiError("stream_cut")}\n\n` },
+    path: "/v1/chat/completions",
+    body: { messages, stream: true },
+    sent: event,
+    status: 200,
+    last: `data: ${openAiError("stream_cut")}\n\n`,
   },
   { path: "/v1/completions", body: { prompt: "hi", stream: true }, status: 503, last: openAiError("shutting_down") },
   { path: "/api/pull", body: {}, sent: progress, status: 200, last: `${ollamaError}\n` },

@@ -18,8 +18,15 @@ void test("stats cover the last minute", () => {
   });
   for (let each = 1; each <= 120; each += 1) {
     requests.finished({
-      ...{ operation: "chat", model: "m:1", code: 200, node: "node-1", milliseconds: 2_000, inputTokens: 3 },
-      ...{ firstTokenMilliseconds: each <= 60 ? 100 : 1_000, outputTokens: 10, overheadMilliseconds: 0.5 },
+      operation: "chat",
+      model: "m:1",
+      code: 200,
+      node: "node-1",
+      milliseconds: 2_000,
+      inputTokens: 3,
+      firstTokenMilliseconds: each <= 60 ? 100 : 1_000,
+      outputTokens: 10,
+      overheadMilliseconds: 0.5,
     });
   }
   requests.interrupted("node-1");

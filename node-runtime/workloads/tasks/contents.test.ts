@@ -92,18 +92,25 @@ test("reads a task that was stored with plain JSON.stringify, and finds it by it
   const payload = { b: [0.1, "é"], a: 1e21 };
   const error = { reason: "error", message: "disk full", details: { free: 0 } };
   const stored = {
-    ...{ id, type: "a", payload, priority: 5, labels: { payload: "x" }, deadline: null, timeout: null, maxAttempts: 1 },
-    ...{ idempotency: { key: "once", digest: checksumOf({ type: "a", payload }) }, status: "failed", submittedAt: 1 },
-    ...{
-      attempts: 1,
-      queuedAt: 1,
-      notBefore: null,
-      startedAt: 2,
-      finishedAt: 3,
-      result: null,
-      error,
-      endedClaim: null,
-    },
+    id,
+    type: "a",
+    payload,
+    priority: 5,
+    labels: { payload: "x" },
+    deadline: null,
+    timeout: null,
+    maxAttempts: 1,
+    idempotency: { key: "once", digest: checksumOf({ type: "a", payload }) },
+    status: "failed",
+    submittedAt: 1,
+    attempts: 1,
+    queuedAt: 1,
+    notBefore: null,
+    startedAt: 2,
+    finishedAt: 3,
+    result: null,
+    error,
+    endedClaim: null,
   };
   await store.txn({
     then: [

@@ -100,7 +100,14 @@ export function createTasksWorkload(
     name: "tasks",
     // Existing tasks grow by their results, so that workers can still finish them.
     quotaPrefixes: [taskPrefix],
-    ...{ service, dispatcher, reader, ledgers, maintenance, operations, sweeper, uptime },
+    service,
+    dispatcher,
+    reader,
+    ledgers,
+    maintenance,
+    operations,
+    sweeper,
+    uptime,
     start: async () => {
       await committer.open();
       watch.start();

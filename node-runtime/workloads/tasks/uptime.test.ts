@@ -14,7 +14,10 @@ const timeout = 30_000;
 async function setUp(test: TestContext, submission: Partial<SubmissionBody> = {}) {
   const inner = await openTestStore(test);
   const cluster = {
-    ...{ time: start, term: 1, quorum: true, standby: false },
+    time: start,
+    term: 1,
+    quorum: true,
+    standby: false,
     status: {} as Partial<StoreStatus>,
     disk: Promise.resolve(),
   };

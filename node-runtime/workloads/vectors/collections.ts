@@ -67,7 +67,10 @@ export class Collections {
       throw invalidBody("dimension", `is ${dimension}, but model ${embeddingModel} has ${modelDimension}; ${fix}`);
     }
     return {
-      ...{ name, uid: randomBytes(8).toString("hex"), embeddingModel, createdAt: new Date(now()).toISOString() },
+      name,
+      uid: randomBytes(8).toString("hex"),
+      embeddingModel,
+      createdAt: new Date(now()).toISOString(),
       dimension: modelDimension ?? dimension ?? defaults.dimension,
       distance: distance ?? defaults.distance,
     };

@@ -95,7 +95,10 @@ export class Embedder {
       this.#connection = { ca, agent: createAgent(this.#network, { ...limits, tls: ca === undefined ? {} : { ca } }) };
     }
     const { statusCode, body } = await request(url, {
-      ...{ method: "POST", signal, dispatcher: this.#connection.agent, body: JSON.stringify({ model, input }) },
+      method: "POST",
+      signal,
+      dispatcher: this.#connection.agent,
+      body: JSON.stringify({ model, input }),
       headers: {
         "content-type": "application/json",
         ...(apiKey === undefined ? {} : { authorization: `Bearer ${apiKey}` }),

@@ -167,8 +167,14 @@ export function describeCollection(stats: Omit<CollectionStats, "memoryBytes">):
   const { collection, documents, vectors, storedBytes, backlog, rebuilding } = stats;
   const { name, dimension, distance, embeddingModel, createdAt } = collection;
   return {
-    ...{ name, dimension, distance, embedding_model: embeddingModel, created_at: createdAt },
-    ...{ documents, vectors, size_bytes: storedBytes },
+    name,
+    dimension,
+    distance,
+    embedding_model: embeddingModel,
+    created_at: createdAt,
+    documents,
+    vectors,
+    size_bytes: storedBytes,
     status: backlog > 0 ? "indexing" : rebuilding ? "rebuilding" : "ready",
   };
 }

@@ -117,7 +117,9 @@ export class Replicator {
       result.repaired += await comparing;
       signal.throwIfAborted();
       const documents = entries.map(({ key, value, modRevision }) => ({
-        ...{ id: key.slice(prefix.length), value, revision: modRevision },
+        id: key.slice(prefix.length),
+        value,
+        revision: modRevision,
       }));
       const range = {
         start: start.slice(prefix.length),

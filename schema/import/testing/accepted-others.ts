@@ -103,7 +103,10 @@ export const acceptedOthers: Readonly<Record<string, Expectation>> = {
       "backup.copies": [
         { name: "copy-1", type: "s3", bucket: "maif-backups-secondary", region: "eu-west-1" },
         {
-          ...{ name: "copy-2", type: "s3", bucket: "maif-backups-tertiary", region: "asia-southeast1" },
+          name: "copy-2",
+          type: "s3",
+          bucket: "maif-backups-tertiary",
+          region: "asia-southeast1",
           endpoint: "https://storage.googleapis.com",
         },
       ],

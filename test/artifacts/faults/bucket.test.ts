@@ -120,8 +120,14 @@ test("a blob of 6 GiB is uploaded in chunks of 1 GiB, without a final copy", asy
 test("blocks are signed for the configured region, and have a checksum if the option is set", async (t) => {
   const mock = await MockS3.start(t);
   const s3 = {
-    ...{ bucket: "backups", prefix: "orders/", endpoint: mock.settings().storage.endpoint, path_style: true },
-    ...{ access_key_id: "id", secret_access_key: "secret", region: "eu-north-1", checksums: true },
+    bucket: "backups",
+    prefix: "orders/",
+    endpoint: mock.settings().storage.endpoint,
+    path_style: true,
+    access_key_id: "id",
+    secret_access_key: "secret",
+    region: "eu-north-1",
+    checksums: true,
   };
   const { client } = await SingleNode.start(t, { artifacts: { storage: { backend: "s3", s3 } } });
   await client.expect(201, "PUT", "/api/v1/artifacts/data", Buffer.from("content"));

@@ -16,8 +16,18 @@ const grace = 5_000;
 const conversations = 64;
 
 const result: LoadResult = {
-  ...{ sent: 0, answered: 0, refused: {}, broken: 0, endedWithError: 0, cut: 0, unfinished: 0, perSecond: 0 },
-  ...{ latency: emptyQuantiles(), firstToken: emptyQuantiles(), chunk: emptyQuantiles(), late: emptyQuantiles() },
+  sent: 0,
+  answered: 0,
+  refused: {},
+  broken: 0,
+  endedWithError: 0,
+  cut: 0,
+  unfinished: 0,
+  perSecond: 0,
+  latency: emptyQuantiles(),
+  firstToken: emptyQuantiles(),
+  chunk: emptyQuantiles(),
+  late: emptyQuantiles(),
 };
 const latencies: number[] = [];
 const firstTokens: number[] = [];

@@ -113,16 +113,14 @@ interface Conditions {
 async function measureTarget(name: TargetName, conditions: Conditions): Promise<TargetReport> {
   const { pins, seconds, direct } = conditions;
   const report: TargetReport = {
-    ...{
-      name,
-      unavailable: null,
-      whole: [],
-      streams: [],
-      besidePictures: [],
-      capacity: null,
-      failure: null,
-      rss: null,
-    },
+    name,
+    unavailable: null,
+    whole: [],
+    streams: [],
+    besidePictures: [],
+    capacity: null,
+    failure: null,
+    rss: null,
   };
   const mock = await startMockProcess({ ...mockModel, tokens: 16 }, pins.others);
   try {
@@ -216,7 +214,10 @@ async function measureCapacity(pins: Pinning, target: Target, seconds: number): 
   const before = await cpuSeconds(pid);
   const began = performance.now();
   const { answered, perSecond } = await load(pins, {
-    ...{ ports, stream: false, seconds, warm: 0 },
+    ports,
+    stream: false,
+    seconds,
+    warm: 0,
     loop: { kind: "closed", clients },
   });
   const used = (await cpuSeconds(pid)) - before;

@@ -176,7 +176,10 @@ export async function measureCluster(trial: Trial): Promise<Reports> {
   const schema = await clients[0]?.rest<{ classes: { class: string }[] }>("GET", "schema");
   const direct = queries.map((query, at): Search => {
     const request: SearchRequest = {
-      ...{ collection: schema?.classes[0]?.class ?? "", limit: 10, consistency_level: "ONE", uses_127_api: true },
+      collection: schema?.classes[0]?.class ?? "",
+      limit: 10,
+      consistency_level: "ONE",
+      uses_127_api: true,
       near_vector: { vector_bytes: toBytes(query) },
       properties: { non_ref_properties: ["key", "head"] },
       metadata: { uuid: true, distance: true },

@@ -28,8 +28,13 @@ interface DatasetReport {
 /** Finds the narrowest search that reaches the target recall. */
 function measureUsearch({ dataset, queries, recallOf }: Omit<Trial, "ef">): { ef: number; report: SearchReport } {
   const index = new Index({
-    ...{ dimensions: dataset.dimension, metric: MetricKind.IP, quantization: ScalarKind.F32, multi: false },
-    ...{ connectivity: graph.m, expansion_add: graph.efConstruction, expansion_search: 1 },
+    dimensions: dataset.dimension,
+    metric: MetricKind.IP,
+    quantization: ScalarKind.F32,
+    multi: false,
+    connectivity: graph.m,
+    expansion_add: graph.efConstruction,
+    expansion_search: 1,
   });
   for (let key = 0; key < dataset.count; key += 1) index.add(BigInt(key), getVectors(dataset, key, 1), 1);
   const recallAt = (ef: number): number =>

@@ -60,7 +60,9 @@ export const anthropicCases: Case[] = [
     call: ({ anthropic }) => anthropic.beta.messages.countTokens({ model: tiny, messages }),
     shows: /NotFoundError/,
     differs: otherError("the gateway has the route, so the request is at fault for choosing this model", {
-      ...{ class: "BadRequestError", status: 400, type: "invalid_request_error" },
+      class: "BadRequestError",
+      status: 400,
+      type: "invalid_request_error",
       reason: "no model server that has the model supports this route (status 404); try a different route or model",
     }),
   },

@@ -62,7 +62,8 @@ const chatTools = {
   reasoning_effort: "none" as const,
 };
 const responseTools = {
-  ...{ model: able, reasoning: { effort: "none" as const } },
+  model: able,
+  reasoning: { effort: "none" as const },
   tools: [{ type: "function" as const, ...tool, strict: false }],
 };
 const chatSchema = (schema: Record<string, unknown>) => ({
@@ -85,7 +86,9 @@ const responseToolResult: OpenAI.Responses.ResponseInput = [
   { type: "function_call_output", call_id: "call_1", output: "rain" },
 ];
 const notFound = otherError(`${notFoundHint}, and sets OpenAI's code`, {
-  ...{ reason: notFoundReason, param: "model", code: "model_not_found" },
+  reason: notFoundReason,
+  param: "model",
+  code: "model_not_found",
 });
 
 export const openAiCases: Case[] = [

@@ -31,8 +31,16 @@ export interface Counts {
 
 function emptyCounts(): Counts {
   return {
-    ...{ requests: 0, paths: {}, generating: 0, answered: 0, errors: 0, hung: 0, dropped: 0, cancelled: 0 },
-    ...{ active: 0, mostActive: 0 },
+    requests: 0,
+    paths: {},
+    generating: 0,
+    answered: 0,
+    errors: 0,
+    hung: 0,
+    dropped: 0,
+    cancelled: 0,
+    active: 0,
+    mostActive: 0,
   };
 }
 

@@ -19,7 +19,8 @@ export interface Protocol {
 export const protocols = {
   etcd: { server: "etcd", file: join(runtime, "store/etcd/etcd.proto"), package: "etcdserverpb" },
   weaviate: {
-    ...{ server: "Weaviate", package: "weaviate.v1" },
+    server: "Weaviate",
+    package: "weaviate.v1",
     file: join(runtime, "workloads/vectors/weaviate/weaviate.proto"),
   },
 } satisfies Record<string, Protocol>;
@@ -69,8 +70,11 @@ const nullableField = "prev_kv";
 
 function emitType({ name, type, resolvedType, repeated }: protobuf.Field, isRequest: boolean): string {
   const scalars: Readonly<Record<string, string>> = {
-    ...{ bool: "boolean", string: "string" },
-    ...{ uint32: "number", float: "number", double: "number" },
+    bool: "boolean",
+    string: "string",
+    uint32: "number",
+    float: "number",
+    double: "number",
   };
   let itemType = resolvedType?.name ?? scalars[type];
   if (resolvedType instanceof protobuf.Enum) itemType = Object.keys(resolvedType.values).map(quoted).join(" | ");
@@ -154,8 +158,11 @@ function emitDefault({ name, type, resolvedType: inner, repeated }: protobuf.Fie
   if (inner instanceof protobuf.Type) return name === nullableField ? "null" : `no${inner.name}`;
   if (inner !== null) return firstEnumName(inner);
   const scalars: Readonly<Record<string, string>> = {
-    ...{ bool: "false", bytes: "noBytes", string: '""' },
-    ...{ uint32: "0", float: "0" },
+    bool: "false",
+    bytes: "noBytes",
+    string: '""',
+    uint32: "0",
+    float: "0",
   };
   return scalars[type] ?? '"0"';
 }

@@ -76,7 +76,9 @@ export class MockS3 {
     const keys = { accessKeyId: "test-key", secretAccessKey: "test-secret" };
     return {
       storage: { type: "s3", bucket: "backups", endpoint: this.#endpoint, encryption: false, ...keys, ...storage },
-      ...{ defaults: { path: "", prefix }, password: "test password", create: true },
+      defaults: { path: "", prefix },
+      password: "test password",
+      create: true,
       ...changes,
     };
   }

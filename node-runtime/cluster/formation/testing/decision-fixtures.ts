@@ -34,8 +34,15 @@ export const member: MemberRecord = { ...names, clusterId: "7", memberId: "1", o
 export function createReport(nodeId: string, overrides: Partial<PeerReport> = {}): PeerReport {
   const { cluster, system } = names;
   return {
-    ...{ nodeId, cluster, system, members, version: "0.1.0", protocol: formationProtocol },
-    ...{ state: "fresh", clusterId: null, formationId: null },
+    nodeId,
+    cluster,
+    system,
+    members,
+    version: "0.1.0",
+    protocol: formationProtocol,
+    state: "fresh",
+    clusterId: null,
+    formationId: null,
     ...overrides,
   };
 }

@@ -173,8 +173,12 @@ export async function createFakeWal(dataDirectory: string): Promise<void> {
 export async function joinOnce({ client, config }: FormingNode, url: string): Promise<string> {
   const { nodeId, cluster, system } = getFormationView(config);
   const body = {
-    ...{ node_id: nodeId, peer_url: ownPeerUrl(config), cluster, system },
-    ...{ version: "0.0.0-test", protocol: formationProtocol },
+    node_id: nodeId,
+    peer_url: ownPeerUrl(config),
+    cluster,
+    system,
+    version: "0.0.0-test",
+    protocol: formationProtocol,
   };
   try {
     await client.call({

@@ -130,7 +130,9 @@ export function parseManifest(bytes: Buffer, contentType: string | undefined): P
     subject: subject?.digest,
     annotations: listedAnnotations,
     file: file && {
-      ...{ digest: file.digest, size: file.size, mediaType: file.mediaType },
+      digest: file.digest,
+      size: file.size,
+      mediaType: file.mediaType,
       filename: file.annotations?.[titleAnnotation]?.slice(0, 1_024),
     },
   };

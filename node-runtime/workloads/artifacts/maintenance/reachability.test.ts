@@ -10,7 +10,8 @@ const repository = fc
   .tuple(
     fc.array(
       fc.record({
-        ...{ children: fc.array(fc.nat(), { maxLength: 2 }), blobs: fc.array(fc.nat(5), { maxLength: 2 }) },
+        children: fc.array(fc.nat(), { maxLength: 2 }),
+        blobs: fc.array(fc.nat(5), { maxLength: 2 }),
         subject: fc.option(fc.nat(12), { freq: 2 }),
         kind: fc.constantFrom("plain", "plain", "orphaned", "version", "version", "tagged", "protected"),
       }),
@@ -38,7 +39,9 @@ const repository = fc
     );
     const digests = [...manifests.keys(), ...Array.from({ length: 6 }, (_, blob) => `b${blob}`)];
     return {
-      ...{ manifests, retention, tagged: new Set(ofKind("tagged").map((index) => `m${index}`)) },
+      manifests,
+      retention,
+      tagged: new Set(ofKind("tagged").map((index) => `m${index}`)),
       versions: ofKind("version", "tagged").map((index) => ({ digest: `m${index}`, createdAt: index * day })),
       links: new Map(digests.map((digest) => [digest, ofKind("protected").some((index) => digest === `m${index}`)])),
     };
@@ -72,7 +75,9 @@ test("a version expires if it exceeds either limit, and never without a policy",
       {
         manifests: new Map(digests.map((digest) => [digest, { references: [] }])),
         versions: digests.map((digest, index) => ({ digest, createdAt: index * day })),
-        ...{ tagged: new Set(["a"]), links: new Map(), retention },
+        tagged: new Set(["a"]),
+        links: new Map(),
+        retention,
       },
       3 * day,
     ).manifests;

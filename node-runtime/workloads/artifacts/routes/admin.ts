@@ -17,8 +17,11 @@ export function adminRoutes(parent: FastifyInstance, deps: RouteDeps): void {
   const { collector, scrubber, stopping } = deps;
   const config = { access: "admin", untimed: true, anyRegion: true } as const;
   const collection = z.object({
-    ...{ expired_uploads: z.int(), deleted_manifests: z.int(), unlinked_blobs: z.int() },
-    ...{ released_blobs: z.int(), released_bytes: z.int() },
+    expired_uploads: z.int(),
+    deleted_manifests: z.int(),
+    unlinked_blobs: z.int(),
+    released_blobs: z.int(),
+    released_bytes: z.int(),
     waiting_blobs: z.int().describe("Deleted blobs that the grace period or a restore point still holds"),
     inherited_blobs: z.int().describe("Deleted blobs that stay because this cluster does not own the bucket"),
   });
@@ -38,7 +41,8 @@ export function adminRoutes(parent: FastifyInstance, deps: RouteDeps): void {
     },
   );
   const scrub = z.object({
-    ...{ blobs: z.int(), repaired: z.int() },
+    blobs: z.int(),
+    repaired: z.int(),
     missing: z.int().describe("Blocks that could not be repaired"),
     damaged: z.array(z.string()).describe("Digests of up to 100 blobs with such blocks"),
   });
@@ -68,7 +72,10 @@ function blockRoutes(parent: FastifyInstance, deps: RouteDeps): void {
     url: `${blocksPath}/:id/:hash`,
     config: {
       ...({ access: "admin", peers: true, unsignedBody: true, audited: false } as const),
-      ...{ always: true, anyRegion: true, untimed: true, bare: true },
+      always: true,
+      anyRegion: true,
+      untimed: true,
+      bare: true,
     },
     schema: {
       hide: true,

@@ -39,8 +39,12 @@ export function fileRoutes(parent: FastifyInstance, deps: RouteDeps): void {
     url: `${base}/:name`,
     config: { ...readConfig(deps), untimed: true, bare: true },
     schema: {
-      ...{ tags, summary: "Download a file", description: "Default: the newest version.", params: nameParams },
-      ...{ querystring: z.strictObject(selector).refine(selectsOne, oneSelector), response: fileResponses },
+      tags,
+      summary: "Download a file",
+      description: "Default: the newest version.",
+      params: nameParams,
+      querystring: z.strictObject(selector).refine(selectsOne, oneSelector),
+      response: fileResponses,
     },
     handler: async (request, reply) => {
       const [name, view] = [authorize(deps, request, "read"), views.open(reply)];
@@ -52,7 +56,9 @@ export function fileRoutes(parent: FastifyInstance, deps: RouteDeps): void {
     {
       config: { ...writeConfig, permission: "data:read" },
       schema: {
-        ...{ tags, summary: "Create a download URL that needs no credential", params: nameParams },
+        tags,
+        summary: "Create a download URL that needs no credential",
+        params: nameParams,
         description: "The URL works until it expires or the version is deleted, even if the credential is revoked.",
         body: z
           .strictObject({ ...selector, ttl: duration({ min: "1s", max: "7d" }).default("1h") })
@@ -79,7 +85,9 @@ export function fileRoutes(parent: FastifyInstance, deps: RouteDeps): void {
     url: `${base}/:name/-/blobs/:digest`,
     config: { access: "anyone", readsReplica: true, untimed: true, bare: true },
     schema: {
-      ...{ tags, summary: "Download a file with a signed URL", response: fileResponses },
+      tags,
+      summary: "Download a file with a signed URL",
+      response: fileResponses,
       params: z.object({ name: nameField, digest: digestField }),
       querystring: z.object({ version: versionField, expires: z.coerce.number().int(), signature: z.string() }),
     },

@@ -35,7 +35,8 @@ function repositoryRoutes(parent: FastifyInstance, deps: RouteDeps): void {
     {
       config: readConfig(deps),
       schema: {
-        ...{ tags, summary: "List repositories" },
+        tags,
+        summary: "List repositories",
         querystring: z.strictObject({
           prefix: cursorField.optional(),
           after: cursorField.optional(),
@@ -87,7 +88,10 @@ function versionRoutes(parent: FastifyInstance, deps: RouteDeps): void {
     {
       config,
       schema: {
-        ...{ tags, summary: "List versions, newest first", params: nameParams, response: { 200: page, ...problems } },
+        tags,
+        summary: "List versions, newest first",
+        params: nameParams,
+        response: { 200: page, ...problems },
         querystring: z.strictObject({ before: versionField.default(Number.MAX_SAFE_INTEGER), limit: limitField }),
       },
     },
@@ -146,7 +150,9 @@ function tagRoutes(parent: FastifyInstance, deps: RouteDeps): void {
     {
       config: readConfig(deps),
       schema: {
-        ...{ tags, summary: "List tags", params: nameParams },
+        tags,
+        summary: "List tags",
+        params: nameParams,
         querystring: z.strictObject({ after: cursorField.optional(), limit: limitField }),
         response: { 200: z.object({ tags: z.array(tagResponse), next: cursor }), ...problems },
       },
@@ -163,7 +169,9 @@ function tagRoutes(parent: FastifyInstance, deps: RouteDeps): void {
     {
       config: writeConfig,
       schema: {
-        ...{ ...change, summary: "Point a tag at a version", body: z.strictObject({ version: z.int().min(1) }) },
+        ...change,
+        summary: "Point a tag at a version",
+        body: z.strictObject({ version: z.int().min(1) }),
         response: { 200: tagResponse, ...problems, ...problemResponses(412) },
       },
     },

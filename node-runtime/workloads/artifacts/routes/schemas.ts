@@ -61,15 +61,15 @@ export function renderVersion(
   tagNames: readonly string[] = [],
 ): VersionResponse {
   return {
-    ...{
-      name,
-      version,
-      manifest: digest,
-      media_type: mediaType,
-      artifact_type: artifactType ?? null,
-      size: contentSize,
-    },
-    ...{ tags: [...tagNames], created_at: new Date(createdAt).toISOString(), created_by: createdBy },
+    name,
+    version,
+    manifest: digest,
+    media_type: mediaType,
+    artifact_type: artifactType ?? null,
+    size: contentSize,
+    tags: [...tagNames],
+    created_at: new Date(createdAt).toISOString(),
+    created_by: createdBy,
     file: file
       ? { digest: file.digest, size: file.size, media_type: file.mediaType, filename: file.filename ?? null }
       : null,

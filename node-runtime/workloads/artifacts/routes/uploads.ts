@@ -54,8 +54,13 @@ export function uploadRoutes(parent: FastifyInstance, deps: RouteDeps): void {
     {
       config: contentConfig,
       schema: {
-        ...{ tags, summary: "Upload a file as a new version", description: anyContent },
-        ...{ params: nameParams, querystring: fileQuery, headers: conditionHeaders, response: versionResponses },
+        tags,
+        summary: "Upload a file as a new version",
+        description: anyContent,
+        params: nameParams,
+        querystring: fileQuery,
+        headers: conditionHeaders,
+        response: versionResponses,
       },
     },
     async (request, reply) => {
@@ -82,7 +87,9 @@ export function uploadRoutes(parent: FastifyInstance, deps: RouteDeps): void {
     {
       config: writeConfig,
       schema: {
-        ...{ tags, summary: "Start a resumable upload", params: nameParams },
+        tags,
+        summary: "Start a resumable upload",
+        params: nameParams,
         querystring: z.strictObject({
           size: z.coerce.number().int().min(0).describe("Checked against the limits now").optional(),
         }),
@@ -110,7 +117,10 @@ export function uploadRoutes(parent: FastifyInstance, deps: RouteDeps): void {
     {
       config: contentConfig,
       schema: {
-        ...{ tags, summary: "Append to an upload", description: anyContent, params: uploadParams },
+        tags,
+        summary: "Append to an upload",
+        description: anyContent,
+        params: uploadParams,
         headers: z.looseObject({
           "upload-offset": z
             .string()
@@ -132,13 +142,13 @@ export function uploadRoutes(parent: FastifyInstance, deps: RouteDeps): void {
     {
       config: contentConfig,
       schema: {
-        ...{ tags, summary: "Complete an upload as a new version", params: uploadParams },
+        tags,
+        summary: "Complete an upload as a new version",
+        params: uploadParams,
         description: "Content-Type is that of the file. A body is appended first, and needs Upload-Offset.",
-        ...{
-          querystring: fileQuery,
-          headers: conditionHeaders,
-          response: { ...versionResponses, ...problemResponses(404, 409) },
-        },
+        querystring: fileQuery,
+        headers: conditionHeaders,
+        response: { ...versionResponses, ...problemResponses(404, 409) },
       },
     },
     async (request, reply) => {
@@ -193,7 +203,9 @@ async function createVersion(
     mediaTypePattern.test(given) && !given.endsWith("form-urlencoded") ? given : "application/octet-stream";
   const title = filename ?? name.slice(name.lastIndexOf("/") + 1);
   const document = {
-    ...{ schemaVersion: 2, mediaType: imageManifestType, artifactType: "application/vnd.quorumkit.file.v1" },
+    schemaVersion: 2,
+    mediaType: imageManifestType,
+    artifactType: "application/vnd.quorumkit.file.v1",
     config: emptyDescriptor,
     layers: [{ mediaType, digest: blob.digest, size: blob.size, annotations: { [titleAnnotation]: title } }],
     // The ID makes each upload a version of its own, even if the content is the same.
@@ -205,8 +217,12 @@ async function createVersion(
   const bytes = Buffer.from(JSON.stringify(document));
   await uploads.uploadSmall(name, emptyConfig, emptyDescriptor.digest);
   const pushed = await catalog.push(name, {
-    ...{ bytes, manifest: parseManifest(bytes, imageManifestType), digest: undefined, tags: [tag] },
-    ...{ condition: readCondition(request, undefined), author: request.holder },
+    bytes,
+    manifest: parseManifest(bytes, imageManifestType),
+    digest: undefined,
+    tags: [tag],
+    condition: readCondition(request, undefined),
+    author: request.holder,
   });
   const { digest, record } = pushed;
   const version = { digest, version: record.version ?? 0, createdAt: pushed.at, createdBy: request.holder };

@@ -170,7 +170,10 @@ test("lists cover the entire cluster, with the newest copy of each model", async
   assert.deepEqual(await get("/api/version"), { version: "0.9.6" });
   assert.equal((await fetch(`${gateway.url}/api/version`, { method: "HEAD" })).status, 200);
   assert.deepEqual(await get("/v1/models/hf.co/owner/model:Q4"), {
-    ...{ id: "hf.co/owner/model:Q4", object: "model", created: 1_775_001_600, owned_by: "owner" },
+    id: "hf.co/owner/model:Q4",
+    object: "model",
+    created: 1_775_001_600,
+    owned_by: "owner",
   });
   assert.equal((await get("/v1/models/tiny"))["id"], "tiny");
   gateway.fleet.backends = [];

@@ -98,7 +98,9 @@ async function handleUpload(deps: InferenceApiDeps, request: FastifyRequest, res
     method: "POST",
     path: `/api/blobs/${parseDigest(request)}`,
     contentType: "application/octet-stream",
-    ...{ accept: request.headers.accept, requestId: request.id, model: "" },
+    accept: request.headers.accept,
+    requestId: request.id,
+    model: "",
   } as const;
   // Each backend adds its listeners.
   source.setMaxListeners(0);

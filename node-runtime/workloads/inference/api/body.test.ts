@@ -16,7 +16,8 @@ test("joins a chunked body, and rejects an oversized Content-Length without wait
   assert.equal(server.seen[0]?.body, parts.join(""));
   response.resume();
   const large = requestHttp(`${gateway.url}/api/generate`, {
-    ...{ method: "POST", headers: { "content-length": String(1024 * 1024 * 1024) } },
+    method: "POST",
+    headers: { "content-length": String(1024 * 1024 * 1024) },
   });
   large.on("error", () => undefined);
   large.write("{");

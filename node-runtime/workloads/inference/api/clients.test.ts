@@ -7,7 +7,10 @@ import { backend, json, lines, startGateway, startStubBackend, type StubHandler 
 
 const generated = { model: "tiny", response: "Hello", done: true, prompt_eval_count: 1, eval_count: 1 };
 const chunk = (content: string) => ({
-  ...{ id: "chatcmpl-1", object: "chat.completion.chunk", created: 1, model: "tiny" },
+  id: "chatcmpl-1",
+  object: "chat.completion.chunk",
+  created: 1,
+  model: "tiny",
   choices: [{ index: 0, delta: { role: "assistant", content }, finish_reason: null }],
 });
 const events = (...values: unknown[]): StubHandler => {

@@ -71,15 +71,29 @@ const openAiMessage: FieldTable = { role: "string", content: "string or array", 
 
 /** Ollama reloads the model if one of these changes (server/sched.go). */
 const loadOptions: FieldTable = {
-  ...{ num_ctx: "number", num_batch: "number", num_gpu: "number", main_gpu: "number" },
-  ...{ use_mmap: "boolean", num_thread: "number" },
+  num_ctx: "number",
+  num_batch: "number",
+  num_gpu: "number",
+  main_gpu: "number",
+  use_mmap: "boolean",
+  num_thread: "number",
 };
 /** Ollama returns 500 for an invalid option, which looks like a server failure. */
 const options: FieldTable = {
   ...loadOptions,
-  ...{ num_keep: "number", seed: "number", num_predict: "number", top_k: "number", top_p: "number", min_p: "number" },
-  ...{ typical_p: "number", repeat_last_n: "number", temperature: "number", repeat_penalty: "number" },
-  ...{ presence_penalty: "number", frequency_penalty: "number", stop: "strings" },
+  num_keep: "number",
+  seed: "number",
+  num_predict: "number",
+  top_k: "number",
+  top_p: "number",
+  min_p: "number",
+  typical_p: "number",
+  repeat_last_n: "number",
+  temperature: "number",
+  repeat_penalty: "number",
+  presence_penalty: "number",
+  frequency_penalty: "number",
+  stop: "strings",
 };
 
 /** Returns the load options of a validated request as a canonical string. */
@@ -95,8 +109,15 @@ const common: FieldTable = { model: "string", keep_alive: "string or number", op
 const streaming: FieldTable = { stream: "boolean", _debug_render_only: "boolean" };
 /** Every route under `/v1` that generates text. Some servers convert strings to numbers, which would evade the output limit. */
 const generation: FieldTable = {
-  ...{ model: "string", ...streaming, n: "number", n_cmpl: "number", best_of: "number" },
-  ...{ max_tokens: "number", max_completion_tokens: "number", max_output_tokens: "number", n_predict: "number" },
+  model: "string",
+  ...streaming,
+  n: "number",
+  n_cmpl: "number",
+  best_of: "number",
+  max_tokens: "number",
+  max_completion_tokens: "number",
+  max_output_tokens: "number",
+  n_predict: "number",
 };
 
 export const fieldTables = {

@@ -90,7 +90,9 @@ function forward(deps: InferenceApiDeps, request: FastifyRequest, reply: Fastify
   const id = typeof requestId === "string" ? requestId : request.id;
   const { contentType, body } = getForwardedBody(request);
   const passage = new Passthrough({
-    ...{ client: deps.client, backend, reply },
+    client: deps.client,
+    backend,
+    reply,
     headers: (type) => [
       ...["content-type", type, "x-content-type-options", "nosniff", requestIdHeader, request.id],
       ...[loadHeader, String(slot?.load ?? backend.load)],

@@ -83,7 +83,9 @@ test("an interrupted forwarded stream ends with an error record, and a client di
   };
   const left = new AbortController();
   const response = await fetch(`${gateway.url}/api/chat`, {
-    ...{ method: "POST", body: JSON.stringify(chat), signal: left.signal },
+    method: "POST",
+    body: JSON.stringify(chat),
+    signal: left.signal,
   });
   assert.equal(response.status, 200);
   left.abort();

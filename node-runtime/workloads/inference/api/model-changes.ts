@@ -65,7 +65,9 @@ export class ModelChanges {
     this.#requirePlace(model);
     respond(request, reply, fields, (response) =>
       replaceModel(this.#deps, {
-        ...{ model, outgoing, response },
+        model,
+        outgoing,
+        response,
         origin: fields["insecure"] === true ? "insecure-registry" : "registry",
         chooseTargets: (inventories) => Promise.resolve(backendsForPull(inventories, model)),
       }),

@@ -90,8 +90,18 @@ test("a server with a key counts once, and only nodes without the key reach it t
 
 test("an announcement of an earlier release describes an Ollama in the first tier", () => {
   const record = {
-    ...{ node_id: "old", name: "local", url: "http://127.0.0.1:11434", via: "node", node_url: "http://old:8080" },
-    ...{ weight: 1, max_concurrent: 2, version: "0.9.6", healthy: true, reason: null, models: [], offers_blocks: true },
+    node_id: "old",
+    name: "local",
+    url: "http://127.0.0.1:11434",
+    via: "node",
+    node_url: "http://old:8080",
+    weight: 1,
+    max_concurrent: 2,
+    version: "0.9.6",
+    healthy: true,
+    reason: null,
+    models: [],
+    offers_blocks: true,
   };
   const { api, tier, filter } = parseAnnouncement(JSON.stringify(record))?.backend ?? assert.fail();
   assert.deepEqual([api, tier, filter], ["ollama", 1, undefined]);

@@ -134,7 +134,9 @@ describe("fleets on one store", () => {
       Object.assign(watched, { [method]: store[method].bind(store) });
     }
     const { fleet: one } = createFleet(test, watched, {
-      ...{ nodeId: "node-1", settings: settingsWith(standIn.url), leaseMilliseconds: 1_500 },
+      nodeId: "node-1",
+      settings: settingsWith(standIn.url),
+      leaseMilliseconds: 1_500,
     });
     const { fleet: two } = createFleet(test, store, { nodeId: "node-2", settings: () => none });
     await Promise.all([one.start(), two.start()]);
@@ -198,7 +200,11 @@ describe("a fleet", () => {
     const standIn = await startStubOllama(test);
     const fail = () => Promise.reject(new StoreUnavailableError("no quorum", "not-applied"));
     const store = {
-      ...{ range: fail, txn: fail, grantLease: fail, keepAliveLease: fail, revokeLease: fail },
+      range: fail,
+      txn: fail,
+      grantLease: fail,
+      keepAliveLease: fail,
+      revokeLease: fail,
       watch: () => {
         throw new StoreUnavailableError("no quorum", "not-applied");
       },

@@ -123,7 +123,10 @@ export class ClusterFleet implements LiveFleet {
       rebuild();
     };
     this.#local = new LocalBackends({
-      ...{ nodeId, settings, nodeUrl, fetchJson },
+      nodeId,
+      settings,
+      nodeUrl,
+      fetchJson,
       onChange: () => {
         this.#rebuild();
         this.#announcer.refresh();

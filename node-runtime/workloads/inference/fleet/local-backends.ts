@@ -223,7 +223,15 @@ export class LocalBackends {
     const { name, url, api, apiKey, tier, filter, weight, maxConcurrent, modelsDirectory } = settings;
     return {
       id: `${nodeId}/${name}`,
-      ...{ nodeId, name, url, api, nodeUrl, tier, filter, weight, maxConcurrent },
+      nodeId,
+      name,
+      url,
+      api,
+      nodeUrl,
+      tier,
+      filter,
+      weight,
+      maxConcurrent,
       // The key never leaves this node.
       via: apiKey !== undefined || isLoopback(new URL(url).hostname) ? "node" : "direct",
       ...state,

@@ -72,21 +72,19 @@ export function createModelManager(options: ModelManagerOptions): ModelManager {
   const offers = new BlockOffers({ localBackends, blocksDirectory });
   const metrics = registerCopyMetrics(options.metrics, () => replicator.wanted);
   const replicator = new ModelReplicator({
-    ...{
-      settings,
-      localBackends,
-      fleet,
-      client,
-      p2p,
-      p2pEnabled,
-      blocksDirectory,
-      records,
-      locks,
-      room: diskSpace,
-      offers,
-      log,
-      now,
-    },
+    settings,
+    localBackends,
+    fleet,
+    client,
+    p2p,
+    p2pEnabled,
+    blocksDirectory,
+    records,
+    locks,
+    room: diskSpace,
+    offers,
+    log,
+    now,
     metrics,
     ...(awaitMilliseconds === undefined ? {} : { awaitMilliseconds }),
     ...(retryMilliseconds === undefined ? {} : { retryMilliseconds }),
@@ -94,7 +92,11 @@ export function createModelManager(options: ModelManagerOptions): ModelManager {
   });
   const operations = new ModelOperations(client);
   const preloader = new Preloader({
-    ...{ settings, localBackends, fleet, log, now },
+    settings,
+    localBackends,
+    fleet,
+    log,
+    now,
     load: (...request) => operations.load(...request),
     ...(pauseMilliseconds === undefined ? {} : { pauseMilliseconds }),
   });

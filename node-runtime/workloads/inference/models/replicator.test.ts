@@ -73,7 +73,13 @@ async function prepare(t: TestContext, respond: (asked: RecordedRequest) => { st
     return Promise.resolve();
   };
   const replicator: ModelReplicator = new ModelReplicator({
-    ...{ fleet, blocksDirectory, records: changes, locks, room: diskSpace, offers, log },
+    fleet,
+    blocksDirectory,
+    records: changes,
+    locks,
+    room: diskSpace,
+    offers,
+    log,
     settings: () => testSettings({ pulls: { automatic: ["*"] } }),
     localBackends: () => own,
     client: new BackendClient(undefined),

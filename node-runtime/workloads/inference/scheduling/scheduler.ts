@@ -260,8 +260,15 @@ export class RequestScheduler implements StoppableScheduler {
         Math.max(0, timeout - request.waited),
       );
       const waiter: Waiter = {
-        ...{ model: request.model, priority: request.priority, picky: request.exclude.size > 0 },
-        ...{ request, since: now() - request.waited, resolve, reject, onAbort, timer },
+        model: request.model,
+        priority: request.priority,
+        picky: request.exclude.size > 0,
+        request,
+        since: now() - request.waited,
+        resolve,
+        reject,
+        onAbort,
+        timer,
       };
       this.#queue.add(waiter);
       request.signal.addEventListener("abort", onAbort, { once: true });

@@ -111,18 +111,40 @@ export function backend(fields: Partial<Backend> & { url: string }): Backend {
   const nodeId = fields.nodeId ?? "node-1";
   const name = fields.name ?? "local";
   return {
-    ...{ id: `${nodeId}/${name}`, nodeId, name, via: "direct", nodeUrl: "http://127.0.0.1:1", weight: 1 },
-    ...{ maxConcurrent: 1_000, version: "0.9.6", healthy: true, reason: null, models: [fakeCopy("tiny:latest")] },
-    ...{ offersBlocks: false, local: true, draining: false, inFlight: 0, load: 0, latencyMilliseconds: null },
-    ...{ api: "ollama", tier: 1, breaker: "closed", warmth: 1 },
+    id: `${nodeId}/${name}`,
+    nodeId,
+    name,
+    via: "direct",
+    nodeUrl: "http://127.0.0.1:1",
+    weight: 1,
+    maxConcurrent: 1_000,
+    version: "0.9.6",
+    healthy: true,
+    reason: null,
+    models: [fakeCopy("tiny:latest")],
+    offersBlocks: false,
+    local: true,
+    draining: false,
+    inFlight: 0,
+    load: 0,
+    latencyMilliseconds: null,
+    api: "ollama",
+    tier: 1,
+    breaker: "closed",
+    warmth: 1,
     ...fields,
   };
 }
 
 export function fakeCopy(name: string, fields: Partial<Backend["models"][number]> = {}): Backend["models"][number] {
   return {
-    ...{ name, digest: "a".repeat(64), sizeBytes: 42, modifiedAt: "2026-03-01T10:00:00Z" },
-    ...{ details: { format: "gguf", family: "llama" }, loaded: null, ...fields },
+    name,
+    digest: "a".repeat(64),
+    sizeBytes: 42,
+    modifiedAt: "2026-03-01T10:00:00Z",
+    details: { format: "gguf", family: "llama" },
+    loaded: null,
+    ...fields,
   };
 }
 
@@ -269,7 +291,10 @@ export async function startGateway(test: Pick<TestContext, "after">, options: Ga
   const credentials = { adminToken: config.security.adminToken, apiKeys: config.security.apiKeys };
   const noop = (): void => undefined;
   const deps = {
-    ...{ quotas, now, config: { current: config }, log },
+    quotas,
+    now,
+    config: { current: config },
+    log,
     meter: { recordStart: noop, recordEnd: noop, recordResponse: noop },
     load: { recordResponse: noop },
     state: {
@@ -291,7 +316,13 @@ export async function startGateway(test: Pick<TestContext, "after">, options: Ga
   let entered = 0;
   const client = new BackendClient(signer === undefined ? undefined : peerTransport(signer));
   registerInferenceApi(app, {
-    ...{ nodeId, scheduler, fleet, metrics: requests, quotas, log, now },
+    nodeId,
+    scheduler,
+    fleet,
+    metrics: requests,
+    quotas,
+    log,
+    now,
     settings: liveSettings(() => config, inferenceSettings),
     client,
     usage: { record: noop },

@@ -10,7 +10,9 @@ import { usageResponse } from "./route.ts";
 
 const adminToken = "admin-token-4f1d0c7be2a95836";
 const apiKey = (name: string, tokensPerDay?: number) => ({
-  ...{ name, key: `sk-${name}-0123456789abcdef`, permissions: ["data:inference", "data:read"] },
+  name,
+  key: `sk-${name}-0123456789abcdef`,
+  permissions: ["data:inference", "data:read"],
   ...(tokensPerDay === undefined ? {} : { quotas: { tokens_per_day: tokensPerDay } }),
 });
 
@@ -47,7 +49,9 @@ test("reports each key's usage and remaining quota, across a restart and config 
   const twice = { requests: 2, input_tokens: 2_400, output_tokens: 68 };
   assert.deepEqual(usageResponse.parse((await get("?key=Limited")).body).keys, [
     {
-      ...{ name: "Limited", configured: true, today: twice },
+      name: "Limited",
+      configured: true,
+      today: twice,
       quota: { tokens_per_day: 100_000, remaining: 97_532, resets_at: "2026-03-12T00:00:00.000Z" },
       total: { requests: 3, input_tokens: 3_600, output_tokens: 102 },
       days: [

@@ -56,7 +56,11 @@ export class CollectionIndex {
   stats(): CollectionStats {
     const { documents, vectors, bytes } = this.table.counts;
     return {
-      ...{ collection: this.collection, documents, vectors, storedBytes: bytes, memoryBytes: this.neededMemory },
+      collection: this.collection,
+      documents,
+      vectors,
+      storedBytes: bytes,
+      memoryBytes: this.neededMemory,
       backlog: this.#wantsGraph() ? Math.max(0, vectors - (this.graph?.size ?? 0)) : 0,
       rebuilding: this.#replacement !== undefined,
     };

@@ -89,7 +89,10 @@ export function collectionRoutes(parent: FastifyInstance, { collections, barrier
     `${base}/:name`,
     {
       schema: {
-        ...{ tags, summary: "Get a collection", params, querystring },
+        tags,
+        summary: "Get a collection",
+        params,
+        querystring,
         response: { 200: collectionResponse, ...problemResponses(400, 404, 503) },
       },
     },
@@ -103,7 +106,9 @@ export function collectionRoutes(parent: FastifyInstance, { collections, barrier
     `${base}/:name`,
     {
       schema: {
-        ...{ tags, summary: "Delete a collection and its documents", params },
+        tags,
+        summary: "Delete a collection and its documents",
+        params,
         response: { 200: z.object({ deleted: z.string() }), ...problemResponses(400, 404, 503) },
       },
     },

@@ -29,7 +29,10 @@ export function searchRoutes(parent: FastifyInstance, { searcher }: common.Vecto
         config: { permission: "search:execute", quota: "searches", bare: true, audited: false },
         validatorCompiler: common.skipBodyValidation,
         schema: {
-          ...{ tags: common.tags, summary, querystring: common.readQuery, body: searchBodies[metadataField] },
+          tags: common.tags,
+          summary,
+          querystring: common.readQuery,
+          body: searchBodies[metadataField],
           response: { 200: response, ...problemResponses(400, 404, 409, 413, 429, 502, 503, 504) },
         },
       },

@@ -91,7 +91,9 @@ export function writeRoutes(parent: FastifyInstance, { settings, parser, writer 
       `/api/v1/${kind}s/:id`,
       {
         schema: {
-          ...{ tags, summary: "Delete a document", params: z.object({ id: fields.documentId }) },
+          tags,
+          summary: "Delete a document",
+          params: z.object({ id: fields.documentId }),
           querystring: collectionQuery,
           response: { 200: deleteResponse, ...problemResponses(400, 404, 503) },
         },
@@ -108,7 +110,10 @@ export function writeRoutes(parent: FastifyInstance, { settings, parser, writer 
   app.post(
     "/api/v1/documents/batch",
     {
-      ...{ bodyLimit, config: { ...config, untimed: true }, validatorCompiler, onRequest: admission.hook(true) },
+      bodyLimit,
+      config: { ...config, untimed: true },
+      validatorCompiler,
+      onRequest: admission.hook(true),
       preParsing: bodies.streamBatch,
       schema: {
         tags,

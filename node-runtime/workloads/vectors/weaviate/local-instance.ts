@@ -198,7 +198,11 @@ export class LocalInstance {
       const isRegistered = mirror.secret === secret;
       if (isRegistered) await recordCrashIfUnclean(mirror, name, directory);
       const launch: Launch = {
-        ...{ name, address, secret, directory, memoryLimit: settings().weaviate.memoryLimit },
+        name,
+        address,
+        secret,
+        directory,
+        memoryLimit: settings().weaviate.memoryLimit,
         peers: isRegistered
           ? [...mirror.instances.values()].filter((each) => each.name !== name && each.state !== "retired")
           : [],

@@ -205,8 +205,12 @@ export class ObjectStore {
    */
   async *scan(uid: string, through?: WeaviateClient): AsyncGenerator<Version[], void> {
     const request: SearchRequest = {
-      ...{ collection: toClassName(uid), consistency_level: "ONE", uses_127_api: true, limit: objectsPerCall },
-      ...{ properties: { non_ref_properties: ["key"] }, metadata: { uuid: true } },
+      collection: toClassName(uid),
+      consistency_level: "ONE",
+      uses_127_api: true,
+      limit: objectsPerCall,
+      properties: { non_ref_properties: ["key"] },
+      metadata: { uuid: true },
     };
     for (let after = "00000000-0000-0000-0000-000000000000"; ;) {
       const page = { ...request, after };

@@ -15,7 +15,10 @@ export async function isReachable(
   vector: Float32Array,
 ): Promise<boolean> {
   const request = {
-    ...{ collection: toClassName(uid), consistency_level: "ONE" as const, uses_127_api: true, limit },
+    collection: toClassName(uid),
+    consistency_level: "ONE" as const,
+    uses_127_api: true,
+    limit,
     near_vector: { vector_bytes: toBytes(vector) },
     properties: { non_ref_properties: ["vectors"] },
     metadata: { uuid: true, distance: true },

@@ -36,7 +36,9 @@ export async function describeShards(
           ? "degraded"
           : "ready";
       return {
-        ...{ collection: collection.name, shard: at, status: up === 0 ? "unavailable" : status },
+        collection: collection.name,
+        shard: at,
+        status: up === 0 ? "unavailable" : status,
         ...(own.length === 1
           ? { documents, vectors, size_bytes: storedBytes }
           : { documents: Math.max(0, ...counts), vectors: null, size_bytes: null }),

@@ -64,9 +64,21 @@ export function modelCopy(name: string, loaded = false): ModelCopy {
 export function announcedBackend(id: string, overrides: Partial<AnnouncedBackend> = {}): AnnouncedBackend {
   const [nodeId = "", name = ""] = id.split("/");
   return {
-    ...{ id, nodeId, name, url: "http://127.0.0.1:11434", via: "node", nodeUrl: `http://${nodeId}:8080` },
-    ...{ weight: 1, maxConcurrent: 4, version: "0.9.6", healthy: true, reason: null, offersBlocks: false },
-    ...{ api: "ollama", tier: 1, models: [modelCopy("llama3:latest")] },
+    id,
+    nodeId,
+    name,
+    url: "http://127.0.0.1:11434",
+    via: "node",
+    nodeUrl: `http://${nodeId}:8080`,
+    weight: 1,
+    maxConcurrent: 4,
+    version: "0.9.6",
+    healthy: true,
+    reason: null,
+    offersBlocks: false,
+    api: "ollama",
+    tier: 1,
+    models: [modelCopy("llama3:latest")],
     ...overrides,
   };
 }
@@ -160,7 +172,11 @@ export async function startStubOllama(
 /** Returns a model entry for /api/tags. */
 export function tagEntry(name: string): Record<string, unknown> {
   return {
-    ...{ name, model: name, digest: "b".repeat(64), size: 475_000, modified_at: "2026-01-01T00:00:00Z" },
+    name,
+    model: name,
+    digest: "b".repeat(64),
+    size: 475_000,
+    modified_at: "2026-01-01T00:00:00Z",
     details: { family: "llama" },
   };
 }
@@ -184,7 +200,11 @@ export function createFleet(
   const fleet = new ClusterFleet({
     now: Date.now,
     fetchJson: jsonFetcher(client),
-    ...{ nodeId, store, metrics, nodeUrl: () => `http://${nodeId}:8080`, log: pino({ level: "silent" }) },
+    nodeId,
+    store,
+    metrics,
+    nodeUrl: () => `http://${nodeId}:8080`,
+    log: pino({ level: "silent" }),
     ...rest,
     ...(probeThroughNode === undefined ? {} : { probeThroughNode }),
   });
