@@ -64,8 +64,8 @@ test("the bundle is one folder without node_modules, and has its package's versi
   assert.ok(bundle.bytes < 24_000_000, `${bundle.bytes} bytes`);
 });
 
-test("the bundle leaves out the parts of zod and undici that no node uses", () => {
-  const unused = /node_modules\/(zod\/v4\/locales\/(?!en\.js)|undici\/(index\.js|lib\/(milo|mock|cache)\/))/;
+test("the bundle leaves out zod's other locales", () => {
+  const unused = /node_modules\/zod\/v4\/locales\/(?!en\.js)/;
   assert.deepEqual(
     bundle.inputs.filter((input) => unused.test(input)),
     [],

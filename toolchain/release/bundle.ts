@@ -7,7 +7,6 @@ import { chmodSync, cpSync, readdirSync, readFileSync, rmSync, statSync, writeFi
 import { dirname, extname, join, relative, sep } from "node:path";
 import process from "node:process";
 import { build, type Plugin } from "esbuild";
-import { leanImports, readWithLeanImports } from "./lean-imports.ts";
 import { copyNativeAddons, findNativeAddons, relocateNativeAddons } from "./native-addons.ts";
 import { preserveImportMeta, bundlePreamble } from "./import-meta.ts";
 
@@ -42,7 +41,7 @@ export interface RuntimeBundle {
 export async function bundleRuntime(directory: string = defaultOutput): Promise<RuntimeBundle> {
   rmSync(directory, { recursive: true, force: true });
   const addons = findNativeAddons(source);
-  const plugins = [preserveImportMeta(source, readWithLeanImports), leanImports, relocateNativeAddons(addons)];
+  const plugins = [preserveImportMeta(source), relocateNativeAddons(addons)];
   const inputs = new Set<string>();
   for (const [top, files] of Map.groupBy(Object.entries(entries), ([, to]) => dirname(to))) {
     for (const input of await bundleFolder(top, files, directory, plugins)) inputs.add(input);

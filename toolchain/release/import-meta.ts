@@ -23,15 +23,15 @@ export function bundlePreamble(pathToRoot: string): string {
 }
 
 /** Replaces `import.meta` paths in the modules under `source` with their original locations. */
-export function preserveImportMeta(source: string, read = (path: string) => readFileSync(path, "utf8")): Plugin {
+export function preserveImportMeta(source: string): Plugin {
   return {
-    name: "keep-places",
+    name: "preserve-import-meta",
     setup(builder) {
       builder.onLoad({ filter: /\.ts$/ }, ({ path }) => {
         const modulePath = relative(source, path).replaceAll(sep, "/");
         if (modulePath.startsWith("..") || modulePath.includes("node_modules/")) return undefined;
         const urlExpression = (name: string) => `new URL(${JSON.stringify(name)}, bundleRoot)`;
-        const contents = read(path)
+        const contents = readFileSync(path, "utf8")
           .replaceAll("import.meta.url", `${urlExpression(modulePath.replace(/\.ts$/, ".js"))}.href`)
           .replaceAll("import.meta.dirname", `bundlePathOf(${urlExpression(dirname(modulePath))})`);
         return { contents, loader: "ts" };
