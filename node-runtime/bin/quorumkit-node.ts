@@ -6,10 +6,9 @@ if (major < 24) {
   process.stderr.write(`quorumkit-node: requires Node.js 24 or later, found ${process.version}\n`);
   process.exitCode = 1;
 } else {
-  const { reexecWithTuning, allocateBallast, useCompileCache, keepTicksFast } = await import("../cli/tuned-process.ts");
+  const { reexecWithTuning, useCompileCache, keepTicksFast } = await import("../cli/tuned-process.ts");
   if (args[0] === "start") {
     reexecWithTuning(args);
-    allocateBallast(args);
     keepTicksFast();
   }
   useCompileCache();

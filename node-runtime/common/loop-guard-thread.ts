@@ -7,9 +7,6 @@ const { beats, beatMilliseconds, limitMilliseconds } = workerData as LoopGuardDa
 let lastBeat = -1;
 let missedBeats = 0;
 
-// This thread allocates too little for V8 ever to collect its startup garbage (measured: 4 MB).
-globalThis.gc?.({ type: "major", execution: "sync", flavor: "last-resort" });
-
 // Counts heartbeats instead of elapsed time, because this thread also pauses while the host is suspended.
 setInterval(() => {
   const now = Atomics.load(beats, 0);
