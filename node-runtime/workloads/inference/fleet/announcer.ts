@@ -1,11 +1,9 @@
 /** Announces this node's backends in the store, under a lease that expires when the node goes down. */
-import type { Logger } from "pino";
 import { z } from "zod";
 import { parseJson } from "@quorumkit/schema/internal/kit/json.ts";
-import { RenewableLease } from "../../../cluster/renewable-lease.ts";
-import { Loop } from "../../../common/loop.ts";
-import type { LeaseId, Operation, Store } from "../../../store/store.ts";
+import { LeasePublisher } from "../../../cluster/lease-publisher.ts";
 import type { AnnouncedBackend, ModelCopy } from "../types.ts";
+import type { FleetOptions } from "./fleet.ts";
 
 // `inference/backends/<node id>/<name>` holds a backend's announcement as JSON.
 
@@ -63,7 +61,7 @@ function withExtra(extra: ModelCopy["extra"]): Pick<ModelCopy, "extra"> {
   return extra === undefined ? {} : { extra };
 }
 
-function serializeAnnouncement(backend: AnnouncedBackend, leaving = false): string {
+function serializeAnnouncement(backend: AnnouncedBackend, leaving: boolean): string {
   const { runners } = backend;
   const body: AnnouncementRecord = {
     node_id: backend.nodeId,
@@ -155,111 +153,24 @@ function withoutExpiry(text: string): string {
   return text.replace(/"expires_at":"[^"]*"/g, "");
 }
 
-const defaultTtlMilliseconds = 15_000;
 /** Minimum interval between writes if only the expiry times of loaded models have changed. */
 const expiryRefreshMilliseconds = 60_000;
 
-interface AnnouncerOptions {
-  store: Pick<Store, "grantLease" | "keepAliveLease" | "revokeLease" | "txn">;
-  backends: () => readonly AnnouncedBackend[];
-  now: () => number;
-  log: Pick<Logger, "warn" | "info">;
-  /** How long other nodes consider this node up after its last renewal. Default 15 s. */
-  ttlMilliseconds?: number;
-}
+const messages = {
+  expired:
+    "the lease of the announced model servers expired: the node was partitioned or stalled for longer than its TTL",
+  publishFailed: "cannot announce the model servers; other nodes use the last known state",
+  revokeFailed: "cannot revoke the lease of the announced model servers; it will expire",
+};
 
-export class Announcer {
-  readonly #options: AnnouncerOptions;
-  readonly #ttl: number;
-  #loop: Loop | undefined;
-  #flushed: PromiseWithResolvers<undefined> | undefined;
-  readonly #lease: RenewableLease;
-  readonly #written = new Map<string, { text: string; at: number }>();
-
-  constructor(options: AnnouncerOptions) {
-    this.#options = options;
-    this.#ttl = options.ttlMilliseconds ?? defaultTtlMilliseconds;
-    const { store, log } = options;
-    const onLost = (): void => {
-      log.warn(
-        "the lease of the announced model servers expired: the node was partitioned or stalled for longer than its TTL",
-      );
-    };
-    this.#lease = new RenewableLease({ store, ttlMilliseconds: this.#ttl, onLost });
-  }
-
-  start(): void {
-    const { log } = this.#options;
-    this.#loop ??= new Loop({
-      round: () => this.#round(),
-      onError: (error, consecutiveFailures) => {
-        if (consecutiveFailures === 1)
-          log.warn({ err: error }, "cannot announce the model servers; other nodes use the last known state");
-      },
-    });
-  }
-
-  /** Announces changes now rather than at the next renewal. */
-  refresh(): void {
-    this.#loop?.wake();
-  }
-
-  /** Like {@link refresh}, and resolves after the write. It stays pending if the write fails. */
-  flush(): Promise<void> {
-    this.#flushed ??= Promise.withResolvers();
-    this.refresh();
-    return this.#flushed.promise;
-  }
-
-  /** Marks the backends as leaving, then removes the announcements. */
-  async withdraw(): Promise<void> {
-    await this.#loop?.close();
-    this.#loop = undefined;
-    const ids = [...this.#written.keys()];
-    this.#written.clear();
-    const { backends, log } = this.#options;
-    try {
-      await this.#lease.release(async (lease) => {
-        const leaving = backends().filter(({ id }) => ids.includes(id));
-        await this.#write(leaving.map((backend) => put(backend.id, serializeAnnouncement(backend, true), lease)));
-      });
-    } catch (error) {
-      log.info({ err: error }, "cannot revoke the lease of the announced model servers; it will expire");
-    }
-  }
-
-  async #round(): Promise<number> {
-    const { id: lease, isNew } = await this.#lease.renew();
-    if (isNew) this.#written.clear();
-    const flushed = this.#flushed;
-    this.#flushed = undefined;
-    const now = this.#options.now();
-    const texts = new Map(this.#options.backends().map((backend) => [backend.id, serializeAnnouncement(backend)]));
-    const stale = [...texts].filter(([id, text]) => this.#isStale(id, text, now));
-    const gone = [...this.#written.keys()].filter((id) => !texts.has(id));
-    await this.#write([
-      ...stale.map(([id, text]) => put(id, text, lease)),
-      ...gone.map((id): Operation => ({ operation: "delete", key: backendsPrefix + id })),
-    ]);
-    for (const [id, text] of stale) this.#written.set(id, { text, at: now });
-    for (const id of gone) this.#written.delete(id);
-    flushed?.resolve(undefined);
-    return this.#ttl / 3;
-  }
-
-  #isStale(id: string, text: string, now: number): boolean {
-    const written = this.#written.get(id);
-    if (written === undefined) return true;
-    if (text === written.text) return false;
-    return now - written.at >= expiryRefreshMilliseconds || withoutExpiry(text) !== withoutExpiry(written.text);
-  }
-
-  /** Uses one transaction per operation, because together they may exceed the size limit. */
-  async #write(operations: readonly Operation[]): Promise<void> {
-    for (const operation of operations) await this.#options.store.txn({ then: [operation] });
-  }
-}
-
-function put(id: string, value: string, lease: LeaseId): Operation {
-  return { operation: "put", key: backendsPrefix + id, value, lease };
+export function createAnnouncer(options: FleetOptions, backends: () => readonly AnnouncedBackend[]): LeasePublisher {
+  return new LeasePublisher({
+    ...options,
+    messages,
+    ttlMilliseconds: options.leaseMilliseconds ?? 15_000,
+    getValues: (leaving) =>
+      new Map(backends().map((backend) => [backendsPrefix + backend.id, serializeAnnouncement(backend, leaving)])),
+    canDefer: (value, published, age) =>
+      age < expiryRefreshMilliseconds && withoutExpiry(value) === withoutExpiry(published),
+  });
 }

@@ -1,18 +1,19 @@
 /** All backends of the cluster: local ones, those that other nodes announce, and what this node observes by calling them. */
 import { setTimeout as delay } from "node:timers/promises";
 import type { Logger } from "pino";
+import type { LeasePublisher } from "../../../cluster/lease-publisher.ts";
 import type { Metrics } from "../../../metrics/metrics.ts";
 import type { Store } from "../../../store/store.ts";
 import { modelKey } from "../model-name.ts";
 import type { ModelRecords } from "../models/records.ts";
 import type { InferenceSettings } from "../settings.ts";
 import type { AnnouncedBackend, Backend, BackendId, Fleet, ModelCopy, Outcome, Runner } from "../types.ts";
-import { Announcer } from "./announcer.ts";
+import { registerFleetMetrics } from "../metrics.ts";
+import { createAnnouncer } from "./announcer.ts";
 import { BreakerProber } from "./breaker-prober.ts";
 import { fetchBackendStatus, checkUp, type FetchJson } from "./health-checks.ts";
 import { type CatalogEntry, buildCatalog } from "./catalog.ts";
 import { BackendDirectory, DrainRegistry, mergeBackends } from "./directory.ts";
-import { registerFleetMetrics } from "../metrics.ts";
 import type { GpuHistory } from "./gpu.ts";
 import { LiveBackend, type BackendEvents } from "./live-backend.ts";
 import { LocalBackends } from "./local-backends.ts";
@@ -88,7 +89,7 @@ export interface LiveFleet extends Fleet {
 export class ClusterFleet implements LiveFleet {
   readonly #options: FleetOptions;
   readonly #local: LocalBackends;
-  readonly #announcer: Announcer;
+  readonly #announcer: LeasePublisher;
   readonly #directory: BackendDirectory;
   readonly #drains: DrainRegistry;
   readonly #prober: BreakerProber;
@@ -134,8 +135,7 @@ export class ClusterFleet implements LiveFleet {
       gpuHistory: options.gpuHistory,
       onLoads: registerFleetMetrics(metrics, this),
     });
-    const leaseOption = options.leaseMilliseconds === undefined ? {} : { ttlMilliseconds: options.leaseMilliseconds };
-    this.#announcer = new Announcer({ store, backends: () => this.#getAnnouncements(), now, log, ...leaseOption });
+    this.#announcer = createAnnouncer(options, () => this.#getAnnouncements());
     this.#directory = new BackendDirectory({ store, nodeId, now, onChange: settled, onError });
     this.#drains = new DrainRegistry({ store, now, onChange: rebuild, onError });
     options.records?.onChange(rebuild);
