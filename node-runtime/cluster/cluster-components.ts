@@ -2,6 +2,7 @@
 import type { Logger } from "pino";
 import type { MemberMonitor } from "../store/etcd/monitor.ts";
 import type { Store } from "../store/store.ts";
+import { Loop } from "../common/loop.ts";
 import { ClockSkewMonitor, type QueryPeerClock } from "./clock-skew.ts";
 import { type EtcdAdmin, MemberDirectory } from "./membership/etcd-admin.ts";
 import { EventRecorder, EventLog } from "./events/event-log.ts";
@@ -9,7 +10,6 @@ import { ElectionRecorder } from "./events/elections.ts";
 import { toPresenceEvent, RosterReconciler } from "./events/roster.ts";
 import { IntegrityChecker } from "./integrity.ts";
 import { admittedPrefix, nodesPrefix } from "./keys.ts";
-import { Loop } from "../common/loop.ts";
 import { Admissions, LearnerPromoter } from "./membership/learners.ts";
 import { LostMembers, type LostMembersOptions } from "./membership/lost-members.ts";
 import { LeadershipTransferer } from "./membership/leadership.ts";
@@ -54,7 +54,7 @@ export interface ClusterTiming {
   /** Default 10 s. */
   presenceTtlMilliseconds: number;
   /** How often every node polls all members. Default 5 s. */
-  rollCallMilliseconds: number;
+  pollIntervalMilliseconds: number;
   /** How long other nodes wait before writing an event on the leader's behalf. Default 5 s. */
   graceMilliseconds: number;
   /** How often the leader compares the states of the members. Default 10 min. */
@@ -64,12 +64,12 @@ export interface ClusterTiming {
   /** How often the leader checks for learners. Default 500 ms while there are any, otherwise 5 s. */
   promotion: { idle: number; learning: number };
   /** When a member is considered lost. Default: after 10 s without a response, at most once a minute. */
-  lost: Pick<LostMembersOptions, "silenceMilliseconds" | "pauseMilliseconds">;
+  lost: Pick<LostMembersOptions, "unresponsiveMilliseconds" | "cooldownMilliseconds">;
 }
 
 const defaultTiming: ClusterTiming = {
   presenceTtlMilliseconds: 10_000,
-  rollCallMilliseconds: 5_000,
+  pollIntervalMilliseconds: 5_000,
   graceMilliseconds: 5_000,
   integrityMilliseconds: 600_000,
   rosterMilliseconds: 2_000,
@@ -100,18 +100,18 @@ export function createClusterComponents(options: EtcdClusterOptions) {
   const getNodeId = (memberId: string): string =>
     directory.current?.members.find(({ id }) => id === memberId)?.nodeId ?? `member-${formatEtcdId(memberId)}`;
   const clients = new MemberClients({ open: options.openClient });
-  const rollCaller = new MemberStatusPoller({ directory, clients, now });
-  const isCoordinator = (): boolean => {
+  const poller = new MemberStatusPoller({ directory, clients, now });
+  const isEventWriter = (): boolean => {
     if (kind === "gateway") return false;
     if (kind === "external") return [...presence.values.keys()].sort()[0] === nodeId;
     const view = monitor.current;
     return view !== undefined && view.leaderId === view.memberId;
   };
   const events = new EventLog({ store });
-  const chronicle = new EventRecorder({
+  const recorder = new EventRecorder({
     log: events,
     logger,
-    isCoordinator,
+    isEventWriter,
     graceMilliseconds: timing.graceMilliseconds,
   });
   const presence: PrefixMirror<PresenceRecord> = new PrefixMirror({
@@ -122,7 +122,7 @@ export function createClusterComponents(options: EtcdClusterOptions) {
       failures.observe(change);
       if (change.before === undefined) clocks?.wake();
       const pending = toPresenceEvent(change, { nodeId, at: new Date(now()) });
-      if (pending !== undefined && kind !== "gateway") chronicle.enqueue(pending);
+      if (pending !== undefined && kind !== "gateway") recorder.enqueue(pending);
       promoter.wake();
     },
     onError,
@@ -139,7 +139,7 @@ export function createClusterComponents(options: EtcdClusterOptions) {
           queryClock: options.queryClock,
           now: options.now,
         });
-  const keeper = new PresencePublisher({
+  const publisher = new PresencePublisher({
     store,
     nodeId,
     getPresence: options.getPresence,
@@ -156,7 +156,7 @@ export function createClusterComponents(options: EtcdClusterOptions) {
       return getNodeId(memberId);
     },
     now,
-    chronicle: kind === "gateway" ? { enqueue: () => undefined } : chronicle,
+    recorder: kind === "gateway" ? { enqueue: () => undefined } : recorder,
     ownMember: kind === "member",
   });
   const roster = new RosterReconciler({
@@ -165,23 +165,23 @@ export function createClusterComponents(options: EtcdClusterOptions) {
     store,
     events,
     nodeId,
-    isCoordinator,
+    isEventWriter,
     logger,
     now,
     intervalMilliseconds: timing.rosterMilliseconds,
   });
-  const integrity = new IntegrityChecker({ client, rollCaller, clients, nodeId, events, chronicle, logger, now });
-  const leadership = new LeadershipTransferer({ nodeId, store, clients, rollCaller, monitor, now, beforeTransfer });
+  const integrity = new IntegrityChecker({ client, poller, clients, nodeId, events, recorder, logger, now });
+  const leadership = new LeadershipTransferer({ nodeId, store, clients, poller, monitor, now, beforeTransfer });
   const admissions = new Admissions(store, now);
   const removal = new MemberRemover({
     nodeId,
     client,
     clients,
     directory,
-    rollCaller,
+    poller,
     leadership,
     admissions,
-    presence: keeper,
+    presence: publisher,
     drain: options.drain,
   });
   const onChange = (): void => {
@@ -196,10 +196,10 @@ export function createClusterComponents(options: EtcdClusterOptions) {
     nodeId,
     client,
     directory,
-    rollCaller,
+    poller,
     store,
     events,
-    isLeader: () => kind === "member" && isCoordinator(),
+    isLeader: () => kind === "member" && isEventWriter(),
     isPresent: (id) => presence.values.has(id),
     logger,
     onChange,
@@ -210,7 +210,7 @@ export function createClusterComponents(options: EtcdClusterOptions) {
     nodeId,
     client,
     directory,
-    rollCaller,
+    poller,
     leadership,
     removal,
     admissions,
@@ -219,18 +219,18 @@ export function createClusterComponents(options: EtcdClusterOptions) {
   const promoter = new LearnerPromoter({
     client,
     directory,
-    rollCaller,
+    poller,
     admissions,
     removal,
-    isCoordinator: () => kind === "member" && isCoordinator(),
+    isEventWriter: () => kind === "member" && isEventWriter(),
     logger,
     onChange,
     intervalMilliseconds: timing.promotion,
   });
   const memberPollLoop = new Loop({
     round: async () => {
-      await rollCaller.poll();
-      return timing.rollCallMilliseconds;
+      await poller.poll();
+      return timing.pollIntervalMilliseconds;
     },
     onError: (error, consecutiveFailures) => {
       if (consecutiveFailures === 1) logger.warn({ err: error }, "cannot poll the members");
@@ -240,7 +240,7 @@ export function createClusterComponents(options: EtcdClusterOptions) {
   const integrityLoop = new Loop({
     round: async () => {
       // Skip the first round: there is nothing new to compare at startup.
-      if (!startingUp && isCoordinator()) await integrity.check();
+      if (!startingUp && isEventWriter()) await integrity.check();
       startingUp = false;
       return timing.integrityMilliseconds;
     },
@@ -251,12 +251,12 @@ export function createClusterComponents(options: EtcdClusterOptions) {
   const unsubscribe = monitor.subscribe(() => {
     for (const component of [promoter, roster, memberPollLoop]) component.wake();
   });
-  keeper.start();
+  publisher.start();
   const close = async (): Promise<void> => {
     unsubscribe();
     elections.close();
-    await keeper.withdraw();
-    const components = [promoter, roster, memberPollLoop, integrityLoop, chronicle, presence, admitted];
+    await publisher.withdraw();
+    const components = [promoter, roster, memberPollLoop, integrityLoop, recorder, presence, admitted];
     await Promise.all([...components, ...(clocks === undefined ? [] : [clocks])].map((component) => component.close()));
     clients.close();
   };
@@ -266,10 +266,10 @@ export function createClusterComponents(options: EtcdClusterOptions) {
     directory,
     nodeOf: getNodeId,
     clients,
-    rollCaller,
+    poller,
     events,
-    chronicle,
-    keeper,
+    recorder,
+    publisher,
     elections,
     failures,
     clocks,

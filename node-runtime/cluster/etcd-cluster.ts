@@ -30,7 +30,7 @@ export class EtcdCluster implements Cluster {
   static async start(options: EtcdClusterOptions): Promise<EtcdCluster> {
     const cluster = new EtcdCluster(options);
     const { presence, admitted } = cluster.#components;
-    await Promise.all([presence.ready, admitted.ready, cluster.#components.rollCaller.poll().catch(() => undefined)]);
+    await Promise.all([presence.ready, admitted.ready, cluster.#components.poller.poll().catch(() => undefined)]);
     // Time-dependent work starts after this.
     await cluster.#components.clocks?.measure(AbortSignal.timeout(initialClockPollTimeoutMilliseconds));
     return cluster;
@@ -68,16 +68,16 @@ export class EtcdCluster implements Cluster {
   }
 
   nodes(): readonly NodeEntry[] {
-    const { directory, presence, admitted, rollCaller } = this.#components;
+    const { directory, presence, admitted, poller } = this.#components;
     const { nodeId, kind, monitor } = this.#options;
-    const reports = rollCaller.latest?.reports ?? [];
+    const reports = poller.latest?.reports ?? [];
     const entries = buildNodeTable({
       // Members of an external etcd are not quorumkit nodes.
       members: kind === "external" ? [] : (directory.current?.members ?? []),
       leaderId: monitor.current?.leaderId ?? null,
       presence: new Map([...presence.values].map(([id, { value }]) => [id, value])),
       admitted: new Map([...admitted.values].map(([id, { value }]) => [id, value])),
-      silent: new Set(reports.filter(({ reachable }) => !reachable).map(({ member }) => member.id)),
+      unresponsive: new Set(reports.filter(({ reachable }) => !reachable).map(({ member }) => member.id)),
     });
     return entries.sort((left, right) => Number(right.nodeId === nodeId) - Number(left.nodeId === nodeId));
   }
@@ -89,11 +89,11 @@ export class EtcdCluster implements Cluster {
 
   /** The cached result of the latest poll, or undefined before the first. */
   get latestPoll(): MemberStatusPoll | undefined {
-    return this.#components.rollCaller.latest;
+    return this.#components.poller.latest;
   }
 
   async pollMembers(): Promise<MemberStatusPoll> {
-    const poll = await this.#components.rollCaller.poll().catch(() => {
+    const poll = await this.#components.poller.poll().catch(() => {
       throw createNoLeaderError("the members are not known yet");
     });
     const reported = new Map(this.nodesWithRedundancy().map(({ member, redundancy }) => [member?.id, redundancy]));
@@ -106,7 +106,7 @@ export class EtcdCluster implements Cluster {
   }
 
   enqueueEvent(event: ClusterEvent): void {
-    this.#components.chronicle.enqueue({ id: event.id, build: () => Promise.resolve({ event }) });
+    this.#components.recorder.enqueue({ id: event.id, build: () => Promise.resolve({ event }) });
   }
 
   recordEvents(events: readonly ClusterEvent[]): Promise<void> {
@@ -114,12 +114,12 @@ export class EtcdCluster implements Cluster {
   }
 
   stats(): ClusterStats {
-    const { rollCaller, elections, integrity, clocks, failures } = this.#components;
+    const { poller, elections, integrity, clocks, failures } = this.#components;
     return computeClusterStats({
-      standing: this.raftStatus(),
+      raftStatus: this.raftStatus(),
       nodes: this.nodes(),
       selfId: this.#options.nodeId,
-      call: rollCaller.latest,
+      poll: poller.latest,
       elections: elections.elections,
       leadershipChanges: elections.leadershipChanges,
       clockSkew: clocks?.skews ?? new Map(),
@@ -129,7 +129,7 @@ export class EtcdCluster implements Cluster {
   }
 
   quorumCheck() {
-    return quorumCheck(this.raftStatus(), this.#components.rollCaller.latest);
+    return quorumCheck(this.raftStatus(), this.#components.poller.latest);
   }
 
   clockOffset(): number {
@@ -143,7 +143,7 @@ export class EtcdCluster implements Cluster {
 
   /** Publishes the presence record immediately, when the node becomes ready or is about to stop. */
   refreshPresence(): void {
-    this.#components.keeper.refresh();
+    this.#components.publisher.refresh();
   }
 
   /** Transfers leadership before a leader shuts down. Never throws, because etcd elects a new leader in any case. */

@@ -24,11 +24,11 @@ export interface IntegrityReport {
 
 interface IntegrityCheckerOptions {
   client: Pick<EtcdAdmin, "alarms" | "activateAlarm" | "disarmAlarm">;
-  rollCaller: Pick<MemberStatusPoller, "pollFresh">;
+  poller: Pick<MemberStatusPoller, "pollFresh">;
   clients: MemberClients;
   nodeId: string;
   events: Pick<EventLog, "list">;
-  chronicle: Pick<EventRecorder, "enqueue">;
+  recorder: Pick<EventRecorder, "enqueue">;
   logger: Pick<Logger, "error">;
   now: () => number;
 }
@@ -91,11 +91,11 @@ export class IntegrityChecker {
   }
 
   #report({ differing, revision, checkedAt, reason }: IntegrityReport): void {
-    const { logger, chronicle, nodeId } = this.#options;
+    const { logger, recorder, nodeId } = this.#options;
     logger.error({ nodes: differing, revision }, `the members have different states: ${reason ?? ""}`);
     const nodes = [...differing].sort();
     const id = `integrity-failure/${revision ?? 0}/${nodes.join(",")}`;
-    chronicle.enqueue({
+    recorder.enqueue({
       id,
       build: async () => {
         if (await this.#wasRecentlyReported(nodes, checkedAt)) return undefined;
@@ -113,7 +113,7 @@ export class IntegrityChecker {
   }
 
   async #compare(): Promise<IntegrityReport> {
-    const { reports } = await this.#options.rollCaller.pollFresh();
+    const { reports } = await this.#options.poller.pollFresh();
     const revisions = reports
       .filter(({ reachable, member }) => reachable && !member.learner)
       .flatMap(({ revision }) => (revision === null ? [] : [revision]));

@@ -61,10 +61,10 @@ function registerCounter(metrics: Metrics, definition: Unlabelled<"counter">, re
 }
 
 interface ClusterStatsInput {
-  standing: RaftStatus;
+  raftStatus: RaftStatus;
   nodes: readonly NodeEntry[];
   selfId: string;
-  call: MemberStatusPoll | undefined;
+  poll: MemberStatusPoll | undefined;
   elections: number;
   leadershipChanges: number;
   clockSkew: ReadonlyMap<string, number>;
@@ -74,15 +74,15 @@ interface ClusterStatsInput {
 
 /** Pure. */
 export function computeClusterStats(sources: ClusterStatsInput): ClusterStats {
-  const { standing, nodes, selfId, call } = sources;
+  const { raftStatus, nodes, selfId, poll } = sources;
   const up = nodes.filter(({ status }) => status === "ready" || status === "not-ready" || status === "learner");
-  const members = call?.reports ?? [];
+  const members = poll?.reports ?? [];
   const learners = members.filter(({ member }) => member.learner);
   return {
     size: up.length,
     connected: up.filter(({ nodeId }) => nodeId !== selfId).length,
-    leads: standing.role === "leader",
-    term: standing.term,
+    leads: raftStatus.role === "leader",
+    term: raftStatus.term,
     elections: sources.elections,
     leadershipChanges: sources.leadershipChanges,
     members: {
@@ -92,13 +92,13 @@ export function computeClusterStats(sources: ClusterStatsInput): ClusterStats {
     },
     learnerLag: new Map(
       learners.flatMap(({ member, raftIndex }) => {
-        const lag = computeRaftLag(call, raftIndex);
+        const lag = computeRaftLag(poll, raftIndex);
         return lag === null ? [] : [[getMemberName(member), lag] as const];
       }),
     ),
     clockSkew: sources.clockSkew,
     nodeFailures: sources.nodeFailures,
-    quorumOk: standing.leader !== null && call?.quorum.ok !== false,
+    quorumOk: raftStatus.leader !== null && poll?.quorum.ok !== false,
     integrityOk: sources.integrityOk,
   };
 }

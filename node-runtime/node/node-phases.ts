@@ -4,13 +4,13 @@ import { getDataPaths, findData } from "../backup/restore/data-paths.ts";
 import { markIfEmpty } from "../backup/restore/empty-store.ts";
 import { createHostAllowlist } from "../common/host-allowlist.ts";
 import type { StartPhase } from "../common/phases.ts";
-import type { Engine } from "./engine/engine.ts";
-import { prepareDataDirectory, restoreAtStart } from "./engine/restore-at-start.ts";
 import type { FaultTolerance } from "../fault-tolerance/fault-tolerance.ts";
 import { startMetricsServer } from "../metrics/server.ts";
 import { p2pPhase } from "../p2p/phase.ts";
 import type { ConditionMonitor } from "../fault-tolerance/reconciler/diagnosis/condition-monitor.ts";
 import type { Regions } from "../regions/index.ts";
+import type { Engine } from "./engine/engine.ts";
+import { prepareDataDirectory, restoreAtStart } from "./engine/restore-at-start.ts";
 import { startApi } from "./api.ts";
 import type { NodeComponents } from "./assemble.ts";
 import { cleanupPhase } from "./cleanup-phase.ts";
@@ -127,13 +127,13 @@ function metricsPhase(node: NodeComponents): StartPhase {
       const port = node.ports.metrics ?? monitoring.metricsPort;
       const certificates = monitoring.tls ? node.deps.certificates.get("api") : undefined;
       const tls = certificates === undefined ? {} : { tls: { config: node.deps.config.current, certificates } };
-      const further = () => node.engine?.metricsText() ?? Promise.resolve("");
-      const ownNames = () => createHostAllowlist(node.deps.config.current, host);
+      const externalMetrics = () => node.engine?.metricsText() ?? Promise.resolve("");
+      const hostAllowlist = () => createHostAllowlist(node.deps.config.current, host);
       const starting = startMetricsServer(node.metrics, {
         host,
         port,
-        hostAllowlist: ownNames,
-        externalMetrics: further,
+        hostAllowlist,
+        externalMetrics,
         ...tls,
       });
       node.metricsServer = await withListenContext(`metrics on ${host}:${port}`, starting);

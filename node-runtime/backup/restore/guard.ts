@@ -89,7 +89,9 @@ export async function requirePeersStopped(config: NodeConfig, joinToken: string 
     const responses = await queryPeers(client, getFormationView(config), {
       timeoutMilliseconds: peerTimeoutMilliseconds,
     });
-    const running = responses.filter(({ outcome }) => outcome.kind === "answered" && outcome.report.state === "member");
+    const running = responses.filter(
+      ({ outcome }) => outcome.kind === "responded" && outcome.report.state === "member",
+    );
     if (running.length === 0) return;
     const [names, verb] = [running.map(({ id }) => id).join(", "), running.length === 1 ? "runs" : "run"];
     throw new BackupError(

@@ -6,14 +6,14 @@ import { CredentialRotator, NodeCredentials } from "./credential-rotator.ts";
 
 const log = { info: () => undefined, warn: () => undefined };
 const old: CredentialSet = { accepts: ["old"], shows: "old" };
-const wanted: CredentialSet = { accepts: ["new"], shows: "new" };
+const desired: CredentialSet = { accepts: ["new"], shows: "new" };
 
 /** Credentials that consist only of names. */
 class FakeCredential implements RotatableCredential {
   readonly name = "certificates";
   readonly disrupts = true;
   readonly waitsForAbsent = true;
-  readonly wanted = wanted;
+  readonly desired = desired;
   inUse = old;
 
   async accept(restartEtcd: () => Promise<void>): Promise<void> {
@@ -28,7 +28,7 @@ class FakeCredential implements RotatableCredential {
 
   async drop(restartEtcd: () => Promise<void>): Promise<void> {
     await restartEtcd();
-    this.inUse = wanted;
+    this.inUse = desired;
   }
 }
 
@@ -62,7 +62,7 @@ function cluster(t: TestContext, ids: readonly string[], absent: ReadonlySet<str
         return entries();
       },
       onStep: () => {
-        if ([...nodes.values()].every(({ names }) => names.inUse === wanted)) finished.resolve(undefined);
+        if ([...nodes.values()].every(({ names }) => names.inUse === desired)) finished.resolve(undefined);
         return Promise.resolve();
       },
       acquireRestartPermit: () => {

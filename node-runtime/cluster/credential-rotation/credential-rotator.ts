@@ -31,14 +31,19 @@ export class NodeCredentials {
     const common = { hasOthers: engineOfNode(live.current) === "etcd" };
     const path = (name: string): string => getCredentialPath(live.current.storage.dataDir, `${name}.json`);
     if (signer !== undefined) {
-      const options = { name: "join token", path: path("join-token"), secret: live.joinToken, isProven: true };
+      const options = {
+        name: "join token",
+        path: path("join-token"),
+        secret: live.joinToken,
+        authenticatesPeers: true,
+      };
       keys.joinToken = await SharedSecret.open({ ...common, ...options });
       keys.joinToken.subscribe((tokens) => {
         signer.useTokens(tokens);
       });
     }
     const secret = live.credentials.adminToken;
-    const options = { name: "admin token", path: path("admin-token"), secret, isProven: false };
+    const options = { name: "admin token", path: path("admin-token"), secret, authenticatesPeers: false };
     keys.adminToken = await SharedSecret.open({ ...common, ...options });
     live.subscribe(() => {
       keys.joinToken?.setDesired(live.joinToken);
@@ -125,7 +130,7 @@ export class CredentialRotator {
    */
   async #advance(credential: RotatableCredential, signal: AbortSignal): Promise<boolean> {
     const { keys, onStep, log } = this.#options;
-    const step = computeNextStep(credential.inUse, credential.wanted, this.#getPeerCredentials(credential));
+    const step = computeNextStep(credential.inUse, credential.desired, this.#getPeerCredentials(credential));
     keys.waits.delete(credential.name);
     if (step.kind === "done") return false;
     const reason =

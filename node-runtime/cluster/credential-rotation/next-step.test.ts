@@ -4,16 +4,16 @@ import fc from "fast-check";
 import { computeNextStep, type CredentialSet } from "./next-step.ts";
 
 const old: CredentialSet = { accepts: ["old"], shows: "old" };
-const wanted: CredentialSet = { accepts: ["new"], shows: "new" };
+const desired: CredentialSet = { accepts: ["new"], shows: "new" };
 
 /** Performs a node's next step and returns whether there was one. */
 function advance(nodes: Map<string, CredentialSet>, id: string): boolean {
   const own = nodes.get(id) ?? old;
   const others = [...nodes].filter(([other]) => other !== id).map(([other, keys]) => ({ id: other, keys }));
-  const { kind } = computeNextStep(own, wanted, others);
-  if (kind === "accept") nodes.set(id, { ...own, accepts: [...new Set([...own.accepts, ...wanted.accepts])] });
-  if (kind === "show") nodes.set(id, { ...own, shows: wanted.shows });
-  if (kind === "drop") nodes.set(id, wanted);
+  const { kind } = computeNextStep(own, desired, others);
+  if (kind === "accept") nodes.set(id, { ...own, accepts: [...new Set([...own.accepts, ...desired.accepts])] });
+  if (kind === "show") nodes.set(id, { ...own, shows: desired.shows });
+  if (kind === "drop") nodes.set(id, desired);
   return kind !== "done" && kind !== "wait";
 }
 
@@ -30,7 +30,7 @@ test("in any order of steps, every node accepts what the others present, and all
       while (ids.some((id) => advance(nodes, id)));
       assert.deepEqual(
         [...nodes.values()],
-        ids.map(() => wanted),
+        ids.map(() => desired),
       );
     }),
   );
@@ -42,8 +42,8 @@ test("waits for a node that does not report which keys it accepts", () => {
     { id: "b", keys: both },
     { id: "c", keys: undefined },
   ];
-  assert.deepEqual(computeNextStep(both, wanted, others), { kind: "wait", for: ["c"] });
-  assert.deepEqual(computeNextStep({ ...both, shows: "new" }, wanted, others), { kind: "wait", for: ["b", "c"] });
-  assert.deepEqual(computeNextStep(old, wanted, others), { kind: "accept" });
-  assert.deepEqual(computeNextStep(wanted, wanted, others), { kind: "done" });
+  assert.deepEqual(computeNextStep(both, desired, others), { kind: "wait", for: ["c"] });
+  assert.deepEqual(computeNextStep({ ...both, shows: "new" }, desired, others), { kind: "wait", for: ["b", "c"] });
+  assert.deepEqual(computeNextStep(old, desired, others), { kind: "accept" });
+  assert.deepEqual(computeNextStep(desired, desired, others), { kind: "done" });
 });

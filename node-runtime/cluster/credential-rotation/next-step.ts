@@ -24,17 +24,17 @@ type RotationStep =
 
 export function computeNextStep(
   own: CredentialSet,
-  wanted: CredentialSet,
+  desired: CredentialSet,
   others: readonly PeerCredentials[],
 ): RotationStep {
-  if (wanted.accepts.some((key) => !own.accepts.includes(key))) return { kind: "accept" };
-  if (own.shows !== wanted.shows) {
+  if (desired.accepts.some((key) => !own.accepts.includes(key))) return { kind: "accept" };
+  if (own.shows !== desired.shows) {
     return stepOrWait(
-      others.filter(({ keys }) => keys?.accepts.includes(wanted.shows) !== true),
+      others.filter(({ keys }) => keys?.accepts.includes(desired.shows) !== true),
       "show",
     );
   }
-  const surplus = own.accepts.filter((key) => !wanted.accepts.includes(key));
+  const surplus = own.accepts.filter((key) => !desired.accepts.includes(key));
   if (surplus.length === 0) return { kind: "done" };
   return stepOrWait(
     others.filter(({ keys }) => keys === undefined || surplus.includes(keys.shows)),
@@ -53,7 +53,7 @@ export interface RotatableCredential {
   readonly name: string;
   readonly inUse: CredentialSet;
   /** The desired state, from the config. */
-  readonly wanted: CredentialSet;
+  readonly desired: CredentialSet;
   /** Whether accepting and dropping restarts etcd. */
   readonly disrupts: boolean;
   /** Whether to wait for members that are down. Without an accepted credential they could not rejoin. */
@@ -65,8 +65,8 @@ export interface RotatableCredential {
   drop: (restartEtcd: () => Promise<void>) => Promise<void>;
 }
 
-export function isRotating({ inUse, wanted }: Pick<RotatableCredential, "inUse" | "wanted">): boolean {
-  return inUse.shows !== wanted.shows || !isSameSet(inUse.accepts, wanted.accepts);
+export function isRotating({ inUse, desired }: Pick<RotatableCredential, "inUse" | "desired">): boolean {
+  return inUse.shows !== desired.shows || !isSameSet(inUse.accepts, desired.accepts);
 }
 
 export function isSameSet(left: readonly string[], right: readonly string[]): boolean {

@@ -90,7 +90,7 @@ test("a new CA with more names keeps the previous certificate, unless the node's
   await use({ certFile: files.certificate, keyFile: files.key, caFile: files.authority });
   assert.equal((await open({ isKnown: true })).inUse.shows, shows);
   const moved = await open({ isKnown: true, address: "10.0.0.9" });
-  assert.equal(moved.inUse.shows, moved.wanted.shows);
+  assert.equal(moved.inUse.shows, moved.desired.shows);
 });
 
 /**
@@ -121,5 +121,5 @@ test("a member removed while it was down presents the new certificate once the o
   assert.equal((await open({ isKnown: true, members: [gone] })).inUse.shows, shows);
   assert.equal((await open({ isKnown: true, members: [before, after, gone] })).inUse.shows, shows);
   const late = await open({ isKnown: true, members: [after, gone] });
-  assert.equal(late.inUse.shows, late.wanted.shows);
+  assert.equal(late.inUse.shows, late.desired.shows);
 });

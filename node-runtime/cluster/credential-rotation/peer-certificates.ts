@@ -4,7 +4,6 @@
  */
 import { request } from "node:https";
 import type { Logger } from "pino";
-import { writeTextDurably } from "../durable-file.ts";
 import { CertificateFiles } from "../../tls/certificates.ts";
 import {
   findIssuingCaFingerprint,
@@ -16,6 +15,7 @@ import {
   mergeCaBundles,
   readMaterial,
 } from "../../tls/material.ts";
+import { writeTextDurably } from "../durable-file.ts";
 import { type RotatableCredential, isSameSet, type CredentialSet } from "./next-step.ts";
 import { getCredentialPath } from "./shared-secret.ts";
 
@@ -74,7 +74,7 @@ export class PeerCertificates implements RotatableCredential {
   readonly files: { certFile: string; keyFile: string; caFile: string };
   readonly #options: PeerCertificatesOptions;
   readonly #source: CertificateFiles;
-  #wanted: CredentialSet;
+  #desired: CredentialSet;
   #inUse: CredentialSet;
   #pendingWork: Promise<unknown> = Promise.resolve();
   #checks = 0;
@@ -93,7 +93,7 @@ export class PeerCertificates implements RotatableCredential {
       throw error;
     }
     source.onChange((material) => {
-      certificates.#wanted = toCredentialSet(material);
+      certificates.#desired = toCredentialSet(material);
       void certificates.#runExclusive(() => certificates.#renew()).catch(() => undefined);
     });
     return certificates;
@@ -104,16 +104,16 @@ export class PeerCertificates implements RotatableCredential {
     this.#options = options;
     this.#source = source;
     this.files = { certFile: file("node.pem"), keyFile: file("node.pem"), caFile: file("ca.pem") };
-    this.#wanted = toCredentialSet(source.current);
-    this.#inUse = this.#wanted;
+    this.#desired = toCredentialSet(source.current);
+    this.#inUse = this.#desired;
   }
 
   get inUse(): CredentialSet {
     return this.#inUse;
   }
 
-  get wanted(): CredentialSet {
-    return this.#wanted;
+  get desired(): CredentialSet {
+    return this.#desired;
   }
 
   /** Whether a check for changed files is in progress. */
@@ -164,7 +164,7 @@ export class PeerCertificates implements RotatableCredential {
       return;
     }
     const accepts = await this.#writeCaBundle(before.ca);
-    const { shows } = this.#wanted;
+    const { shows } = this.#desired;
     const { shows: previouslyPresented } = toCredentialSet(before);
     // Names that only clients use can wait: the peers would reject the new certificate, and the rotation needs this member.
     const coversNames =
@@ -182,7 +182,7 @@ export class PeerCertificates implements RotatableCredential {
 
   /** Applies the changes that need no coordination with other members. */
   async #renew(): Promise<void> {
-    const { accepts, shows } = this.#wanted;
+    const { accepts, shows } = this.#desired;
     const hasUnknownCa = shows === unknownCa;
     if (hasUnknownCa || shows === this.#inUse.shows) await this.#writeCertificate();
     if (!hasUnknownCa && !isSameSet(accepts, this.#inUse.accepts)) return;

@@ -33,7 +33,7 @@ async function createCluster(t: TestContext) {
       pollMembers: () => Promise.resolve(poll),
       nodes: () => nodes.map((node) => ({ ...node, presence: presence[node.nodeId] ?? {} }) as unknown as NodeEntry),
       stepDown: () => Promise.resolve(),
-      care: { restartPlanned: () => Promise.resolve() },
+      maintenance: { restartPlanned: () => Promise.resolve() },
       log: { warn: () => undefined },
     });
 }

@@ -2,9 +2,9 @@
 import { decideStop } from "@quorumkit/schema/internal/stop-rule.ts";
 import { ConstantBackoff, handleAll, retry } from "cockatiel";
 import type { Logger } from "pino";
+import type { Store } from "../../store/store.ts";
 import type { DisruptionBudget, DisruptionHold } from "../disruption-budget.ts";
 import type { EtcdMaintenance } from "../etcd-maintenance.ts";
-import type { Store } from "../../store/store.ts";
 import type { MemberStatusPoll } from "../membership/member-status-poll.ts";
 import { toMemberViews } from "../membership/member-views.ts";
 import { isStopping, type NodeEntry } from "../presence/node-table.ts";
@@ -23,7 +23,7 @@ interface RestartPermitOptions {
   pollMembers: () => Promise<MemberStatusPoll>;
   nodes: () => readonly NodeEntry[];
   stepDown: () => Promise<void>;
-  care: Pick<EtcdMaintenance, "restartPlanned">;
+  maintenance: Pick<EtcdMaintenance, "restartPlanned">;
   log: Pick<Logger, "warn">;
 }
 
@@ -35,7 +35,7 @@ const restMilliseconds = 3_000;
 
 /** @returns the permit, or the reason to wait */
 export async function acquireRestartPermit(options: RestartPermitOptions): Promise<RestartPermit | string> {
-  const { nodeId, store, budget, pollMembers, nodes, stepDown, care, log } = options;
+  const { nodeId, store, budget, pollMembers, nodes, stepDown, maintenance, log } = options;
   const blocker = findRestartBlocker(await pollMembers(), nodes(), nodeId);
   if (blocker !== undefined) return blocker;
   const acquired = await budget.acquire(store, { target: "etcd", holdMilliseconds, restMilliseconds });
@@ -56,7 +56,7 @@ export async function acquireRestartPermit(options: RestartPermitOptions): Promi
   return {
     restart: async (reason, signal) => {
       await stepDown();
-      await care.restartPlanned(reason, signal);
+      await maintenance.restartPlanned(reason, signal);
     },
     end: release,
   };

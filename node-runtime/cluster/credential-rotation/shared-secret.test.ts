@@ -4,7 +4,7 @@ import { test } from "node:test";
 import { createTestDirectory } from "../formation/testing/forming-node.ts";
 import { SharedSecret, type SharedSecretOptions } from "./shared-secret.ts";
 
-const options = { name: "join token", secret: "old", isProven: true, hasOthers: true };
+const options = { name: "join token", secret: "old", authenticatesPeers: true, hasOthers: true };
 
 async function open(changes: Partial<SharedSecretOptions> & { path: string }) {
   const secret = await SharedSecret.open({ ...options, ...changes });
@@ -23,7 +23,7 @@ test("accepts a new secret immediately, uses it after the show step, and drops t
   assert.deepEqual(latest(), ["new", "old"]);
   await secret.drop();
   assert.deepEqual(latest(), ["new"]);
-  assert.ok(!JSON.stringify([secret.inUse, secret.wanted]).includes("new"), "names tell nothing");
+  assert.ok(!JSON.stringify([secret.inUse, secret.desired]).includes("new"), "names tell nothing");
 });
 
 test("a member keeps its active secret across a restart, while a node that never joined uses the new one", async (t) => {
@@ -47,7 +47,7 @@ test("a node outside the cluster uses its configured secret, because the others 
 
 test("uses a secret that does not authenticate peers immediately, and drops the old one if there are no other nodes", async (t) => {
   const path = join(await createTestDirectory(t), "secret.json");
-  const { secret, latest } = await open({ path, isProven: false });
+  const { secret, latest } = await open({ path, authenticatesPeers: false });
   secret.setDesired("new");
   assert.deepEqual(latest(), ["new", "old"]);
   secret.setDesired(undefined);

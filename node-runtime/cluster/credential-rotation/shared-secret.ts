@@ -26,7 +26,7 @@ export interface SharedSecretOptions {
   /** The configured secret, if any. */
   secret: string | undefined;
   /** Whether nodes authenticate to each other with it. If so, it is used only once all accept it; otherwise there is no wait. */
-  isProven: boolean;
+  authenticatesPeers: boolean;
   /** Whether there are other nodes. If not, a new secret replaces the old one immediately. */
   hasOthers: boolean;
 }
@@ -38,7 +38,7 @@ export class SharedSecret implements RotatableCredential {
   readonly disrupts = false;
   readonly waitsForAbsent = false;
   readonly #options: SharedSecretOptions;
-  #wanted: string | undefined;
+  #desired: string | undefined;
   /** The active secret comes first. */
   #secrets: readonly string[];
   #hasJoined = false;
@@ -54,7 +54,7 @@ export class SharedSecret implements RotatableCredential {
   private constructor(options: SharedSecretOptions, before: readonly string[]) {
     this.name = options.name;
     this.#options = options;
-    this.#wanted = options.secret;
+    this.#desired = options.secret;
     this.#secrets = before;
   }
 
@@ -66,8 +66,8 @@ export class SharedSecret implements RotatableCredential {
 
   /** Sets the secret that the config now specifies. */
   setDesired(secret: string | undefined): void {
-    const { isProven, hasOthers } = this.#options;
-    this.#wanted = secret;
+    const { authenticatesPeers, hasOthers } = this.#options;
+    this.#desired = secret;
     if (secret === undefined) {
       this.#setSecrets([]);
       return;
@@ -75,7 +75,9 @@ export class SharedSecret implements RotatableCredential {
     const others = hasOthers ? this.#secrets.filter((each) => each !== secret) : [];
     // The previous secret stays active until all nodes accept the new one.
     this.#setSecrets(
-      isProven && others.length > 0 && this.#secrets[0] !== secret ? [...others, secret] : [secret, ...others],
+      authenticatesPeers && others.length > 0 && this.#secrets[0] !== secret
+        ? [...others, secret]
+        : [secret, ...others],
     );
   }
 
@@ -83,7 +85,7 @@ export class SharedSecret implements RotatableCredential {
     return toCredentialSet(this.#secrets);
   }
 
-  get wanted(): CredentialSet {
+  get desired(): CredentialSet {
     return toCredentialSet(this.#configured);
   }
 
@@ -109,11 +111,11 @@ export class SharedSecret implements RotatableCredential {
   }
 
   get #configured(): readonly string[] {
-    return this.#wanted === undefined ? [] : [this.#wanted];
+    return this.#desired === undefined ? [] : [this.#desired];
   }
 
   get #newestFirst(): readonly string[] {
-    return [...this.#configured, ...this.#secrets.filter((each) => each !== this.#wanted)];
+    return [...this.#configured, ...this.#secrets.filter((each) => each !== this.#desired)];
   }
 
   /** Until the node has joined it uses the configured secret, because the members that admit it may accept no other. */

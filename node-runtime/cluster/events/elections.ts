@@ -91,7 +91,7 @@ export function determineElectionCause(
 interface ElectionRecorderOptions {
   monitor: Pick<MemberMonitor, "current" | "poll" | "subscribe">;
   store: Pick<Store, "get">;
-  chronicle: Pick<EventRecorder, "enqueue">;
+  recorder: Pick<EventRecorder, "enqueue">;
   events: Pick<EventLog, "list">;
   nodeId: string;
   /** Returns a member's node id. Fetches the member list if the member is unknown. */
@@ -151,7 +151,7 @@ export class ElectionRecorder {
     const won = this.#options.ownMember && view.memberId === view.leaderId;
     // An election that may predate this process is recorded by its winner.
     if (election.first && !won) return;
-    this.#options.chronicle.enqueue(this.#createPendingEvent(election, won));
+    this.#options.recorder.enqueue(this.#createPendingEvent(election, won));
   }
 
   #createPendingEvent(election: ObservedElection, won: boolean): PendingEvent {
@@ -182,7 +182,7 @@ export class ElectionRecorder {
           },
           ...(matchingIntent === undefined
             ? {}
-            : { alongside: { then: [{ operation: "delete", key: leadershipIntentKey }] } }),
+            : { extraTxn: { then: [{ operation: "delete", key: leadershipIntentKey }] } }),
         };
       },
     };

@@ -153,22 +153,22 @@ export interface PendingEvent {
   /** The event's id. A second event with the same id is dropped. */
   readonly id: string;
   /** Builds the event at write time, because some fields are not known earlier. Returns undefined to write nothing. */
-  readonly build: () => Promise<{ event: ClusterEvent; alongside?: Omit<ExtraTxn, "compare"> } | undefined>;
+  readonly build: () => Promise<{ event: ClusterEvent; extraTxn?: Omit<ExtraTxn, "compare"> } | undefined>;
 }
 
 interface EventRecorderOptions {
   log: Pick<EventLog, "append">;
   logger: Pick<Logger, "warn">;
   /** Whether this node is the primary writer of cluster events. */
-  isCoordinator: () => boolean;
-  /** How long other nodes wait before writing on the coordinator's behalf. Default 5 s. */
+  isEventWriter: () => boolean;
+  /** How long other nodes wait before writing on the event writer's behalf. Default 5 s. */
   graceMilliseconds?: number;
 }
 
 /** The oldest events are dropped beyond this. */
 const maxQueueLength = 1_000;
 
-/** Queues events and writes them: immediately on the coordinator, after a grace period on other nodes. */
+/** Queues events and writes them: immediately on the event writer, after a grace period on other nodes. */
 export class EventRecorder {
   readonly #options: EventRecorderOptions;
   readonly #loop: Loop;
@@ -192,8 +192,8 @@ export class EventRecorder {
   /** Queues an event. One node writes it as soon as possible. */
   enqueue(pending: PendingEvent): void {
     if (this.#queue.has(pending.id)) return;
-    const { isCoordinator, graceMilliseconds = 5_000 } = this.#options;
-    this.#queue.set(pending.id, { pending, due: performance.now() + (isCoordinator() ? 0 : graceMilliseconds) });
+    const { isEventWriter, graceMilliseconds = 5_000 } = this.#options;
+    this.#queue.set(pending.id, { pending, due: performance.now() + (isEventWriter() ? 0 : graceMilliseconds) });
     const [oldest] = this.#queue.keys();
     if (this.#queue.size > maxQueueLength && oldest !== undefined) this.#queue.delete(oldest);
     this.#loop.wake();
@@ -213,7 +213,7 @@ export class EventRecorder {
         continue;
       }
       const built = await pending.build();
-      if (built !== undefined) await this.#options.log.append([built.event], built.alongside);
+      if (built !== undefined) await this.#options.log.append([built.event], built.extraTxn);
       this.#queue.delete(id);
     }
     return next;

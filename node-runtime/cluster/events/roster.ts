@@ -69,10 +69,10 @@ interface RosterReconcilerOptions {
   store: Pick<Store, "get">;
   events: EventLog;
   nodeId: string;
-  isCoordinator: () => boolean;
+  isEventWriter: () => boolean;
   logger: Pick<Logger, "warn">;
   now: () => number;
-  /** Interval between checks on the coordinator. Default 2 s. */
+  /** Interval between checks on the event writer. Default 2 s. */
   intervalMilliseconds?: number;
 }
 
@@ -85,7 +85,7 @@ export class RosterReconciler {
     this.#options = options;
     this.#loop = new Loop({
       round: async () => {
-        if (options.isCoordinator()) await this.reconcile();
+        if (options.isEventWriter()) await this.reconcile();
         return options.intervalMilliseconds ?? 2_000;
       },
       onError: (error, consecutiveFailures) => {

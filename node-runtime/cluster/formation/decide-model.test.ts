@@ -25,7 +25,7 @@ interface ModelNode {
   /** Whether etcd was started in the current run. */
   running: boolean;
   marker: boolean;
-  answers: Map<string, PeerResponse>;
+  responses: Map<string, PeerResponse>;
 }
 
 interface Action {
@@ -55,7 +55,7 @@ class Model {
     lost: [],
     running: false,
     marker: false,
-    answers: new Map<string, PeerResponse>(),
+    responses: new Map<string, PeerResponse>(),
   }));
   founded = 0;
   wipedWithData = 0;
@@ -70,7 +70,7 @@ class Model {
         if (node.up && !node.running) this.#ask(node, peers[action.peer] ?? 0);
         break;
       case "decide":
-        if (node.up && !node.running && node.answers.size === 2) this.#decide(node, action.node);
+        if (node.up && !node.running && node.responses.size === 2) this.#decide(node, action.node);
         break;
       case "round":
         for (const peer of [0, 1]) this.run({ ...action, kind: "ask", peer });
@@ -88,7 +88,7 @@ class Model {
         }
         break;
       case "crash":
-        Object.assign(node, { up: false, running: false, answers: new Map() });
+        Object.assign(node, { up: false, running: false, responses: new Map() });
         break;
       case "boot":
         node.up = true;
@@ -103,7 +103,7 @@ class Model {
           prepared: false,
           dataSince: undefined,
           marker: false,
-          answers: new Map(),
+          responses: new Map(),
         });
     }
   }
@@ -121,7 +121,7 @@ class Model {
     const answer: PeerResponse = peer.up
       ? toResponse(createReport(id, { state, formationId: state === "fresh" ? null : formationId }))
       : { id, apiUrl: getApiUrl(id), outcome: { kind: "unreachable", detail: "" } };
-    node.answers.set(id, answer);
+    node.responses.set(id, answer);
   }
 
   #decide(node: ModelNode, index: number): void {
@@ -134,11 +134,11 @@ class Model {
         : node.prepared
           ? { kind: "prepared", formation: record }
           : { kind: "fresh" };
-    const decision = decideStart({ own, view: mine, answers: [...node.answers.values()] });
-    node.answers.clear();
+    const decision = decideStart({ own, view: mine, responses: [...node.responses.values()] });
+    node.responses.clear();
     if (decision.kind === "prepare") node.prepared = true;
     if (decision.kind === "resume") node.running = true;
-    if (decision.kind !== "found") return;
+    if (decision.kind !== "bootstrap") return;
     node.running = true;
     this.founded += 1;
     // A node whose lost data coexisted with surviving data could vote twice, so it must not bootstrap.

@@ -33,7 +33,7 @@ const outcomes = (id: string): fc.Arbitrary<PeerResponse> => {
     members: fc.constantFrom(members, members, members, members.slice(1), [...members, ...members.slice(2)]),
   });
   const outcome = fc.oneof(
-    { weight: 8, arbitrary: report.map((each) => ({ kind: "answered" as const, report: each })) },
+    { weight: 8, arbitrary: report.map((each) => ({ kind: "responded" as const, report: each })) },
     { weight: 1, arbitrary: fc.constant({ kind: "unreachable" as const, detail: "connection refused" }) },
     { weight: 1, arbitrary: fc.constant({ kind: "refused" as const, code: "clock-skew", detail: "3 h" }) },
   );
@@ -67,11 +67,11 @@ test("bootstraps only if every configured member has agreed, or a running member
   let prepared = 0;
   fc.assert(
     fc.property(inputs, ({ own, view: ownView, answers: responses }) => {
-      const decision = decideStart({ own, view: ownView, answers: responses });
-      if (decision.kind !== "found" && decision.kind !== "prepare") return;
+      const decision = decideStart({ own, view: ownView, responses });
+      if (decision.kind !== "bootstrap" && decision.kind !== "prepare") return;
       assert.equal(ownView.joinAddress, undefined);
       const ours = responses.flatMap(({ id, outcome }) =>
-        outcome.kind === "answered" &&
+        outcome.kind === "responded" &&
         outcome.report.nodeId === id &&
         outcome.report.cluster === "test" &&
         outcome.report.system === "coordinator" &&
@@ -108,7 +108,7 @@ test("bootstraps only if every configured member has agreed, or a running member
 test("resumes only on the node's own data, and otherwise reports every difference", () => {
   fc.assert(
     fc.property(inputs, ({ own, view: ownView, answers: responses }) => {
-      const decision = decideStart({ own, view: ownView, answers: responses });
+      const decision = decideStart({ own, view: ownView, responses });
       const record = own.kind === "fresh" ? names : "member" in own ? own.member : own.formation;
       const matches = record.cluster === "test" && record.nodeId === "node-1" && record.system === "coordinator";
       assert.equal(decision.kind === "foreign", !matches);
@@ -127,7 +127,7 @@ test("resumes at a new address that is not in the initial member list", () => {
     return decideStart({
       own: { kind: "member", member, formation: bootstrapRecord },
       view: createView("node-1", { members: moved }),
-      answers: [],
+      responses: [],
     });
   };
   assert.deepEqual(resume(members[0]?.peerUrl ?? ""), { kind: "resume", start: bootstrapRecord.start });
@@ -139,13 +139,13 @@ test("joins and never bootstraps if a member is running or a join address is set
   const running = toResponse(createReport("node-2", { state: "member", clusterId: "7", formationId }));
   const fresh = toResponse(createReport("node-3"));
   const own: LocalData = { kind: "fresh" };
-  assert.deepEqual(decideStart({ own, view, answers: [running, fresh] }), {
+  assert.deepEqual(decideStart({ own, view, responses: [running, fresh] }), {
     kind: "join",
     through: [getApiUrl("node-2")],
     knownByMajority: false,
   });
   const joiner = createView("node-1", { joinAddress: "http://node-4:8080" });
-  const alone = decideStart({ own, view: joiner, answers: [fresh, toResponse(createReport("node-2"))] });
+  const alone = decideStart({ own, view: joiner, responses: [fresh, toResponse(createReport("node-2"))] });
   assert.deepEqual(alone, { kind: "join", through: ["http://node-4:8080"], knownByMajority: false });
 });
 
@@ -153,7 +153,7 @@ test("allows removing the old member only if a majority of one running cluster k
   const run = (nodeId: string, overrides: Partial<PeerReport> = {}) =>
     toResponse(createReport(nodeId, { state: "member", clusterId: "7", formationId, ...overrides }));
   const known = (responses: PeerResponse[], own: LocalData = { kind: "fresh" }) => {
-    const decision = decideStart({ own, view, answers: responses });
+    const decision = decideStart({ own, view, responses });
     assert.ok(decision.kind === "join");
     return decision.knownByMajority;
   };
@@ -184,13 +184,13 @@ test("reports which peer it is waiting for, and why", () => {
   ];
   for (const [overrides, words] of cases) {
     const responses = [toResponse(createReport("node-2", overrides)), toResponse(createReport("node-3"))];
-    const decision = decideStart({ own, view, answers: responses });
+    const decision = decideStart({ own, view, responses });
     assert.ok(decision.kind === "wait");
     assert.equal(decision.reasons.length, 1);
     assert.match(decision.reasons[0] ?? "", words);
   }
   const wrongHost: PeerResponse = { ...toResponse(createReport("node-3")), id: "node-2" };
-  const decision = decideStart({ own, view, answers: [wrongHost, toResponse(createReport("node-3"))] });
+  const decision = decideStart({ own, view, responses: [wrongHost, toResponse(createReport("node-3"))] });
   assert.deepEqual(decision, {
     kind: "wait",
     reasons: ["waits for node-2: node-3 responds at its address; correct the host and port of node-2 in cluster.peers"],
@@ -199,20 +199,20 @@ test("reports which peer it is waiting for, and why", () => {
 
 test("a single node bootstraps immediately", () => {
   const alone = createView("node-1", { members: members.slice(0, 1), peers: [] });
-  const first = decideStart({ own: { kind: "fresh" }, view: alone, answers: [] });
+  const first = decideStart({ own: { kind: "fresh" }, view: alone, responses: [] });
   assert.ok(first.kind === "prepare");
   const formation = {
     ...bootstrapRecord,
     formationId: first.formationId,
     start: { ...bootstrapRecord.start, initialCluster: first.initialCluster },
   };
-  const second = decideStart({ own: { kind: "prepared", formation }, view: alone, answers: [] });
-  assert.deepEqual(second, { kind: "found", initialCluster: toInitialCluster(members.slice(0, 1)) });
+  const second = decideStart({ own: { kind: "prepared", formation }, view: alone, responses: [] });
+  assert.deepEqual(second, { kind: "bootstrap", initialCluster: toInitialCluster(members.slice(0, 1)) });
 });
 
 test("with restore, only the first member restores, and only if every member reports that it has no data", () => {
   const decide = (nodeView: typeof view, responses: PeerResponse[]) =>
-    decideStart({ own: { kind: "fresh" }, view: nodeView, answers: responses, restores: true }).kind;
+    decideStart({ own: { kind: "fresh" }, view: nodeView, responses, restores: true }).kind;
   const respondWithState = (id: string, state: PeerReport["state"]) => toResponse(createReport(id, { state }));
   const [first = "", second = "", third = ""] = members.map(({ id }) => id);
   const silent: PeerResponse = {

@@ -1,7 +1,7 @@
 /**
  * Pure logic that decides how a node starts. A node bootstraps a cluster only if every configured member reports that it has
  * none, in two phases. First, each node records its intent to bootstrap (`prepare`) once all others have no data and agree
- * on the member list. Then it starts etcd (`found`) once all others have recorded the same intent. So if any member is
+ * on the member list. Then it starts etcd (`bootstrap`) once all others have recorded the same intent. So if any member is
  * running, all have recorded it: a node that finds a running member but no record of its own has lost its disk and can only
  * join.
  */
@@ -33,7 +33,7 @@ export interface PeerReport {
 }
 
 export type PeerOutcome =
-  | { kind: "answered"; report: PeerReport }
+  | { kind: "responded"; report: PeerReport }
   | { kind: "unreachable"; detail: string }
   | { kind: "refused"; code: string; detail: string };
 
@@ -50,7 +50,7 @@ type StartDecision =
   | { kind: "prepare"; formationId: string; initialCluster: readonly InitialMember[] }
   /** No member has data and this node is listed first. It restores the backup, and the others then join it. */
   | { kind: "restore" }
-  | { kind: "found"; initialCluster: readonly InitialMember[] }
+  | { kind: "bootstrap"; initialCluster: readonly InitialMember[] }
   /**
    * Request to join through one of these APIs. `knownByMajority`: this node has no data, and a majority of the members
    * reports that it belongs to a running cluster, so its old member may be removed.
@@ -65,12 +65,12 @@ interface StartInputs {
   own: LocalData;
   view: FormationView;
   /** One per peer in the view. */
-  answers: readonly PeerResponse[];
+  responses: readonly PeerResponse[];
   /** Whether `restore` is set. If so, an empty cluster is never bootstrapped. */
   restores?: boolean;
 }
 
-export function decideStart({ own, view, answers: responses, restores = false }: StartInputs): StartDecision {
+export function decideStart({ own, view, responses, restores = false }: StartInputs): StartDecision {
   const differences = own.kind === "fresh" ? [] : describeIdentityDifferences(getIdentityRecord(own), view);
   if (differences.length > 0) return { kind: "foreign", differences };
   switch (own.kind) {
@@ -135,7 +135,7 @@ function decidePrepared(
 ): StartDecision {
   const running = findRunningPeers(view, responses);
   if (view.joinAddress !== undefined) return createJoinDecision(view, running, false);
-  if (running.some(({ report }) => report.formationId === formationId)) return { kind: "found", initialCluster };
+  if (running.some(({ report }) => report.formationId === formationId)) return { kind: "bootstrap", initialCluster };
   if (running.length > 0) {
     const ids = running.map(({ id }) => id).join(", ");
     const reason =
@@ -146,7 +146,7 @@ function decidePrepared(
   // The configured peers have changed since the intent was recorded.
   if (computeFormationId(view) !== formationId) return decidePrepare(view, responses);
   const reasons = responses.flatMap((response) => getWaitReasons(view, response, ["founding"], formationId));
-  return reasons.length > 0 ? { kind: "wait", reasons } : { kind: "found", initialCluster };
+  return reasons.length > 0 ? { kind: "wait", reasons } : { kind: "bootstrap", initialCluster };
 }
 
 function decidePrepare(view: FormationView, responses: readonly PeerResponse[]): StartDecision {
@@ -188,7 +188,7 @@ function isKnownByMajority(
 /** Returns the configured peers that belong to a cluster that may be this node's. */
 function findRunningPeers(view: FormationView, responses: readonly PeerResponse[]) {
   return responses.flatMap(({ id, apiUrl, outcome }) =>
-    outcome.kind === "answered" &&
+    outcome.kind === "responded" &&
     outcome.report.state === "member" &&
     describeIdentityMismatch(view, id, outcome.report) === undefined
       ? [{ id, apiUrl, report: outcome.report }]

@@ -5,6 +5,7 @@ import { type NodeConfig, restoreFailure } from "@quorumkit/schema";
 import { EtcdError } from "../../etcd/errors.ts";
 import type { EtcdStart } from "../../etcd/plan.ts";
 import type { PeerClient } from "../peer-auth/peer-client.ts";
+import { ForeignDataError } from "../data-ownership.ts";
 import { queryPeers, requestJoin, findRestoredReplacement } from "./peer-queries.ts";
 import {
   type FormationRecord,
@@ -18,7 +19,6 @@ import {
   writeMember,
 } from "./records.ts";
 import { decideStart, type PeerResponse } from "./decide.ts";
-import { ForeignDataError } from "../data-ownership.ts";
 import type { Formation } from "./formation.ts";
 import { admissionVariable, readAdmission, readmit } from "./readmission.ts";
 import { isManagedMember, ownPeerUrl, getFormationView, type FormationView } from "./view.ts";
@@ -111,7 +111,7 @@ class FormationRounds {
     const decision = decideStart({
       own,
       view,
-      answers: fillMissingResponses(view, responses),
+      responses: fillMissingResponses(view, responses),
       restores: restore !== undefined,
     });
     switch (decision.kind) {
@@ -123,7 +123,7 @@ class FormationRounds {
         return decision.start;
       case "restore":
         return this.#restore(restore);
-      case "found":
+      case "bootstrap":
         formation.markStarting("formation" in own ? (own.formation?.formationId ?? null) : null);
         return { initialCluster: decision.initialCluster, state: "new" };
       case "prepare": {

@@ -52,7 +52,7 @@ export async function findRestoredReplacement(
   });
   const replacing = responses.find(
     ({ outcome }) =>
-      outcome.kind === "answered" &&
+      outcome.kind === "responded" &&
       outcome.report.formationId?.startsWith(restoredPrefix) === true &&
       ![null, clusterId].includes(outcome.report.clusterId),
   );
@@ -76,7 +76,7 @@ async function queryPeer(client: PeerClient, url: string, queryOptions: QueryOpt
         detail: `${nodeId} signed a response from ${response.node_id}`,
       };
     }
-    return { kind: "answered", report: toPeerReport(response) };
+    return { kind: "responded", report: toPeerReport(response) };
   } catch (error) {
     return toFailureOutcome(error);
   }
@@ -156,7 +156,7 @@ export async function requestJoin(
   return { kind: "refused", reasons, idTaken };
 }
 
-function toFailureOutcome(error: unknown): Exclude<PeerOutcome, { kind: "answered" }> {
+function toFailureOutcome(error: unknown): Exclude<PeerOutcome, { kind: "responded" }> {
   if (error instanceof PeerUnreachableError) return { kind: "unreachable", detail: error.message };
   if (error instanceof PeerRefusedError) return { kind: "refused", code: error.code, detail: error.message };
   throw error;

@@ -2,9 +2,9 @@
 import { ApiProblem } from "../../http/problem.ts";
 import type { MemberMonitor } from "../../store/etcd/monitor.ts";
 import type { Store } from "../../store/store.ts";
-import { toApiProblem } from "./etcd-admin.ts";
 import { serializeIntent, type LeadershipIntent } from "../events/elections.ts";
 import { leadershipIntentKey } from "../keys.ts";
+import { toApiProblem } from "./etcd-admin.ts";
 import type { MemberClients } from "./member-clients.ts";
 import { type Member, getMemberName, createNoLeaderError, createNotAMemberError } from "./members.ts";
 import {
@@ -18,7 +18,7 @@ interface LeadershipTransfererOptions {
   nodeId: string;
   store: Pick<Store, "txn">;
   clients: MemberClients;
-  rollCaller: MemberStatusPoller;
+  poller: MemberStatusPoller;
   monitor: Pick<MemberMonitor, "poll">;
   now: () => number;
   /** Awaited after the intent is recorded and before the transfer. */
@@ -50,8 +50,8 @@ export class LeadershipTransferer {
    * @throws ApiProblem `no-quorum`, `not-a-member`, or `conflict` if the target cannot become leader
    */
   async transfer({ to, kind }: LeadershipTransferRequest): Promise<LeadershipTransferResult> {
-    const { clients, rollCaller, monitor } = this.#options;
-    const poll = await rollCaller.pollFresh();
+    const { clients, poller, monitor } = this.#options;
+    const poll = await poller.pollFresh();
     const previous = poll.reports.find(({ member }) => member.id === poll.leaderId)?.member;
     if (previous === undefined) throw createNoLeaderError("cannot transfer leadership");
     const target = to === undefined ? requireSuccessor(poll, previous) : requireTarget(poll, to);

@@ -107,10 +107,10 @@ export async function addLearner(
 interface LearnerPromoterOptions {
   client: Pick<EtcdAdmin, "memberPromote">;
   directory: MemberDirectory;
-  rollCaller: MemberStatusPoller;
+  poller: MemberStatusPoller;
   admissions: Admissions;
   removal: MemberRemover;
-  isCoordinator: () => boolean;
+  isEventWriter: () => boolean;
   logger: Pick<Logger, "info" | "warn">;
   onChange: () => void;
   /** Interval between checks. Default 5 s without a learner, 500 ms with one. */
@@ -142,11 +142,11 @@ export class LearnerPromoter {
 
   async #round(): Promise<number> {
     const {
-      isCoordinator,
+      isEventWriter,
       directory,
       intervalMilliseconds: { idle, learning } = { idle: 5_000, learning: 500 },
     } = this.#options;
-    if (!isCoordinator()) return idle;
+    if (!isEventWriter()) return idle;
     const { members } = await directory.read();
     const learners = members.filter(({ learner, started }) => learner && started);
     let remaining = 0;
@@ -157,8 +157,8 @@ export class LearnerPromoter {
 
   /** @returns false if the learner has not caught up, is unreachable, or promoting it now would endanger quorum */
   async #promote(learner: Member): Promise<boolean> {
-    const { client, directory, rollCaller, logger, onChange } = this.#options;
-    const { reports } = await rollCaller.pollFresh();
+    const { client, directory, poller, logger, onChange } = this.#options;
+    const { reports } = await poller.pollFresh();
     const report = reports.find(({ member }) => member.id === learner.id);
     if (report?.reachable !== true) return false;
     if (!evaluateMembershipChange(toVoters(reports), { kind: "promote", id: learner.id }).allowed) return false;

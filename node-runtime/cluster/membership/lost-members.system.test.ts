@@ -9,7 +9,7 @@ import type { Member } from "./members.ts";
 const timing = {
   ...quickTiming,
   presenceTtlMilliseconds: 1_500,
-  lost: { silenceMilliseconds: 2_500, pauseMilliseconds: 60_000 },
+  lost: { unresponsiveMilliseconds: 2_500, cooldownMilliseconds: 60_000 },
 };
 
 async function fetchMember(cluster: TestCluster, via: string, nodeId: string): Promise<Member> {

@@ -7,9 +7,9 @@
 import type { Logger } from "pino";
 import { ApiProblem } from "../../http/problem.ts";
 import type { Store } from "../../store/store.ts";
-import { type EtcdAdmin, toApiProblem, type MemberDirectory, unhealthyClusterRetry } from "./etcd-admin.ts";
 import type { EventLog } from "../events/event-log.ts";
 import { rejoinsPrefix } from "../keys.ts";
+import { type EtcdAdmin, toApiProblem, type MemberDirectory, unhealthyClusterRetry } from "./etcd-admin.ts";
 import { type Member, type MemberList, getMemberName, requireAllowed, formatEtcdId } from "./members.ts";
 import { evaluateMembershipChange, type Voter } from "./quorum.ts";
 import type { MemberStatusPoll, MemberStatusPoller } from "./member-status-poll.ts";
@@ -18,7 +18,7 @@ export interface LostMembersOptions {
   nodeId: string;
   client: Pick<EtcdAdmin, "memberRemove">;
   directory: Pick<MemberDirectory, "update">;
-  rollCaller: Pick<MemberStatusPoller, "pollFresh">;
+  poller: Pick<MemberStatusPoller, "pollFresh">;
   store: Pick<Store, "get" | "grantLease" | "revokeLease">;
   events: Pick<EventLog, "append">;
   isLeader: () => boolean;
@@ -29,15 +29,15 @@ export interface LostMembersOptions {
   onChange: () => void;
   now: () => number;
   /** How long a member must be unresponsive to be considered lost. Default 10 s. */
-  silenceMilliseconds?: number;
+  unresponsiveMilliseconds?: number;
   /** Minimum time between two rejoins of a node. Default 1 min. */
-  pauseMilliseconds?: number;
+  cooldownMilliseconds?: number;
 }
 
 /** Since when a member has been unresponsive at every join request, and the time of the last request. */
 interface UnresponsivePeriod {
   since: number;
-  asked: number;
+  lastRequestAt: number;
 }
 
 export class LostMembers {
@@ -50,9 +50,9 @@ export class LostMembers {
 
   /** @throws ApiProblem `not-leader`, `node-id-taken`, `quorum-would-be-lost`, `no-quorum`; nothing has then changed */
   async remove(nodeId: string, member: Member): Promise<MemberList> {
-    const { isLeader, rollCaller, client, directory, logger, onChange } = this.#options;
+    const { isLeader, poller, client, directory, logger, onChange } = this.#options;
     if (!isLeader()) throw new ApiProblem("not-leader", "only the leader can replace a member that has lost its data");
-    const poll = await rollCaller.pollFresh();
+    const poll = await poller.pollFresh();
     this.#assertUnresponsive(nodeId, member, poll);
     assertOtherVotersHealthy(member, poll);
     const undo = await this.#recordRejoin(nodeId, member);
@@ -73,7 +73,7 @@ export class LostMembers {
   }
 
   #assertUnresponsive(nodeId: string, member: Member, { reports }: MemberStatusPoll): void {
-    const { isPresent, silenceMilliseconds = 10_000 } = this.#options;
+    const { isPresent, unresponsiveMilliseconds = 10_000 } = this.#options;
     const requestedAt = performance.now();
     if (reports.find((report) => report.member.id === member.id)?.reachable === true) {
       this.#unresponsivePeriods.delete(nodeId);
@@ -81,14 +81,15 @@ export class LostMembers {
     }
     const known = this.#unresponsivePeriods.get(nodeId);
     // After a long gap between requests, the member is not known to have been unresponsive in between.
-    const since = known === undefined || requestedAt - known.asked > silenceMilliseconds ? requestedAt : known.since;
-    this.#unresponsivePeriods.set(nodeId, { since, asked: requestedAt });
+    const since =
+      known === undefined || requestedAt - known.lastRequestAt > unresponsiveMilliseconds ? requestedAt : known.since;
+    this.#unresponsivePeriods.set(nodeId, { since, lastRequestAt: requestedAt });
     if (isPresent(nodeId)) throw createNodeIsUpError(nodeId, "it sent a heartbeat in the last few seconds");
-    if (requestedAt - since >= silenceMilliseconds) return;
+    if (requestedAt - since >= unresponsiveMilliseconds) return;
     throw new ApiProblem(
       "node-id-taken",
       `${nodeId} is a member and has been unresponsive for ${Math.floor((requestedAt - since) / 1000)} s: after ` +
-        `${silenceMilliseconds / 1000} s its data is considered lost, and the node rejoins`,
+        `${unresponsiveMilliseconds / 1000} s its data is considered lost, and the node rejoins`,
       { headers: { "retry-after": "1" } },
     );
   }
@@ -98,9 +99,9 @@ export class LostMembers {
    * @returns a function that cancels the cooldown
    */
   async #recordRejoin(nodeId: string, member: Member): Promise<() => Promise<void>> {
-    const { store, events, now, nodeId: self, pauseMilliseconds = 60_000 } = this.#options;
+    const { store, events, now, nodeId: self, cooldownMilliseconds = 60_000 } = this.#options;
     const key = rejoinsPrefix + nodeId;
-    const { id: lease } = await store.grantLease(pauseMilliseconds);
+    const { id: lease } = await store.grantLease(cooldownMilliseconds);
     const clearCooldown = async (): Promise<void> => {
       // If this fails, the lease expires.
       await store.revokeLease(lease).catch(() => undefined);
@@ -119,7 +120,7 @@ export class LostMembers {
       await clearCooldown();
       throw new ApiProblem(
         "node-id-taken",
-        `${nodeId} already rejoined without its data less than ${pauseMilliseconds / 1000} s ago: check that its storage.data_dir ` +
+        `${nodeId} already rejoined without its data less than ${cooldownMilliseconds / 1000} s ago: check that its storage.data_dir ` +
           "persists across restarts and that no other node has this ID. It can rejoin after that time",
         { headers: { "retry-after": "5" } },
       );

@@ -29,7 +29,7 @@ interface MemberRemoverOptions {
   client: Pick<EtcdAdmin, "memberRemove" | "alarms" | "disarmAlarm">;
   clients: MemberClients;
   directory: MemberDirectory;
-  rollCaller: MemberStatusPoller;
+  poller: MemberStatusPoller;
   leadership: LeadershipTransferer;
   admissions: Admissions;
   presence: Pick<PresencePublisher, "withdraw" | "start">;
@@ -102,8 +102,8 @@ export class MemberRemover {
    */
   async #prepareRemoval(member: Member, force: boolean, drains: boolean): Promise<readonly string[]> {
     if (member.learner) return [];
-    const { rollCaller, leadership } = this.#options;
-    const { reports, leaderId } = await rollCaller.pollFresh();
+    const { poller, leadership } = this.#options;
+    const { reports, leaderId } = await poller.pollFresh();
     const voters = reports
       .filter((report) => !report.member.learner)
       .map((report) => ({ id: getMemberName(report.member), healthy: report.healthy }));
@@ -119,13 +119,13 @@ export class MemberRemover {
   }
 
   async #removeMember(member: Member): Promise<MemberList> {
-    const { client, clients, directory, nodeId, presence, rollCaller } = this.#options;
+    const { client, clients, directory, nodeId, presence, poller } = this.#options;
     try {
       if (member.nodeId !== nodeId) {
         return directory.update(await unhealthyClusterRetry.execute(() => client.memberRemove(member.id)));
       }
       // A removed member stops immediately, so it may not respond, and its store is unusable afterwards.
-      const other = requireOtherVoter((await rollCaller.pollFresh()).reports, member);
+      const other = requireOtherVoter((await poller.pollFresh()).reports, member);
       await presence.withdraw();
       return directory.update(
         await unhealthyClusterRetry.execute(() => clients.use(other, (remote) => remote.memberRemove(member.id))),
@@ -170,7 +170,7 @@ interface MembershipOptions {
   nodeId: string;
   client: Pick<EtcdAdmin, "memberAdd">;
   directory: MemberDirectory;
-  rollCaller: MemberStatusPoller;
+  poller: MemberStatusPoller;
   leadership: LeadershipTransferer;
   removal: MemberRemover;
   admissions: Admissions;
@@ -237,7 +237,7 @@ export class Membership implements MembershipChanges {
           : `${successor.nodeId} is already a member; give the new node a different ID`;
       throw new ApiProblem("conflict", detail);
     }
-    const { reports } = await this.#options.rollCaller.pollFresh();
+    const { reports } = await this.#options.poller.pollFresh();
     const isHealthy = reports.find(({ member }) => member.nodeId === nodeId)?.healthy === true;
     if (!isHealthy) return this.#replaceDead(nodeId, successor);
     const warnings = await this.#getJoinWarnings(successor);
@@ -258,7 +258,7 @@ export class Membership implements MembershipChanges {
 
   async #getJoinWarnings({ role }: NewNode): Promise<string[]> {
     if (role === "gateway") return [];
-    const { quorum, reports } = await this.#options.rollCaller.pollFresh();
+    const { quorum, reports } = await this.#options.poller.pollFresh();
     const warnings: string[] = [];
     if (!quorum.ok) warnings.push("the cluster has no quorum: the node will join when the quorum is restored");
     const learner = reports.find(({ member }) => member.learner);

@@ -28,7 +28,7 @@ const none: NodeTableSources = {
   leaderId: null,
   presence: new Map(),
   admitted: new Map(),
-  silent: new Set(),
+  unresponsive: new Set(),
 };
 const statuses = (sources: Partial<NodeTableSources>) =>
   Object.fromEntries(buildNodeTable({ ...none, ...sources }).map(({ nodeId, status }) => [nodeId, status]));
@@ -59,7 +59,9 @@ test("reports the status of each node", () => {
 
 test("a member that did not respond is unreachable even if its presence has not expired", () => {
   const presence = new Map([["node-1", createTestPresence("node-1", "1")]]);
-  assert.deepEqual(statuses({ members: [member("1")], presence, silent: new Set(["1"]) }), { "node-1": "unreachable" });
+  assert.deepEqual(statuses({ members: [member("1")], presence, unresponsive: new Set(["1"]) }), {
+    "node-1": "unreachable",
+  });
 });
 
 test("a node on an external etcd has no member and is up according to its presence record", () => {

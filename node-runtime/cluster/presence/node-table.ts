@@ -28,11 +28,11 @@ export interface NodeTableSources {
   presence: ReadonlyMap<string, PresenceRecord>;
   admitted: ReadonlyMap<string, AdmissionRecord>;
   /** Ids of members that did not respond to the last poll. Presence records are unreliable without a quorum. */
-  silent: ReadonlySet<string>;
+  unresponsive: ReadonlySet<string>;
 }
 
 /** Lists every node once: members by id, then the others. */
-export function buildNodeTable({ members, leaderId, presence, admitted, silent }: NodeTableSources): NodeEntry[] {
+export function buildNodeTable({ members, leaderId, presence, admitted, unresponsive }: NodeTableSources): NodeEntry[] {
   const named = members.map((member) => ({
     member,
     nodeId: member.nodeId ?? `member-${BigInt(member.id).toString(16)}`,
@@ -44,7 +44,7 @@ export function buildNodeTable({ members, leaderId, presence, admitted, silent }
       const record = presence.get(nodeId) ?? null;
       return {
         nodeId,
-        status: getMemberStatus(member, record, silent.has(member.id)),
+        status: getMemberStatus(member, record, unresponsive.has(member.id)),
         consensusRole: member.learner ? "learner" : member.id === leaderId ? "leader" : "follower",
         member,
         presence: record,

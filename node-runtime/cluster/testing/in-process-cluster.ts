@@ -13,7 +13,7 @@ import { EtcdMembers, until } from "./etcd-members.ts";
 
 export const quickTiming: Partial<ClusterTiming> = {
   presenceTtlMilliseconds: 10_000,
-  rollCallMilliseconds: 300,
+  pollIntervalMilliseconds: 300,
   graceMilliseconds: 1_000,
   rosterMilliseconds: 200,
   promotion: { idle: 300, learning: 100 },

@@ -301,7 +301,7 @@ function createPermitAcquirer(
   const noopPermit = { restart: () => Promise.resolve(), end: () => Promise.resolve() };
   if (maintenance === undefined) return () => Promise.resolve(noopPermit);
   const budget = new DisruptionBudget({ nodeId: identity.nodeId, now });
-  const options = { nodeId: identity.nodeId, store, budget, care: maintenance, nodes: () => cluster.nodes(), log };
+  const options = { nodeId: identity.nodeId, store, budget, maintenance, nodes: () => cluster.nodes(), log };
   return () =>
     acquireRestartPermit({ ...options, pollMembers: () => cluster.pollMembers(), stepDown: () => cluster.stepDown() });
 }

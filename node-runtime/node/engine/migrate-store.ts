@@ -20,8 +20,8 @@ import { queryPeers } from "../../cluster/formation/peer-queries.ts";
 import { getFormationView } from "../../cluster/formation/view.ts";
 import type { PeerClient } from "../../cluster/peer-auth/peer-client.ts";
 import { openEmbeddedStore } from "../../store/embedded/embedded-store.ts";
-import type { NodeComponents } from "../assemble.ts";
 import { countProgress } from "../../common/progress.ts";
+import type { NodeComponents } from "../assemble.ts";
 
 /** Leaves the data alone if it must not move. The start then rejects it as the data of another engine. */
 export async function migrateStore(
@@ -61,8 +61,8 @@ async function awaitEmptyPeers(
   for (let reported = ""; ;) {
     const view = getFormationView(deps.config.current);
     if (view.members[0]?.id !== view.nodeId || (peers === undefined && view.peers.length > 0)) return false;
-    const answers = peers === undefined ? [] : await queryPeers(peers, view, { signal: stop });
-    const decision = decideStart({ own: { kind: "fresh" }, view, answers, restores: true });
+    const responses = peers === undefined ? [] : await queryPeers(peers, view, { signal: stop });
+    const decision = decideStart({ own: { kind: "fresh" }, view, responses, restores: true });
     if (decision.kind !== "wait") return decision.kind === "restore";
     if (decision.reasons.join() !== reported) onWaiting(decision.reasons);
     reported = decision.reasons.join();

@@ -48,5 +48,5 @@ export function createReport(nodeId: string, overrides: Partial<PeerReport> = {}
 }
 
 export function toResponse(report: PeerReport): PeerResponse {
-  return { id: report.nodeId, apiUrl: getApiUrl(report.nodeId), outcome: { kind: "answered", report } };
+  return { id: report.nodeId, apiUrl: getApiUrl(report.nodeId), outcome: { kind: "responded", report } };
 }
