@@ -58,14 +58,14 @@ export function acceptJsonFromCurl(scope: FastifyInstance): void {
   acceptCurlBodies(scope, createParser(scope));
 }
 
-/** Gives the routes of this scope their JSON bodies as unparsed buffers, including those from a plain `curl -d`. */
-export function acceptRawJson(scope: FastifyInstance): void {
+/** Gives the routes of this scope their JSON bodies as unparsed buffers, by default also those from a plain `curl -d`. */
+export function acceptRawJson(scope: FastifyInstance, { fromCurl = true } = {}): void {
   const keep: FastifyBodyParser<Buffer> = (_request, body, done) => {
     done(null, body);
   };
   scope.removeAllContentTypeParsers();
   scope.addContentTypeParser("application/json", { parseAs: "buffer" }, keep);
-  acceptCurlBodies(scope, keep);
+  if (fromCurl) acceptCurlBodies(scope, keep);
 }
 
 function acceptCurlBodies(scope: FastifyInstance, parse: FastifyBodyParser<Buffer>): void {

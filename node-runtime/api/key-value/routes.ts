@@ -5,7 +5,7 @@ import type { ZodTypeProvider } from "fastify-type-provider-zod";
 import { z } from "zod";
 import { liveSettings } from "../../workloads/live-settings.ts";
 import { requireKeyAccess } from "../../http/access/principal-limits.ts";
-import { decodeJsonText } from "../../http/json-body.ts";
+import { acceptRawJson, decodeJsonText } from "../../http/json-body.ts";
 import { ApiProblem, problemResponses } from "../../http/problem.ts";
 import { sendJson } from "../../http/send-json.ts";
 import type { Consistency, Store } from "../../store/store.ts";
@@ -90,7 +90,8 @@ const tags = ["key-value"];
 
 /** Needs its own Fastify scope, because bodies are not parsed in it. */
 export function keyValueRoutes(app: FastifyInstance, deps: AppDeps): void {
-  acceptRawJson(app);
+  // Bodies are validated as JSON and stored as received.
+  acceptRawJson(app, { fromCurl: false });
   readRoutes(app, deps);
   writeRoutes(app, deps);
 }
@@ -217,14 +218,6 @@ function markConsistency(reply: FastifyReply, consistency: Consistency): void {
 
 function keyNotFound(key: string): ApiProblem {
   return new ApiProblem("not-found", `key ${JSON.stringify(key)} not found`);
-}
-
-/** Leaves bodies unparsed. They are validated as JSON and stored as received. */
-function acceptRawJson(app: FastifyInstance): void {
-  app.removeContentTypeParser(["application/json", "text/plain"]);
-  app.addContentTypeParser("application/json", { parseAs: "buffer" }, (_request, body, done) => {
-    done(null, body);
-  });
 }
 
 function parseValue(limit: number, body: Buffer = Buffer.alloc(0)): string {
