@@ -28,18 +28,24 @@ interface PrefixMirrorOptions<Value> {
   onChange?: (change: MirrorChange<Value>) => void;
   /** Called on failures. The mirror retries automatically. */
   onError: (error: unknown) => void;
+  /** If false, the mirror stays empty until `start` is called. Default true. */
+  autoStart?: boolean;
 }
 
 export class PrefixMirror<Value> {
   readonly #options: PrefixMirrorOptions<Value>;
-  readonly #loop: Loop;
   readonly #firstList = Promise.withResolvers<undefined>();
   #entries = new Map<string, MirroredEntry<Value>>();
   #listed = false;
+  #loop: Loop | undefined;
 
   constructor(options: PrefixMirrorOptions<Value>) {
     this.#options = options;
-    this.#loop = new Loop({ round: (signal) => this.#listAndWatch(signal), onError: options.onError });
+    if (options.autoStart !== false) this.start();
+  }
+
+  start(): void {
+    this.#loop ??= new Loop({ round: (signal) => this.#listAndWatch(signal), onError: this.#options.onError });
   }
 
   /** The values, keyed without the prefix. */
@@ -47,14 +53,14 @@ export class PrefixMirror<Value> {
     return this.#entries;
   }
 
-  /** Resolves after the initial list. */
+  /** Resolves after the initial list, or on close. */
   get ready(): Promise<void> {
     return this.#firstList.promise;
   }
 
   async close(): Promise<void> {
     this.#firstList.resolve(undefined);
-    await this.#loop.close();
+    await this.#loop?.close();
   }
 
   /** Lists, then watches until the watch ends. */

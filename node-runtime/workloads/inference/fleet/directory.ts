@@ -16,7 +16,7 @@ interface KnownBackend {
 }
 
 interface DirectoryOptions {
-  store: Pick<Store, "range" | "watch">;
+  store: Pick<Store, "range" | "watch" | "txn">;
   /** This node's announcements are ignored, because its local state is more current. */
   nodeId: string;
   now: () => number;
@@ -24,40 +24,21 @@ interface DirectoryOptions {
   onError: (error: unknown) => void;
 }
 
-export class BackendDirectory {
+export class BackendDirectory extends PrefixMirror<Announcement> {
   readonly #options: DirectoryOptions;
-  #mirror: PrefixMirror<Announcement> | undefined;
   readonly #gone = new Map<BackendId, { backend: AnnouncedBackend; until: number }>();
 
   constructor(options: DirectoryOptions) {
+    const onChange = (change: MirrorChange<Announcement>): void => {
+      this.#handleChange(change);
+    };
+    super({ ...options, prefix: backendsPrefix, parse: parseAnnouncement, onChange, autoStart: false });
     this.#options = options;
-  }
-
-  start(): void {
-    const { store, onChange, onError } = this.#options;
-    this.#mirror ??= new PrefixMirror<Announcement>({
-      store,
-      prefix: backendsPrefix,
-      parse: parseAnnouncement,
-      onChange: (change) => {
-        this.#handleChange(change);
-      },
-      onError,
-    });
-    void this.#mirror.ready.then(onChange);
-  }
-
-  /** Resolves after the initial list has been read, or on stop. */
-  get ready(): Promise<void> {
-    return this.#mirror?.ready ?? Promise.resolve();
-  }
-
-  async stop(): Promise<void> {
-    await this.#mirror?.close();
+    void this.ready.then(options.onChange);
   }
 
   *known(): Generator<KnownBackend> {
-    for (const { value } of this.#mirror?.values.values() ?? []) {
+    for (const { value } of this.values.values()) {
       if (!value.leaving && value.backend.nodeId !== this.#options.nodeId)
         yield { backend: value.backend, gone: false };
     }
@@ -130,46 +111,24 @@ function compareIds(a: BackendId, b: BackendId): number {
   return a < b ? -1 : a > b ? 1 : 0;
 }
 
-interface DrainRegistryOptions {
-  store: Pick<Store, "range" | "watch" | "txn">;
-  now: () => number;
-  onChange: () => void;
-  onError: (error: unknown) => void;
-}
-
 /** Tracks drained backends as keys in the store, visible to every node. */
-export class DrainRegistry {
-  readonly #options: DrainRegistryOptions;
-  #mirror: PrefixMirror<true> | undefined;
+export class DrainRegistry extends PrefixMirror<true> {
+  readonly #options: DirectoryOptions;
   /** Writes of this node that the watch has not delivered yet. */
   readonly #written = new Map<BackendId, boolean>();
 
-  constructor(options: DrainRegistryOptions) {
+  constructor(options: DirectoryOptions) {
+    const onChange = ({ key }: MirrorChange<true>): void => {
+      this.#written.delete(key);
+      options.onChange();
+    };
+    super({ ...options, prefix: drainsPrefix, parse: () => true, onChange, autoStart: false });
     this.#options = options;
-  }
-
-  start(): void {
-    const { store, onChange, onError } = this.#options;
-    this.#mirror ??= new PrefixMirror<true>({
-      store,
-      prefix: drainsPrefix,
-      parse: () => true,
-      onChange: ({ key }) => {
-        this.#written.delete(key);
-        onChange();
-      },
-      onError,
-    });
-    void this.#mirror.ready.then(onChange);
-  }
-
-  async stop(): Promise<void> {
-    await this.#mirror?.close();
-    this.#mirror = undefined;
+    void this.ready.then(options.onChange);
   }
 
   has(id: BackendId): boolean {
-    return this.#written.get(id) ?? this.#mirror?.values.has(id) ?? false;
+    return this.#written.get(id) ?? this.values.has(id);
   }
 
   /**
@@ -182,7 +141,7 @@ export class DrainRegistry {
     const key = drainsPrefix + id;
     const value = JSON.stringify({ since: new Date(now()).toISOString() });
     await store.txn({ then: [draining ? { operation: "put", key, value } : { operation: "delete", key }] });
-    if ((this.#mirror?.values.has(id) ?? false) === draining) return;
+    if (this.values.has(id) === draining) return;
     this.#written.set(id, draining);
     onChange();
   }

@@ -137,7 +137,7 @@ export class ClusterFleet implements LiveFleet {
     });
     this.#announcer = createAnnouncer(options, () => this.#getAnnouncements());
     this.#directory = new BackendDirectory({ store, nodeId, now, onChange: settled, onError });
-    this.#drains = new DrainRegistry({ store, now, onChange: rebuild, onError });
+    this.#drains = new DrainRegistry({ store, nodeId, now, onChange: rebuild, onError });
     options.records?.onChange(rebuild);
     this.#prober = new BreakerProber({ probe: (backend, signal) => this.#probe(backend, signal), now });
     this.#events = {
@@ -258,7 +258,7 @@ export class ClusterFleet implements LiveFleet {
     this.#prober.stop();
     // Without a quorum the withdrawal cannot be written, and the lease expires instead.
     await Promise.race([this.#announcer.withdraw(), delay(withdrawMilliseconds, undefined, { ref: false })]);
-    await Promise.all([this.#local.stop(), this.#directory.stop(), this.#drains.stop()]);
+    await Promise.all([this.#local.stop(), this.#directory.close(), this.#drains.close()]);
   }
 
   #syncConfig(): void {

@@ -32,27 +32,23 @@ interface ChangeLocksOptions {
   waitMilliseconds?: number;
 }
 
-export class ChangeLocks {
+export class ChangeLocks extends PrefixMirror<true> {
   readonly #options: ChangeLocksOptions;
-  #mirror: PrefixMirror<true> | undefined;
+  readonly #logError: (error: unknown) => void;
 
   constructor(options: ChangeLocksOptions) {
+    const onError = (error: unknown): void => {
+      options.log.debug({ reason: (error as Error).message }, "cannot read, renew or release a model's lock");
+    };
+    super({ ...options, prefix, parse: () => true, onError, autoStart: false });
     this.#options = options;
-  }
-
-  start(): void {
-    const { store, onChange } = this.#options;
-    this.#mirror = new PrefixMirror<true>({ store, prefix, parse: () => true, onChange, onError: this.#logError });
-  }
-
-  async stop(): Promise<void> {
-    await this.#mirror?.close();
+    this.#logError = onError;
   }
 
   /** Returns whether a model is being changed, as far as this node knows. */
   isLocked(model: string): boolean {
     const start = `${modelKey(model)}#`;
-    return [...(this.#mirror?.values.keys() ?? [])].some((key) => key.startsWith(start));
+    return [...this.values.keys()].some((key) => key.startsWith(start));
   }
 
   /**
@@ -102,8 +98,4 @@ export class ChangeLocks {
   async #list(model: string): Promise<readonly Entry[]> {
     return (await this.#options.store.range({ prefix: `${prefix}${modelKey(model)}#` })).entries;
   }
-
-  readonly #logError = (error: unknown): void => {
-    this.#options.log.debug({ reason: (error as Error).message }, "cannot read, renew or release a model's lock");
-  };
 }

@@ -38,34 +38,22 @@ interface DiskSpaceOptions {
   measure?: (directory: string) => Promise<number>;
 }
 
-export class DiskSpaceTracker {
+export class DiskSpaceTracker extends PrefixMirror<number> {
   readonly #options: DiskSpaceOptions;
   readonly #published = new Map<BackendId, string>();
-  #mirror: PrefixMirror<number> | undefined;
 
   constructor(options: DiskSpaceOptions) {
-    this.#options = options;
-  }
-
-  start(): void {
-    const { store, log } = this.#options;
-    this.#mirror = new PrefixMirror({
+    const { store, log } = options;
+    super({
       store,
       prefix,
       parse: (text) => recordSchema.safeParse(parseJson(text)).data?.free_bytes,
       onError: (error) => {
         log.debug({ reason: (error as Error).message }, "cannot watch the free disk space of other nodes; retrying");
       },
+      autoStart: false,
     });
-  }
-
-  async stop(): Promise<void> {
-    await this.#mirror?.close();
-  }
-
-  /** Resolves when the published values have been read. */
-  get ready(): Promise<void> {
-    return this.#mirror?.ready ?? Promise.resolve();
+    this.#options = options;
   }
 
   /**
@@ -86,7 +74,7 @@ export class DiskSpaceTracker {
 
   /** Returns whether a model fits on a backend. Assumes that it does if the free space is unknown. */
   fits(id: BackendId, bytes: number): boolean {
-    const free = this.#mirror?.values.get(id)?.value;
+    const free = this.values.get(id)?.value;
     return free === undefined || free - bytes >= reservedBytes;
   }
 }

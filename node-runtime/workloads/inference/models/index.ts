@@ -8,16 +8,16 @@ import type { Store } from "../../../store/store.ts";
 import type { BackendClient } from "../proxy/backend-client.ts";
 import type { InferenceSettings } from "../settings.ts";
 import type { Fleet } from "../types.ts";
+import { registerCopyMetrics } from "../metrics.ts";
+import { modelKey } from "../model-name.ts";
 import { BlockOffers } from "./offers.ts";
 import { ModelReplicator, type ModelReplicatorOptions } from "./replicator.ts";
-import { registerCopyMetrics } from "../metrics.ts";
 import { listLocalBackends } from "./fleet-watch.ts";
 import { ModelOperations } from "./operations.ts";
 import { Preloader } from "./preloader.ts";
 import { DiskSpaceTracker } from "./disk-space.ts";
 import { ChangeLocks } from "./change-locks.ts";
 import type { ModelRecords } from "./records.ts";
-import { modelKey } from "../model-name.ts";
 
 export interface ModelManagerOptions extends Pick<
   ModelReplicatorOptions,
@@ -114,7 +114,7 @@ export function createModelManager(options: ModelManagerOptions): ModelManager {
     },
     stop: async () => {
       // Stopping the records unblocks a replicator that is waiting for them.
-      await Promise.all([records.stop(), locks.stop(), diskSpace.stop(), replicator.stop(), preloader.stop()]);
+      await Promise.all([records.stop(), locks.close(), diskSpace.close(), replicator.stop(), preloader.stop()]);
     },
     routes: (app) => {
       offers.routes(app);

@@ -99,7 +99,7 @@ async function prepare(t: TestContext, respond: (asked: RecordedRequest) => { st
   changes.start();
   await changes.ready;
   diskSpace.start();
-  t.after(() => Promise.all([changes.stop(), diskSpace.stop(), replicator.stop()]));
+  t.after(() => Promise.all([changes.stop(), diskSpace.close(), replicator.stop()]));
   const nextOutcome = async (): Promise<string | undefined> => {
     if (outcomes.length === 0) await counted.promise;
     counted = Promise.withResolvers();

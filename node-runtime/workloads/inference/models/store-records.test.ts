@@ -135,7 +135,7 @@ test("publishes free space in steps and only on change, and treats unknown space
   );
   const other = new DiskSpaceTracker({ store, localBackends: () => [], log });
   other.start();
-  t.after(() => other.stop());
+  t.after(() => other.close());
   await other.ready;
   assert.equal(other.fits("node-1/local", 10 * gibibyte - reservedBytes), true);
   assert.equal(other.fits("node-1/local", 10 * gibibyte - reservedBytes + 1), false);
