@@ -19,7 +19,7 @@ import { DetectionReporter, createEventEmitter, faultToleranceMetrics, type Emit
 import { PeriodicTask } from "./periodic-task.ts";
 import { faultToleranceSettings, type FaultToleranceSettings } from "./settings.ts";
 import { Overrides } from "./switch.ts";
-import { type FaultToleranceSources, signalNames } from "./types.ts";
+import type { FaultToleranceSources } from "./types.ts";
 import { PassiveMonitors } from "./monitors.ts";
 
 /** One window of a member's event loop monitor, and one heartbeat of its presence record. */
@@ -41,7 +41,7 @@ export class FaultTolerance {
   readonly #reports: DetectionReporter;
   readonly #checkpoint: CheckpointFile;
   readonly #tasks: Readonly<Record<TaskName, PeriodicTask>>;
-  #detection: Detection;
+  readonly #detection: Detection;
   #settings: FaultToleranceSettings;
   /** Counted since the last adaptation round. */
   #attempts = 0;
@@ -60,7 +60,7 @@ export class FaultTolerance {
     const settings = (): FaultToleranceSettings => this.#settings;
     this.#checkpoint = new CheckpointFile(dataDirectory, now);
     this.#emit = createEventEmitter(nodeId, (event) => cluster()?.enqueueEvent(event), now);
-    this.#detection = this.#createDetection({});
+    this.#detection = this.#createDetection();
     this.#reports = new DetectionReporter({ metrics, emit: this.#emit, log, view: () => this.#detection.view() });
     this.watches = new PassiveMonitors(sources, settings, log);
     this.retrier = new Retrier({
@@ -121,8 +121,7 @@ export class FaultTolerance {
       if (saved !== undefined) {
         this.healing.outcomes.restore(saved.outcomes);
         this.watches.tracker.restoreBaseline(saved.performance);
-        const known = signalNames.flatMap((name) => (name in saved.signals ? [[name, saved.signals[name]]] : []));
-        this.#detection = this.#createDetection(Object.fromEntries(known) as Record<string, number>);
+        this.#detection.restoreBaselines(saved.signals);
       }
     } catch (error) {
       this.#log.warn({ err: error }, "cannot read the learned fault tolerance state; learning starts from scratch");
@@ -148,7 +147,7 @@ export class FaultTolerance {
     this.#detection.close();
   }
 
-  #createDetection(baselines: ConstructorParameters<typeof Detection>[0]["baselines"] & object): Detection {
+  #createDetection(): Detection {
     const { nodeId, load, loop, store, dataDirectory, now, engine, config, p2p } = this.#sources;
     const elapsed = (): number => performance.now();
     const rollCall = () => engine()?.cluster?.latestPoll;
@@ -181,7 +180,6 @@ export class FaultTolerance {
       onOutcome: (outcome) => {
         this.#reports.reportOutcome(outcome);
       },
-      baselines,
     });
   }
 

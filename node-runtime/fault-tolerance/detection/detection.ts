@@ -1,6 +1,6 @@
 /** Runs predictive detection: sampling, prediction rounds, peer suspicion, and accuracy tracking. */
 import { type NodeConfig, parseDuration } from "@quorumkit/schema";
-import type { DetectionView, SignalName } from "../types.ts";
+import { type DetectionView, type SignalName, signalNames } from "../types.ts";
 import { type Baselines, type PredictionOutcome, Predictor, type PredictionRound } from "./predictor.ts";
 import { SignalCollector, type SignalSources, type TimedSample } from "./signals.ts";
 import { PeerFailureDetector, type SuspicionSources } from "./suspicions.ts";
@@ -49,8 +49,6 @@ interface DetectionOptions {
   onRound?: (round: PredictionRound, seconds: number) => void;
   /** Called with the outcome of an alarm, or for a problem that was missed. */
   onOutcome?: (outcome: PredictionOutcome) => void;
-  /** The result of {@link Detection.baselines} from before a restart. */
-  baselines?: Baselines;
 }
 
 /** Enough outcomes per tracking window to compute the accuracy. */
@@ -62,7 +60,7 @@ export class Detection {
   readonly #suspicions: PeerFailureDetector;
   #settings: DetectionSettings | undefined;
   #predictor: Predictor | undefined;
-  #baselines: Baselines;
+  #baselines: Baselines = {};
   #timer: NodeJS.Timeout | undefined;
   #round: PredictionRound | undefined;
   #lastRound: number | null = null;
@@ -71,7 +69,6 @@ export class Detection {
   /** Inactive until {@link update} enables it. */
   constructor(options: DetectionOptions) {
     this.#options = options;
-    this.#baselines = options.baselines ?? {};
     this.collector = new SignalCollector(options.signals);
     this.collector.onSample((sample) => {
       this.#addSample(sample);
@@ -136,6 +133,11 @@ export class Detection {
   /** Returns the signal baselines to persist across restarts. */
   baselines(): Baselines {
     return this.#predictor?.baselines() ?? this.#baselines;
+  }
+
+  /** Call it before {@link update}. Ignores the signals that this release does not know. */
+  restoreBaselines(saved: Baselines): void {
+    for (const name of signalNames) if (saved[name] !== undefined) this.#baselines[name] = saved[name];
   }
 
   /** Excludes a signal's alarms from evaluation after a remediation, because their true outcome is unknown. */
