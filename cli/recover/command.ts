@@ -23,7 +23,7 @@ export type RecoverAction =
 export async function recoverCommand(
   action: RecoverAction,
   options: RecoverOptions,
-  surroundings: CliContext,
+  context: CliContext,
 ): Promise<void> {
   // The first signal lets the command remove its one-off containers. A second one ends it immediately.
   const controller = new AbortController();
@@ -33,12 +33,12 @@ export async function recoverCommand(
   process.once("SIGINT", interrupt).once("SIGTERM", interrupt);
   const { signal } = controller;
   try {
-    const cluster = await openCluster(surroundings.directory, options, {
+    const cluster = await openCluster(context.directory, options, {
       timeout: parseDuration(options.timeout),
       signal,
     });
     checkAction(action, cluster);
-    await runAction(action, cluster, terminalOperator(options, surroundings, signal), surroundings);
+    await runAction(action, cluster, terminalOperator(options, context, signal), context);
   } catch (error) {
     throw signal.aborted ? new Error("interrupted. Run the same command again to continue.", { cause: error }) : error;
   } finally {

@@ -4,7 +4,7 @@ import { addColourOption, examples, type CliContext } from "../options.ts";
 import type { RecoverAction, RecoverOptions } from "./command.ts";
 import type { QuorumRequest } from "./decisions.ts";
 
-export function addRecoverCommand(program: Command, surroundings: CliContext): void {
+export function addRecoverCommand(program: Command, context: CliContext): void {
   const recover = program
     .command("recover")
     .description("Diagnose and repair a cluster on Docker or Kubernetes. Without a subcommand it changes nothing.")
@@ -36,7 +36,7 @@ export function addRecoverCommand(program: Command, surroundings: CliContext): v
   const addProcedure = (name: string, description: string): Command =>
     add(name, description).option("--yes", "do not ask for confirmation", false);
   const run = async (action: RecoverAction, options: RecoverOptions): Promise<void> =>
-    (await import("./command.ts")).recoverCommand(action, options, surroundings);
+    (await import("./command.ts")).recoverCommand(action, options, context);
 
   add("diagnose", "Show the state of each member and the recommended next step (default).").action(
     (options: RecoverOptions) => run({ name: "diagnose" }, options),

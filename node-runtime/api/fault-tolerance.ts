@@ -179,9 +179,9 @@ function faultToleranceBody(
   tolerance: FaultTolerance,
   holder: DisruptionRecord | null,
 ): z.input<typeof faultToleranceResponse> {
-  const { settings, healing, watches, adapter, retrier, overrides } = tolerance;
+  const { settings, healing, monitors, adapter, retrier, overrides } = tolerance;
   const { health } = healing;
-  const stats = watches.tracker.stats();
+  const stats = monitors.tracker.stats();
   const { running } = healing;
   const { stability } = adapter;
   return {
@@ -206,7 +206,7 @@ function faultToleranceBody(
     healing: {
       attempts: stats.healing.attempts,
       successes: stats.healing.successes,
-      success_rate: watches.tracker.successRate,
+      success_rate: monitors.tracker.successRate,
       running:
         running === null
           ? null
@@ -235,8 +235,8 @@ function faultToleranceBody(
       budget: holder,
     },
     retries: { ...retrier.counts },
-    redundancy: [...watches.redundancy],
-    wanted_gateways: watches.wantedGateways,
+    redundancy: [...monitors.redundancy],
+    wanted_gateways: monitors.wantedGateways,
     adaptation: {
       state: stability?.state ?? null,
       reason: stability?.reason ?? null,

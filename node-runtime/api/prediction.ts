@@ -60,7 +60,7 @@ const tags = ["fault-tolerance"];
 
 export function predictionRoutes(parent: FastifyInstance, { faultTolerance, identity }: AppDeps): void {
   const app = parent.withTypeProvider<ZodTypeProvider>();
-  const { detection, watches } = faultTolerance;
+  const { detection, monitors } = faultTolerance;
   app.get(
     "/api/v1/metrics/prediction",
     {
@@ -104,7 +104,7 @@ export function predictionRoutes(parent: FastifyInstance, { faultTolerance, iden
       },
     },
     () => {
-      const stats = watches.tracker.stats();
+      const stats = monitors.tracker.stats();
       return {
         node_id: identity.nodeId,
         enabled: faultTolerance.settings.features.performance_tracking,
@@ -123,12 +123,12 @@ export function predictionRoutes(parent: FastifyInstance, { faultTolerance, iden
         healing: {
           attempts: stats.healing.attempts,
           successes: stats.healing.successes,
-          success_rate: watches.tracker.successRate,
+          success_rate: monitors.tracker.successRate,
           mean_seconds: stats.healing.meanSeconds,
         },
         prediction_accuracy: detection.view().accuracy,
         degraded: [...stats.degraded],
-        baseline: { ...watches.tracker.baseline },
+        baseline: { ...monitors.tracker.baseline },
       };
     },
   );

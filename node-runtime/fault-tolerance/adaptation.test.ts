@@ -34,31 +34,31 @@ function createConfig(faultTolerance: Record<string, unknown> = {}): NodeConfig 
 
 function setUp(config = createConfig()) {
   const overrides = new Overrides();
-  const told: Adaptation[] = [];
+  const notified: Adaptation[] = [];
   let facts = quiet;
   const adapter = new ConfigAdapter({
     overrides,
     configured: () => config,
     facts: () => facts,
     onChange: () => undefined,
-    onAdapted: (adaptation) => told.push(adaptation),
+    onAdapted: (adaptation) => notified.push(adaptation),
     log: { info: () => undefined },
   });
   const round = (next: Partial<StabilityFacts> = {}) => {
     facts = { ...quiet, ...next };
     adapter.round();
   };
-  return { adapter, overrides, told, round, effective: () => overrides.lay(config).faultTolerance };
+  return { adapter, overrides, notified, round, effective: () => overrides.lay(config).faultTolerance };
 }
 
 test("relaxes stepwise if calm, tightens if unstable, and restores the config if disabled", () => {
-  const { adapter, told, round, effective } = setUp();
+  const { adapter, notified, round, effective } = setUp();
   round();
   assert.equal(effective().healthCheckInterval, "37.5s");
   assert.equal(effective().retryDelay, "800ms");
   assert.equal(effective().selfHealing.monitoringInterval, "30s", "healing_interval has to be three times as long");
   assert.deepEqual(
-    told.map(({ name, before, after }) => `${name} ${before} ${after}`),
+    notified.map(({ name, before, after }) => `${name} ${before} ${after}`),
     ["health_check_interval 30s 37.5s", "prediction_interval 30s 37.5s", "retry_delay 1s 800ms"],
   );
   round({ healingAttempts: 2 });
@@ -72,10 +72,10 @@ test("relaxes stepwise if calm, tightens if unstable, and restores the config if
 });
 
 test("changes nothing if health is unknown", () => {
-  const { told, round } = setUp();
+  const { notified, round } = setUp();
   round({ lowestScore: null });
   round({ lowestScore: 0.8 });
-  assert.deepEqual(told, []);
+  assert.deepEqual(notified, []);
 });
 
 test("a reload that changes an option discards its tuned value", () => {

@@ -30,7 +30,7 @@ type TaskName = "healing" | "learning" | "redundancy" | "tracking" | "adaptation
 export class FaultTolerance {
   readonly retrier: Retrier;
   readonly overrides = new Overrides();
-  readonly watches: PassiveMonitors;
+  readonly monitors: PassiveMonitors;
   readonly adapter: ConfigAdapter;
   readonly budget: DisruptionBudget;
   readonly healing: SelfHealing;
@@ -62,7 +62,7 @@ export class FaultTolerance {
     this.#emit = createEventEmitter(nodeId, (event) => cluster()?.enqueueEvent(event), now);
     this.#detection = this.#createDetection();
     this.#reports = new DetectionReporter({ metrics, emit: this.#emit, log, view: () => this.#detection.view() });
-    this.watches = new PassiveMonitors(sources, settings, log);
+    this.monitors = new PassiveMonitors(sources, settings, log);
     this.retrier = new Retrier({
       limits: (kind) => this.#settings.retries[kind],
       onRetry: (operation, outcome) => {
@@ -89,9 +89,9 @@ export class FaultTolerance {
       engineNames: sources.engines.map(({ name }) => name),
       enabled: (feature) => this.#settings.features[feature],
       healthScore: () => this.healing.health?.score ?? null,
-      successRate: () => this.watches.tracker.successRate,
-      redundancy: () => this.watches.redundancy,
-      wantedGateways: () => this.watches.wantedGateways,
+      successRate: () => this.monitors.tracker.successRate,
+      redundancy: () => this.monitors.redundancy,
+      wantedGateways: () => this.monitors.wantedGateways,
       effectiveValue: (name) => parseDuration(adaptableOptions[name].read(config.current.faultTolerance)) / 1_000,
       usage: () => usage.read(),
     });
@@ -120,7 +120,7 @@ export class FaultTolerance {
       const saved = await this.#checkpoint.read();
       if (saved !== undefined) {
         this.healing.outcomes.restore(saved.outcomes);
-        this.watches.tracker.restoreBaseline(saved.performance);
+        this.monitors.tracker.restoreBaseline(saved.performance);
         this.#detection.restoreBaselines(saved.signals);
       }
     } catch (error) {
@@ -150,7 +150,7 @@ export class FaultTolerance {
   #createDetection(): Detection {
     const { nodeId, load, loop, store, dataDirectory, now, engine, config, p2p } = this.#sources;
     const elapsed = (): number => performance.now();
-    const rollCall = () => engine()?.cluster?.latestPoll;
+    const latestPoll = () => engine()?.cluster?.latestPoll;
     return new Detection({
       signals: {
         nodeId,
@@ -160,9 +160,9 @@ export class FaultTolerance {
         dataDirectory,
         now,
         elapsed,
-        rollCall,
+        latestPoll,
         enginePid: () => engine()?.pid(),
-        renewals: () => engine()?.care?.plannedRestarts ?? 0,
+        plannedRestarts: () => engine()?.care?.plannedRestarts ?? 0,
         quotaBytes: () => (engine()?.care === undefined ? null : quotaOf(config.current)),
       },
       suspicion: {
@@ -171,7 +171,7 @@ export class FaultTolerance {
             // Do not suspect nodes that are stopping or have not started yet.
             id === nodeId || presence?.stopping === true || (member?.started !== true && presence === null) ? [] : [id],
           ),
-        heartbeats: () => getHeartbeats(rollCall(), p2p.peersLoad()),
+        heartbeats: () => getHeartbeats(latestPoll(), p2p.peersLoad()),
         elapsed,
       },
       onRound: (round, seconds) => {
@@ -204,7 +204,8 @@ export class FaultTolerance {
       actions: new RemediationActions(this.#sources),
       settings: () => this.#settings,
       elapsed: () => performance.now(),
-      rollCall: () => cluster()?.pollMembers() ?? Promise.reject(new Error("the node has not joined its cluster yet")),
+      pollMembers: () =>
+        cluster()?.pollMembers() ?? Promise.reject(new Error("the node has not joined its cluster yet")),
       budgetStore: () => {
         // If the node's own etcd is unresponsive, the budget is acquired through the other members.
         const care = engine()?.care;
@@ -235,14 +236,14 @@ export class FaultTolerance {
     return {
       healing: createTask("the node health check", async (signal) => {
         await this.healing.round(signal);
-        if (!signal.aborted && this.#settings.healing.strategies.scaling) this.watches.countGateways();
+        if (!signal.aborted && this.#settings.healing.strategies.scaling) this.monitors.countGateways();
       }),
       learning: createTask("learning from healing attempts", () => {
         this.healing.outcomes.learn();
       }),
-      redundancy: createTask("the redundancy check", () => this.watches.countCopies()),
+      redundancy: createTask("the redundancy check", () => this.monitors.countCopies()),
       tracking: createTask("performance tracking", () => {
-        this.watches.track();
+        this.monitors.track();
       }),
       adaptation: createTask("config adaptation", () => {
         this.adapter.round();
@@ -275,10 +276,10 @@ export class FaultTolerance {
     if (!features.self_healing || !learning) this.healing.outcomes.clear();
     if (features.self_healing) this.healing.start();
     else void this.healing.stop();
-    if (!features.self_healing || !strategies.scaling) this.watches.clearGateways();
-    if (!features.redundancy) this.watches.clearRedundancy();
+    if (!features.self_healing || !strategies.scaling) this.monitors.clearGateways();
+    if (!features.redundancy) this.monitors.clearRedundancy();
     else if (changes.length > 0) this.#tasks.redundancy.wake();
-    if (!features.performance_tracking) this.watches.tracker.clear();
+    if (!features.performance_tracking) this.monitors.tracker.clear();
     if (before.enabled !== enabled) {
       this.#log.warn({ enabled }, `fault tolerance was switched ${enabled ? "on" : "off"}`);
       this.#emit({ type: "fault-tolerance-switched", enabled });
@@ -290,7 +291,7 @@ export class FaultTolerance {
     const { action, target, strategy, outcome, reason, detail, milliseconds } = result;
     this.#attempts += 1;
     this.#metrics.latency.observe({ target }, milliseconds / 1_000);
-    if (this.#settings.features.performance_tracking) this.watches.recordHealing(result);
+    if (this.#settings.features.performance_tracking) this.monitors.recordHealing(result);
     const fields = { action, target, strategy, because: reason, took_ms: milliseconds };
     if (outcome === "succeeded") this.#log.info(fields, `Healing attempt completed: ${detail}`);
     else this.#log.warn(fields, `Healing attempt failed: ${detail}`);
@@ -305,7 +306,7 @@ export class FaultTolerance {
       healingAttempts: this.#attempts,
       nodeFailures: failures - this.#nodeFailures,
       predictions: this.#reports.takeRaised(),
-      degraded: this.watches.tracker.degraded,
+      degraded: this.monitors.tracker.degraded,
     };
     this.#attempts = 0;
     this.#nodeFailures = failures;
@@ -315,7 +316,7 @@ export class FaultTolerance {
   async #save(): Promise<void> {
     await this.#checkpoint.save({
       outcomes: Object.fromEntries(this.healing.outcomes.all()),
-      performance: this.watches.tracker.baseline,
+      performance: this.monitors.tracker.baseline,
       signals: this.#detection.baselines(),
     });
   }

@@ -3,7 +3,7 @@ import { test } from "node:test";
 import type { MemberStatusPoll } from "../cluster/membership/member-status-poll.ts";
 import { countCopies, wantedCopies } from "./monitors.ts";
 
-function call(...voters: readonly boolean[]): Pick<MemberStatusPoll, "reports"> {
+function poll(...voters: readonly boolean[]): Pick<MemberStatusPoll, "reports"> {
   const reports = voters.map((healthy) => ({ member: { learner: false }, healthy }));
   return { reports: [...reports, { member: { learner: true }, healthy: true }] } as unknown as MemberStatusPoll;
 }
@@ -17,14 +17,14 @@ test("clamps the replication factor between the default and the maximum", () => 
 });
 
 test("counts healthy voters but not learners, and explains how to fix a shortfall", () => {
-  const find = (...voters: readonly boolean[]) => countCopies(call(...voters), settings)[0];
+  const find = (...voters: readonly boolean[]) => countCopies(poll(...voters), settings)[0];
   assert.deepEqual(find(true, true, true), { component: "state", copies: 3, wanted: 3, detail: "enough" });
   assert.equal(
     find(true, true, false)?.detail,
     "2 of 3 desired copies of the state are available: recover the 1 unhealthy voters",
   );
   assert.equal(
-    countCopies(call(true), settings)[0]?.detail,
+    countCopies(poll(true), settings)[0]?.detail,
     "1 of 3 desired copies of the state are available: add 2 members, or set fault_tolerance.replication_factor and redundancy.default_factor to 1",
   );
 });

@@ -1,5 +1,6 @@
 /** Periodic checks that only report: copies of the state, desired gateways, and performance. */
 import type { Logger } from "pino";
+import type { Redundancy } from "@quorumkit/schema/internal/redundancy.ts";
 import type { MemberStatusPoll } from "../cluster/membership/member-status-poll.ts";
 import type { HealingResult } from "./reconciler/types.ts";
 import { PerformanceTracker } from "./performance.ts";
@@ -124,9 +125,9 @@ export class PassiveMonitors {
 
   track(): void {
     const { load, now } = this.#sources;
-    const { begun, over } = this.tracker.add(load.samples(), now(), this.#settings().trackingWindow);
-    for (const reason of begun) this.#log.warn({ reason }, "Performance degradation detected");
-    if (over) this.#log.info("Performance is back to normal");
+    const { newlyDegraded, recovered } = this.tracker.add(load.samples(), now(), this.#settings().trackingWindow);
+    for (const reason of newlyDegraded) this.#log.warn({ reason }, "Performance degradation detected");
+    if (recovered) this.#log.info("Performance is back to normal");
   }
 
   recordHealing({ at, target, outcome, milliseconds }: HealingResult): void {

@@ -36,24 +36,29 @@ test("averages over the window and drops older points", () => {
 
 test("reports degradation once, and reports the recovery", () => {
   const { tracker, point } = setUp();
-  for (let count = 0; count < 20; count += 1) assert.deepEqual(point(), { begun: [], over: false });
-  const begun: string[] = [];
-  for (let count = 0; count < 10; count += 1) begun.push(...point({ latencyP95Milliseconds: 300 }).begun);
-  assert.equal(begun.length, 1);
-  assert.match(begun[0] ?? "", /^latency_p95_ms is \d+, usually 20$/);
+  for (let count = 0; count < 20; count += 1) assert.deepEqual(point(), { newlyDegraded: [], recovered: false });
+  const newlyDegraded: string[] = [];
+  for (let count = 0; count < 10; count += 1)
+    newlyDegraded.push(...point({ latencyP95Milliseconds: 300 }).newlyDegraded);
+  assert.equal(newlyDegraded.length, 1);
+  assert.match(newlyDegraded[0] ?? "", /^latency_p95_ms is \d+, usually 20$/);
   assert.equal(tracker.degraded, true);
-  const over = Array.from({ length: 10 }, () => point().over).filter(Boolean);
-  assert.equal(over.length, 1);
+  const recovered = Array.from({ length: 10 }, () => point().recovered).filter(Boolean);
+  assert.equal(recovered.length, 1);
   assert.equal(tracker.degraded, false);
 });
 
 test("uses a restored baseline immediately, and reports no degradation without one", () => {
   const fresh = setUp();
-  for (let count = 0; count < 8; count += 1) assert.deepEqual(fresh.point({ latencyP95Milliseconds: 900 }).begun, []);
+  for (let count = 0; count < 8; count += 1)
+    assert.deepEqual(fresh.point({ latencyP95Milliseconds: 900 }).newlyDegraded, []);
   const restored = setUp();
   restored.tracker.restoreBaseline({ latency_p95_ms: 20 });
-  const begun = Array.from({ length: 6 }, () => restored.point({ latencyP95Milliseconds: 900 }).begun).flat();
-  assert.equal(begun.length, 1);
+  const newlyDegraded = Array.from(
+    { length: 6 },
+    () => restored.point({ latencyP95Milliseconds: 900 }).newlyDegraded,
+  ).flat();
+  assert.equal(newlyDegraded.length, 1);
   restored.tracker.clear();
   assert.deepEqual([restored.tracker.stats().points, restored.tracker.baseline], [0, {}]);
 });

@@ -67,7 +67,11 @@ export class PerformanceTracker {
    * Adds the samples since the previous point and drops expired points.
    * @returns the newly degraded metrics, and whether all have recovered
    */
-  add(samples: readonly LoadSample[], now: number, windowMilliseconds: number): { begun: string[]; over: boolean } {
+  add(
+    samples: readonly LoadSample[],
+    now: number,
+    windowMilliseconds: number,
+  ): { newlyDegraded: string[]; recovered: boolean } {
     const known = this.#latest === undefined ? -1 : samples.lastIndexOf(this.#latest);
     const fresh = samples.slice(known + 1);
     this.#latest = samples.at(-1);
@@ -75,7 +79,7 @@ export class PerformanceTracker {
     if (fresh.length > 0) this.#points.push(toPoint(fresh));
     this.#points = this.#points.filter(({ at }) => at > oldest);
     this.#healings = this.#healings.filter(({ at }) => at > oldest);
-    return fresh.length > 0 ? this.#evaluate() : { begun: [], over: false };
+    return fresh.length > 0 ? this.#evaluate() : { newlyDegraded: [], recovered: false };
   }
 
   recordHealing(healing: TrackedHealing): void {
@@ -136,11 +140,11 @@ export class PerformanceTracker {
     this.#latest = undefined;
   }
 
-  #evaluate(): { begun: string[]; over: boolean } {
+  #evaluate(): { newlyDegraded: string[]; recovered: boolean } {
     const recent = this.#points.slice(-recentPoints);
     const before = this.#degraded;
     const degraded = new Map<TrackedMetric, string>();
-    const begun: string[] = [];
+    const newlyDegraded: string[] = [];
     for (const name of trackedMetrics) {
       const now = mean(recent.map((point) => getMetric(point, name)));
       if (now === null) continue;
@@ -154,13 +158,13 @@ export class PerformanceTracker {
       if (isDegraded) {
         const reason = `${name} is ${rounded(now)}, usually ${rounded(baseline.value)}`;
         degraded.set(name, reason);
-        if (!before.has(name)) begun.push(reason);
+        if (!before.has(name)) newlyDegraded.push(reason);
       }
       const latest = getMetric(recent.at(-1), name);
       if (latest !== null) this.#learn(name, latest, isDegraded ? weight / 10 : weight);
     }
     this.#degraded = degraded;
-    return { begun, over: before.size > 0 && degraded.size === 0 };
+    return { newlyDegraded, recovered: before.size > 0 && degraded.size === 0 };
   }
 
   #learn(name: TrackedMetric, value: number, share: number): void {

@@ -17,13 +17,13 @@ async function setUp(t: TestContext, texts: readonly string[]) {
   const config = new LiveConfig(await load(), { load, log: { info: () => undefined, error: () => undefined } });
   const overrides = new Overrides();
   config.useOverlay(overrides);
-  let told = 0;
+  let notified = 0;
   config.subscribe(() => {
-    told += 1;
+    notified += 1;
   });
   const enabled = () => config.current.faultTolerance.enabled;
   const toggle = (wanted: boolean) => switchFaultTolerance({ config, configFile: files, overrides }, wanted);
-  return { files, config, overrides, enabled, toggle, told: () => told };
+  return { files, config, overrides, enabled, toggle, notified: () => notified };
 }
 
 const base = "system: coordinator\nnode: { id: node-1 } # mine\n";
@@ -46,13 +46,13 @@ test("writes to the last config file and preserves its comments", async (t) => {
 });
 
 test("keeps the switch in memory until the next reload if another change in the file needs a restart", async (t) => {
-  const { files, config, toggle, enabled, told } = await setUp(t, [base]);
+  const { files, config, toggle, enabled, notified } = await setUp(t, [base]);
   await writeFile(files[0] ?? "", `${base}api: { port: 9999 }\n`);
   const result = await toggle(false);
   assert.ok(result.outcome === "memory");
   assert.match(result.detail, /the reload was rejected: needs a restart: api.port/);
   assert.deepEqual([enabled(), config.configured.faultTolerance.enabled], [false, true]);
-  assert.ok(told() > 0);
+  assert.ok(notified() > 0);
   assert.match(await readFile(files[0] ?? "", "utf8"), /enabled: false/);
 });
 

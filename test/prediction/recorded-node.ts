@@ -48,7 +48,7 @@ deps.load.stop();
 const histogram = monitorEventLoopDelay({ resolution });
 histogram.enable();
 let delay: LoopDelay = { meanMilliseconds: 0, maximumMilliseconds: 0 };
-let rollCall: MemberStatusPoll | undefined;
+let latestPoll: MemberStatusPoll | undefined;
 const reader = new SignalReader({
   nodeId: config.current.node.id,
   load: deps.load,
@@ -58,9 +58,9 @@ const reader = new SignalReader({
     },
   },
   store: () => engine?.store,
-  rollCall: () => rollCall,
+  latestPoll: () => latestPoll,
   enginePid: () => engine?.pid(),
-  renewals: () => 0,
+  plannedRestarts: () => 0,
   dataDirectory: config.current.storage.dataDir,
   quotaBytes: () => (engine?.cluster === undefined ? null : parseSize(config.current.consensus.quota)),
   now: Date.now,
@@ -83,7 +83,7 @@ async function sample(): Promise<void> {
 setInterval(() => {
   engine?.cluster?.pollMembers().then(
     (call) => {
-      rollCall = call;
+      latestPoll = call;
     },
     () => undefined,
   );

@@ -44,7 +44,7 @@ function fixture() {
     status: undefined as StoreStatus | undefined,
     call: undefined as Pick<MemberStatusPoll, "reports" | "at"> | undefined,
     pid: undefined as number | undefined,
-    renewals: 0,
+    plannedRestarts: 0,
   };
   const sources: SignalSources = {
     nodeId: "a",
@@ -58,9 +58,9 @@ function fixture() {
       const answer = state.status;
       return answer === undefined ? undefined : { status: () => Promise.resolve(answer) };
     },
-    rollCall: () => state.call,
+    latestPoll: () => state.call,
     enginePid: () => state.pid,
-    renewals: () => state.renewals,
+    plannedRestarts: () => state.plannedRestarts,
     dataDirectory: "/nowhere",
     quotaBytes: () => 1_000,
     memoryLimitBytes: () => Promise.resolve(2 ** 40),
@@ -143,7 +143,7 @@ test("counts engine restarts within a window, excluding the first start", async 
   state.elapsed += 60_000;
   assert.equal((await read()).restarts, 0);
   state.pid = pid + 2;
-  state.renewals = 1;
+  state.plannedRestarts = 1;
   assert.equal((await read()).restarts, 0, "it was well, and took something over");
 });
 
@@ -181,13 +181,13 @@ test("the collector keeps one window, notifies listeners, and keeps nothing whil
   assert.equal(collector.latest, null);
   const settings = { enabled: true, windowMilliseconds: 60_000, predictionMilliseconds: 10_000 };
   collector.update(settings);
-  let told = 0;
-  collector.onSample(() => (told += 1));
+  let notified = 0;
+  collector.onSample(() => (notified += 1));
   for (let count = 0; count < 100; count += 1) {
     state.elapsed += 1_000;
     await collector.sample();
   }
-  assert.equal(told, 100);
+  assert.equal(notified, 100);
   assert.equal(collector.samples().length, 61);
   collector.update({ ...settings, windowMilliseconds: 300_000 });
   assert.equal(collector.intervalMilliseconds, 5_000);

@@ -34,11 +34,11 @@ export interface SignalSources {
   /** Undefined until the store is open. */
   store: () => Pick<Store, "status"> | undefined;
   /** The latest existing poll; undefined on a single node and before the first poll. */
-  rollCall: () => Pick<MemberStatusPoll, "reports" | "at"> | undefined;
+  latestPoll: () => Pick<MemberStatusPoll, "reports" | "at"> | undefined;
   /** Undefined while the engine is not running. */
   enginePid: () => number | undefined;
   /** Number of times that the engine was restarted while healthy. */
-  renewals: () => number;
+  plannedRestarts: () => number;
   /** storage.data_dir. */
   dataDirectory: string;
   /** Size at which the node's own etcd rejects writes; null if the node has no etcd. */
@@ -71,7 +71,7 @@ export class SignalReader {
   #memoryLimit: { bytes: number; at: number } | undefined;
   #pid: number | undefined;
   #restarts: number[] = [];
-  #renewals = 0;
+  #plannedRestarts = 0;
 
   constructor(sources: SignalSources) {
     this.#sources = sources;
@@ -157,7 +157,7 @@ export class SignalReader {
   }
 
   #lag(): number | null {
-    const poll = this.#sources.rollCall();
+    const poll = this.#sources.latestPoll();
     if (poll === undefined || poll.at === this.#lastPollAt) return null;
     this.#lastPollAt = poll.at;
     return followerLag(poll, this.#sources.nodeId);
@@ -167,9 +167,9 @@ export class SignalReader {
   #countRestarts(pid: number | undefined, elapsed: number, window: number): number | null {
     const known = this.#pid;
     if (pid !== undefined && pid !== known) {
-      const renewals = this.#sources.renewals();
-      if (known !== undefined && renewals === this.#renewals) this.#restarts.push(elapsed);
-      this.#renewals = renewals;
+      const plannedRestarts = this.#sources.plannedRestarts();
+      if (known !== undefined && plannedRestarts === this.#plannedRestarts) this.#restarts.push(elapsed);
+      this.#plannedRestarts = plannedRestarts;
       this.#pid = pid;
     }
     this.#restarts = this.#restarts.filter((time) => time > elapsed - window);

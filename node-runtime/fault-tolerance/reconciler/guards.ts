@@ -41,7 +41,7 @@ export interface DisruptionGuardOptions {
   readonly nodeId: string;
   readonly budget: DisruptionBudget;
   /** Polls all members. */
-  readonly rollCall: () => Promise<MemberStatusPoll>;
+  readonly pollMembers: () => Promise<MemberStatusPoll>;
   /** A store in which the budget can be written; undefined if none is reachable. */
   readonly budgetStore: () => { store: BudgetStore; close: () => void } | undefined;
   readonly log: Pick<Logger, "info" | "warn">;
@@ -53,11 +53,11 @@ export interface DisruptionGuardOptions {
  * @throws RefusedError; the error of the store or the poll if there is no quorum to decide
  */
 export async function acquireDisruption(
-  { nodeId, budget, rollCall, budgetStore, log }: DisruptionGuardOptions,
+  { nodeId, budget, pollMembers, budgetStore, log }: DisruptionGuardOptions,
   candidate: Candidate,
   durations: { holdMilliseconds: number; restMilliseconds: number },
 ): Promise<(() => Promise<void>) | undefined> {
-  const poll = await rollCall();
+  const poll = await pollMembers();
   requireProblem(nodeId, candidate, poll);
   // An unhealthy single voter has no quorum to lose, and no store for the budget.
   const [only, ...others] = poll.reports.filter(({ member }) => !member.learner);
@@ -86,7 +86,7 @@ export async function acquireDisruption(
     }
     releaseBudget = () => result.hold.release();
     // A member may have failed since the first poll. From now on, no other node disrupts anything.
-    const latest = await rollCall();
+    const latest = await pollMembers();
     requireProblem(nodeId, candidate, latest);
     requireQuorum(nodeId, candidate, latest);
     if (!(await result.hold.isHeld()))
@@ -107,7 +107,7 @@ function requireProblem(nodeId: string, { action }: Candidate, { reports }: Memb
 
 function requireQuorum(nodeId: string, { action, cause }: Candidate, poll: MemberStatusPoll): void {
   // A single voter could otherwise never be defragmented, and a nearly empty database takes only a short pause.
-  if (cause === "hollow" && poll.quorum.voters === 1) return;
+  if (cause === "fragmented" && poll.quorum.voters === 1) return;
   const { ok, healthy, voters, needed } = poll.quorum;
   if (getActionKind(action).costs === "member") {
     const decision = decideStop(toMemberViews(poll.reports), [nodeId], "planned");

@@ -22,7 +22,7 @@ const etcdHangs: HealthFacts = {
   signals: {},
   noSpace: false,
   reclaimable: null,
-  hollow: false,
+  fragmented: false,
   leads: false,
   otherVoters: 2,
   peers: new Map([["node-2", []]]),
@@ -112,7 +112,7 @@ function setUp({
       },
     },
     budget: new DisruptionBudget({ nodeId: "node-1", now: () => 0 }),
-    rollCall: () =>
+    pollMembers: () =>
       Promise.resolve(calls.length > 1 ? (calls.shift() as MemberStatusPoll) : (calls[0] as MemberStatusPoll)),
     budgetStore: () => (store === undefined ? undefined : { store, close: () => undefined }),
     meter,
@@ -247,7 +247,7 @@ test("each switch disables its own remedy and no other", async () => {
     ["compact", needsCompaction],
     ["move-leadership", { ...leader, loop: { meanMilliseconds: 10, maximumMilliseconds: 4_500 } }],
     ["fail-over", { ...leader, predictions: [slowCommits] }],
-    ["defragment", { ...healthy, hollow: true, reclaimable: 0.5 }],
+    ["defragment", { ...healthy, fragmented: true, reclaimable: 0.5 }],
   ];
   const listSkipped = async (options: Options): Promise<ActionName[]> => {
     const skipped: ActionName[] = [];

@@ -163,13 +163,13 @@ export class SelfHealing extends Reconciler<NodeState, HealingAction> {
   }
 
   protected async admit(candidate: Candidate): Promise<AdmittedAction> {
-    const { settings, rollCall, meter, actions } = this.#options;
+    const { settings, pollMembers, meter, actions } = this.#options;
     const { healing, recoveryTimeout } = settings();
     const { target, disruptive } = getActionKind(candidate.action);
     const stop = this.#stop.signal;
     const successor = target === "leadership" ? await this.#chooseSuccessor(stop) : undefined;
     const signal = AbortSignal.any([stop, AbortSignal.timeout(recoveryTimeout)]);
-    const guard = { ...this.#options, rollCall: () => raceAbort(rollCall(), signal) };
+    const guard = { ...this.#options, pollMembers: () => raceAbort(pollMembers(), signal) };
     const durations = { holdMilliseconds: recoveryTimeout, restMilliseconds: healing.interval };
     const release = disruptive
       ? await acquireDisruption(guard, candidate, durations).catch((error: unknown) => {

@@ -59,7 +59,7 @@ export interface HealthFacts {
   /** Unused fraction of the database file; null if the engine does not report it. */
   readonly reclaimable: number | null;
   /** A large database is mostly free pages, and writes are not reusing them. */
-  readonly hollow: boolean;
+  readonly fragmented: boolean;
   /** This node is the leader of a multi-member cluster. */
   readonly leads: boolean;
   /** Number of other healthy voters. */
@@ -111,8 +111,8 @@ export function getActionKind(action: ActionName): ActionKind {
 /** An action that could run now. */
 export interface Candidate {
   readonly action: ActionName;
-  /** `health`: a check is below the threshold; `limit`: above its soft limit; `hollow`: see `HealthFacts.hollow`. */
-  readonly cause: "health" | "limit" | "prediction" | "hollow";
+  /** `health`: a check is below the threshold; `limit`: above its soft limit; `fragmented`: see `HealthFacts.fragmented`. */
+  readonly cause: "health" | "limit" | "prediction" | "fragmented";
   readonly score: number;
   readonly reason: string;
   /** The member that is to become the leader. */

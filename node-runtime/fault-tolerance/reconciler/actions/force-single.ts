@@ -59,18 +59,18 @@ export async function forceSingle(
     );
   }
   const plan = planEtcd(config, { initialCluster: [], state: "existing" });
-  const places = getDataPaths(config);
-  const lock = await lockData(places);
-  const work = createWorkPaths(places, "etcd");
+  const paths = getDataPaths(config);
+  const lock = await lockData(paths);
+  const work = createWorkPaths(paths, "etcd");
   try {
     // An interrupted run leaves its working copy behind, and this run may need the space.
-    await finishSwitch(places.dataDirectory);
-    for (const path of await findLeftovers(places)) await rm(path, { recursive: true, force: true });
+    await finishSwitch(paths.dataDirectory);
+    for (const path of await findLeftovers(paths)) await rm(path, { recursive: true, force: true });
     const surviving = await buildNewCluster(config, plan, work, { report, now });
-    const { note, replaced } = await planSwitch(places, work, now());
-    await switchData(places.dataDirectory, note);
+    const { note, replaced } = await planSwitch(paths, work, now());
+    await switchData(paths.dataDirectory, note);
     report(`${plan.name} is now the only member`);
-    return { movedTo: replaced ?? places.dataDirectory, ...surviving };
+    return { movedTo: replaced ?? paths.dataDirectory, ...surviving };
   } catch (error) {
     await discardWork(work);
     throw error;

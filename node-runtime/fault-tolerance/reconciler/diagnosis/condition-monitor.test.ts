@@ -29,7 +29,7 @@ function report(name: string, changes: Partial<MemberReport> = {}): MemberReport
 }
 
 function createCluster(reports: readonly MemberReport[], leader: string | null = "node-1"): ClusterStub {
-  const call: MemberStatusPoll = {
+  const poll: MemberStatusPoll = {
     at: new Date(),
     clusterId: "1",
     reports,
@@ -50,14 +50,14 @@ function createCluster(reports: readonly MemberReport[], leader: string | null =
         admission: null,
       })),
     integrity: { last: null, check: () => Promise.reject(new Error("not asked")) },
-    pollMembers: () => Promise.resolve(call),
+    pollMembers: () => Promise.resolve(poll),
   };
 }
 
 function createMonitor(cluster: () => ClusterStub) {
   const metrics = new Metrics("coordinator_");
   let now = 1_000_000;
-  const watch = new ConditionMonitor({
+  const monitor = new ConditionMonitor({
     nodeId: "node-1",
     cluster: () => cluster() as Cluster,
     quotaBytes: () => 1_000_000,
@@ -65,48 +65,48 @@ function createMonitor(cluster: () => ClusterStub) {
     log: { warn: () => undefined, info: () => undefined },
     now: () => now,
   });
-  const look = async () => {
-    await watch.round();
+  const check = async () => {
+    await monitor.round();
     now += 10_000;
-    return watch.findings.map(({ condition, node }) => `${condition} ${node ?? "cluster"}`);
+    return monitor.findings.map(({ condition, node }) => `${condition} ${node ?? "cluster"}`);
   };
-  return { metrics, look };
+  return { metrics, check };
 }
 
 test("the leader reports a persistent condition as a metric and clears it once resolved", async () => {
   let reports = [report("node-1"), report("node-2"), report("node-3")];
-  const { metrics, look } = createMonitor(() => createCluster(reports));
-  assert.deepEqual(await look(), []);
+  const { metrics, check } = createMonitor(() => createCluster(reports));
+  assert.deepEqual(await check(), []);
   reports = [
     report("node-1", { complaints: ["alarm:NOSPACE "] }),
     report("node-2"),
     report("node-3", { raftIndex: 10 }),
   ];
-  assert.deepEqual(await look(), ["resource-exhaustion cluster"]);
-  assert.deepEqual(await look(), ["resource-exhaustion cluster", "slow-follower node-3"]);
+  assert.deepEqual(await check(), ["resource-exhaustion cluster"]);
+  assert.deepEqual(await check(), ["resource-exhaustion cluster", "slow-follower node-3"]);
   const text = await metrics.text();
   assert.match(text, /coordinator_recovery_conditions\{condition="slow-follower"\} 1/);
   assert.match(text, /coordinator_recovery_conditions\{condition="split-brain"\} 0/);
   reports = [report("node-1"), report("node-2"), report("node-3")];
-  assert.deepEqual(await look(), []);
+  assert.deepEqual(await check(), []);
 });
 
 test("reports a crash for a member that stays down, but not for a restart", async () => {
   const away = report("node-3", { reachable: false, healthy: false, raftIndex: null, appliedIndex: null });
   let reports = [report("node-1"), report("node-2"), away];
-  const { look } = createMonitor(() => createCluster(reports));
-  assert.deepEqual(await look(), []);
-  assert.deepEqual(await look(), []);
+  const { check } = createMonitor(() => createCluster(reports));
+  assert.deepEqual(await check(), []);
+  assert.deepEqual(await check(), []);
   reports = [report("node-1"), report("node-2"), report("node-3")];
-  assert.deepEqual(await look(), []);
+  assert.deepEqual(await check(), []);
   reports = [report("node-1"), report("node-2"), away];
-  assert.deepEqual([await look(), await look(), await look()], [[], [], ["process-crash node-3"]]);
+  assert.deepEqual([await check(), await check(), await check()], [[], [], ["process-crash node-3"]]);
 });
 
 test("without a leader, every node reports the lost quorum; a follower reports nothing else", async () => {
   let cluster = createCluster([report("node-1"), report("node-2", { reachable: false, healthy: false })], null);
-  const { look } = createMonitor(() => cluster);
-  assert.deepEqual([await look(), await look()], [[], ["quorum-lost cluster"]]);
+  const { check } = createMonitor(() => cluster);
+  assert.deepEqual([await check(), await check()], [[], ["quorum-lost cluster"]]);
   cluster = createCluster([report("node-1", { complaints: ["NOSPACE"] }), report("node-2")], "node-2");
-  assert.deepEqual(await look(), []);
+  assert.deepEqual(await check(), []);
 });

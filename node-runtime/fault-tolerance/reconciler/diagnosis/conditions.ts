@@ -28,7 +28,7 @@ export interface Symptom {
   readonly confidence: number;
   readonly evidence: readonly string[];
   /** How long the symptom must last before it counts, in milliseconds. 0 means immediately. */
-  readonly patience: number;
+  readonly gracePeriod: number;
 }
 
 /** How long a possibly transient symptom must last. A node is down for a few seconds during an update. */

@@ -53,7 +53,7 @@ function unreachableSymptoms(node: NodeFacts, facts: ClusterFacts): Symptom[] {
   if (own?.process != null || contact.way === "hangs") {
     const how = own?.process == null ? "it accepts connections" : `its process ${own.process.pid} is running`;
     const evidence = [summary, `${how}, but it does not respond: it is hung, or the host is overloaded; ${others}`];
-    return [{ condition: "deadlock", node: nodeId, confidence: 0.9, evidence, patience: gracePeriods.contact }];
+    return [{ condition: "deadlock", node: nodeId, confidence: 0.9, evidence, gracePeriod: gracePeriods.contact }];
   }
   // For the local node, `localSymptoms` has better evidence than a refused connection.
   if (own !== undefined) return [];
@@ -64,7 +64,7 @@ function unreachableSymptoms(node: NodeFacts, facts: ClusterFacts): Symptom[] {
       "a node that was shut down cleanly looks the same from here: run `quorumkit-node recover` on its host to find out",
     ];
     return [
-      { condition: "process-crash", node: nodeId, confidence: 0.7, evidence, patience: gracePeriods.remoteCrash },
+      { condition: "process-crash", node: nodeId, confidence: 0.7, evidence, gracePeriod: gracePeriods.remoteCrash },
     ];
   }
   const evidence =
@@ -76,7 +76,7 @@ function unreachableSymptoms(node: NodeFacts, facts: ClusterFacts): Symptom[] {
           "a host that is down looks the same from here: a host that refuses connections is up, and a host that does not respond is down or partitioned",
         ];
   const confidence = see.length > 0 ? 0.9 : 0.5;
-  return [{ condition: "network-partition", node: nodeId, confidence, evidence, patience: gracePeriods.contact }];
+  return [{ condition: "network-partition", node: nodeId, confidence, evidence, gracePeriod: gracePeriods.contact }];
 }
 
 const corruptLogPattern = /\bwal\b|log.*(?:damaged|corrupt)|crc mismatch/i;
@@ -93,17 +93,17 @@ function engineSymptoms(node: NodeFacts): Symptom[] {
   if (broken !== undefined) {
     const condition = corruptLogPattern.test(broken) ? "log-corruption" : "database-corruption";
     const evidence = [`${nodeId} reports: ${broken}`];
-    return [{ condition, node: nodeId, confidence: 0.9, evidence, patience: gracePeriods.resources }];
+    return [{ condition, node: nodeId, confidence: 0.9, evidence, gracePeriod: gracePeriods.resources }];
   }
   const gone = reasons.find((reason) => exitedPattern.test(reason));
   if (gone !== undefined) {
     const evidence = [`${nodeId} reports: ${gone}`, "the node restarts its etcd automatically"];
-    return [{ condition: "process-crash", node: nodeId, confidence: 0.9, evidence, patience: gracePeriods.contact }];
+    return [{ condition: "process-crash", node: nodeId, confidence: 0.9, evidence, gracePeriod: gracePeriods.contact }];
   }
   const own = node.members.find((member) => member.nodeId === nodeId);
   if (own?.reachable === false && !isStarting(node)) {
     const evidence = [`${nodeId} responds, but its own etcd does not: etcd is hung`];
-    return [{ condition: "deadlock", node: nodeId, confidence: 0.8, evidence, patience: gracePeriods.contact }];
+    return [{ condition: "deadlock", node: nodeId, confidence: 0.8, evidence, gracePeriod: gracePeriods.contact }];
   }
   return [];
 }
@@ -135,7 +135,7 @@ function partitionSymptoms(facts: ClusterFacts): Symptom[] {
       const evidence = [
         `${node} is running and responds, but its etcd and the etcd of ${ends.join(", ")} cannot reach each other`,
       ];
-      return { condition: "network-partition", node, confidence: 0.9, evidence, patience: gracePeriods.contact };
+      return { condition: "network-partition", node, confidence: 0.9, evidence, gracePeriod: gracePeriods.contact };
     });
 }
 
@@ -168,7 +168,7 @@ function lostQuorum(facts: ClusterFacts): Symptom[] {
     ...(stopped ? ["the node on this host was shut down cleanly; the whole cluster may have been stopped"] : []),
   ];
   const confidence = stopped ? 0.5 : up.length > 0 ? 0.95 : 0.8;
-  return [{ condition: "quorum-lost", node: null, confidence, evidence, patience: gracePeriods.consensus }];
+  return [{ condition: "quorum-lost", node: null, confidence, evidence, gracePeriod: gracePeriods.consensus }];
 }
 
 function splitBrain(facts: ClusterFacts): Symptom[] {
@@ -180,7 +180,7 @@ function splitBrain(facts: ClusterFacts): Symptom[] {
   if (clusters.size > 1) {
     const sides = [...clusters].map(([id, nodes]) => `${nodes.map(({ nodeId }) => nodeId).join(", ")} in ${id ?? ""}`);
     const evidence = [`the nodes belong to ${clusters.size} clusters with the same name: ${sides.join("; ")}`];
-    return [{ condition: "split-brain", node: null, confidence: 1, evidence, patience: 0 }];
+    return [{ condition: "split-brain", node: null, confidence: 1, evidence, gracePeriod: 0 }];
   }
   const leaders = up.filter(({ role }) => role === "leader");
   if (leaders.length < 2) return [];
@@ -188,13 +188,13 @@ function splitBrain(facts: ClusterFacts): Symptom[] {
   const terms = new Set(leaders.map(({ term }) => term));
   if (terms.size < leaders.length) {
     const evidence = [`several nodes are leader in the same term: ${list}`];
-    return [{ condition: "split-brain", node: null, confidence: 0.95, evidence, patience: gracePeriods.consensus }];
+    return [{ condition: "split-brain", node: null, confidence: 0.95, evidence, gracePeriod: gracePeriods.consensus }];
   }
   const evidence = [
     `several nodes claim to be the leader: ${list}`,
     "a partitioned leader steps down after an election timeout; a leader of an older term that remains is stale",
   ];
-  return [{ condition: "split-brain", node: null, confidence: 0.7, evidence, patience: gracePeriods.consensus }];
+  return [{ condition: "split-brain", node: null, confidence: 0.7, evidence, gracePeriod: gracePeriods.consensus }];
 }
 
 function termDivergence(facts: ClusterFacts, before: ClusterFacts | undefined): Symptom[] {
@@ -206,7 +206,7 @@ function termDivergence(facts: ClusterFacts, before: ClusterFacts | undefined): 
     const evidence = [
       `${node} is in term ${term}, but other members are in term ${highest}: it receives no messages from the leader`,
     ];
-    found.push({ condition: "term-divergence", node, confidence: 0.8, evidence, patience: gracePeriods.consensus });
+    found.push({ condition: "term-divergence", node, confidence: 0.8, evidence, gracePeriod: gracePeriods.consensus });
   }
   if (before === undefined || highest === 0) return found;
   const earlier = Math.max(0, ...getTerms(before).values());
@@ -218,7 +218,7 @@ function termDivergence(facts: ClusterFacts, before: ClusterFacts | undefined): 
       node: null,
       confidence: 0.8,
       evidence,
-      patience: gracePeriods.consensus,
+      gracePeriod: gracePeriods.consensus,
     });
   }
   return found;

@@ -2,10 +2,10 @@ import assert from "node:assert/strict";
 import { test } from "node:test";
 import fc from "fast-check";
 import { createCorruptAlarmError } from "../../../store/etcd/failures.ts";
-import { conditionNames } from "./conditions.ts";
-import { diagnose, type Diagnosis, emptyHistory } from "./diagnosis.ts";
 import type { ClusterFacts, LocalFacts } from "../state/cluster-facts.ts";
 import { clusterFacts, observedMember, silent } from "../testing/facts.ts";
+import { conditionNames } from "./conditions.ts";
+import { diagnose, type Diagnosis, emptyHistory } from "./diagnosis.ts";
 
 const ids = ["node-1", "node-2", "node-3"];
 
@@ -34,7 +34,7 @@ function local(changes: Partial<LocalFacts>): LocalFacts {
     hasData: true,
     removed: false,
     crashed: false,
-    damage: { database: null, log: null },
+    corruption: { database: null, log: null },
     disk: null,
     ...changes,
   };
@@ -80,7 +80,7 @@ const cases: readonly [string, readonly string[], readonly ClusterFacts[]][] = [
       clusterFacts(
         3,
         { "node-1": silent("nothing-listens") },
-        { local: local({ damage: { database: null, log: "x is damaged" } }) },
+        { local: local({ corruption: { database: null, log: "x is damaged" } }) },
       ),
     ],
   ],
@@ -135,7 +135,7 @@ const cases: readonly [string, readonly string[], readonly ClusterFacts[]][] = [
     [
       clusterFacts(
         3,
-        { "node-1": { members: seeing(["node-2", { complaints: ["memberID:2 alarm:CORRUPT "] }]) } },
+        { "node-1": { members: seeing(["node-2", { errors: ["memberID:2 alarm:CORRUPT "] }]) } },
         { integrity: { status: "divergent", differing: ["node-1"], revision: 9, reason: null } },
       ),
     ],
@@ -148,7 +148,7 @@ const cases: readonly [string, readonly string[], readonly ClusterFacts[]][] = [
   [
     "etcd says NOSPACE",
     ["resource-exhaustion cluster"],
-    [clusterFacts(3, { "node-1": { members: seeing(["node-1", { complaints: ["alarm:NOSPACE"] }]) } })],
+    [clusterFacts(3, { "node-1": { members: seeing(["node-1", { errors: ["alarm:NOSPACE"] }]) } })],
   ],
   [
     "a follower stays far behind",

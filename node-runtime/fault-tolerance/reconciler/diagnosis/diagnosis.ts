@@ -25,7 +25,7 @@ export function severityRank({ condition }: Pick<Finding, "condition">): number 
 /** The previous facts, and when each symptom was first observed. */
 export interface DiagnosisHistory {
   readonly facts: ClusterFacts | undefined;
-  readonly seen: ReadonlyMap<string, { readonly since: number; readonly looks: number }>;
+  readonly seen: ReadonlyMap<string, { readonly since: number; readonly checks: number }>;
 }
 
 export const emptyHistory: DiagnosisHistory = { facts: undefined, seen: new Map() };
@@ -44,12 +44,12 @@ export function diagnose(facts: ClusterFacts, before: DiagnosisHistory): Diagnos
   const seen = new Map(
     symptoms.map((symptom) => {
       const known = before.seen.get(nameFinding(symptom));
-      return [nameFinding(symptom), { since: known?.since ?? facts.at, looks: (known?.looks ?? 0) + 1 }] as const;
+      return [nameFinding(symptom), { since: known?.since ?? facts.at, checks: (known?.checks ?? 0) + 1 }] as const;
     }),
   );
   const isConfirmed = (symptom: Symptom): boolean => {
-    const { since = facts.at, looks = 0 } = seen.get(nameFinding(symptom)) ?? {};
-    return symptom.patience === 0 || (looks > 1 && facts.at - since >= symptom.patience);
+    const { since = facts.at, checks = 0 } = seen.get(nameFinding(symptom)) ?? {};
+    return symptom.gracePeriod === 0 || (checks > 1 && facts.at - since >= symptom.gracePeriod);
   };
   const findings = symptoms
     .filter(isConfirmed)
@@ -78,7 +78,7 @@ function collectSymptoms(facts: ClusterFacts, before?: ClusterFacts): readonly S
       merged.set(key, {
         ...symptom,
         confidence: Math.max(known.confidence, symptom.confidence),
-        patience: Math.min(known.patience, symptom.patience),
+        gracePeriod: Math.min(known.gracePeriod, symptom.gracePeriod),
         evidence: [...new Set([...known.evidence, ...symptom.evidence])],
       });
     }

@@ -2,7 +2,6 @@
 import { usableQuotaShare } from "@quorumkit/schema/internal/quota.ts";
 import { describeRedundancyProblem } from "@quorumkit/schema/internal/redundancy.ts";
 import { quorumSize } from "../../../cluster/membership/quorum.ts";
-import { gracePeriods, type Symptom } from "./conditions.ts";
 import {
   respondingNodes,
   type ClusterFacts,
@@ -12,29 +11,30 @@ import {
   getMemberRedundancy,
   getVoters,
 } from "../state/cluster-facts.ts";
+import { gracePeriods, type Symptom } from "./conditions.ts";
 
 export function localSymptoms(facts: ClusterFacts): Symptom[] {
   const { local } = facts;
   if (local === null || local.removed || !local.hasData) return [];
-  const { nodeId: node, damage } = local;
+  const { nodeId: node, corruption } = local;
   const responds = respondingNodes(facts).some(({ nodeId }) => nodeId === node);
   if (local.process !== null || responds) return [];
-  const corruption = (
+  const symptoms = (
     [
-      ["database-corruption", damage.database],
-      ["log-corruption", damage.log],
+      ["database-corruption", corruption.database],
+      ["log-corruption", corruption.log],
     ] as const
   ).flatMap(([condition, found]): Symptom[] =>
     found === null
       ? []
-      : [{ condition, node, confidence: 1, evidence: [`${node} is down, and ${found}`], patience: 0 }],
+      : [{ condition, node, confidence: 1, evidence: [`${node} is down, and ${found}`], gracePeriod: 0 }],
   );
-  if (corruption.length > 0) return corruption;
+  if (symptoms.length > 0) return symptoms;
   if (!local.crashed) return [];
   const evidence = [
     `${node} is not running on this host, and its data directory shows that it did not shut down cleanly`,
   ];
-  return [{ condition: "process-crash", node, confidence: 1, evidence, patience: gracePeriods.localCrash }];
+  return [{ condition: "process-crash", node, confidence: 1, evidence, gracePeriod: gracePeriods.localCrash }];
 }
 
 const minDiskFreeRatio = 0.03;
@@ -61,12 +61,12 @@ function quotaAlarms(facts: ClusterFacts): Symptom[] {
     `etcd raised the NOSPACE alarm (${nodes.join(", ")}): the cluster rejects writes`,
     ...(facts.quotaBytes === null ? [] : [`consensus.quota is ${facts.quotaBytes} bytes; ${sizes.join(", ")}`]),
   ];
-  return [{ condition: "resource-exhaustion", node: null, confidence: 1, evidence, patience: 0 }];
+  return [{ condition: "resource-exhaustion", node: null, confidence: 1, evidence, gracePeriod: 0 }];
 }
 
 function getNoSpaceNodes(facts: ClusterFacts): string[] {
   const seen = respondingNodes(facts).flatMap(({ members }) => members);
-  const named = seen.filter(({ complaints }) => complaints.some((complaint) => complaint.includes("NOSPACE")));
+  const named = seen.filter(({ errors }) => errors.some((error) => error.includes("NOSPACE")));
   return [...new Set(named.map(({ nodeId }) => nodeId))].sort();
 }
 
@@ -89,14 +89,14 @@ function shortageSymptoms(node: NodeFacts, facts: ClusterFacts): Symptom[] {
   if (full !== undefined) evidence.push(`${nodeId} reports: ${full}`);
   if (evidence.length === 0) return [];
   return [
-    { condition: "resource-exhaustion", node: nodeId, confidence: 0.9, evidence, patience: gracePeriods.resources },
+    { condition: "resource-exhaustion", node: nodeId, confidence: 0.9, evidence, gracePeriod: gracePeriods.resources },
   ];
 }
 
 function stuckLoop({ nodeId, loopDelayMilliseconds: delay }: NodeFacts): Symptom[] {
   if (delay === null || delay < stuckMilliseconds) return [];
   const evidence = [`the event loop of ${nodeId} is delayed by ${Math.round(delay)} ms: the node barely responds`];
-  return [{ condition: "deadlock", node: nodeId, confidence: 0.8, evidence, patience: gracePeriods.contact }];
+  return [{ condition: "deadlock", node: nodeId, confidence: 0.8, evidence, gracePeriod: gracePeriods.contact }];
 }
 
 /** Number of entries that may be in flight to a follower in a healthy cluster. */
@@ -115,7 +115,9 @@ function missingCopies(facts: ClusterFacts): Symptom[] {
   return reachableMembers(facts).flatMap(({ nodeId: node }): Symptom[] => {
     const problem = describeRedundancyProblem(node, getMemberRedundancy(facts, node));
     if (problem === undefined) return [];
-    return [{ condition: "missing-copies", node, confidence: 1, evidence: [problem], patience: gracePeriods.contact }];
+    return [
+      { condition: "missing-copies", node, confidence: 1, evidence: [problem], gracePeriod: gracePeriods.contact },
+    ];
   });
 }
 
@@ -133,7 +135,7 @@ function divergence(facts: ClusterFacts): Symptom[] {
     node,
     confidence: node === null ? 0.9 : 1,
     evidence: [`the members' data was compared${at}: ${why}`],
-    patience: 0,
+    gracePeriod: 0,
   }));
 }
 
@@ -145,20 +147,22 @@ function alarmSymptoms(facts: ClusterFacts): Symptom[] {
   if (facts.integrity?.status === "divergent") return [];
   const named = respondingNodes(facts)
     .flatMap(({ members }) => members)
-    .filter(({ complaints }) => complaints.some((complaint) => complaint.includes("CORRUPT")));
+    .filter(({ errors }) => errors.some((error) => error.includes("CORRUPT")));
   if (named.length === 0) {
     if (!respondingNodes(facts).some(({ reasons }) => reasons.some((reason) => corruptAlarm.test(reason)))) return [];
     const evidence = [
       "etcd raised the CORRUPT alarm without naming a member: it cannot tell which member's data is wrong",
     ];
-    return [{ condition: "state-divergence", node: null, confidence: 0.9, evidence, patience: gracePeriods.consensus }];
+    return [
+      { condition: "state-divergence", node: null, confidence: 0.9, evidence, gracePeriod: gracePeriods.consensus },
+    ];
   }
   return [...new Set(named.map(({ nodeId }) => nodeId))].map((node) => ({
     condition: "state-divergence",
     node,
     confidence: 0.9,
     evidence: [`etcd raised the CORRUPT alarm for ${node}: its data differs from the other members'`],
-    patience: 0,
+    gracePeriod: 0,
   }));
 }
 
@@ -180,7 +184,7 @@ function lagging(facts: ClusterFacts, before: ClusterFacts | undefined): Symptom
     if (lag > suspicious && !shrinks) {
       const compared = earlier === undefined ? "" : ` (${lagBefore} at the previous check) and is not catching up`;
       const evidence = [`${node} is ${lag} log entries behind${compared}`];
-      return [{ condition: "slow-follower", node, confidence: 0.9, evidence, patience: gracePeriods.contact }];
+      return [{ condition: "slow-follower", node, confidence: 0.9, evidence, gracePeriod: gracePeriods.contact }];
     }
     const unapplied = raftIndex - (appliedIndex ?? raftIndex);
     const isStalled = earlier === undefined || appliedIndex === earlier.appliedIndex;
@@ -188,7 +192,7 @@ function lagging(facts: ClusterFacts, before: ClusterFacts | undefined): Symptom
       const evidence = [
         `${node} has ${unapplied} unapplied log entries; its applied index is stuck at ${appliedIndex}`,
       ];
-      return [{ condition: "deadlock", node, confidence: 0.8, evidence, patience: gracePeriods.contact }];
+      return [{ condition: "deadlock", node, confidence: 0.8, evidence, gracePeriod: gracePeriods.contact }];
     }
     return [];
   });

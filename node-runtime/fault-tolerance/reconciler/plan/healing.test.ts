@@ -18,7 +18,7 @@ const calm: HealthFacts = {
   signals: {},
   noSpace: false,
   reclaimable: 0.5,
-  hollow: false,
+  fragmented: false,
   leads: true,
   otherVoters: 2,
   peers: new Map([["node-2", []]]),
@@ -72,8 +72,8 @@ test("takes nothing out of service for problems that may affect all nodes", () =
 });
 
 test("defragments a mostly empty database even without other problems", () => {
-  assert.deepEqual(getActions({ hollow: true }), ["defragment"]);
-  assert.deepEqual(getActions({ hollow: true }, { ...defaults, proactive: false }), []);
+  assert.deepEqual(getActions({ fragmented: true }), ["defragment"]);
+  assert.deepEqual(getActions({ fragmented: true }, { ...defaults, proactive: false }), []);
 });
 
 test("acts on soft limits and predictions only if enabled", () => {

@@ -132,10 +132,10 @@ export function findCandidates(facts: HealthFacts, health: HealthScore, settings
       }
     }
   }
-  if (proactive && facts.hollow) {
+  if (proactive && facts.fragmented) {
     found.push({
       action: "defragment",
-      cause: "hollow",
+      cause: "fragmented",
       score: 1,
       reason: "most of the database file is unused (fragmentation)",
     });

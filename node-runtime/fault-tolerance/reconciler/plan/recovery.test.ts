@@ -3,10 +3,10 @@ import { test } from "node:test";
 import { readNodeConfig } from "@quorumkit/schema";
 import fc from "fast-check";
 import { conditionNames, type ConditionName } from "../diagnosis/conditions.ts";
-import { type Finding } from "../diagnosis/diagnosis.ts";
+import type { Finding } from "../diagnosis/diagnosis.ts";
 import { healthyVoters, type ClusterFacts } from "../state/cluster-facts.ts";
-import { getRecoveryLimits, planRecovery, type RecoveryAttempt, type RecoveryLimits } from "./recovery.ts";
 import { clusterFacts, observedMember, silent } from "../testing/facts.ts";
+import { getRecoveryLimits, planRecovery, type RecoveryAttempt, type RecoveryLimits } from "./recovery.ts";
 
 function configure(recovery: object = {}): RecoveryLimits {
   const { value } = readNodeConfig({ system: "coordinator", node: { id: "node-1" }, recovery });
@@ -20,9 +20,9 @@ function finding(condition: ConditionName, node: string | null): Finding {
 }
 
 function onHost(nodeId: string, pid: number | null = null): Partial<ClusterFacts> {
-  const damage = { database: null, log: null };
+  const corruption = { database: null, log: null };
   const process = pid === null ? null : { pid };
-  return { local: { nodeId, process, hasData: true, removed: false, crashed: pid === null, damage, disk: null } };
+  return { local: { nodeId, process, hasData: true, removed: false, crashed: pid === null, corruption, disk: null } };
 }
 
 function planOne(

@@ -30,7 +30,7 @@ export interface ObservedMember {
   readonly raftIndex: number | null;
   readonly appliedIndex: number | null;
   /** The errors in its etcd status, such as alarms or a missing leader. */
-  readonly complaints: readonly string[];
+  readonly errors: readonly string[];
   readonly redundancy?: Redundancy | undefined;
 }
 
@@ -96,7 +96,7 @@ export interface LocalFacts {
   /** The node exited without a graceful shutdown. Meaningless while it is running. */
   readonly crashed: boolean;
   /** Descriptions of any corruption. Null while the node is running, because its files are changing. */
-  readonly damage: { readonly database: string | null; readonly log: string | null };
+  readonly corruption: { readonly database: string | null; readonly log: string | null };
   /** The reasons why files could not be checked for corruption. */
   readonly unchecked?: readonly string[];
   readonly disk: { readonly freeBytes: number; readonly totalBytes: number } | null;
@@ -205,7 +205,7 @@ export function buildClusterFacts({ cluster, call, nodeId, at, quotaBytes }: Loc
         term: report.term,
         raftIndex: report.raftIndex,
         appliedIndex: report.appliedIndex,
-        complaints: report.complaints,
+        errors: report.complaints,
         redundancy: report.redundancy,
       };
     });

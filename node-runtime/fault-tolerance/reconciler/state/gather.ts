@@ -3,6 +3,13 @@ import { parseRedundancy } from "@quorumkit/schema/internal/redundancy.ts";
 import { engineOfNode, type NodeConfig, quotaOf } from "@quorumkit/schema";
 import { z } from "zod";
 import {
+  getErrorDetail,
+  type NodeApiClient,
+  type RequestOutcome,
+  type NodeApiRequest,
+  type NodeTarget,
+} from "../../../cluster/node-api-client.ts";
+import {
   respondingNodes,
   type ClusterFacts,
   type Contact,
@@ -11,13 +18,6 @@ import {
   type NodeFacts,
   unknownFacts,
 } from "./cluster-facts.ts";
-import {
-  getErrorDetail,
-  type NodeApiClient,
-  type RequestOutcome,
-  type NodeApiRequest,
-  type NodeTarget,
-} from "../../../cluster/node-api-client.ts";
 import { gatherLocal } from "./local.ts";
 
 // The response fields that recovery reads. A node of a different release may omit some of them.
@@ -191,7 +191,7 @@ function toObservedMembers(
     term: member.term,
     raftIndex: member.raft_index,
     appliedIndex: member.applied_index,
-    complaints: member.complaints,
+    errors: member.complaints,
     ...parseRedundancy(listed.get(member.node_id)?.redundancy),
   }));
 }

@@ -18,15 +18,15 @@ test("ignores commits delayed by a past store outage, but reports persistently s
     engines: [],
     now: () => 0,
   });
-  const look = async (commits: number, milliseconds: number) => {
+  const check = async (commits: number, milliseconds: number) => {
     count += commits;
     total += commits * milliseconds;
     return (await reader.read()).commitMilliseconds;
   };
-  assert.equal(await look(100, 5), 0);
-  assert.equal(await look(10, 10_000), 5);
-  assert.equal(await look(10, 5), 5);
-  assert.equal(await look(0, 0), null);
-  await look(10, 800);
-  assert.equal(await look(10, 900), 800);
+  assert.equal(await check(100, 5), 0);
+  assert.equal(await check(10, 10_000), 5);
+  assert.equal(await check(10, 5), 5);
+  assert.equal(await check(0, 0), null);
+  await check(10, 800);
+  assert.equal(await check(10, 900), 800);
 });

@@ -120,7 +120,7 @@ export class FactsReader {
     return { state: "silent", milliseconds: performance.now() - since };
   }
 
-  async #database(maintenance: EtcdMaintenance | undefined): Promise<Pick<HealthFacts, "reclaimable" | "hollow">> {
+  async #database(maintenance: EtcdMaintenance | undefined): Promise<Pick<HealthFacts, "reclaimable" | "fragmented">> {
     if (maintenance === undefined) return unknownDatabase;
     try {
       const { size, inUse } = await withTimeout(maintenance.databaseSize(), timeoutMilliseconds);
@@ -130,7 +130,7 @@ export class FactsReader {
       return {
         // A small file is not worth the pause of a defragmentation.
         reclaimable: size < smallBytes ? 0 : empty / size,
-        hollow: steady && empty >= Math.max(fragmentedBytes, size * fragmentedRatio),
+        fragmented: steady && empty >= Math.max(fragmentedBytes, size * fragmentedRatio),
       };
     } catch {
       return unknownDatabase;
@@ -138,7 +138,7 @@ export class FactsReader {
   }
 }
 
-const unknownDatabase = { reclaimable: null, hollow: false };
+const unknownDatabase = { reclaimable: null, fragmented: false };
 const smallBytes = 1024 * 1024;
 const fragmentedBytes = 64 * 1024 * 1024;
 const fragmentedRatio = 0.75;

@@ -13,10 +13,13 @@ test("a file that cannot be read is unchecked, and only invalid content is corru
   // Unlike a missing permission, this also fails for root.
   await mkdir(file);
   const unreadable = await gatherLocal(config, []);
-  assert.deepEqual([unreadable.damage.database, unreadable.crashed, unreadable.unchecked?.length], [null, false, 1]);
+  assert.deepEqual(
+    [unreadable.corruption.database, unreadable.crashed, unreadable.unchecked?.length],
+    [null, false, 1],
+  );
   await rmdir(file);
   await writeFile(file, "{");
-  assert.match((await gatherLocal(config, [])).damage.database ?? "", /is corrupted/);
+  assert.match((await gatherLocal(config, [])).corruption.database ?? "", /is corrupted/);
 });
 
 test("a database check that cannot run reports neither corruption nor success", async (t) => {

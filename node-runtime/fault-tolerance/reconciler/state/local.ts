@@ -64,8 +64,8 @@ export interface FileCheck {
 function toFileFacts(
   { corruption, unchecked }: FileCheck,
   log: string | null,
-): Pick<LocalFacts, "damage" | "unchecked"> {
-  return { damage: { database: corruption ?? null, log }, unchecked: unchecked === undefined ? [] : [unchecked] };
+): Pick<LocalFacts, "corruption" | "unchecked"> {
+  return { corruption: { database: corruption ?? null, log }, unchecked: unchecked === undefined ? [] : [unchecked] };
 }
 
 async function readDisk(directory: string): Promise<LocalFacts["disk"]> {

@@ -13,7 +13,7 @@ export function observedMember(nodeId: string, changes: Partial<ObservedMember> 
     term: 3,
     raftIndex: 5_000,
     appliedIndex: 5_000,
-    complaints: [],
+    errors: [],
     ...changes,
   };
 }
