@@ -4,7 +4,7 @@
  */
 import { isMap } from "@quorumkit/schema";
 import { z } from "zod";
-import { connectionInput } from "@quorumkit/components/internal/provider/kubernetes/connection.ts";
+import { kubernetesConnectionSchema } from "@quorumkit/components/internal/resources/host/inputs/kubernetes.ts";
 import { memberInput } from "@quorumkit/components/internal/provider/kubernetes/members.ts";
 import { secretSignature, signatureKey } from "@quorumkit/components/internal/provider/core/values.ts";
 
@@ -31,7 +31,7 @@ export const kubernetesMembers = z.object({
   cluster: z.string(),
   joinToken: z.string(),
   nodes: z.array(memberInput),
-  connection: connectionInput.default({}),
+  connection: kubernetesConnectionSchema.default({}),
   namespace: z.string(),
   statefulSet: z.string(),
 });

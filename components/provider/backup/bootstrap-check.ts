@@ -3,26 +3,15 @@ import { randomUUID } from "node:crypto";
 import { backupConflict, canonicalJson, valueAt } from "@quorumkit/schema";
 import { z } from "zod";
 import { joinSecrets, type WireMap } from "../../plan/secrets.ts";
+import { bootstrapCheckInputs } from "../../resources/host/inputs/backup.ts";
 import type { CheckFailure, Context, DiffResult, Handler, Properties } from "../core/handler.ts";
 import { checkInputs, createHandlerBase } from "../core/inputs.ts";
-import { type MembersState, type MemberStorage, memberStorageInput } from "./member-storage.ts";
+import type { MembersState, MemberStorage } from "./member-storage.ts";
 import type { BackupsFinding, BackupsQuery } from "./read-backups.ts";
 
-const wireMap = z.record(z.string(), z.unknown());
+type Inputs = z.output<typeof bootstrapCheckInputs>;
 
-const inputSchema = z.object({
-  config: wireMap,
-  secretConfig: wireMap.optional(),
-  password: z.string().optional(),
-  randomPassword: z.boolean(),
-  unreachable: z.string().optional(),
-  members: memberStorageInput,
-  runtime: z.string().optional(),
-});
-
-type Inputs = z.output<typeof inputSchema>;
-
-const { standard, byState, parseInputs } = createHandlerBase(inputSchema, []);
+const { standard, byState, parseInputs } = createHandlerBase(bootstrapCheckInputs, []);
 
 export interface BootstrapCheckDeps {
   inspectMembers: (storage: MemberStorage, signal: AbortSignal) => Promise<MembersState>;
@@ -38,7 +27,7 @@ export function bootstrapCheck(deps: BootstrapCheckDeps): Handler {
     byState: { ...byState, diff: unchanged },
     secrets: ["secretConfig", "password"],
     async check(context, olds, news) {
-      const failures = checkInputs(inputSchema, news);
+      const failures = checkInputs(bootstrapCheckInputs, news);
       const unknowns = [...(context.unknowns ?? [])];
       if (failures.length > 0) return failures;
       if (unknowns.every((name) => name === "password")) return check(deps, context, olds, parseInputs(news));

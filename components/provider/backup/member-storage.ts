@@ -3,35 +3,16 @@ import { existsSync } from "node:fs";
 import { join } from "node:path";
 import { shellQuote } from "@quorumkit/schema";
 import { z } from "zod";
+import { memberStorageSchema } from "../../resources/host/inputs/backup.ts";
 import { runDocker } from "../docker/docker-cli.ts";
-import { connectionInput, connectKubernetes } from "../kubernetes/connection.ts";
-import { memberInput, withForwards } from "../kubernetes/members.ts";
+import { connectKubernetes } from "../kubernetes/connection.ts";
+import { withForwards } from "../kubernetes/members.ts";
 import { corePath } from "../kubernetes/objects.ts";
 import { fetchReadiness, type ReadyResponse } from "../node/ready.ts";
 import { fetchRemoteReadiness } from "../unit/remote-node.ts";
 import { runRemoteOrThrow } from "../unit/ssh.ts";
 
-export const memberStorageInput = z.object({
-  directories: z.array(z.string()).default([]),
-  ssh: z
-    .object({
-      host: z.string(),
-      sshPort: z.int(),
-      sshUser: z.string(),
-      identityFile: z.string().optional(),
-      knownHostsFile: z.string().optional(),
-      /** The path of Node.js on that host. */
-      node: z.string(),
-    })
-    .optional(),
-  docker: z.object({ host: z.string(), volumes: z.array(z.string()) }).optional(),
-  kubernetes: z
-    .object({ connection: connectionInput, namespace: z.string(), members: z.array(memberInput) })
-    .optional(),
-  addresses: z.array(z.string()).default([]),
-});
-
-export type MemberStorage = z.output<typeof memberStorageInput>;
+export type MemberStorage = z.output<typeof memberStorageSchema>;
 
 export interface MembersState {
   /** For volumes, this only means that a volume exists. */
@@ -89,7 +70,8 @@ async function probeReadiness(
     Promise.all(urls.map((url) => fetchReadiness(url, probeTimeoutMs, signal)));
   if (ssh !== undefined) return Promise.all(addresses.map((url) => fetchRemoteReadiness(ssh, ssh.node, url)));
   if (kubernetes === undefined) return probeAll(addresses);
-  const { connection, namespace, members } = kubernetes;
+  const { connection, namespace } = kubernetes;
+  const members = kubernetes.members.map((member) => ({ ...member, checksum: "" }));
   return withForwards(await connectKubernetes(connection), namespace, members, (nodes) =>
     probeAll(nodes.map(({ address }) => address)),
   );

@@ -1,13 +1,11 @@
 /** `quorumkit:cloud:EndpointReady`: a cloud's load balancer has its name minutes before it routes, and DNS follows later. */
 import { formatDuration } from "@quorumkit/schema";
-import { z } from "zod";
+import { endpointReadyInputs } from "../../resources/host/inputs/cloud.ts";
 import type { Context, Handler, Properties } from "../core/handler.ts";
 import { createHandlerBase } from "../core/inputs.ts";
 import { nodeRequestOptions, poll, send } from "../core/requests.ts";
 
-const inputSchema = z.object({ loadBalancer: z.string().min(1), urls: z.array(z.url()).min(1) });
-
-const { standard, byState, parseInputs } = createHandlerBase(inputSchema, []);
+const { standard, byState, parseInputs } = createHandlerBase(endpointReadyInputs, []);
 
 /** The default `dnsMs` covers a health check that turns healthy, and the TTLs in a zone that the global stack created. */
 export function endpointReady({ routingMs, dnsMs } = { routingMs: 600_000, dnsMs: 120_000 }): Handler {

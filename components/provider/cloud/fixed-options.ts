@@ -1,21 +1,14 @@
 /** `quorumkit:cloud:FixedOptions`: records the values that a cloud resource was created with, and rejects changes. */
 import { randomUUID } from "node:crypto";
-import { z } from "zod";
+import { fixedOptionsInputs } from "../../resources/host/inputs/cloud.ts";
 import type { CheckFailure, Handler, Properties } from "../core/handler.ts";
 import { checkInputs, createHandlerBase } from "../core/inputs.ts";
 
-const inputSchema = z.object({
-  /** Keyed by option name. Adding or removing an option is allowed. */
-  values: z.record(z.string(), z.string()),
-  /** The alternative to suggest in the error message. */
-  way: z.string(),
-});
-
-const { standard, parseInputs, diffInputs } = createHandlerBase(inputSchema, []);
+const { standard, parseInputs, diffInputs } = createHandlerBase(fixedOptionsInputs, []);
 
 function rejectChangedValues(olds: Properties | undefined, news: Properties): CheckFailure[] {
-  const [before, now] = [olds, news].map((inputs) => inputSchema.safeParse(inputs).data);
-  if (before === undefined || now === undefined) return checkInputs(inputSchema, news);
+  const [before, now] = [olds, news].map((inputs) => fixedOptionsInputs.safeParse(inputs).data);
+  if (before === undefined || now === undefined) return checkInputs(fixedOptionsInputs, news);
   return Object.entries(now.values).flatMap(([option, value]) => {
     const was = before.values[option] ?? value;
     const reason = `${option} cannot change from ${was} to ${value} because existing resources depend on it. Revert the change. ${now.way}`;

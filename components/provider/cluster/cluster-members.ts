@@ -5,25 +5,18 @@
  */
 import { parseDuration } from "@quorumkit/schema";
 import { z } from "zod";
+import { clusterMembersInputs } from "../../resources/host/inputs/cluster.ts";
 import type { Context, DiffResult, Handler, Properties } from "../core/handler.ts";
-import { durationInput, createHandlerBase, readInputs } from "../core/inputs.ts";
+import { createHandlerBase, readInputs } from "../core/inputs.ts";
 import { listBacklogs, listPendingRotations, isView, probeMembers, waitForCluster } from "./formation.ts";
 import { type ClusterNode, type ConnectNodes, type NodeApi, getRecordedToken } from "./node-api.ts";
 import { prepareRemovals, removeMembers } from "./remove-members.ts";
 
-const inputSchema = z.object({
-  cluster: z.string().min(1),
-  nodes: z.array(z.object({ id: z.string().min(1), address: z.url(), checksum: z.string() })).min(1),
-  /** Signs requests to the nodes; it is never sent. */
-  joinToken: z.string().min(1),
-  readyTimeout: durationInput.default("60s"),
-});
+type Inputs = z.output<typeof clusterMembersInputs>;
 
-type Inputs = z.output<typeof inputSchema>;
+const { standard, byState, parseInputs, diffInputs } = createHandlerBase(clusterMembersInputs, ["cluster"]);
 
-const { standard, byState, parseInputs, diffInputs } = createHandlerBase(inputSchema, ["cluster"]);
-
-const recordedNodesSchema = inputSchema.pick({ nodes: true });
+const recordedNodesSchema = clusterMembersInputs.pick({ nodes: true });
 
 /** Creates the handler. `timeoutMs` is how long a removal waits for members to be ready. */
 export function clusterMembers(connect: ConnectNodes<NodeApi>, timeoutMs = 10_000): Handler {

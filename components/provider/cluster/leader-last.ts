@@ -5,6 +5,7 @@
 import { restartChecksum } from "@quorumkit/schema";
 import { z } from "zod";
 import { apiAddress } from "../../plan/endpoints.ts";
+import { leaderLastInputs } from "../../resources/host/inputs/cluster.ts";
 import { inspectContainer } from "../docker/docker-cli.ts";
 import type { Context, DiffResult, Handler, Properties } from "../core/handler.ts";
 import { readIfExists } from "../core/files.ts";
@@ -56,30 +57,9 @@ export const leaderApi: ConnectNodes<LeaderApi> = (cluster, joinToken, previousT
   };
 };
 
-const inputSchema = z.object({
-  /** The cluster name, which identifies the resource. */
-  cluster: z.string().min(1),
-  /** The members in restart order. */
-  nodes: z
-    .array(
-      z.object({
-        id: z.string().min(1),
-        address: z.url(),
-        /** Checksum of the settings that require a restart; a container carries it as a label. */
-        rolls: z.string(),
-        /** The container name; for a local process (no `dockerHost`), its config file. */
-        container: z.string(),
-      }),
-    )
-    .min(1),
-  dockerHost: z.string().min(1).optional(),
-  /** Signs requests to the nodes; it is never sent. */
-  joinToken: z.string().min(1),
-});
+type Inputs = z.output<typeof leaderLastInputs>;
 
-type Inputs = z.output<typeof inputSchema>;
-
-const { standard, byState, parseInputs, diffInputs } = createHandlerBase(inputSchema, ["cluster"]);
+const { standard, byState, parseInputs, diffInputs } = createHandlerBase(leaderLastInputs, ["cluster"]);
 
 interface RunningNode {
   /** The restart checksum that the node was created with. */
@@ -151,7 +131,7 @@ export function leaderLast({ connect, inspect, patience, gates }: LeaderLastDeps
     secrets: ["joinToken"],
 
     check(_context, olds, news) {
-      const failures = checkInputs(inputSchema, news);
+      const failures = checkInputs(leaderLastInputs, news);
       return Promise.resolve(failures.length > 0 ? failures : rejectClusterRename(olds, news));
     },
 
@@ -194,7 +174,7 @@ export function withRolloutGate(ready: Handler, gates: RolloutGates): Handler {
   };
 }
 
-const recordedNodesSchema = inputSchema.pick({ nodes: true });
+const recordedNodesSchema = leaderLastInputs.pick({ nodes: true });
 
 /** The members that the update restarts, by ID, each with its current address if known. */
 type PendingRestarts = ReadonlyMap<string, string | undefined>;

@@ -1,6 +1,5 @@
 /** Parses and validates resource inputs, and compares them with the recorded ones. */
 import { canonicalJson, isMap } from "@quorumkit/schema";
-import { durationPattern } from "@quorumkit/schema/internal/kit/duration.ts";
 import { z } from "zod";
 
 import type { CheckFailure, Handler, PreviewHandler, Properties, PropertyChange } from "./handler.ts";
@@ -89,10 +88,3 @@ export function diffValues(path: string, before: unknown, after: unknown): Prope
   }
   return canonicalJson(before) === canonicalJson(after) ? [] : [{ path, kind: "update", input: true }];
 }
-
-export const durationInput = z.string().regex(durationPattern, "must be a duration, for example 30s");
-
-export const absolutePathInput = z.string().startsWith("/", "must be an absolute path");
-
-/** The container account that owns the files. */
-export const accountInput = z.object({ uid: z.int(), gid: z.int() });

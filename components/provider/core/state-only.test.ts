@@ -1,8 +1,8 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
+import { nodeProcessInputs } from "../../resources/host/inputs/nodes.ts";
 import { locateRuntime } from "../process/programs.ts";
 import { nodeProcess } from "../process/handler.ts";
-import { nodeProcessInputs } from "../process/inputs.ts";
 import { toStateOnlyHandlers } from "./state-only.ts";
 import type { Context, Properties } from "./handler.ts";
 

@@ -5,6 +5,7 @@
 import { accessSync, constants } from "node:fs";
 import { z } from "zod";
 import { shellQuote } from "@quorumkit/schema";
+import { dockerHostInputs } from "../../resources/host/inputs/docker.ts";
 import { Claims } from "../core/ownership.ts";
 import type { CheckFailure, Context, DiffResult, Handler, Properties } from "../core/handler.ts";
 import { checkInputs, pickPreviousInputs, createHandlerBase, readInputs } from "../core/inputs.ts";
@@ -17,28 +18,7 @@ import { findOutdatedPlugin, findEndpointMismatch, isSameEndpoint, defaultEndpoi
 /** The suffix of a preview line about an image that will only be pulled during the update. */
 export const pullNoteSuffix = "is not on the Docker host and will be pulled";
 
-const inputSchema = z.object({
-  /** In DOCKER_HOST format. It identifies the resource. */
-  dockerHost: z.string().min(1),
-  /** The option that sets it, by its config-file name. */
-  option: z.string(),
-  /** The project and stack whose containers may already use the names and ports. */
-  stack: z.string(),
-  images: z.array(z.object({ name: z.string().min(1), option: z.string() })),
-  ports: z.array(
-    z.object({ address: z.string(), port: z.int().min(1).max(65_535), option: z.string(), container: z.string() }),
-  ),
-  containers: z.array(z.object({ name: z.string() })),
-  /** Host files and directories that containers read. */
-  hostPaths: z.array(z.object({ path: z.string(), container: z.string(), copied: z.boolean().optional() })).default([]),
-  /** The Docker provider that the program supplies; undefined if the kit creates one for `dockerHost`. */
-  provider: z.object({ host: z.string().optional() }).optional(),
-  providerContext: z.string().optional(),
-  /** The container name of a single node. It may already exist, because such containers predate this resource type. */
-  loneNode: z.string().optional(),
-  /** The cluster name and the subnet for its containers; undefined if the engine chooses the subnet. */
-  cluster: z.string().optional(),
-  subnet: z.string().optional(),
+const inputSchema = dockerHostInputs.extend({
   /** IDs of the images on the host, by name. Computed by the provider, since a program cannot know them. */
   imageIds: z.record(z.string(), z.string()).optional(),
 });

@@ -6,15 +6,8 @@
  */
 import { open, readFile, rm } from "node:fs/promises";
 import { join } from "node:path";
-import { z } from "zod";
 import { getCopiesDirectory } from "../../resources/containers.ts";
-import { absolutePathInput } from "../core/inputs.ts";
 import { type MountedDirectory, writeMountedFile } from "./mounted-files.ts";
-
-const copyName = z.string().regex(/^\w[\w.-]*$/, "must be a plain file name");
-
-/** Source paths, keyed by the name of the copy. */
-export const copiesInput = z.record(copyName, absolutePathInput).optional();
 
 /** A mounted directory; the copies are stored next to it. */
 interface CopyLocation extends MountedDirectory {

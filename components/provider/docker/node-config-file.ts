@@ -6,18 +6,16 @@ import { configChecksum, listChanges, nodeConfigSchema, strongestApply, type Cha
 import { z } from "zod";
 import { backupPasswordFile } from "../../plan/backups.ts";
 import { configDirectory } from "../../resources/containers.ts";
+import { admissionFile, nodeConfigFileInputs } from "../../resources/host/inputs/nodes.ts";
 import { migrationHint } from "../cluster/cluster-rename.ts";
 import type { CheckFailure, Context, DiffResult, Handler, PreviewHandler, Properties } from "../core/handler.ts";
 import { readIfExists } from "../core/files.ts";
-import { absolutePathInput, accountInput, createHandlerBase } from "../core/inputs.ts";
+import { createHandlerBase } from "../core/inputs.ts";
 import { claimDirectory, isClaimed, ensureClaim, ownsDirectory } from "../core/ownership.ts";
-import type { Engine } from "./engine.ts";
-import { getComponentUrn, describeMovedComponent, findCreatorComponent } from "./moved-component.ts";
-import { checkNode, configInputs, getComparableConfig, getNodeConfig, getRecordedConfig } from "../node/inputs.ts";
+import { checkNode, getComparableConfig, getNodeConfig, getRecordedConfig } from "../node/inputs.ts";
 import {
   compareFiles,
   formatConfigFile,
-  filesInput,
   parseConfig,
   toConfigParts,
   getRecordedFileNames,
@@ -26,7 +24,9 @@ import {
 import { describeChange } from "../node/reconcile-plan.ts";
 import { completeOnChange, listOnChange, withOnChange } from "../node/on-change.ts";
 import { fetchReadiness, reloadAndWait } from "../node/ready.ts";
-import { copiesInput, removeCopies, findChangedFiles, hadPreviousCopy, writeCopies } from "./file-copies.ts";
+import type { Engine } from "./engine.ts";
+import { getComponentUrn, describeMovedComponent, findCreatorComponent } from "./moved-component.ts";
+import { removeCopies, findChangedFiles, hadPreviousCopy, writeCopies } from "./file-copies.ts";
 import { containerState, reloadContainer } from "./docker-cli.ts";
 import {
   removeMountedFiles,
@@ -36,29 +36,9 @@ import {
   type MountedDirectory,
 } from "./mounted-files.ts";
 
-/** Records when the node was created. A node that was removed from its cluster before that time may rejoin. */
-const admissionFile = "admission";
+type Inputs = z.output<typeof nodeConfigFileInputs>;
 
-const inputSchema = z.object({
-  /** The file's path on this host, which identifies the resource. */
-  path: absolutePathInput,
-  ...configInputs,
-  /** Contents of the files next to the config (join token, certificates), by name. */
-  files: filesInput(["node.yaml", admissionFile]),
-  /** Host files that the node reads as copies, which are stored next to the directory. */
-  copies: copiesInput,
-  /** The container account that reads the files, if root writes them. */
-  owner: accountInput.optional(),
-  /** The container to signal for a reload. */
-  container: z.string(),
-  dockerHost: z.string(),
-  /** The node's API address as seen from this host. */
-  address: z.url(),
-});
-
-type Inputs = z.output<typeof inputSchema>;
-
-const { standard, byState, parseInputs, diffInputs } = createHandlerBase(inputSchema, ["path"]);
+const { standard, byState, parseInputs, diffInputs } = createHandlerBase(nodeConfigFileInputs, ["path"]);
 
 /** Files whose contents are generated once per cluster and stored in its state. */
 const generatedFiles = ["join-token", backupPasswordFile];
@@ -69,8 +49,8 @@ export function createNodeConfigFileHandler(engine: Pick<Engine, "containers">):
     ...nodeConfigFile,
 
     async check(context, olds, news) {
-      const failures = checkNode({ shape: inputSchema, identity: "path" }, olds, news);
-      const { path, container, dockerHost, files = {} } = inputSchema.partial().safeParse(news).data ?? {};
+      const failures = checkNode({ shape: nodeConfigFileInputs, identity: "path" }, olds, news);
+      const { path, container, dockerHost, files = {} } = nodeConfigFileInputs.partial().safeParse(news).data ?? {};
       if (failures.length > 0 || context.recorded === true) return failures;
       if (path !== undefined && existsSync(getProcessConfigPath(path))) return [rejectProcessNode(path)];
       if (container === undefined || dockerHost === undefined) return [];
@@ -111,7 +91,7 @@ async function hasSameSecrets(directory: string, files: Readonly<Record<string, 
 }
 
 const check: PreviewHandler["check"] = (_context, olds, news) =>
-  Promise.resolve(checkNode({ shape: inputSchema, identity: "path" }, olds, news));
+  Promise.resolve(checkNode({ shape: nodeConfigFileInputs, identity: "path" }, olds, news));
 
 const complete: NonNullable<PreviewHandler["completeInputs"]> = (context, olds, news) =>
   completeOnChange(context, olds, news, (change, hot) => `${change.apply}, ${describeEffect(change, hot)}`);

@@ -1,9 +1,10 @@
 /** `quorumkit:host:NodeReady`: waits until a containerized node is ready, and detects when it no longer is. */
 import { parseDuration } from "@quorumkit/schema";
 import { z } from "zod";
+import { nodeReadyInputs } from "../../resources/host/inputs/nodes.ts";
 import { listOwnRotations, waitForOwnRotations } from "../backup/password-rotation.ts";
 import type { Context, DiffResult, Handler, Properties } from "../core/handler.ts";
-import { durationInput, createHandlerBase } from "../core/inputs.ts";
+import { createHandlerBase } from "../core/inputs.ts";
 import { poll } from "../core/requests.ts";
 import { fetchReadiness, followStartup, type ReadyResponse } from "../node/ready.ts";
 import { containerLogs, containerState, createContainerRemovedError, startContainer } from "./docker-cli.ts";
@@ -47,27 +48,16 @@ export class StallDetector {
   }
 }
 
-const inputSchema = z.object({
-  /** The container name, which identifies the resource. */
-  container: z.string(),
-  /** The container ID. A new container must become ready again. */
-  containerId: z.string(),
-  dockerHost: z.string(),
-  address: z.url(),
-  nodeId: z.string(),
-  /** Checksum of the config that the node must run. */
-  configChecksum: z.string(),
-  /** The API addresses of the other members; empty for a single node. */
-  members: z.array(z.url()).default([]),
-  startTimeout: durationInput.default("60s"),
-});
-
-type Inputs = z.output<typeof inputSchema>;
+type Inputs = z.output<typeof nodeReadyInputs>;
 
 /** The addresses of the other members do not affect a node that is ready. */
-const comparedInputs = Object.keys(inputSchema.shape).filter((name) => name !== "members");
+const comparedInputs = Object.keys(nodeReadyInputs.shape).filter((name) => name !== "members");
 
-const { standard, byState, parseInputs, diffInputs } = createHandlerBase(inputSchema, ["container"], comparedInputs);
+const { standard, byState, parseInputs, diffInputs } = createHandlerBase(
+  nodeReadyInputs,
+  ["container"],
+  comparedInputs,
+);
 
 export const nodeReady: Handler = {
   ...standard,
@@ -96,7 +86,7 @@ export const nodeReady: Handler = {
   },
 
   async read(_context, _id, old) {
-    const parsed = inputSchema.safeParse(old);
+    const parsed = nodeReadyInputs.safeParse(old);
     if (!parsed.success) return undefined;
     if ((await containerState(parsed.data)) === undefined) return undefined;
     const response = await fetchReadiness(parsed.data.address, 10_000);

@@ -3,44 +3,16 @@ import { createHmac, randomBytes } from "node:crypto";
 import { join } from "node:path";
 import { canonicalJson } from "@quorumkit/schema";
 import { z } from "zod";
-import { copiesInput, removeCopies, findChangedFiles, hadPreviousCopy, writeCopies } from "./file-copies.ts";
-import { removeMountedFiles, getOwnerDirectory, writeMountedFile, releaseMountedDirectory } from "./mounted-files.ts";
-import { containerState, reloadContainer, type ContainerRef } from "./docker-cli.ts";
+import { serviceFilesInputs } from "../../resources/host/inputs/docker.ts";
 import type { DiffResult, Handler, Properties } from "../core/handler.ts";
 import { claimDirectory, isClaimed, ensureClaim, ownsDirectory } from "../core/ownership.ts";
 import { readIfExists } from "../core/files.ts";
-import { absolutePathInput, accountInput, checkInputs, createHandlerBase } from "../core/inputs.ts";
+import { checkInputs, createHandlerBase } from "../core/inputs.ts";
+import { removeCopies, findChangedFiles, hadPreviousCopy, writeCopies } from "./file-copies.ts";
+import { removeMountedFiles, getOwnerDirectory, writeMountedFile, releaseMountedDirectory } from "./mounted-files.ts";
+import { containerState, reloadContainer, type ContainerRef } from "./docker-cli.ts";
 
-const fileName = z
-  .string()
-  .regex(
-    /^[A-Za-z0-9_][A-Za-z0-9._-]{0,99}(?:\/[A-Za-z0-9_][A-Za-z0-9._-]{0,99}){0,4}$/,
-    "must be a relative file path of letters, digits, dots and hyphens",
-  );
-const fileContents = z.record(fileName, z.string());
-
-const inputSchema = z.object({
-  /** The host directory, which identifies the resource. */
-  directory: absolutePathInput,
-  /** File contents by name. */
-  files: fileContents,
-  secretFiles: fileContents.optional(),
-  /** Host files that the container reads as copies, which are stored next to the directory. */
-  copies: copiesInput,
-  /** The container account that reads the files, if root writes them. */
-  owner: accountInput.optional(),
-  container: z.string().min(1),
-  dockerHost: z.string().min(1),
-  /** How a running container reloads changed files. If unset, the container must be replaced. */
-  reload: z
-    .discriminatedUnion("kind", [
-      z.object({ kind: z.literal("signal"), signal: z.literal("SIGHUP") }),
-      z.object({ kind: z.literal("watches") }),
-    ])
-    .optional(),
-});
-
-type Inputs = z.output<typeof inputSchema>;
+type Inputs = z.output<typeof serviceFilesInputs>;
 
 /** The container operations. Tests replace them. */
 interface ContainerReloader {
@@ -53,7 +25,7 @@ export const containers: ContainerReloader = { state: containerState, reload: re
 /** Only the container's account needs the files, and only for reading. */
 const fileMode = 0o400;
 
-const { standard, byState, parseInputs, diffInputs } = createHandlerBase(inputSchema, ["directory"]);
+const { standard, byState, parseInputs, diffInputs } = createHandlerBase(serviceFilesInputs, ["directory"]);
 
 export function serviceFiles(reloader: ContainerReloader): Handler {
   return {
@@ -63,9 +35,9 @@ export function serviceFiles(reloader: ContainerReloader): Handler {
     outputs: ["checksum", "salt", "ownerToken"],
 
     check(_context, _olds, news) {
-      const failures = checkInputs(inputSchema, news);
+      const failures = checkInputs(serviceFilesInputs, news);
       if (failures.length > 0) return Promise.resolve(failures);
-      const { files, secretFiles } = inputSchema.partial().parse(news);
+      const { files, secretFiles } = serviceFilesInputs.partial().parse(news);
       const duplicates = Object.keys(files ?? {}).filter((name) => secretFiles !== undefined && name in secretFiles);
       return Promise.resolve(
         duplicates.map((name) => ({ property: "secretFiles", reason: `${name} is in both files and secretFiles` })),
@@ -97,7 +69,7 @@ export function serviceFiles(reloader: ContainerReloader): Handler {
     },
 
     predictOutputs(old, news) {
-      const parsed = inputSchema.safeParse(news);
+      const parsed = serviceFilesInputs.safeParse(news);
       const salt = old["salt"];
       return parsed.success && typeof salt === "string" ? { salt, checksum: computeChecksum(salt, parsed.data) } : {};
     },
@@ -112,7 +84,7 @@ export function serviceFiles(reloader: ContainerReloader): Handler {
     },
 
     async read(_context, id, old) {
-      const parsed = inputSchema.safeParse(old);
+      const parsed = serviceFilesInputs.safeParse(old);
       if (!parsed.success) return undefined;
       const found = await readFiles(id, Object.keys(getFileContents(parsed.data)));
       const texts = Object.values(found);
@@ -159,7 +131,7 @@ function getFileContents({ files, secretFiles }: Pick<Inputs, "files" | "secretF
 }
 
 function getRecordedContents(old: Properties): Readonly<Record<string, string>> {
-  const parsed = inputSchema.pick({ files: true, secretFiles: true }).safeParse(old);
+  const parsed = serviceFilesInputs.pick({ files: true, secretFiles: true }).safeParse(old);
   return parsed.success ? getFileContents(parsed.data) : {};
 }
 

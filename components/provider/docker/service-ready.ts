@@ -1,6 +1,10 @@
 /** `quorumkit:docker:ServiceReady`: waits until a container is healthy, and detects when it no longer is. */
 import { parseDuration } from "@quorumkit/schema";
 import { z } from "zod";
+import { serviceReadyInputs } from "../../resources/host/inputs/docker.ts";
+import type { DiffResult, Handler, Properties } from "../core/handler.ts";
+import { createHandlerBase } from "../core/inputs.ts";
+import { poll } from "../core/requests.ts";
 import {
   containerHealth,
   containerLogs,
@@ -9,20 +13,8 @@ import {
   type ContainerHealth,
   type ContainerRef,
 } from "./docker-cli.ts";
-import type { DiffResult, Handler, Properties } from "../core/handler.ts";
-import { durationInput, createHandlerBase } from "../core/inputs.ts";
-import { poll } from "../core/requests.ts";
 
-const inputSchema = z.object({
-  /** The container name, which identifies the resource. */
-  container: z.string().min(1),
-  /** The container ID. A new container must become healthy again. */
-  containerId: z.string(),
-  dockerHost: z.string().min(1),
-  startTimeout: durationInput.default("90s"),
-});
-
-type Inputs = z.output<typeof inputSchema>;
+type Inputs = z.output<typeof serviceReadyInputs>;
 
 /** Tests replace these operations. */
 interface ContainerOperations {
@@ -34,7 +26,7 @@ interface ContainerOperations {
 export const containers: ContainerOperations = { health: containerHealth, start: startContainer, logs: containerLogs };
 
 const { standard, byState, parseInputs, diffInputs } = createHandlerBase(
-  inputSchema,
+  serviceReadyInputs,
   ["container"],
   ["container", "containerId", "dockerHost"],
 );
@@ -86,7 +78,7 @@ export function serviceReady({ health, start, logs }: ContainerOperations): Hand
     },
 
     async read(_context, _id, old) {
-      const parsed = inputSchema.safeParse(old);
+      const parsed = serviceReadyInputs.safeParse(old);
       if (!parsed.success) return undefined;
       const found = await health(parsed.data);
       if (found === undefined) return undefined;

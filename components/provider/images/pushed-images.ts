@@ -1,13 +1,10 @@
 /** `quorumkit:images:PushedImages`: the node and load balancer images of this version of the kit, in a registry. */
 import { z } from "zod";
+import { imagePreflightInputs, pushedImagesInputs } from "../../resources/host/inputs/images.ts";
 import type { CheckFailure, Context, Handler, Properties } from "../core/handler.ts";
 import { checkInputs, createHandlerBase } from "../core/inputs.ts";
 
-const inputSchema = z.object({
-  registry: z.string().min(1),
-  username: z.string().min(1).optional(),
-  password: z.string().min(1).optional(),
-  architecture: z.enum(["amd64", "arm64"]).default("amd64"),
+const inputSchema = pushedImagesInputs.extend({
   /** Identifies what the images are built from. Computed by the provider and recorded. */
   revision: z.string().optional(),
 });
@@ -97,15 +94,16 @@ export function pushedImages(load: () => Promise<ImageTools>): Handler {
  * host in a stack's first update, before anything is created.
  */
 export function imagePreflight(load: () => Promise<ImageTools>): Handler {
-  const schema = inputSchema.pick({ architecture: true });
-  const base = createHandlerBase(schema, []);
+  const base = createHandlerBase(imagePreflightInputs, []);
   return {
     ...base.standard,
     byState: base.byState,
     async check(_context, olds, news) {
-      const failures = checkInputs(schema, news);
+      const failures = checkInputs(imagePreflightInputs, news);
       if (failures.length > 0 || olds !== undefined) return failures;
-      return toFailures(async () => (await load()).checkBuilder(base.parseInputs(news).architecture));
+      return toFailures(async () =>
+        (await load()).checkBuilder(inputSchema.shape.architecture.parse(news["architecture"])),
+      );
     },
     diff: base.byState.diff,
     create: (_context, news) => Promise.resolve({ id: "preflight", state: news }),

@@ -7,6 +7,7 @@ import { delimiter, join } from "node:path";
 import { type Duplex, PassThrough, Writable } from "node:stream";
 import type { KubeConfig } from "@kubernetes/client-node";
 import { z } from "zod";
+import { kubernetesConnectionSchema } from "../../resources/host/inputs/kubernetes.ts";
 import { type KubernetesRequests, createRequests } from "./requests.ts";
 
 // Streams use the Kubernetes API's port-forward, which network policies do not block.
@@ -59,14 +60,7 @@ function getErrorMessage(error: unknown): string {
   return typeof message === "string" && message !== "" ? message : "the API server rejected the request";
 }
 
-/** Mirrors `target.kubernetes`. */
-export const connectionInput = z.object({
-  /** A file path or the file's content. Default: KUBECONFIG, then ~/.kube/config. */
-  kubeconfig: z.string().min(1).optional(),
-  context: z.string().min(1).optional(),
-});
-
-type Connection = z.output<typeof connectionInput>;
+type Connection = z.output<typeof kubernetesConnectionSchema>;
 
 export interface PodPort {
   namespace: string;

@@ -1,15 +1,11 @@
 /** Members of a cluster that spans regions. An update neither creates nor waits for the members in other regions. */
 import { decideStop } from "@quorumkit/schema/internal/stop-rule.ts";
 import { z } from "zod";
+import { remoteMemberSchema } from "../../resources/host/inputs/kubernetes.ts";
 import { isReady, isView, type MemberStatus } from "../cluster/formation.ts";
 import { getRestartPolicy, toMemberViews } from "../cluster/safe-stop.ts";
 
-export const remoteMembersInput = z
-  .array(z.object({ id: z.string().min(1), host: z.string().min(1), ports: z.array(z.int()) }))
-  .min(1)
-  .optional();
-
-export type RemoteMembers = NonNullable<z.output<typeof remoteMembersInput>>;
+export type RemoteMembers = z.output<typeof remoteMemberSchema>[];
 
 /** Returns whether a node is only waiting for other members, at startup or after losing the quorum. */
 export function isWaitingForMembers({ node, answer }: MemberStatus): boolean {

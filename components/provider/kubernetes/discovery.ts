@@ -80,8 +80,6 @@ const kinds = {
   ConfigMap: { apiVersion: "v1", namespaced: true },
 } as const;
 
-export const lookupKinds = Object.keys(kinds) as [keyof typeof kinds, ...(keyof typeof kinds)[]];
-
 export interface ObjectLookup {
   kind: keyof typeof kinds;
   name: string;

@@ -9,9 +9,10 @@
  */
 import { canonicalJson, mapAt, without } from "@quorumkit/schema";
 import { z } from "zod";
+import { kubernetesDriftRepairInputs } from "../../resources/host/inputs/kubernetes.ts";
 import type { Context, Handler, Properties } from "../core/handler.ts";
 import { checkInputs, diffValues, createHandlerBase } from "../core/inputs.ts";
-import { connectionInput, type ConnectKubernetes, type KubernetesClient } from "./connection.ts";
+import type { ConnectKubernetes, KubernetesClient } from "./connection.ts";
 import { objectPath } from "./discovery.ts";
 import { apiObject, type ApiObject, findPulumiEntry, isAutoscaled, selectFields } from "./managed-fields.ts";
 import { refreshCommand } from "./refresh-command.ts";
@@ -20,13 +21,11 @@ import { isForbidden } from "./requests.ts";
 /** Part of the warning that makes `quorumkit preview --drift` report the stack as not checked. */
 export const uncheckedNote = "was not checked for drift";
 
-const inputSchema = z.object({
-  connection: connectionInput,
-  /** The outputs of each object, as JSON. */
-  objects: z.array(z.string()),
-});
-
-const { standard, byState, parseInputs, diffInputs } = createHandlerBase(inputSchema, [], ["connection"]);
+const { standard, byState, parseInputs, diffInputs } = createHandlerBase(
+  kubernetesDriftRepairInputs,
+  [],
+  ["connection"],
+);
 
 /** `baselines` has the objects whose reference differs from `objects`: those that were repaired or refreshed since. */
 const stateSchema = z.object({ objects: z.array(z.string()).default([]), baselines: z.array(z.string()).default([]) });
@@ -63,9 +62,9 @@ export function driftRepair(connect: ConnectKubernetes): Handler {
     outputs: ["baselines"],
 
     async check(context, _olds, news) {
-      const failures = checkInputs(inputSchema, news);
+      const failures = checkInputs(kubernetesDriftRepairInputs, news);
       // `objects` is unknown in a preview that creates one of them. The update checks again.
-      const { data: inputs } = inputSchema.safeParse(news);
+      const { data: inputs } = kubernetesDriftRepairInputs.safeParse(news);
       if (inputs === undefined) return failures;
       const kubernetes = await connect(inputs.connection);
       const found = await Promise.all(inputs.objects.map((text) => describeLoss(kubernetes, parse(text), context)));

@@ -5,6 +5,7 @@
 import { parseDuration } from "@quorumkit/schema";
 import { z } from "zod";
 import { rolloutAnnotation } from "../../plan/kubernetes-names.ts";
+import { kubernetesMembersBeforeInputs } from "../../resources/host/inputs/kubernetes.ts";
 import { isReady, isView, findAgreedLeader, probeMembers, type MemberStatus } from "../cluster/formation.ts";
 import {
   describeRolloutAction,
@@ -29,47 +30,29 @@ import {
 } from "../core/handler.ts";
 import { unknownValue } from "../core/values.ts";
 import { completeOnChange, listOnChange, withOnChange } from "../node/on-change.ts";
-import { checkInputs, durationInput, createHandlerBase, readInputs } from "../core/inputs.ts";
+import { checkInputs, createHandlerBase, readInputs } from "../core/inputs.ts";
 import { poll } from "../core/requests.ts";
 import { rejectMigrations } from "../node/reconcile-plan.ts";
-import { configInputs, getRecordedConfig } from "../node/inputs.ts";
-import { remoteMembersInput, findQuorumBlocker } from "./cross-region.ts";
-import { connectionInput, type ConnectKubernetes, type KubernetesClient } from "./connection.ts";
-import { memberInput, type Member, type WithNodes } from "./members.ts";
+import { getRecordedConfig } from "../node/inputs.ts";
+import { findQuorumBlocker } from "./cross-region.ts";
+import type { ConnectKubernetes, KubernetesClient } from "./connection.ts";
+import type { Member, WithNodes } from "./members.ts";
 import { type Pod, readPod, readStatefulSet } from "./objects.ts";
 import { deleteOldFiles } from "./old-files.ts";
 import { orderLeaderLast } from "./replacement-order.ts";
 
-const inputSchema = z.object({
-  connection: connectionInput,
-  namespace: z.string().min(1),
-  /** The StatefulSet's name. Together with the namespace and the cluster name, it identifies the resource. */
-  statefulSet: z.string().min(1),
-  cluster: z.string().min(1),
-  /** In ascending ordinal order. Their config is irrelevant here. */
-  nodes: z.array(memberInput.omit({ checksum: true })).min(1),
-  elsewhere: remoteMembersInput,
-  /** The desired value of the pods' `quorumkit.io/checksum` annotation. */
-  rolls: z.string(),
-  /** Signs requests to the nodes; it is never sent. */
-  joinToken: z.string().min(1),
-  patience: durationInput.default("20s"),
-  /** The first member's config without secrets, so that a preview can describe the effect of changes. */
-  config: configInputs.config.optional(),
-});
-
 /** The config is compared option by option. */
-const comparedInputs = Object.keys(inputSchema.shape).filter((name) => name !== "config");
+const comparedInputs = Object.keys(kubernetesMembersBeforeInputs.shape).filter((name) => name !== "config");
 
 const { standard, byState, parseInputs, diffInputs } = createHandlerBase(
-  inputSchema,
+  kubernetesMembersBeforeInputs,
   ["namespace", "statefulSet", "cluster"],
   comparedInputs,
 );
 
-type Inputs = z.output<typeof inputSchema>;
+type Inputs = z.output<typeof kubernetesMembersBeforeInputs>;
 
-const recordedNodesSchema = inputSchema.pick({ nodes: true });
+const recordedNodesSchema = kubernetesMembersBeforeInputs.pick({ nodes: true });
 const recordedAdmissionsSchema = z.object({ admissions: z.record(z.string(), z.string()) });
 
 interface MembersBeforeDeps {
@@ -99,7 +82,7 @@ interface PendingWork {
 }
 
 const check: PreviewHandler["check"] = (_context, olds, news) => {
-  const failures = checkInputs(inputSchema, news);
+  const failures = checkInputs(kubernetesMembersBeforeInputs, news);
   return Promise.resolve(failures.length > 0 || olds === undefined ? failures : rejectMoves(olds, news));
 };
 
@@ -214,7 +197,7 @@ export function membersBefore({ connect, withNodes, api: createApi, now }: Membe
      * files, because only this handler knows when they are no longer needed.
      */
     async delete({ log, signal }, _id, old) {
-      const { connection, namespace, statefulSet } = inputSchema
+      const { connection, namespace, statefulSet } = kubernetesMembersBeforeInputs
         .pick({ connection: true, namespace: true, statefulSet: true })
         .parse(old);
       try {

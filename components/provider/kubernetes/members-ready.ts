@@ -9,45 +9,24 @@ import { getPublicPasswordId } from "@quorumkit/schema/internal/backup-password.
 import { ProgressTracker } from "@quorumkit/schema/internal/kit/progress.ts";
 import { z } from "zod";
 import { objectName } from "../../plan/kubernetes-names.ts";
+import { kubernetesMembersReadyInputs } from "../../resources/host/inputs/kubernetes.ts";
 import { followMembers } from "../cluster/formation.ts";
 import type { NodeApi } from "../cluster/node-api.ts";
 import type { Context, DiffResult, Handler, Properties } from "../core/handler.ts";
-import { checkInputs, durationInput, createHandlerBase, pickPreviousInputs } from "../core/inputs.ts";
-import { remoteMembersInput } from "./cross-region.ts";
-import { connectionInput, type ConnectKubernetes, type KubernetesClient } from "./connection.ts";
-import { memberInput, type WithNodes } from "./members.ts";
+import { checkInputs, createHandlerBase, pickPreviousInputs } from "../core/inputs.ts";
+import type { ConnectKubernetes, KubernetesClient } from "./connection.ts";
+import type { WithNodes } from "./members.ts";
 import { corePath, readStatefulSet } from "./objects.ts";
 import { deleteOldFiles } from "./old-files.ts";
 import { describeRegion, readRegion, waitForRegion } from "./region-status.ts";
 import { KubernetesError, UnreachableError } from "./requests.ts";
-import { growthInput, planGrowth, withGrownSize } from "./volume-growth.ts";
-import { describeVolumes, expandVolumes, volumeInput, checkVolumes } from "./volumes.ts";
+import { planGrowth, withGrownSize } from "./volume-growth.ts";
+import { describeVolumes, expandVolumes, checkVolumes } from "./volumes.ts";
 import { ForeignClusterError, MembersMonitor, type MembersReport, type MonitorTimings } from "./members-monitor.ts";
 
-const inputSchema = z.object({
-  connection: connectionInput,
-  namespace: z.string().min(1),
-  /** The StatefulSet's name. Together with the namespace and the cluster name, it identifies the resource. */
-  statefulSet: z.string().min(1),
-  /** Differs from the live UID if the connection points to a different Kubernetes cluster. */
-  statefulSetUid: z.string().optional(),
-  cluster: z.string().min(1),
-  nodes: z.array(memberInput.required({ checksum: true })).min(1),
-  elsewhere: remoteMembersInput,
-  /** Whether the members are a region in standby mode. */
-  standby: z.boolean().optional(),
-  /** The required value of the pods' `quorumkit.io/checksum` annotation. */
-  rolls: z.string().optional(),
-  volumes: z.array(volumeInput).default([]),
-  growth: growthInput.optional(),
+const inputSchema = kubernetesMembersReadyInputs.extend({
   /** The size to which `growth` has expanded the volume. Computed by the provider and recorded, so that new members get it too. */
   grownSize: z.string().optional(),
-  /** Signs requests to the nodes; it is never sent. */
-  joinToken: z.string().min(1),
-  /** If it changes, every member must load it. It is never sent. */
-  backupPassword: z.string().optional(),
-  /** How long the members may make no progress. */
-  readyTimeout: durationInput.default("5m"),
 });
 
 type Inputs = z.output<typeof inputSchema>;

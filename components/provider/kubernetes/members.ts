@@ -1,14 +1,10 @@
 /** Reaches the members of a cluster in their pods. */
 import { z } from "zod";
+import { kubernetesMemberSchema } from "../../resources/host/inputs/kubernetes.ts";
 import type { ClusterNode } from "../cluster/node-api.ts";
 import { type KubernetesClient, openForward } from "./connection.ts";
 
-/** A member as an input. Its ID is also the name of its pod. */
-export const memberInput = z.object({
-  id: z.string().min(1),
-  /** The API port in the pod. */
-  port: z.int().min(1).max(65_535),
-  secure: z.boolean(),
+export const memberInput = kubernetesMemberSchema.extend({
   /** Checksum of the config that the member must run, if relevant. */
   checksum: z.string().default(""),
 });

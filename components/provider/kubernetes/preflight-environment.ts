@@ -5,6 +5,7 @@
 import { canonicalJson } from "@quorumkit/schema";
 import { z } from "zod";
 import { instanceLabel } from "../../plan/kubernetes-names.ts";
+import { kubernetesPreflightInputs } from "../../resources/host/inputs/kubernetes.ts";
 import type { CheckFailure, Context } from "../core/handler.ts";
 import { poll } from "../core/requests.ts";
 import { type FoundObject, isServed } from "./discovery.ts";
@@ -13,19 +14,7 @@ import { readStatefulSet } from "./objects.ts";
 import { type KubernetesRequests, unlessForbidden } from "./requests.ts";
 import { readServiceAddress } from "./service-address.ts";
 
-const optionValue = z.object({ name: z.string(), option: z.string() });
-
-/** See `KubernetesPreflightArgs`. */
-export const environmentInputs = z.object({
-  unpublishedImages: z.array(optionValue.extend({ alwaysPulled: z.boolean() })).default([]),
-  loadBalancers: z.array(z.object({ service: z.string(), className: z.string() })).default([]),
-  // These have no default, because a refresh would record it as what is deployed.
-  placeholderHosts: z.array(optionValue).optional(),
-  dnsNames: z.array(z.string()).optional(),
-  nodeSelector: z.record(z.string(), z.string()).optional(),
-});
-
-type Inputs = z.output<typeof environmentInputs> & { namespace: string; statefulSet?: string | undefined };
+type Inputs = z.output<typeof kubernetesPreflightInputs>;
 
 interface CheckContext extends Pick<Context, "log" | "signal"> {
   kubernetes: KubernetesRequests;
@@ -74,7 +63,7 @@ async function checkImages(context: EnvironmentContext, waitMs: number): Promise
   if (inputs.unpublishedImages.length === 0) return [];
   const running = await listRunningImages(context);
   const images = inputs.unpublishedImages.filter(({ name }) => !running.includes(name));
-  const describe = ({ name, option }: z.output<typeof optionValue>) => `image ${name} is not published (${option})`;
+  const describe = ({ name, option }: { name: string; option: string }) => `image ${name} is not published (${option})`;
   if (cloud !== undefined) {
     for (const image of inputs.unpublishedImages.filter(({ name }) => running.includes(name))) {
       await warn(context, `${describe(image)}, so a new Kubernetes node would ask Docker Hub for it. Fix: ${pushFix}`);

@@ -5,10 +5,11 @@
 import { canonicalJson, shellQuote } from "@quorumkit/schema";
 import { z } from "zod";
 import { instanceLabel } from "../../plan/kubernetes-names.ts";
+import { kubernetesPreflightInputs } from "../../resources/host/inputs/kubernetes.ts";
 import { Claims } from "../core/ownership.ts";
 import type { CheckFailure, Context, DiffResult, Handler, Properties } from "../core/handler.ts";
 import { checkInputs, pickPreviousInputs, createHandlerBase } from "../core/inputs.ts";
-import { connectionInput, type ConnectKubernetes, type KubernetesClient } from "./connection.ts";
+import type { ConnectKubernetes, KubernetesClient } from "./connection.ts";
 import {
   discover,
   findClusterUid,
@@ -20,54 +21,14 @@ import {
   isServed,
   listNames,
   dryRunPod,
-  lookupKinds,
 } from "./discovery.ts";
 import { readStatefulSet } from "./objects.ts";
 import { checkLoadBalancerClasses, rejectCloudChange } from "./preflight-cloud.ts";
-import { checkCsiDriver, checkEnvironment, environmentInputs } from "./preflight-environment.ts";
+import { checkCsiDriver, checkEnvironment } from "./preflight-environment.ts";
 import { refreshCommand } from "./refresh-command.ts";
 import { isForbidden, KubernetesError, unlessForbidden } from "./requests.ts";
 
-const inputSchema = z.object({
-  connection: connectionInput,
-  /** The cluster's namespace, which identifies the resource. */
-  namespace: z.string().min(1),
-  /** The name of the cluster and its StatefulSet. A new component uses it to detect that it was moved. */
-  statefulSet: z.string().min(1).optional(),
-  /** Whether to create the namespace. Otherwise it must exist. */
-  createNamespace: z.boolean(),
-  /** Whether the volumes, and the namespace if it was created, outlive the cluster. */
-  keepData: z.boolean().default(true),
-  /** Whether volumes are claimed without a storage class. */
-  defaultStorageClass: z.boolean().default(false),
-  objects: z
-    .array(
-      z.object({
-        kind: z.enum(lookupKinds),
-        name: z.string().min(1),
-        namespace: z.string().optional(),
-        keys: z.array(z.string()).default([]),
-        option: z.string(),
-        remedy: z.string().optional(),
-      }),
-    )
-    .default([]),
-  definitions: z
-    .array(
-      z.object({
-        name: z.string(),
-        version: z.string(),
-        option: z.string(),
-        value: z.string(),
-        remedy: z.string(),
-        loss: z.string().optional(),
-      }),
-    )
-    .default([]),
-  pods: z.array(z.record(z.string(), z.unknown())).default([]),
-  made: z.array(z.object({ apiVersion: z.string(), kind: z.string(), name: z.string() })).default([]),
-  cloudProvider: z.string().optional(),
-  ...environmentInputs.shape,
+const inputSchema = kubernetesPreflightInputs.extend({
   /** Identifies the Kubernetes cluster. Computed by the provider and recorded. */
   clusterUid: z.string().optional(),
 });

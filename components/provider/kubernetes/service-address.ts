@@ -1,26 +1,20 @@
 /** `quorumkit:kubernetes:ServiceAddress`: the external address that is assigned to a Service of type LoadBalancer. */
 import { parseDuration } from "@quorumkit/schema";
 import { z } from "zod";
+import { kubernetesAddressInputs } from "../../resources/host/inputs/kubernetes.ts";
 import type { Context, Handler } from "../core/handler.ts";
-import { durationInput, createHandlerBase } from "../core/inputs.ts";
+import { createHandlerBase } from "../core/inputs.ts";
 import { poll } from "../core/requests.ts";
-import { connectionInput, type ConnectKubernetes } from "./connection.ts";
+import type { ConnectKubernetes } from "./connection.ts";
 import { findCloud } from "./infrastructure.ts";
 import { corePath, readLatestWarning } from "./objects.ts";
 import { refreshCommand } from "./refresh-command.ts";
 import { type KubernetesRequests, unlessForbidden } from "./requests.ts";
 
-const inputSchema = z.object({
-  connection: connectionInput,
-  namespace: z.string().min(1),
-  service: z.string().min(1),
-  patience: durationInput.optional(),
-});
-
-type Inputs = z.output<typeof inputSchema>;
+type Inputs = z.output<typeof kubernetesAddressInputs>;
 
 const { standard, byState, parseInputs, diffInputs } = createHandlerBase(
-  inputSchema,
+  kubernetesAddressInputs,
   ["namespace", "service"],
   ["namespace", "service"],
 );

@@ -1,25 +1,13 @@
 /** Decides whether the members' data volumes grow (`autoscaling.vertical.storage`). volumes.ts expands them. */
 import { z } from "zod";
+import { kubernetesVolumeGrowthSchema } from "../../resources/host/inputs/kubernetes.ts";
 import type { Context } from "../core/handler.ts";
 import { nodeRequestOptions, send } from "../core/requests.ts";
 import type { KubernetesClient } from "./connection.ts";
 import type { WithNodes } from "./members.ts";
 import { checkVolumes, type Claim, findClaims, type MemberVolumes, parseQuantity } from "./volumes.ts";
 
-export const growthInput = z.object({
-  /** The name of the volume that grows. */
-  volume: z.string().min(1),
-  /** The disk usage above which it grows, in percent. */
-  threshold: z.number().positive(),
-  factor: z.number().gt(1),
-  /** Bounds for the new size, as Kubernetes quantities. */
-  min: z.string().min(1),
-  max: z.string().min(1),
-  /** The members' metrics endpoint and the names of its disk gauges. Undefined if the nodes export no metrics. */
-  metrics: z.object({ port: z.int(), secure: z.boolean(), free: z.string(), total: z.string() }).optional(),
-});
-
-type Growth = z.output<typeof growthInput>;
+type Growth = z.output<typeof kubernetesVolumeGrowthSchema>;
 
 export interface GrowingVolumes extends MemberVolumes {
   growth?: Growth | undefined;

@@ -1,22 +1,11 @@
 /** The members' volumes. A StatefulSet's claim template is immutable, so existing claims are updated individually. */
 import { z } from "zod";
+import { kubernetesVolumeSchema } from "../../resources/host/inputs/kubernetes.ts";
 import type { CheckFailure, Context } from "../core/handler.ts";
 import { corePath } from "./objects.ts";
 import { isForbidden, type KubernetesRequests } from "./requests.ts";
 
-/** A volume that every member has. */
-export const volumeInput = z.object({
-  /** The volume's name in the pods. The claim of orders-1 is `<name>-orders-1`. */
-  name: z.string().min(1),
-  /** A Kubernetes quantity, for example `10Gi`. */
-  size: z.string().min(1),
-  /** The option that sets it. */
-  option: z.string().min(1),
-  /** Undefined if the Kubernetes cluster chooses the class. */
-  storageClass: z.string().optional(),
-});
-
-type Volume = z.output<typeof volumeInput>;
+type Volume = z.output<typeof kubernetesVolumeSchema>;
 
 const claimSchema = z.object({
   spec: z.object({

@@ -3,7 +3,8 @@ import { mkdtemp, readFile, readdir, rm, stat } from "node:fs/promises";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { after, before, test } from "node:test";
-import { compareFiles, filesInput, writeFiles } from "./config-file.ts";
+import { filesInput } from "../../resources/host/inputs/nodes.ts";
+import { compareFiles, writeFiles } from "./config-file.ts";
 
 let directory: string;
 let configFile: string;

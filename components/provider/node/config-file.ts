@@ -2,7 +2,6 @@
 import { rm } from "node:fs/promises";
 import { dirname, join } from "node:path";
 import { nodeConfigSchema, readNodeConfig, toWire, type NodeConfig, writeYaml, readLocated } from "@quorumkit/schema";
-import { z } from "zod";
 import { splitSecrets, type ConfigParts } from "../../plan/secrets.ts";
 import { readIfExists, writeFileAtomically } from "../core/files.ts";
 import type { Properties } from "../core/handler.ts";
@@ -24,15 +23,6 @@ export function parseConfig(content: string | undefined): NodeConfig | undefined
 
 export function toConfigParts(config: NodeConfig): ConfigParts {
   return splitSecrets(toWire(nodeConfigSchema, config) as Record<string, unknown>);
-}
-
-/** The schema for the files next to the config, by name. `reservedNames` are written by the node or its resource. */
-export function filesInput(reservedNames: readonly string[]) {
-  const name = z
-    .string()
-    .regex(/^[A-Za-z0-9][A-Za-z0-9._-]{0,99}$/, "must be a plain file name: letters, digits, dots, hyphens, no slash")
-    .refine((text) => !reservedNames.includes(text), "must not be one of the node's own files");
-  return z.record(name, z.string()).optional();
 }
 
 /** Returns the names of the sibling files at the last update. */

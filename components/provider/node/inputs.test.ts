@@ -1,8 +1,9 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
 import { z } from "zod";
+import { configInputs } from "../../resources/host/inputs/nodes.ts";
 import type { Properties } from "../core/handler.ts";
-import { checkNode, configInputs } from "./inputs.ts";
+import { checkNode } from "./inputs.ts";
 
 const node = (options: Properties = {}) => ({ config: { system: "coordinator", node: { id: "a" }, ...options } });
 const check = (olds: Properties, news: Properties) =>

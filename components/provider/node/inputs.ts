@@ -12,14 +12,10 @@ import {
 import { readNodeConfigLeniently } from "@quorumkit/schema/internal/node-config.ts";
 import { z } from "zod";
 import { joinSecrets } from "../../plan/secrets.ts";
+import { configInputs } from "../../resources/host/inputs/nodes.ts";
 import type { CheckFailure, Properties } from "../core/handler.ts";
 import { checkInputs, readInputs } from "../core/inputs.ts";
 import { rejectMigrations } from "./reconcile-plan.ts";
-
-const wireMap = z.record(z.string(), z.unknown());
-
-/** A node config in two parts; see plan/secrets.ts. */
-export const configInputs = { config: wireMap, secretConfig: wireMap.optional() };
 
 interface ConfigProperties {
   config: Record<string, unknown>;

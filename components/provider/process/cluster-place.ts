@@ -7,11 +7,12 @@ import { dirname, join } from "node:path";
 import { mapAt, readLocated } from "@quorumkit/schema";
 import { z } from "zod";
 import { formatNodeId } from "../../plan/plan.ts";
+import { clusterPlaceInputs } from "../../resources/host/inputs/cluster.ts";
 import { rejectClusterRename } from "../cluster/cluster-rename.ts";
 import type { CheckFailure, Handler, Properties } from "../core/handler.ts";
 import { Claims } from "../core/ownership.ts";
 import { readIfExists, writeFileAtomically } from "../core/files.ts";
-import { absolutePathInput, checkInputs, pickPreviousInputs, createHandlerBase } from "../core/inputs.ts";
+import { checkInputs, pickPreviousInputs, createHandlerBase } from "../core/inputs.ts";
 
 /** Records which cluster owns a directory. It remains if the cluster is destroyed but its data is kept. */
 export const placementFile = "place.json";
@@ -123,17 +124,7 @@ async function listDirectories(directory: string): Promise<string[]> {
     .map(({ name }) => join(directory, name));
 }
 
-const inputSchema = z.object({
-  cluster: z.string().min(1),
-  /** The directory to use if the cluster has none yet. */
-  directory: absolutePathInput,
-  /** The current stack: `<project>/<stack>`. */
-  stack: z.string().min(1),
-  /** The stack in which the cluster was created. Docker names contain it. */
-  origin: z.string().min(1),
-});
-
-const { standard, byState, parseInputs, diffInputs } = createHandlerBase(inputSchema, []);
+const { standard, byState, parseInputs, diffInputs } = createHandlerBase(clusterPlaceInputs, []);
 
 /** Creates the handler for one provider run. */
 export function clusterPlace(claims = new Claims()): Handler {
@@ -154,7 +145,7 @@ export function clusterPlace(claims = new Claims()): Handler {
     },
 
     async check(_context, olds, news): Promise<CheckFailure[]> {
-      const failures = checkInputs(inputSchema, news);
+      const failures = checkInputs(clusterPlaceInputs, news);
       const directory = olds?.["directory"];
       if (failures.length > 0 || typeof directory !== "string") return failures;
       // Rejects a rename before members get certificates for the new name. A single node reports its own, more detailed
@@ -164,10 +155,10 @@ export function clusterPlace(claims = new Claims()): Handler {
     },
 
     async completeInputs({ urn }, olds, news) {
-      const parsed = inputSchema.safeParse(news);
+      const parsed = clusterPlaceInputs.safeParse(news);
       // Local names and directories are never unknown.
       if (!parsed.success) return {};
-      const recorded = inputSchema.safeParse(olds);
+      const recorded = clusterPlaceInputs.safeParse(olds);
       const isTaken = (place: string) => ![undefined, urn].includes(claims.getHolder(place));
       const place = recorded.success ? recorded.data : await findPlacement(parsed.data.directory, parsed.data, isTaken);
       claims.claim(place.directory, urn);

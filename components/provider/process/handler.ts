@@ -4,6 +4,7 @@ import { homedir } from "node:os";
 import { dirname, isAbsolute, join, relative } from "node:path";
 import { configChecksum, parseDuration, type NodeConfig } from "@quorumkit/schema";
 import { apiAddress } from "../../plan/endpoints.ts";
+import { nodeProcessInputs } from "../../resources/host/inputs/nodes.ts";
 import { waitForOwnRotations } from "../backup/password-rotation.ts";
 import type { Context, DiffResult, ReadResult, Handler, PreviewHandler, Properties } from "../core/handler.ts";
 import { claimDirectory, ownerFile, ownsDirectory, readOwner, releaseDirectory } from "../core/ownership.ts";
@@ -23,7 +24,7 @@ import {
   rejectDifferentData,
   type NodeClaims,
 } from "./claims.ts";
-import { getProcessFiles, nodeProcessInputs, type NodeProcessInputs, nodeProcessOutputs } from "./inputs.ts";
+import { getProcessFiles, type NodeProcessInputs, nodeProcessOutputs } from "./inputs.ts";
 import { findNodes, observeProcess, type ProcessIdentity, type ProcessObservation } from "./process-table.ts";
 import { archiveRemovalRecord, requireQuorumWithout } from "./quorum.ts";
 import { locateRuntime, providePrograms, type Runtime } from "./programs.ts";

@@ -1,11 +1,12 @@
 /** `quorumkit:security:ClusterCertificates`: a cluster's CA, and a certificate for each of its nodes. */
 import { createHash, randomUUID, X509Certificate } from "node:crypto";
-import { canonicalJson, hostPattern, parseDuration } from "@quorumkit/schema";
+import { canonicalJson, parseDuration } from "@quorumkit/schema";
 import { z } from "zod";
+import { clusterCertificatesInputs } from "../../resources/host/inputs/keys.ts";
 import { unknownValue } from "../core/values.ts";
 import type { DiffResult, Handler, Properties, PropertyChange } from "../core/handler.ts";
-import { durationInput, createHandlerBase, readInputs } from "../core/inputs.ts";
-import { generationInput, isNextGeneration } from "./random-token.ts";
+import { createHandlerBase, readInputs } from "../core/inputs.ts";
+import { isNextGeneration } from "./random-token.ts";
 import type { KeyedCertificate } from "./ca.ts";
 
 const day = 86_400_000;
@@ -16,32 +17,9 @@ const caRenewalWindow = 30 * day;
 /** The CA is renewed with the same key, so that all its certificates stay valid. */
 const caValidity = 3_650 * day;
 
-const host = z.string().regex(hostPattern, "must be a host name or an IP address");
+type Inputs = z.output<typeof clusterCertificatesInputs>;
 
-const inputSchema = z.object({
-  /** Used in the certificates' names. */
-  clusterName: z.string().min(1).max(63),
-  nodes: z
-    .array(
-      z.object({ id: z.string().min(1).max(63), hosts: z.array(host).min(1), use: z.literal("server").optional() }),
-    )
-    .min(1)
-    .refine((nodes) => new Set(nodes.map(({ id }) => id)).size === nodes.length, "must have unique ids"),
-  /** The validity of a certificate. A change applies to the next certificate issued. */
-  validity: durationInput
-    .refine((text) => {
-      const length = parseDuration(text);
-      return length >= day && length <= caValidity / 2;
-    }, "must be between 1d and 1825d")
-    .default("365d"),
-  generation: generationInput,
-  /** In PEM. Used instead of a generated key. */
-  authorityKey: z.string().includes("PRIVATE KEY").optional(),
-});
-
-type Inputs = z.output<typeof inputSchema>;
-
-const { standard, parseInputs, diffInputs } = createHandlerBase(inputSchema, ["clusterName"]);
+const { standard, parseInputs, diffInputs } = createHandlerBase(clusterCertificatesInputs, ["clusterName"]);
 
 const keyedCertificateSchema = z.object({ certificate: z.string(), key: z.string() });
 

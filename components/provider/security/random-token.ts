@@ -1,11 +1,9 @@
 /** `quorumkit:security:RandomToken`: a secret that is generated once and kept in the state until a new one is requested. */
 import { randomInt, randomUUID } from "node:crypto";
 import { z } from "zod";
+import { randomTokenInputs } from "../../resources/host/inputs/keys.ts";
 import type { Handler, Properties } from "../core/handler.ts";
 import { createHandlerBase } from "../core/inputs.ts";
-
-/** Changing the number requests new keys; omitting it keeps the current ones. */
-export const generationInput = z.int().min(1).optional();
 
 /** Returns whether an update must generate new keys. */
 export function isNextGeneration(old: Properties, { generation }: { generation?: number | undefined }): boolean {
@@ -15,15 +13,7 @@ export function isNextGeneration(old: Properties, { generation }: { generation?:
 /** Each of 62 characters carries 5.95 bits, so the shortest token has 190 bits. */
 const characters = "ABCDEFGHIJKLMNOPQRSTUVWXYZabcdefghijklmnopqrstuvwxyz0123456789";
 
-const inputSchema = z.object({
-  /** In characters. Changing it generates a new token. */
-  length: z.int().min(32).max(512).default(48),
-  generation: generationInput,
-  /** Used instead of a generated token. */
-  given: z.string().min(32).optional(),
-});
-
-const { standard, parseInputs, diffInputs } = createHandlerBase(inputSchema, ["length"]);
+const { standard, parseInputs, diffInputs } = createHandlerBase(randomTokenInputs, ["length"]);
 
 export const randomToken: Handler = {
   ...standard,
@@ -64,7 +54,7 @@ export const randomToken: Handler = {
   },
 };
 
-function describeTokenChange(old: Properties, inputs: z.output<typeof inputSchema>, replaced: boolean): string[] {
+function describeTokenChange(old: Properties, inputs: z.output<typeof randomTokenInputs>, replaced: boolean): string[] {
   const suffix = "a new token: everything that uses the old one must be updated";
   if (inputs.given !== undefined) return inputs.given === old["token"] ? [] : [`sets ${suffix}`];
   return replaced || isNextGeneration(old, inputs) ? [`generates ${suffix}`] : [];

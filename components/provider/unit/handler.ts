@@ -1,6 +1,7 @@
 /** `quorumkit:host:NodeUnit`: a node that runs as a systemd unit on a host reached over SSH. Its ID is `host/unit`. */
 import { basename } from "node:path";
 import { checksumOf, configChecksum, mapAt, parseDuration, type NodeConfig, shellQuote } from "@quorumkit/schema";
+import { nodeUnitInputs } from "../../resources/host/inputs/nodes.ts";
 import { waitForOwnRotations } from "../backup/password-rotation.ts";
 import { Claims, isOwnedBy, createOwnerRecord, parseOwner } from "../core/ownership.ts";
 import type { CheckFailure, Context, DiffResult, Handler, PreviewHandler, Properties } from "../core/handler.ts";
@@ -21,7 +22,6 @@ import { type ReadyResponse, followStartup, reloadAndWait } from "../node/ready.
 import { locateRuntime } from "../process/programs.ts";
 import { createBundle, type Bundle } from "./bundle.ts";
 import {
-  nodeUnitInputs,
   nodeUnitOutputs,
   getUnitPaths,
   getSshTarget,

@@ -4,35 +4,9 @@ import { listPaths, nodeConfigSchema, parseDuration, type NodeConfig } from "@qu
 import { z } from "zod";
 import { backupFolder, copyDirectories } from "../../plan/backups.ts";
 import { renderUnit, unitConfigDirectory, unitName } from "../../plan/systemd-unit.ts";
+import { nodeUnitInputs } from "../../resources/host/inputs/nodes.ts";
 import { ownerFile } from "../core/ownership.ts";
-import { absolutePathInput, durationInput } from "../core/inputs.ts";
-import { filesInput } from "../node/config-file.ts";
-import { configInputs } from "../node/inputs.ts";
 import type { SshTarget } from "./ssh.ts";
-
-export const nodeUnitInputs = z.object({
-  host: z.string().min(1),
-  sshPort: z.int().default(22),
-  sshUser: z.string().min(1).default("root"),
-  identityFile: absolutePathInput.optional(),
-  knownHostsFile: absolutePathInput.optional(),
-  ...configInputs,
-  /** Contents of the files next to the config, by name. */
-  files: filesInput(["node.yaml"]),
-  serviceUser: z
-    .string()
-    .regex(/^[a-z_][a-z0-9_-]{0,31}$/, "must be a valid user name")
-    .default("quorumkit"),
-  installDirectory: absolutePathInput.default("/opt/quorumkit"),
-  /** The path of Node.js on the host. If unset, the binary that runs Pulumi is copied there. */
-  nodeBinary: absolutePathInput.optional(),
-  restartDelay: durationInput.default("5s"),
-  memoryMax: z.string().default("infinity"),
-  startTimeout: durationInput.default("60s"),
-  stopTimeout: durationInput.default("30s"),
-  keepData: z.boolean().default(true),
-  runtime: absolutePathInput.optional(),
-});
 
 export type NodeUnitInputs = z.output<typeof nodeUnitInputs>;
 

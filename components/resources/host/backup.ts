@@ -1,46 +1,12 @@
 /** The check that runs before a cluster with backups, or with `restore`, is bootstrapped. */
 import * as pulumi from "@pulumi/pulumi";
-import type { KubernetesConnection } from "./kubernetes.ts";
-import { type Get, createGetter, createInstanceCheck, KitResource } from "./resource-class.ts";
+import type { z } from "zod";
+import { createGetter, createInstanceCheck, type Get, KitResource, type ResourceArgs } from "./resource-class.ts";
+import type { bootstrapCheckInputs, memberStorageSchema } from "./inputs/backup.ts";
 
-/** The members' data locations and API addresses. */
-export interface MemberStorage {
-  /** Data directories on this host, or on the one that `ssh` names. */
-  directories?: string[];
-  ssh?: {
-    host: string;
-    sshPort: number;
-    sshUser: string;
-    identityFile?: string;
-    knownHostsFile?: string;
-    node: string;
-  };
-  docker?: { host: string; volumes: string[] };
-  kubernetes?: {
-    connection: KubernetesConnection;
-    namespace: string;
-    members: { id: string; port: number; secure: boolean }[];
-  };
-  /** URLs of the members' APIs, except on Kubernetes. */
-  addresses?: string[];
-}
+export type MemberStorage = z.input<typeof memberStorageSchema>;
 
-/** Arguments of {@link BootstrapCheck}. */
-export interface BootstrapCheckArgs {
-  /** The node config sections that locate the backups, without secrets. */
-  config: pulumi.Input<Record<string, unknown>>;
-  /** The secret options of those sections. */
-  secretConfig?: pulumi.Input<Record<string, unknown> | undefined>;
-  /** The generated backup password. Secret. */
-  password?: pulumi.Input<string | undefined>;
-  /** Whether that password is random, so that a new one cannot open existing backups. */
-  randomPassword: pulumi.Input<boolean>;
-  /** Why the backups cannot be read from the host that runs Pulumi, if they cannot. */
-  unreachable?: pulumi.Input<string | undefined>;
-  members: pulumi.Input<MemberStorage>;
-  /** Directory of the package @quorumkit/node-runtime. Default: the one that the project has installed. */
-  runtime?: pulumi.Input<string>;
-}
+type BootstrapCheckArgs = ResourceArgs<typeof bootstrapCheckInputs, "secretConfig" | "password" | "unreachable">;
 
 /**
  * Reads the backups in previews. It reports the backup that `restore` selects, fails if the restore cannot work, and warns

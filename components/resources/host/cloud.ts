@@ -1,14 +1,9 @@
 /** Guard resources that cloud resources depend on. */
 import type * as pulumi from "@pulumi/pulumi";
-import { type Get, createGetter, createInstanceCheck, KitResource } from "./resource-class.ts";
+import { createGetter, createInstanceCheck, type Get, KitResource, type ResourceArgs } from "./resource-class.ts";
+import type { endpointReadyInputs, fixedOptionsInputs } from "./inputs/cloud.ts";
 
-/** Arguments of {@link FixedOptions}. */
-export interface FixedOptionsArgs {
-  /** The values, keyed by user-facing option name. Adding or removing a key does not count as a change. */
-  values: pulumi.Input<Record<string, string>>;
-  /** A sentence that explains what to do instead of changing a value. */
-  way: pulumi.Input<string>;
-}
+type FixedOptionsArgs = ResourceArgs<typeof fixedOptionsInputs>;
 
 /**
  * Records the options that a cloud resource was created with, and rejects changes in the preview, before the cloud provider
@@ -24,13 +19,7 @@ export class FixedOptions extends KitResource {
   }
 }
 
-/** Arguments of {@link EndpointReady}. */
-export interface EndpointReadyArgs {
-  /** The host name or address of the cloud's load balancer. */
-  loadBalancer: pulumi.Input<string>;
-  /** The URLs that clients use. The first one has the load balancer's scheme and port. */
-  urls: pulumi.Input<string[]>;
-}
+type EndpointReadyArgs = ResourceArgs<typeof endpointReadyInputs>;
 
 /** Waits until a new load balancer routes requests, and warns about URLs that do not work yet. It exists only in the state. */
 export class EndpointReady extends KitResource {

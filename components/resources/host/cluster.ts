@@ -1,18 +1,10 @@
 /** Cluster-level resources: membership, file location, and leadership during a rollout. */
 import type * as pulumi from "@pulumi/pulumi";
-import { type Get, createGetter, createInstanceCheck, KitResource } from "./resource-class.ts";
+import { createGetter, createInstanceCheck, type Get, KitResource, type ResourceArgs } from "./resource-class.ts";
+import type { clusterMembersInputs, clusterPlaceInputs, leaderLastInputs } from "./inputs/cluster.ts";
 
 /** Arguments of {@link ClusterMembers}. */
-export interface ClusterMembersArgs {
-  /** Name of the cluster. It identifies the resource. */
-  cluster: pulumi.Input<string>;
-  /** The members: their ids, API addresses and expected config checksums. */
-  nodes: pulumi.Input<{ id: string; address: string; checksum: string }[]>;
-  /** The shared join token. It signs requests to the nodes and is never sent. */
-  joinToken: pulumi.Input<string>;
-  /** How long to wait for the nodes to form a cluster. Default: `60s`. */
-  readyTimeout?: pulumi.Input<string>;
-}
+export type ClusterMembersArgs = ResourceArgs<typeof clusterMembersInputs>;
 
 /**
  * Waits until the nodes form one cluster: all ready, all voters, and one leader. On scale-down, it first removes the surplus
@@ -33,16 +25,7 @@ export class ClusterMembers extends KitResource {
 }
 
 /** Arguments of {@link ClusterPlace}. */
-export interface ClusterPlaceArgs {
-  /** Name of the cluster. A new resource uses it to find the cluster's existing directory. */
-  cluster: pulumi.Input<string>;
-  /** The directory to use if the cluster has none yet. */
-  directory: pulumi.Input<string>;
-  /** The current stack: `<project>/<stack>`. */
-  stack: pulumi.Input<string>;
-  /** The stack to record as the origin if the cluster does not exist yet. */
-  origin: pulumi.Input<string>;
-}
+export type ClusterPlaceArgs = ResourceArgs<typeof clusterPlaceInputs>;
 
 /**
  * Chooses once the directory of a cluster's files and the stack name in its container names. Both are kept if the component,
@@ -68,20 +51,7 @@ export class ClusterPlace extends KitResource {
 export type PlacementOutputs = Pick<ClusterPlace, "directory" | "origin">;
 
 /** Arguments of {@link LeaderLast}. */
-export interface LeaderLastArgs {
-  /** Name of the cluster. It identifies the resource. */
-  cluster: pulumi.Input<string>;
-  /**
-   * The members in rollout order: their API addresses, containers, and desired `quorumkit.checksum` labels. A changed value
-   * means that the container is replaced. For local processes: their config files, and the checksums of the options that
-   * cannot be reloaded.
-   */
-  nodes: pulumi.Input<{ id: string; address: string; container: string; rolls: string }[]>;
-  /** Docker endpoint, as in DOCKER_HOST. If unset, the members are local processes. */
-  dockerHost?: pulumi.Input<string>;
-  /** The shared join token. It signs requests to the nodes and is never sent. */
-  joinToken: pulumi.Input<string>;
-}
+export type LeaderLastArgs = ResourceArgs<typeof leaderLastInputs>;
 
 /**
  * Runs before the first member is stopped. It fails if the cluster cannot currently tolerate losing a member, and transfers

@@ -1,34 +1,15 @@
 /** Docker resources: the host preflight check, and the files and readiness of service containers. */
 import type * as pulumi from "@pulumi/pulumi";
-import type { ServiceReload } from "../../plan/service.ts";
-import { type Get, createGetter, createInstanceCheck, KitResource } from "./resource-class.ts";
+import { createGetter, createInstanceCheck, type Get, KitResource, type ResourceArgs } from "./resource-class.ts";
+import type { dockerHostInputs, serviceFilesInputs, serviceReadyInputs } from "./inputs/docker.ts";
 
 /** Arguments of {@link DockerHost}. */
-export interface DockerHostArgs {
-  /** Docker endpoint, as in DOCKER_HOST. It identifies the resource. */
-  dockerHost: pulumi.Input<string>;
-  /** The option (snake_case) that sets it, for error messages: `target.compose.docker_host`. */
-  option: pulumi.Input<string>;
-  /** `<project>/<stack>`. Containers with this value in the label `quorumkit.stack` belong to the cluster. */
-  stack: pulumi.Input<string>;
-  /** The required images, and the options that set them. */
-  images: pulumi.Input<{ name: string; option: string }[]>;
-  /** The host ports that containers will publish, and the options that set them. */
-  ports: pulumi.Input<{ address: string; port: number; option: string; container: string }[]>;
-  /** The planned container names. */
-  containers: pulumi.Input<{ name: string }[]>;
-  /** Host files and directories that containers will mount, some as copies. Default: none. */
-  hostPaths?: pulumi.Input<{ path: string; container: string; copied?: boolean }[]>;
-  /** Name of the cluster. It cannot change while the containers exist. */
-  cluster?: pulumi.Input<string>;
-  /** The network's subnet, which cannot change either. Default: chosen by Docker. */
-  subnet?: pulumi.Input<string | undefined>;
-  /** The Docker provider, if the program supplies one. Default: a provider created for `dockerHost`. */
+export interface DockerHostArgs extends Omit<
+  ResourceArgs<typeof dockerHostInputs, "subnet" | "providerContext">,
+  "provider"
+> {
+  /** Its host may be an Output. */
   provider?: pulumi.Input<{ host?: pulumi.Input<string | undefined> }>;
-  /** That provider's context, which takes precedence over its host. */
-  providerContext?: pulumi.Input<string | undefined>;
-  /** Container name of a single node. Unlike `containers`, it may exist before this resource does. */
-  loneNode?: pulumi.Input<string>;
 }
 
 /**
@@ -52,30 +33,7 @@ export class DockerHost extends KitResource {
 }
 
 /** Arguments of {@link ServiceFiles}. */
-export interface ServiceFilesArgs {
-  /** Absolute host path that is mounted into the container. It identifies the resource. */
-  directory: pulumi.Input<string>;
-  /** File contents by name. A name may include folders. */
-  files: pulumi.Input<Record<string, string>>;
-  /** Like `files`, for secret contents. */
-  secretFiles?: pulumi.Input<Record<string, string> | undefined>;
-  /**
-   * Host files that the container reads, keyed by the names of their copies in `<directory>.copies`. If a file changes, the
-   * next update rewrites its copy in place and notifies the container.
-   */
-  copies?: pulumi.Input<Record<string, string> | undefined>;
-  /**
-   * The container user that owns the files, if root writes them. If unset, that user can still read them, and the parent
-   * directory is closed to other users of this host.
-   */
-  owner?: pulumi.Input<{ uid: number; gid: number }>;
-  /** Name of the container that reads them. */
-  container: pulumi.Input<string>;
-  /** Docker endpoint, as in DOCKER_HOST. */
-  dockerHost: pulumi.Input<string>;
-  /** How a running container reloads changed files. If unset, `checksum` replaces the container instead. */
-  reload?: pulumi.Input<ServiceReload | undefined>;
-}
+export type ServiceFilesArgs = ResourceArgs<typeof serviceFilesInputs, "secretFiles" | "copies" | "reload">;
 
 /** Writes the files that a container reads. The next update restores files that were changed or removed. */
 export class ServiceFiles extends KitResource {
@@ -94,16 +52,7 @@ export class ServiceFiles extends KitResource {
 }
 
 /** Arguments of {@link ServiceReady}. */
-export interface ServiceReadyArgs {
-  /** Name of the container. It identifies the resource. */
-  container: pulumi.Input<string>;
-  /** Id of the container. A new id triggers a new wait. */
-  containerId: pulumi.Input<string>;
-  /** Docker endpoint, as in DOCKER_HOST. */
-  dockerHost: pulumi.Input<string>;
-  /** How long to wait. Default: `90s`. */
-  startTimeout?: pulumi.Input<string>;
-}
+export type ServiceReadyArgs = ResourceArgs<typeof serviceReadyInputs>;
 
 /**
  * Waits until a container's health check passes. The next update starts a stopped container. The container's own `wait` is

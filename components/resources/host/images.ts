@@ -1,21 +1,10 @@
 /** The kit's container images in a registry. */
 import type * as pulumi from "@pulumi/pulumi";
-import { type Get, createGetter, createInstanceCheck, KitResource } from "./resource-class.ts";
+import { createGetter, createInstanceCheck, type Get, KitResource, type ResourceArgs } from "./resource-class.ts";
+import type { imagePreflightInputs, pushedImagesInputs } from "./inputs/images.ts";
 
 /** The registry that receives the images. */
-export interface PushedImagesArgs {
-  /**
-   * The registry's host and an optional repository prefix, for example `ghcr.io/acme/quorumkit`. The images go to the
-   * repositories `<registry>/node` and `<registry>/load-balancer`.
-   */
-  registry: pulumi.Input<string>;
-  /** The user for the registry. Secret. Default: Docker's own credentials, as stored by `docker login`. */
-  username?: pulumi.Input<string>;
-  /** The password or token of `username`. Secret. A new value does not cause a push. */
-  password?: pulumi.Input<string>;
-  /** The CPU architecture of the hosts that run the images. A host that builds them must have it too. Default: `amd64`. */
-  architecture?: pulumi.Input<"amd64" | "arm64">;
-}
+export type PushedImagesArgs = ResourceArgs<typeof pushedImagesInputs>;
 
 /**
  * Copies or builds and pushes the node and load balancer images, and does so again if the registry or the version of quorumkit
@@ -37,11 +26,7 @@ export class PushedImages extends KitResource {
   }
 }
 
-/** Arguments of {@link ImagePreflight}. */
-export interface ImagePreflightArgs {
-  /** The CPU architecture of the hosts that run the images. */
-  architecture: pulumi.Input<"amd64" | "arm64">;
-}
+type ImagePreflightArgs = ResourceArgs<typeof imagePreflightInputs>;
 
 /** Rejects a stack's first update if this host cannot push the images. It exists only in the state. */
 export class ImagePreflight extends KitResource {

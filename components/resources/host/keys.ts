@@ -1,23 +1,10 @@
 /** Credentials that are generated once and kept in the state: node-to-node TLS certificates and tokens. */
 import type * as pulumi from "@pulumi/pulumi";
-import { type Get, createGetter, createInstanceCheck, KitResource } from "./resource-class.ts";
+import { createGetter, createInstanceCheck, type Get, KitResource, type ResourceArgs } from "./resource-class.ts";
+import type { clusterCertificatesInputs, randomTokenInputs } from "./inputs/keys.ts";
 
 /** Arguments of {@link ClusterCertificates}. */
-export interface ClusterCertificatesArgs {
-  /** Used in the certificate names. Changing it creates a new CA. */
-  clusterName: pulumi.Input<string>;
-  /** The nodes with their host names and IP addresses. A `server` certificate is not valid for client authentication. */
-  nodes: pulumi.Input<{ id: string; hosts: string[]; use?: "server" }[]>;
-  /** Certificate lifetime, from 1d to 1825d. A change applies to certificates issued afterwards. Default: `365d`. */
-  validity?: pulumi.Input<string>;
-  /** Change this number to create a new CA and reissue all certificates. Default: none. */
-  generation?: pulumi.Input<number>;
-  /**
-   * The CA key (ECDSA P-256, PEM). Secret. CAs with the same name and key trust each other's certificates. Default:
-   * generated.
-   */
-  authorityKey?: pulumi.Input<string>;
-}
+export type ClusterCertificatesArgs = ResourceArgs<typeof clusterCertificatesInputs>;
 
 /** A certificate with its private key, both in PEM. */
 export interface NodeCertificate {
@@ -60,14 +47,7 @@ export class ClusterCertificates extends KitResource {
 }
 
 /** Arguments of {@link RandomToken}. */
-export interface RandomTokenArgs {
-  /** Number of letters and digits, from 32 to 512. Changing it generates a new token. Default: 48. */
-  length?: pulumi.Input<number>;
-  /** Change this number to generate a new token. Default: none. */
-  generation?: pulumi.Input<number>;
-  /** A token to use instead of generating one, for example to share it between stacks. Secret. Default: none. */
-  given?: pulumi.Input<string>;
-}
+export type RandomTokenArgs = ResourceArgs<typeof randomTokenInputs>;
 
 /** Generates a token and keeps it in the encrypted state until a new one is requested. */
 export class RandomToken extends KitResource {

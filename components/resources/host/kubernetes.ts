@@ -1,123 +1,29 @@
 /** Kubernetes lifecycle resources: the preflight check, and the steps before and after members change. */
 import type * as pulumi from "@pulumi/pulumi";
-import { type Get, createGetter, createInstanceCheck, KitResource } from "./resource-class.ts";
+import type { z } from "zod";
+import { createGetter, createInstanceCheck, type Get, KitResource, type ResourceArgs } from "./resource-class.ts";
+import type {
+  kubernetesAddressInputs,
+  kubernetesConnectionSchema,
+  kubernetesDriftRepairInputs,
+  kubernetesMembersBeforeInputs,
+  kubernetesMembersReadyInputs,
+  kubernetesPreflightInputs,
+  remoteMemberSchema,
+  requiredCrdSchema,
+  requiredObjectSchema,
+} from "./inputs/kubernetes.ts";
 
-/** As in `target.kubernetes`. */
-export interface KubernetesConnection {
-  /** Kubeconfig file, or its content. Default: KUBECONFIG, then `~/.kube/config`. */
-  kubeconfig?: string;
-  /** Context of the kubeconfig. Default: its current one. */
-  context?: string;
-}
+export type KubernetesConnection = z.input<typeof kubernetesConnectionSchema>;
 
-/** A member of the StatefulSet. */
-interface KubernetesMember {
-  /** The node id, which is also the pod name. */
-  id: string;
-  /** Port of its API in the pod. */
-  port: number;
-  /** Whether its API uses TLS. */
-  secure: boolean;
-}
+export type RemoteMember = z.input<typeof remoteMemberSchema>;
 
-/** A member of the same cluster in another region. */
-export interface RemoteMember {
-  id: string;
-  host: string;
-  /** The ports that local members connect to. */
-  ports: number[];
-}
+export type RequiredObject = z.input<typeof requiredObjectSchema>;
 
-/** An object that must already exist. */
-export interface RequiredObject {
-  kind:
-    | "StorageClass"
-    | "RuntimeClass"
-    | "PriorityClass"
-    | "IngressClass"
-    | "Issuer"
-    | "ClusterIssuer"
-    | "Gateway"
-    | "Namespace"
-    | "ServiceAccount"
-    | "Secret"
-    | "ConfigMap";
-  name: string;
-  /** Default: the cluster's namespace. */
-  namespace?: string;
-  /** Keys that the Secret or ConfigMap must have. Default: none. */
-  keys?: string[];
-  /** The option (snake_case) that requires it: `target.kubernetes.storage_class`. */
-  option: string;
-  /** What to do if it is missing. Default: create it, or set the option to an existing one. */
-  remedy?: string;
-}
-
-/** A CRD that must be installed. */
-export interface RequiredCrd {
-  /** Plural and group, as `kubectl get crd` shows it: `certificates.cert-manager.io`. */
-  name: string;
-  /** The required version: `v1`. */
-  version: string;
-  /** The option (snake_case) that requires it. */
-  option: string;
-  /** The value of the option. */
-  value: string;
-  /** What to do if it is missing: `install cert-manager, or set it to kit`. */
-  remedy: string;
-  /** The feature that is lost without it. If set, a missing CRD is only a warning. */
-  loss?: string;
-}
+export type RequiredCrd = z.input<typeof requiredCrdSchema>;
 
 /** Arguments of {@link KubernetesPreflight}. */
-export interface KubernetesPreflightArgs {
-  connection: pulumi.Input<KubernetesConnection>;
-  /** The cluster's namespace. */
-  namespace: pulumi.Input<string>;
-  /**
-   * Name of the cluster and its StatefulSet. An existing StatefulSet must be in the state, and an existing namespace must
-   * belong to the cluster. Default: neither is checked.
-   */
-  statefulSet?: pulumi.Input<string>;
-  /** Whether the kit creates the namespace. Otherwise it must exist. */
-  createNamespace: pulumi.Input<boolean>;
-  /**
-   * Whether volumes, and the namespace if the kit creates it, outlive the cluster. Disabling it logs a warning. Default:
-   * true.
-   */
-  keepData?: pulumi.Input<boolean>;
-  /** Whether volumes are claimed without a storage class, which requires a default class. Default: false. */
-  defaultStorageClass?: pulumi.Input<boolean>;
-  /** Objects that must exist. Default: none. */
-  objects?: pulumi.Input<RequiredObject[]>;
-  /** CRDs that must be installed. Default: none. */
-  definitions?: pulumi.Input<RequiredCrd[]>;
-  /**
-   * The planned pods, with `metadata` (name, labels, annotations) and `spec`. They are checked against admission control
-   * (pod security, quotas, limits and others) if the namespace exists and the kit does not create it. Default: none.
-   */
-  pods?: pulumi.Input<Record<string, unknown>[]>;
-  /**
-   * Objects that will be created in the namespace. If the kit does not create the namespace, names that others use are
-   * rejected. Default: none.
-   */
-  made?: pulumi.Input<{ apiVersion: string; kind: string; name: string }[]>;
-  /**
-   * Images that no registry has. They are rejected on a cloud, and elsewhere unless the Kubernetes nodes have them, except if
-   * the cluster's pods already run them. Default: none.
-   */
-  unpublishedImages?: pulumi.Input<{ name: string; option: string; alwaysPulled: boolean }[]>;
-  /** Host names in reserved domains, such as example.com. New ones are rejected on a cloud. Default: none. */
-  placeholderHosts?: pulumi.Input<{ name: string; option: string }[]>;
-  /** The cloud whose defaults the volumes and load balancers use. It can change only from `on_premises`, the default. */
-  cloudProvider?: pulumi.Input<string>;
-  /** Services with a `loadBalancerClass`. On a cloud, a known class must have its controller. Default: none. */
-  loadBalancers?: pulumi.Input<{ service: string; className: string }[]>;
-  /** Host names that Services request from external-dns. New ones give a warning if it is not found. Default: none. */
-  dnsNames?: pulumi.Input<string[]>;
-  /** Labels that some Kubernetes node must have. On a cloud, which may add nodes, a mismatch is a warning. Default: none. */
-  nodeSelector?: pulumi.Input<Record<string, string>>;
-}
+export type KubernetesPreflightArgs = ResourceArgs<typeof kubernetesPreflightInputs>;
 
 /**
  * Preflight check that runs in previews and before an update creates anything. It verifies that the Kubernetes cluster
@@ -143,26 +49,7 @@ export class KubernetesPreflight extends KitResource {
   }
 }
 
-/** Arguments of {@link KubernetesMembersBefore}. */
-interface KubernetesMembersBeforeArgs {
-  connection: pulumi.Input<KubernetesConnection>;
-  namespace: pulumi.Input<string>;
-  /** Name of the StatefulSet. With the namespace and the cluster name, it identifies the resource. */
-  statefulSet: pulumi.Input<string>;
-  cluster: pulumi.Input<string>;
-  /** The members in ascending order. */
-  nodes: pulumi.Input<KubernetesMember[]>;
-  /** Members in other regions, which count towards the quorum. Default: none. */
-  elsewhere?: pulumi.Input<RemoteMember[]>;
-  /** Desired value of the pod annotation `quorumkit.io/checksum`. A change means that the pods are replaced. */
-  rolls: pulumi.Input<string>;
-  /** The shared join token. It signs requests to the nodes and is never sent. */
-  joinToken: pulumi.Input<string>;
-  /** How long to wait for members to be ready and for a leadership transfer. Default: `10s`. */
-  patience?: pulumi.Input<string>;
-  /** A member's config in file format, without secrets. If set, a preview explains the effect of each changed option. */
-  config?: pulumi.Input<Record<string, unknown>>;
-}
+type KubernetesMembersBeforeArgs = ResourceArgs<typeof kubernetesMembersBeforeInputs>;
 
 /**
  * Runs before the members' StatefulSet is updated. It removes members that are no longer planned, newest first. If pods will
@@ -186,10 +73,8 @@ export class KubernetesMembersBefore extends KitResource {
   }
 }
 
-/** Arguments of {@link KubernetesDriftRepair}. */
-interface KubernetesDriftRepairArgs {
-  connection: pulumi.Input<KubernetesConnection>;
-  /** The outputs of each object, with `metadata.managedFields`, as JSON. */
+interface KubernetesDriftRepairArgs extends Omit<ResourceArgs<typeof kubernetesDriftRepairInputs>, "objects"> {
+  /** Each may be an Output. */
   objects: pulumi.Input<pulumi.Input<string>[]>;
 }
 
@@ -211,60 +96,7 @@ export class KubernetesDriftRepair extends KitResource {
   }
 }
 
-/** A volume that every member has. */
-interface KubernetesVolume {
-  /** Its name in the pods. A member's claim is `<name>-<id>`. */
-  name: string;
-  /** A Kubernetes quantity: `10Gi`. */
-  size: string;
-  /** The option (snake_case) that sets the size. */
-  option: string;
-  /** Default: the volumes' current class. */
-  storageClass?: string;
-}
-
-/** When and how far a volume grows. */
-interface KubernetesVolumeGrowth {
-  /** The volume's name. */
-  volume: string;
-  /** The disk usage above which it grows, in percent. */
-  threshold: number;
-  factor: number;
-  /** Bounds for the new size, as Kubernetes quantities. */
-  min: string;
-  max: string;
-  /** The members' metrics endpoint and the names of its disk gauges. Without it, the volume does not grow. */
-  metrics?: { port: number; secure: boolean; free: string; total: string };
-}
-
-/** Arguments of {@link KubernetesMembersReady}. */
-interface KubernetesMembersReadyArgs {
-  connection: pulumi.Input<KubernetesConnection>;
-  namespace: pulumi.Input<string>;
-  /** Name of the StatefulSet. With the namespace and the cluster name, it identifies the resource. */
-  statefulSet: pulumi.Input<string>;
-  /** Its uid, to detect that the connection and the provider point to different Kubernetes clusters. Default: any. */
-  statefulSetUid?: pulumi.Input<string>;
-  cluster: pulumi.Input<string>;
-  /** The members and their expected config checksums. */
-  nodes: pulumi.Input<(KubernetesMember & { checksum: string })[]>;
-  /** Members in other regions. They count towards the quorum but are not waited for. Default: none. */
-  elsewhere?: pulumi.Input<RemoteMember[]>;
-  /** Whether the members are a region in standby mode. If so, it warns while there is no primary or no failover. Default: false. */
-  standby?: pulumi.Input<boolean>;
-  /** Checksum of the pod definition. If it changes, the pods are replaced and waited for. Default: not checked. */
-  rolls?: pulumi.Input<string>;
-  /** The volumes of each member. Existing ones are expanded to the given size. Default: not checked. */
-  volumes?: pulumi.Input<KubernetesVolume[]>;
-  /** Expands one of the volumes beyond its given size if a member's disk is too full. Default: none grows. */
-  growth?: pulumi.Input<KubernetesVolumeGrowth | undefined>;
-  /** The shared join token. It signs requests to the nodes and is never sent. */
-  joinToken: pulumi.Input<string>;
-  /** The generated backup password. If it changes, every member must load it. Default: not checked. */
-  backupPassword?: pulumi.Input<string | undefined>;
-  /** Timeout for each replaced member, and for the cluster as a whole. Default: `5m`. */
-  readyTimeout?: pulumi.Input<string>;
-}
+type KubernetesMembersReadyArgs = ResourceArgs<typeof kubernetesMembersReadyInputs, "growth" | "backupPassword">;
 
 /**
  * Rolls out outdated member pods if the StatefulSet uses `OnDelete`: pods that are down first, then followers one at a time,
@@ -290,15 +122,7 @@ export class KubernetesMembersReady extends KitResource {
   }
 }
 
-/** Arguments of {@link KubernetesAddress}. */
-interface KubernetesAddressArgs {
-  connection: pulumi.Input<KubernetesConnection>;
-  namespace: pulumi.Input<string>;
-  /** Name of a Service of type LoadBalancer. */
-  service: pulumi.Input<string>;
-  /** How long to wait for an address. Default: `10m` on a cloud, and `2m` elsewhere. */
-  patience?: pulumi.Input<string>;
-}
+type KubernetesAddressArgs = ResourceArgs<typeof kubernetesAddressInputs>;
 
 /**
  * Waits for the external address of a Service. If none is assigned in time, it fails on a cloud. Elsewhere it warns and checks

@@ -1,28 +1,15 @@
 /** Node resources: a local process, a systemd unit on a remote host, and a container's config file and readiness. */
 import type * as pulumi from "@pulumi/pulumi";
-import { type Get, createGetter, createInstanceCheck, KitResource } from "./resource-class.ts";
+import { createGetter, createInstanceCheck, type Get, KitResource, type ResourceArgs } from "./resource-class.ts";
+import type { nodeConfigFileInputs, nodeProcessInputs, nodeReadyInputs, nodeUnitInputs } from "./inputs/nodes.ts";
 
 /** Arguments of {@link NodeProcess}. */
-export interface NodeProcessArgs {
-  /** Absolute path of the config file to write. It identifies the node. Logs are written next to it. */
-  configFile: pulumi.Input<string>;
-  /** The node config in file format (snake_case), without secrets. */
-  config: pulumi.Input<Record<string, unknown>>;
-  /** The secret options of the node config, in the same format. */
-  secretConfig?: pulumi.Input<Record<string, unknown> | undefined>;
-  /**
-   * Secret files (join token, certificates) by name, written next to the config before the node starts. A change to only
-   * these files is reloaded without a restart.
-   */
+export interface NodeProcessArgs extends Omit<
+  ResourceArgs<typeof nodeProcessInputs, "secretConfig" | "runtime">,
+  "files"
+> {
+  /** Secret files next to the config, by name. A change is reloaded without a restart. Each may be an Output. */
   files?: pulumi.Input<Record<string, pulumi.Input<string>> | undefined>;
-  /** How long to wait until the node is ready or is waiting for other members. Default: `60s`. */
-  startTimeout?: pulumi.Input<string>;
-  /** Grace period before the node is killed. Default: `30s`. */
-  stopTimeout?: pulumi.Input<string>;
-  /** Keeps the data directory on destroy. Default: true. */
-  keepData?: pulumi.Input<boolean>;
-  /** Directory of the package @quorumkit/node-runtime. Default: the one that the project has installed. */
-  runtime?: pulumi.Input<string | undefined>;
 }
 
 /**
@@ -76,42 +63,10 @@ export class NodeProcess extends KitResource {
 }
 
 /** Arguments of {@link NodeUnit}. */
-export interface NodeUnitArgs {
-  /** The host. Together with the node id it identifies the unit. */
-  host: pulumi.Input<string>;
-  /** The SSH port. Default: 22. */
-  sshPort?: pulumi.Input<number>;
-  /** The SSH user: root, or a user with passwordless sudo. Default: `root`. */
-  sshUser?: pulumi.Input<string>;
-  /** Private key file. Default: ssh's default. */
-  identityFile?: pulumi.Input<string | undefined>;
-  /** Known hosts file. Unknown host keys are always rejected. Default: ssh's default. */
-  knownHostsFile?: pulumi.Input<string | undefined>;
-  /** The node config in file format (snake_case), without secrets. */
-  config: pulumi.Input<Record<string, unknown>>;
-  /** The secret options of the node config, in the same format. */
-  secretConfig?: pulumi.Input<Record<string, unknown> | undefined>;
-  /** Contents of the files next to the config, by name. Secret. */
-  files?: pulumi.Input<Record<string, string> | undefined>;
-  /** The user that the node runs as, created if missing. Default: `quorumkit`. */
-  serviceUser?: pulumi.Input<string>;
-  /** Install directory for Node.js and the node runtime. Default: `/opt/quorumkit`. */
-  installDirectory?: pulumi.Input<string>;
-  /** Path of Node.js 24 on the host. Default: a copy of the Node.js that runs Pulumi. */
-  nodeBinary?: pulumi.Input<string | undefined>;
-  /** The delay before systemd restarts a failed node (`RestartSec`). Default: `5s`. */
-  restartDelay?: pulumi.Input<string>;
-  /** The unit's memory limit (`MemoryMax`). Default: `infinity`. */
-  memoryMax?: pulumi.Input<string>;
-  /** How long to wait until the node is ready. Default: `60s`. */
-  startTimeout?: pulumi.Input<string>;
-  /** Grace period before the node is killed (`TimeoutStopSec`). Default: `30s`. */
-  stopTimeout?: pulumi.Input<string>;
-  /** Keeps the data directory on destroy. Default: true. */
-  keepData?: pulumi.Input<boolean>;
-  /** Local directory of the package @quorumkit/node-runtime. Default: the one that the project has installed. */
-  runtime?: pulumi.Input<string | undefined>;
-}
+export type NodeUnitArgs = ResourceArgs<
+  typeof nodeUnitInputs,
+  "identityFile" | "knownHostsFile" | "secretConfig" | "files" | "nodeBinary" | "runtime"
+>;
 
 /**
  * Installs Node.js, the node runtime, a config file and a hardened unit on a host, and waits until the node is ready.
@@ -156,35 +111,7 @@ export class NodeUnit extends KitResource {
 }
 
 /** Arguments of {@link NodeConfigFile}. */
-export interface NodeConfigFileArgs {
-  /** Absolute host path, whose directory is mounted into the container. It identifies the resource. */
-  path: pulumi.Input<string>;
-  /** The node config in file format (snake_case), without secrets. */
-  config: pulumi.Input<Record<string, unknown>>;
-  /** The secret options of the node config, in the same format. */
-  secretConfig?: pulumi.Input<Record<string, unknown> | undefined>;
-  /**
-   * Secret files (join token, certificates) by name, written next to the config. A change to only these files is reloaded
-   * without a restart.
-   */
-  files?: pulumi.Input<Record<string, string> | undefined>;
-  /**
-   * Host files that the node reads, keyed by the names of their copies in `<config directory>.copies`. If a file changes,
-   * the next update rewrites its copy in place and notifies the node.
-   */
-  copies?: pulumi.Input<Record<string, string> | undefined>;
-  /**
-   * The container user that owns the files, if root writes them. If unset, that user can still read them, and the parent
-   * directory is closed to other users of this host.
-   */
-  owner?: pulumi.Input<{ uid: number; gid: number }>;
-  /** Name of the container that is signalled to reload. */
-  container: pulumi.Input<string>;
-  /** Docker endpoint, as in DOCKER_HOST. */
-  dockerHost: pulumi.Input<string>;
-  /** Address of the node's API from this host. */
-  address: pulumi.Input<string>;
-}
+export type NodeConfigFileArgs = ResourceArgs<typeof nodeConfigFileInputs, "secretConfig" | "files" | "copies">;
 
 /**
  * Writes a node's config file. The running node reloads hot-reloadable options; other changes apply at its next start.
@@ -207,27 +134,7 @@ export class NodeConfigFile extends KitResource {
 }
 
 /** Arguments of {@link NodeReady}. */
-export interface NodeReadyArgs {
-  /** Name of the container. It identifies the resource. */
-  container: pulumi.Input<string>;
-  /** Id of the container. A new id triggers a new wait. */
-  containerId: pulumi.Input<string>;
-  /** Docker endpoint, as in DOCKER_HOST. */
-  dockerHost: pulumi.Input<string>;
-  /** Address of the node's API from this host. */
-  address: pulumi.Input<string>;
-  /** The ID that the node must report. */
-  nodeId: pulumi.Input<string>;
-  /** Checksum of the config that the node must run. */
-  configChecksum: pulumi.Input<string>;
-  /**
-   * API addresses of the other members. If none of them is ready, a node that waits for them counts as started. Otherwise it
-   * must be ready. Default: none (a single node).
-   */
-  members?: pulumi.Input<string[]>;
-  /** How long to wait. Default: `60s`. */
-  startTimeout?: pulumi.Input<string>;
-}
+export type NodeReadyArgs = ResourceArgs<typeof nodeReadyInputs>;
 
 /** Waits until a node in a container is ready. The next update starts a stopped container. */
 export class NodeReady extends KitResource {

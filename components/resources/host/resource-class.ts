@@ -1,5 +1,6 @@
 /** Shared base of the kit's resource classes. */
 import * as pulumi from "@pulumi/pulumi";
+import type { z } from "zod";
 import { ensureProviderInstalled } from "./provider-plugin.ts";
 
 export class KitResource extends pulumi.CustomResource {
@@ -16,6 +17,13 @@ export class KitResource extends pulumi.CustomResource {
     super(type, name, props, secrets ? pulumi.mergeOptions(opts, { additionalSecretOutputs: secrets }) : opts);
   }
 }
+
+/** The args for an input schema. `MayResolveToUndefined` names the optional args that also accept an Output without a value. */
+export type ResourceArgs<Schema extends z.ZodType, MayResolveToUndefined extends keyof z.input<Schema> = never> = {
+  [Name in keyof z.input<Schema>]: pulumi.Input<
+    Name extends MayResolveToUndefined ? z.input<Schema>[Name] : Exclude<z.input<Schema>[Name], undefined>
+  >;
+};
 
 /** The declared outputs of a resource class, as optional inputs. */
 type Outputs<Resource> = {

@@ -3,10 +3,11 @@ import { homedir } from "node:os";
 import { afterEach, beforeEach, describe, test } from "node:test";
 import * as pulumi from "@pulumi/pulumi";
 import { readNodeConfig } from "@quorumkit/schema";
-import { getUnitPaths, nodeUnitInputs, renderUnitFile } from "../../provider/unit/inputs.ts";
+import { recordResources, resolveOutput, type RegisteredResource } from "../../../test/engine/mocks.ts";
+import { getUnitPaths, renderUnitFile } from "../../provider/unit/inputs.ts";
+import { nodeUnitInputs } from "../../resources/host/inputs/nodes.ts";
 import type { SingleNodeArgs } from "./spec.ts";
 import { SingleNode } from "./single-node.ts";
-import { recordResources, resolveOutput, type RegisteredResource } from "../../../test/engine/mocks.ts";
 
 /** Pulumi's signature of a secret in serialized inputs. */
 const secretSignature = "4dabf18193072939515e22adb298388d";

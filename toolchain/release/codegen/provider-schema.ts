@@ -1,7 +1,7 @@
 /**
  * Generates the provider's Pulumi package schema, from which Pulumi generates SDKs and the code of `pulumi import`.
- * Descriptions and output types come from the sources of the classes, and the components' args from the spec. The handlers
- * define which properties are secret or force a replacement. Run by `npm run generate`.
+ * Descriptions and types come from the sources of the classes and of their input schemas, and the components' args from the
+ * spec. The handlers define which properties are secret or force a replacement. Run by `npm run generate`.
  */
 import { globSync, readFileSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
@@ -21,7 +21,7 @@ const components = join(import.meta.dirname, "..", "..", "..", "components");
 
 /** The files with the classes and the types that they reference. */
 const sources = [
-  ...["resources/host/*.ts", "resources/cluster-component.ts", "plan/service.ts", "plan/args/overrides.ts"],
+  ...["resources/host/**/!(*.test).ts", "resources/cluster-component.ts", "plan/args/overrides.ts"],
   ...["targets/*/{spec,single-node,*-cluster}.ts", "targets/kubernetes/plan.ts"],
 ];
 
@@ -32,6 +32,15 @@ interface ResourceSpec extends ObjectSpec {
 }
 
 type Declaration = ts.InterfaceDeclaration | ts.TypeAliasDeclaration;
+
+interface SchemaCall {
+  method: string;
+  /** The last argument. */
+  last: ts.Expression | undefined;
+  node: ts.CallExpression;
+}
+
+const isShapeMethod = (method: string): boolean => method === "object" || method === "extend";
 
 /** Reads the resource classes and the types that they reference. */
 class SchemaReader {
@@ -103,7 +112,7 @@ class SchemaReader {
     const outputs = declaration.members
       .filter((member) => ts.isPropertyDeclaration(member))
       .filter(({ modifiers }) => modifiers?.some(({ kind }) => kind === ts.SyntaxKind.DeclareKeyword));
-    const args = this.#object(this.#declarations.get(`${name}Args`), name);
+    const args = this.#inputObject(this.#findValue(`${name.charAt(0).toLowerCase()}${name.slice(1)}Inputs`), name);
     const all = this.#properties(outputs, name);
     for (const properties of [args.properties, all.properties]) markProperties(properties, token);
     return {
@@ -117,17 +126,76 @@ class SchemaReader {
     };
   }
 
+  /** Returns the value of a top-level constant, or what a function returns. */
+  #findValue(name: string): ts.Expression {
+    const [value, duplicate] = this.#statements.flatMap((statement) => {
+      if (ts.isFunctionDeclaration(statement) && statement.name?.text === name)
+        return statement.body?.statements.find(ts.isReturnStatement)?.expression ?? [];
+      const constants = ts.isVariableStatement(statement) ? statement.declarationList.declarations : [];
+      return constants.find((constant) => constant.name.getText() === name)?.initializer ?? [];
+    });
+    if (value === undefined || duplicate !== undefined) throw new Error(`the source files must declare ${name} once`);
+    return value;
+  }
+
+  /** Lists the calls that build a zod schema, starting with `z.string()` or the like. */
+  #listCalls(node: ts.Node | undefined): SchemaCall[] {
+    if (node === undefined || node.getText() === "z") return [];
+    if (ts.isIdentifier(node)) return this.#listCalls(this.#findValue(node.text));
+    if (!ts.isCallExpression(node)) throw new Error(`${node.getText()} is not a schema`);
+    const callee = node.expression;
+    if (!ts.isPropertyAccessExpression(callee)) return this.#listCalls(callee);
+    return [...this.#listCalls(callee.expression), { method: callee.name.text, last: node.arguments.at(-1), node }];
+  }
+
+  /** Lists the fields of an object schema or of a shape. */
+  #listFields(node: ts.Node | undefined): (ts.PropertyAssignment | ts.ShorthandPropertyAssignment)[] {
+    if (node !== undefined && ts.isObjectLiteralExpression(node)) {
+      return node.properties.flatMap((field) => {
+        if (ts.isSpreadAssignment(field)) return this.#listFields(this.#findValue(field.expression.getText()));
+        return ts.isPropertyAssignment(field) || ts.isShorthandPropertyAssignment(field) ? field : [];
+      });
+    }
+    return this.#listCalls(node).flatMap(({ method, last }) => (isShapeMethod(method) ? this.#listFields(last) : []));
+  }
+
+  #inputObject(schema: ts.Node | undefined, owner: string): ObjectSpec {
+    const object: ObjectSpec = { type: "object", properties: {}, required: [] };
+    for (const field of this.#listFields(schema)) {
+      const name = field.name.getText();
+      const value = ts.isPropertyAssignment(field) ? field.initializer : field.name;
+      object.properties[name] = { ...this.#inputType(value, owner + capitalize(name)), ...readDescription(field) };
+      if (!this.#listCalls(value).some(({ method }) => ["optional", "exactOptional", "default"].includes(method)))
+        object.required.push(name);
+    }
+    return object;
+  }
+
+  /** The constant `fooSchema` becomes the type `Foo`. Any other object type is called `anonymousName`. */
+  #inputType(schema: ts.Node | undefined, anonymousName: string): TypeSpec {
+    const call = this.#listCalls(schema).findLast(({ method }, index) => index === 0 || isShapeMethod(method));
+    if (call === undefined) throw new Error(`${anonymousName} has no schema`);
+    const { method, last, node } = call;
+    const constant = ts.isVariableDeclaration(node.parent) ? node.parent.name.getText() : "";
+    const name = constant.endsWith("Schema") ? capitalize(constant.replace(/Schema$/, "")) : anonymousName;
+    if (method === "array") return { type: "array", items: this.#inputType(last, name) };
+    if (method === "record") return { type: "object", additionalProperties: this.#inputType(last, name) };
+    if (isShapeMethod(method)) {
+      const description = name === anonymousName ? {} : readDescription(node.parent);
+      return this.#named({ ...description, ...this.#inputObject(node, name) }, name);
+    }
+    // A union is untyped, but the SDKs export its last variant under its name.
+    if (method === "discriminatedUnion" && last !== undefined && ts.isArrayLiteralExpression(last))
+      this.#inputType(last.elements.at(-1), name);
+    if (["unknown", "discriminatedUnion"].includes(method)) return anyType;
+    if (["string", "url", "enum", "literal"].includes(method)) return { type: "string" };
+    if (["number", "int"].includes(method)) return { type: "number" };
+    if (method === "boolean") return { type: "boolean" };
+    throw new Error(`${name}: z.${method} has no Pulumi type`);
+  }
+
   #object(node: ts.Node | undefined, name: string): ObjectSpec {
     if (node === undefined) throw new Error(`${name}: its type is not declared in any of the source files`);
-    if (ts.isTypeReferenceNode(node)) return this.#object(this.#declarations.get(node.typeName.getText()), name);
-    if (ts.isIntersectionTypeNode(node)) {
-      const parts = node.types.map((part) => this.#object(part, name));
-      return {
-        type: "object",
-        properties: Object.assign({}, ...parts.map(({ properties }) => properties)) as ObjectSpec["properties"],
-        required: parts.flatMap(({ required }) => required),
-      };
-    }
     if (!ts.isInterfaceDeclaration(node) && !ts.isTypeLiteralNode(node)) {
       throw new Error(`${name}: ${node.getText()} is not an object`);
     }
@@ -138,7 +206,7 @@ class SchemaReader {
     const getName = ({ name }: (typeof members)[number]) => name.getText();
     const entries = members.map((member): [string, PropertySpec] => {
       const name = getName(member);
-      const type = this.#type(member.type, `${owner}${name.charAt(0).toUpperCase()}${name.slice(1)}`);
+      const type = this.#type(member.type, owner + capitalize(name));
       return [name, { ...type, ...readDescription(member) }];
     });
     const required = members.filter(({ questionToken }) => questionToken === undefined).map(getName);
@@ -156,7 +224,6 @@ class SchemaReader {
         return { type: "boolean" };
     }
     if (node === undefined) return anyType;
-    if (ts.isParenthesizedTypeNode(node)) return this.#type(node.type, name);
     if (ts.isArrayTypeNode(node)) return { type: "array", items: this.#type(node.elementType, name) };
     if (ts.isLiteralTypeNode(node) && ts.isStringLiteral(node.literal)) return { type: "string" };
     if (ts.isUnionTypeNode(node)) {
@@ -167,7 +234,7 @@ class SchemaReader {
       return types.every(({ type }) => type === first.type && type !== undefined) ? first : anyType;
     }
     if (ts.isTypeReferenceNode(node)) return this.#reference(node, name);
-    if (ts.isTypeLiteralNode(node) || ts.isIntersectionTypeNode(node)) return this.#named(node, name);
+    if (ts.isTypeLiteralNode(node)) return this.#named(this.#object(node, name), name);
     return anyType;
   }
 
@@ -179,12 +246,12 @@ class SchemaReader {
     const declaration = this.#declarations.get(referred);
     if (declaration !== undefined && ts.isTypeAliasDeclaration(declaration))
       return this.#type(declaration.type, referred);
-    return this.#named(declaration, referred);
+    return this.#named(this.#object(declaration, referred), referred);
   }
 
-  #named(node: ts.Node | undefined, name: string): TypeSpec {
+  #named(object: ObjectSpec, name: string): TypeSpec {
     const token = `quorumkit:index:${name}`;
-    this.types[token] = this.#object(node, name);
+    this.types[token] = object;
     return { $ref: `#/types/${token}` };
   }
 }
@@ -220,6 +287,10 @@ function markProperties(properties: Record<string, PropertySpec>, token: string)
     if (handler.secrets.includes(name)) property.secret = true;
     if (handler.replacing.includes(name)) property.willReplaceOnChanges = true;
   }
+}
+
+function capitalize(name: string): string {
+  return name.charAt(0).toUpperCase() + name.slice(1);
 }
 
 function sortByKey<Value>(values: Readonly<Record<string, Value>>): Record<string, Value> {

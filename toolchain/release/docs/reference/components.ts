@@ -30,9 +30,16 @@ function listProperties(type: ts.Type, checker: ts.TypeChecker): string[][] {
   return type.getProperties().flatMap((property) => {
     const declaration = property.declarations?.[0];
     if (declaration === undefined || /\/(node_modules|generated)\//.test(declaringFile(property))) return [];
+    const name = `${property.name}${property.flags & ts.SymbolFlags.Optional ? "?" : ""}`;
+    // An arg that is derived from a zod schema has no type in the source.
+    const output =
+      ts.isPropertyAssignment(declaration) && checker.getTypeAtLocation(declaration).getProperty("_output");
+    if (output) {
+      const value = checker.typeToString(checker.getTypeOfSymbol(output).getNonNullableType());
+      return [[code(name), code(`Input<${value}>`), readComment(property, checker)]];
+    }
     if (!ts.isPropertySignature(declaration) && !ts.isPropertyDeclaration(declaration)) return [];
     if (ts.isPrivateIdentifier(declaration.name)) return [];
-    const name = `${property.name}${declaration.questionToken === undefined ? "" : "?"}`;
     const typeText = (declaration.type?.getText() ?? "")
       .replaceAll(/\/\*\*.*?\*\/|pulumi\./gs, "")
       .replaceAll(/\s+/g, " ");

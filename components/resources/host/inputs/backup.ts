@@ -1,0 +1,46 @@
+/** The inputs of the resources in ../backup.ts. */
+import { z } from "zod";
+import { wireMap } from "./common.ts";
+import { kubernetesConnectionSchema, kubernetesMemberSchema } from "./kubernetes.ts";
+
+/** A copy, because the SDKs have a separate type for it. */
+const member = kubernetesMemberSchema.extend({});
+
+/** The members' data locations and API addresses. */
+export const memberStorageSchema = z.object({
+  /** Data directories on this host, or on the one that `ssh` names. */
+  directories: z.array(z.string()).default([]),
+  ssh: z
+    .object({
+      host: z.string(),
+      sshPort: z.int(),
+      sshUser: z.string(),
+      identityFile: z.string().optional(),
+      knownHostsFile: z.string().optional(),
+      /** The path of Node.js on that host. */
+      node: z.string(),
+    })
+    .optional(),
+  docker: z.object({ host: z.string(), volumes: z.array(z.string()) }).optional(),
+  kubernetes: z
+    .object({ connection: kubernetesConnectionSchema, namespace: z.string(), members: z.array(member) })
+    .optional(),
+  /** URLs of the members' APIs, except on Kubernetes. */
+  addresses: z.array(z.string()).default([]),
+});
+
+export const bootstrapCheckInputs = z.object({
+  /** The node config sections that locate the backups, without secrets. */
+  config: wireMap,
+  /** The secret options of those sections. */
+  secretConfig: wireMap.optional(),
+  /** The generated backup password. Secret. */
+  password: z.string().optional(),
+  /** Whether that password is random, so that a new one cannot open existing backups. */
+  randomPassword: z.boolean(),
+  /** Why the backups cannot be read from the host that runs Pulumi, if they cannot. */
+  unreachable: z.string().optional(),
+  members: memberStorageSchema,
+  /** Directory of the package @quorumkit/node-runtime. Default: the one that the project has installed. */
+  runtime: z.string().optional(),
+});

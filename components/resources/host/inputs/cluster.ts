@@ -1,0 +1,40 @@
+/** The inputs of the resources in ../cluster.ts. */
+import { z } from "zod";
+import { absolutePathInput, durationInput, joinTokenInputs } from "./common.ts";
+
+export const clusterMembersInputs = z.object({
+  /** Name of the cluster. It identifies the resource. */
+  cluster: z.string().min(1),
+  /** The members: their ids, API addresses and expected config checksums. */
+  nodes: z.array(z.object({ id: z.string().min(1), address: z.url(), checksum: z.string() })).min(1),
+  ...joinTokenInputs,
+  /** How long to wait for the nodes to form a cluster. Default: `60s`. */
+  readyTimeout: durationInput.default("60s"),
+});
+
+export const clusterPlaceInputs = z.object({
+  /** Name of the cluster. A new resource uses it to find the cluster's existing directory. */
+  cluster: z.string().min(1),
+  /** The directory to use if the cluster has none yet. */
+  directory: absolutePathInput,
+  /** The current stack: `<project>/<stack>`. */
+  stack: z.string().min(1),
+  /** The stack to record as the origin if the cluster does not exist yet. */
+  origin: z.string().min(1),
+});
+
+export const leaderLastInputs = z.object({
+  /** Name of the cluster. It identifies the resource. */
+  cluster: z.string().min(1),
+  /**
+   * The members in rollout order: their API addresses, containers, and desired `quorumkit.checksum` labels. A changed value
+   * means that the container is replaced. For local processes: their config files, and the checksums of the options that
+   * cannot be reloaded.
+   */
+  nodes: z
+    .array(z.object({ id: z.string().min(1), address: z.url(), container: z.string(), rolls: z.string() }))
+    .min(1),
+  /** Docker endpoint, as in DOCKER_HOST. If unset, the members are local processes. */
+  dockerHost: z.string().min(1).optional(),
+  ...joinTokenInputs,
+});
