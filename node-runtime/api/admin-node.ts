@@ -3,8 +3,8 @@ import type { FastifyInstance } from "fastify";
 import type { ZodTypeProvider } from "fastify-type-provider-zod";
 import { z } from "zod";
 import { problemResponses } from "../http/problem.ts";
-import { type AppDeps, getCluster } from "./deps.ts";
-import { readShardLayout, shardDistribution } from "./shards.ts";
+import { readShardLayout, shardDistribution } from "../workloads/shard-layout.ts";
+import { type AppDeps, getAdminContext, getCluster } from "./deps.ts";
 import { getWorkloadActivity, timestamp, uptimeSeconds, wholeNumber } from "./shared.ts";
 
 const statsResponse = z.object({
@@ -66,7 +66,8 @@ export function adminNodeRoutes(parent: FastifyInstance, deps: AppDeps): void {
         uptime_seconds: uptimeSeconds(deps),
         requests_in_flight: deps.meter.inFlight,
         memory_rss_bytes: process.memoryUsage.rss(),
-        shard_distribution: (await readShardLayout(deps).catch(() => undefined))?.shard_distribution ?? null,
+        shard_distribution:
+          (await readShardLayout(getAdminContext(deps)).catch(() => undefined))?.shard_distribution ?? null,
         activity: await getWorkloadActivity(deps),
       };
     },

@@ -31,7 +31,7 @@ import { clusterRoutes } from "./cluster.ts";
 import { configRoutes } from "./config.ts";
 import { consensusRoutes } from "./consensus.ts";
 import { debugRoutes } from "./debug.ts";
-import type { AppDeps } from "./deps.ts";
+import { type AppDeps, getAdminContext } from "./deps.ts";
 import { registerRequestHooks } from "./request-hooks.ts";
 import { eventRoutes } from "./events.ts";
 import { faultToleranceRoutes } from "./fault-tolerance.ts";
@@ -49,11 +49,10 @@ import { probeRoutes } from "./probes.ts";
 import { profileRoutes } from "./profile.ts";
 import { requirePrimaryRegion, regionRoutes } from "./regions.ts";
 import { repairRoutes } from "./repair.ts";
-import { shardRoutes } from "./shards.ts";
 import { statusPageRoutes } from "./status-page.ts";
 import { statusRoutes } from "./status.ts";
 
-type AddRoutes = (scope: FastifyInstance, deps: AppDeps) => void;
+type AddRoutes = (scope: FastifyInstance, deps: AppDeps) => void | Promise<void>;
 
 /** Each list gets its own Fastify scope, with its own body parsers. */
 const scopes: readonly (readonly AddRoutes[])[] = [
@@ -66,7 +65,7 @@ const scopes: readonly (readonly AddRoutes[])[] = [
     },
   ],
   [requirePrimaryRegion, watchRoutes, keyValueRoutes],
-  [acceptJsonFromCurl, clusterChangeRoutes, repairRoutes, shardRoutes],
+  [acceptJsonFromCurl, clusterChangeRoutes, repairRoutes, moduleAdminRoutes],
   [workloadRoutes],
 ];
 
@@ -117,12 +116,18 @@ export async function buildApp(deps: AppDeps, serverFactory?: FastifyServerFacto
   registerSecurityHeaders(app, api.tls.enabled);
   await registerOpenApi(app, deps);
   for (const scopeRoutes of scopes) {
-    await app.register((scope, _options, done) => {
-      for (const addRoutes of scopeRoutes) addRoutes(scope, deps);
-      done();
+    await app.register(async (scope) => {
+      for (const addRoutes of scopeRoutes) await addRoutes(scope, deps);
     });
   }
   return app;
+}
+
+async function moduleAdminRoutes(app: FastifyInstance, deps: AppDeps): Promise<void> {
+  for (const { loadAdminRoutes } of deps.workloadModules) {
+    const addRoutes = await loadAdminRoutes?.();
+    addRoutes?.(app, getAdminContext(deps));
+  }
 }
 
 function workloadRoutes(app: FastifyInstance, deps: AppDeps): void {

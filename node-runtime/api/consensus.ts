@@ -1,15 +1,14 @@
 /** Routes for the progress of each member: consensus state, replication lag and joins in progress. */
 import { hasAllCopies } from "@quorumkit/schema/internal/redundancy.ts";
-import { isLagging } from "../cluster/membership/member-views.ts";
 import type { FastifyInstance } from "fastify";
 import type { ZodTypeProvider } from "fastify-type-provider-zod";
 import { z } from "zod";
+import { isLagging } from "../cluster/membership/member-views.ts";
 import { computeRaftLag } from "../cluster/stats.ts";
 import { type Member, getMemberName, formatEtcdId } from "../cluster/membership/members.ts";
 import type { MemberReport, MemberStatusPoll } from "../cluster/membership/member-status-poll.ts";
 import { problemResponses } from "../http/problem.ts";
 import { type AppDeps, getCluster } from "./deps.ts";
-import { readShardLayout } from "./shards.ts";
 import { consensusRole, quorumResponse } from "./shared.ts";
 
 const consensusResponse = z.object({
@@ -162,7 +161,7 @@ export function consensusRoutes(parent: FastifyInstance, deps: AppDeps): void {
           lag_entries: computeRaftLag(poll, report?.raftIndex ?? null),
         };
       });
-      const pendingMoves = (await readShardLayout(deps))?.pending_moves ?? 0;
+      const pendingMoves = (await deps.slot.workload.shards?.())?.pendingMoves ?? 0;
       const [state, detail] =
         migrations.length > 0
           ? ([

@@ -1,6 +1,7 @@
 /** The dependencies of the API. All are injected, so a test can build the app without a node. */
 import { type Redundancy, unknownRedundancy } from "@quorumkit/schema/internal/redundancy.ts";
 import type { Logger } from "pino";
+import type { AdminContext, WorkloadModule } from "../workloads/module.ts";
 import type { ConfigFiles } from "../config/load.ts";
 import type { LiveConfig } from "../config/live-config.ts";
 import type { ConditionMonitor } from "../fault-tolerance/reconciler/diagnosis/condition-monitor.ts";
@@ -9,7 +10,6 @@ import type { LoadSampler } from "../load/sampler.ts";
 import type { RequestMeter } from "../metrics/request-meter.ts";
 import type { EventLoopMonitor } from "../common/event-loop.ts";
 import type { NodeTracing } from "../tracing/node-tracing.ts";
-import type { NodeState } from "./node-state.ts";
 import type { DeferredStore } from "../store/deferred-store.ts";
 import type { EngineSupervisor } from "../process/engine-supervisor.ts";
 import type { Workload } from "../workloads/workload.ts";
@@ -28,6 +28,7 @@ import type { Guard } from "../http/access/guard.ts";
 import type { Login } from "../http/access/login.ts";
 import type { Quotas } from "../http/access/quotas.ts";
 import { ApiProblem } from "../http/problem.ts";
+import type { NodeState } from "./node-state.ts";
 
 interface NodeIdentity {
   nodeId: string;
@@ -56,7 +57,7 @@ export interface AppDeps {
   term: () => number;
   store: DeferredStore;
   slot: WorkloadSlot;
-  workloadTags: readonly { name: string; description: string }[];
+  workloadModules: readonly WorkloadModule[];
   meter: RequestMeter;
   load: LoadSampler;
   guard: Guard;
@@ -115,4 +116,8 @@ export function getCluster(deps: AppDeps): Cluster {
     singleNodeClusters.get(deps.identity) ?? new SingleNodeCluster({ ...deps, redundancy: () => getRedundancy(deps) });
   singleNodeClusters.set(deps.identity, cluster);
   return cluster;
+}
+
+export function getAdminContext(deps: AppDeps): AdminContext {
+  return { nodeId: deps.identity.nodeId, workload: deps.slot.workload, listNodes: () => getCluster(deps).nodes() };
 }

@@ -5,8 +5,8 @@ import { jsonSchemaTransform, jsonSchemaTransformObject } from "fastify-type-pro
 import type { PeerAuthenticator } from "../cluster/peer-auth/peer-authenticator.ts";
 import { getRouteAccess } from "../http/access/guard.ts";
 import { getRequiredPermission } from "../http/access/permissions.ts";
-import type { AppDeps } from "./deps.ts";
 import { ApiProblem, problemResponses } from "../http/problem.ts";
+import type { AppDeps } from "./deps.ts";
 
 const openApiPath = "/api/v1/openapi.json";
 
@@ -81,7 +81,7 @@ function markOptionalBodies<Document extends object>(document: Document): Docume
 /** Must run before the routes that the document describes. */
 export async function registerOpenApi(
   app: FastifyInstance,
-  { identity, config, formation, workloadTags }: AppDeps,
+  { identity, config, formation, workloadModules }: AppDeps,
 ): Promise<void> {
   await app.register(swagger, {
     openapi: {
@@ -117,7 +117,7 @@ export async function registerOpenApi(
         { name: "cluster", description: "Members, leadership, replication, events and integrity" },
         { name: "admin", description: "Cluster and node administration" },
         { name: "key-value", description: "JSON key-value store with compare-and-swap and watch" },
-        ...workloadTags,
+        ...workloadModules.flatMap(({ apiTags = [] }) => apiTags),
         { name: "auth", description: "Password login" },
         { name: "config", description: "Node configuration" },
         { name: "debug", description: "Troubleshooting" },

@@ -3,10 +3,8 @@ import type { FastifyInstance } from "fastify";
 import type { ZodTypeProvider } from "fastify-type-provider-zod";
 import { z } from "zod";
 import { ApiProblem, problemResponses } from "../http/problem.ts";
-import { type AppDeps, getCluster } from "./deps.ts";
-import { nodeStatus } from "./shared.ts";
-
-export const shardDistribution = z.record(z.string(), z.object({ shards: z.int(), status: nodeStatus }));
+import type { AdminContext } from "../workloads/module.ts";
+import { readShardLayout, shardDistribution } from "../workloads/shard-layout.ts";
 
 const layoutResponse = z.object({
   node_id: z.string(),
@@ -32,32 +30,12 @@ const balanceResponse = z.object({
   shard_distribution: shardDistribution,
 });
 
-/** Returns undefined if the workload has no shards. */
-export async function readShardLayout(deps: AppDeps): Promise<z.input<typeof layoutResponse> | undefined> {
-  const layout = await deps.slot.workload.shards?.();
-  if (layout === undefined) return undefined;
-  const nodes = getCluster(deps)
-    .nodes()
-    .filter(({ status }) => status !== "removed");
-  const everyNode = nodes.map(({ nodeId }) => nodeId).sort();
-  const shards = layout.shards.map(({ replicas = everyNode, ...shard }) => ({ ...shard, replicas }));
-  const count = (nodeId: string): number => shards.filter(({ replicas }) => replicas.includes(nodeId)).length;
-  return {
-    node_id: deps.identity.nodeId,
-    shard_distribution: Object.fromEntries(
-      nodes.map(({ nodeId, status }) => [nodeId, { shards: count(nodeId), status }]),
-    ),
-    shards,
-    pending_moves: layout.pendingMoves,
-  };
-}
-
-export function shardRoutes(parent: FastifyInstance, deps: AppDeps): void {
+export function shardRoutes(parent: FastifyInstance, context: AdminContext): void {
   const app = parent.withTypeProvider<ZodTypeProvider>();
   const tags = ["admin"];
   const problems = problemResponses(401, 403, 501, 503);
   const readLayout = async (): Promise<z.input<typeof layoutResponse>> => {
-    const layout = await readShardLayout(deps);
+    const layout = await readShardLayout(context);
     if (layout !== undefined) return layout;
     throw new ApiProblem("workload-unavailable", "this system has no shards, because every member has the whole state");
   };

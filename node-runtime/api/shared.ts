@@ -1,6 +1,7 @@
 /** Schemas and helpers that several route files share. */
 import { redundancyReport } from "@quorumkit/schema/internal/redundancy.ts";
 import { z } from "zod";
+import { nodeStatus } from "../cluster/presence/node-table.ts";
 import type { Cluster } from "../cluster/cluster.ts";
 import { type Member, formatEtcdId } from "../cluster/membership/members.ts";
 import type { AppDeps } from "./deps.ts";
@@ -15,12 +16,6 @@ export const wholeNumber = (min: number, max: number) =>
     .meta({ type: "integer", minimum: min, maximum: max, pattern: undefined });
 
 export const timestamp = z.iso.datetime();
-
-export const nodeStatus = z
-  .enum(["ready", "not-ready", "unreachable", "joining", "learner", "removed"])
-  .describe(
-    "joining: added but not started; learner: catching up without a vote; removed: running but no longer a member",
-  );
 
 export const consensusRole = z.enum(["leader", "follower", "learner", "gateway", "none"]);
 

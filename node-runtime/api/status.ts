@@ -2,12 +2,13 @@
 import type { FastifyInstance } from "fastify";
 import type { ZodTypeProvider } from "fastify-type-provider-zod";
 import { z } from "zod";
+import { nodeStatus } from "../cluster/presence/node-table.ts";
 import { formatEtcdId } from "../cluster/membership/members.ts";
 import type { NodeEntry } from "../cluster/presence/node-table.ts";
 import { problemResponses } from "../http/problem.ts";
 import { type AppDeps, getCluster } from "./deps.ts";
 import { evaluateReadiness } from "./health-evaluation.ts";
-import { getWorkloadActivity, consensusRole, nodeStatus, timestamp, uptimeSeconds } from "./shared.ts";
+import { getWorkloadActivity, consensusRole, timestamp, uptimeSeconds } from "./shared.ts";
 
 const statusResponse = z.object({
   node_id: z.string(),

@@ -300,7 +300,7 @@ export async function assemble(loaded: LoadedConfig, options: StartOptions): Pro
     backups,
     regions,
     p2p,
-    workloadTags: workloadModules.flatMap(({ apiTags = [] }) => apiTags),
+    workloadModules,
     login: new Login({
       security: () => live.current.security,
       store,

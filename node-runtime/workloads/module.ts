@@ -1,5 +1,7 @@
 /** How a workload registers with the node. Every process loads all modules, so they import values only lazily. */
+import type { FastifyInstance } from "fastify";
 import type { NodeConfig, SystemName } from "@quorumkit/schema";
+import type { NodeEntry } from "../cluster/presence/node-table.ts";
 import type { Output } from "../common/command-output.ts";
 import type { Workload, WorkloadContext } from "./workload.ts";
 
@@ -33,12 +35,22 @@ export type RestoreVerifier = (restored: RestoredData) => Promise<string>;
 /** `proxy` relays many small bodies and occasional large ones. `blobs` streams and caches large ones. */
 export type MemoryProfile = "default" | "proxy" | "blobs";
 
+export interface AdminContext {
+  nodeId: string;
+  /** The workload that this node runs, which may be that of a different module. */
+  workload: Workload;
+  /** @throws ApiProblem if the node has not joined its cluster yet */
+  listNodes: () => readonly NodeEntry[];
+}
+
 export interface WorkloadModule {
   system: SystemName;
   /** Only nodes of this system call it. The other workloads would cost them memory and a tenth of their start time. */
   load: (config: NodeConfig) => Promise<(context: WorkloadContext) => Workload>;
   /** The OpenAPI tags of its routes. */
   apiTags?: readonly { name: string; description: string }[];
+  /** Routes under `/admin` that the nodes of every system serve, also in a standby region. */
+  loadAdminRoutes?: () => Promise<(app: FastifyInstance, context: AdminContext) => void>;
   commands?: readonly WorkloadCommand[];
   verifyRestore?: RestoreVerifier;
   /** Selects the V8 and malloc settings in cli/tuned-process.ts. */
