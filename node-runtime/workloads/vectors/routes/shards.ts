@@ -2,9 +2,9 @@
 import type { FastifyInstance } from "fastify";
 import type { ZodTypeProvider } from "fastify-type-provider-zod";
 import { z } from "zod";
-import { ApiProblem, problemResponses } from "../http/problem.ts";
-import type { AdminContext } from "../workloads/module.ts";
-import { readShardLayout, shardDistribution } from "../workloads/shard-layout.ts";
+import { ApiProblem, problemResponses } from "../../../http/problem.ts";
+import type { AdminContext } from "../../module.ts";
+import { readShardLayout, shardDistribution } from "../../shard-layout.ts";
 
 const layoutResponse = z.object({
   node_id: z.string(),
