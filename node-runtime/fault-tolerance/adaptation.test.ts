@@ -35,18 +35,14 @@ function createConfig(faultTolerance: Record<string, unknown> = {}): NodeConfig 
 function setUp(config = createConfig()) {
   const overrides = new Overrides();
   const notified: Adaptation[] = [];
-  let facts = quiet;
   const adapter = new ConfigAdapter({
     overrides,
-    configured: () => config,
-    facts: () => facts,
-    onChange: () => undefined,
-    onAdapted: (adaptation) => notified.push(adaptation),
+    config: { configured: config, overlayChanged: () => undefined },
+    reporter: { adapted: (adaptation) => notified.push(adaptation) },
     log: { info: () => undefined },
   });
   const round = (next: Partial<StabilityFacts> = {}) => {
-    facts = { ...quiet, ...next };
-    adapter.round();
+    adapter.round({ ...quiet, ...next });
   };
   return { adapter, overrides, notified, round, effective: () => overrides.lay(config).faultTolerance };
 }

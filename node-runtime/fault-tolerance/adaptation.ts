@@ -1,7 +1,10 @@
 /** Config adaptation: periodically tunes the adaptable options, in memory only. */
+import { valueAt } from "@quorumkit/schema/internal/kit/problems.ts";
 import { formatDuration, type NodeConfig, nodeConfigSchema, parseDuration, rangeOf, schemaAt } from "@quorumkit/schema";
 import type { Logger } from "pino";
+import type { LiveConfig } from "../config/live-config.ts";
 import type { Overrides } from "./switch.ts";
+import type { Reporter } from "./reports.ts";
 
 /** Options that may be tuned, within their ranges and their constraints with other options. */
 export const adaptableNames = [
@@ -17,15 +20,11 @@ interface AdaptableOption {
   readonly path: readonly [section: string, ...names: string[]];
   /** Direction of tuning if the node is unstable. If it is calm, the direction is reversed. */
   readonly whenUnstable: "shorter" | "longer";
-  readonly read: (config: ToleranceConfig) => string;
-  readonly write: (config: ToleranceConfig, value: string) => ToleranceConfig;
   /** The largest value that constraints with other options allow, in milliseconds. */
-  readonly longest: (config: ToleranceConfig) => number;
+  readonly longest?: (config: NodeConfig["faultTolerance"]) => number;
   /** A change to any of these fault_tolerance options discards the tuned value. */
   readonly related: readonly string[];
 }
-
-type ToleranceConfig = NodeConfig["faultTolerance"];
 
 /** Tuned values stay within this factor of the configured value. */
 const maxFactor = 2;
@@ -34,27 +33,17 @@ export const adaptableOptions: Readonly<Record<AdaptableName, AdaptableOption>> 
   health_check_interval: {
     path: ["faultTolerance", "healthCheckInterval"],
     whenUnstable: "shorter",
-    read: (config) => config.healthCheckInterval,
-    write: (config, healthCheckInterval) => ({ ...config, healthCheckInterval }),
-    longest: () => Infinity,
     related: ["health_check_interval"],
   },
   prediction_interval: {
     path: ["faultTolerance", "predictiveDetection", "predictionInterval"],
     whenUnstable: "shorter",
-    read: (config) => config.predictiveDetection.predictionInterval,
-    write: (config, predictionInterval) => ({
-      ...config,
-      predictiveDetection: { ...config.predictiveDetection, predictionInterval },
-    }),
     longest: (config) => parseDuration(config.selfHealing.healingInterval),
     related: ["predictive_detection.prediction_interval", "self_healing.healing_interval"],
   },
   monitoring_interval: {
     path: ["faultTolerance", "selfHealing", "monitoringInterval"],
     whenUnstable: "shorter",
-    read: (config) => config.selfHealing.monitoringInterval,
-    write: (config, monitoringInterval) => ({ ...config, selfHealing: { ...config.selfHealing, monitoringInterval } }),
     longest: (config) => parseDuration(config.selfHealing.healingInterval) / 3,
     related: ["self_healing.monitoring_interval", "self_healing.healing_interval"],
   },
@@ -62,12 +51,14 @@ export const adaptableOptions: Readonly<Record<AdaptableName, AdaptableOption>> 
   retry_delay: {
     path: ["faultTolerance", "retryDelay"],
     whenUnstable: "longer",
-    read: (config) => config.retryDelay,
-    write: (config, retryDelay) => ({ ...config, retryDelay }),
-    longest: () => Infinity,
     related: ["retry_delay"],
   },
 };
+
+/** Returns the option's duration string. */
+export function readOption(config: Pick<NodeConfig, "faultTolerance">, name: AdaptableName): string {
+  return String(valueAt(config, adaptableOptions[name].path));
+}
 
 /** The range that an option may be tuned in, in milliseconds. Tuning starts from `configured`. */
 interface AdaptationBounds {
@@ -77,8 +68,8 @@ interface AdaptationBounds {
 }
 
 function adaptationBounds(config: Pick<NodeConfig, "faultTolerance">, name: AdaptableName): AdaptationBounds {
-  const { path, read, longest } = adaptableOptions[name];
-  const configured = parseDuration(read(config.faultTolerance));
+  const { path, longest } = adaptableOptions[name];
+  const configured = parseDuration(readOption(config, name));
   const schema = schemaAt(nodeConfigSchema, path);
   const range = schema === undefined ? undefined : rangeOf(schema);
   const max = range?.max === undefined ? Infinity : parseDuration(range.max);
@@ -87,7 +78,7 @@ function adaptationBounds(config: Pick<NodeConfig, "faultTolerance">, name: Adap
     configured,
     shortest: Math.max(min, configured / maxFactor),
     // If the configured value already violates a constraint, it is never increased.
-    longest: Math.max(configured, Math.min(max, longest(config.faultTolerance), configured * maxFactor)),
+    longest: Math.max(configured, Math.min(max, longest?.(config.faultTolerance) ?? Infinity, configured * maxFactor)),
   };
 }
 
@@ -98,8 +89,15 @@ function formatWithinBounds(milliseconds: number, { shortest, longest }: Adaptat
 }
 
 export function withAdapted(config: NodeConfig, values: ReadonlyMap<AdaptableName, string>): NodeConfig {
-  let { faultTolerance } = config;
-  for (const [name, value] of values) faultTolerance = adaptableOptions[name].write(faultTolerance, value);
+  const value = (name: AdaptableName): string => values.get(name) ?? readOption(config, name);
+  const { predictiveDetection, selfHealing } = config.faultTolerance;
+  const faultTolerance = {
+    ...config.faultTolerance,
+    healthCheckInterval: value("health_check_interval"),
+    predictiveDetection: { ...predictiveDetection, predictionInterval: value("prediction_interval") },
+    selfHealing: { ...selfHealing, monitoringInterval: value("monitoring_interval") },
+    retryDelay: value("retry_delay"),
+  };
   return { ...config, faultTolerance };
 }
 
@@ -160,9 +158,9 @@ export function planAdaptations(
 ): Adaptation[] {
   if (state === "unknown") return [];
   return adaptableNames.flatMap((name) => {
-    const { read, whenUnstable } = adaptableOptions[name];
+    const { whenUnstable } = adaptableOptions[name];
     const bounds = adaptationBounds(config, name);
-    const before = adapted.get(name) ?? read(config.faultTolerance);
+    const before = adapted.get(name) ?? readOption(config, name);
     const shorter = (whenUnstable === "shorter") === (state === "unstable");
     const now = parseDuration(before);
     const after = formatWithinBounds(shorter ? now / stepFactor : now * stepFactor, bounds);
@@ -173,24 +171,9 @@ export function planAdaptations(
 
 interface AdapterOptions {
   readonly overrides: Overrides;
-  /** Returns the config without tuned values. */
-  readonly configured: () => NodeConfig;
-  /** Returns the stability data since the previous call. */
-  readonly facts: () => StabilityFacts;
-  /** Called after the effective values have changed. */
-  readonly onChange: () => void;
-  readonly onAdapted: (adaptation: Adaptation) => void;
+  readonly config: Pick<LiveConfig, "configured" | "overlayChanged">;
+  readonly reporter: Pick<Reporter, "adapted">;
   readonly log: Pick<Logger, "info">;
-}
-
-/** An option as the API returns it, with durations as strings. */
-interface AdaptedOption {
-  readonly option: AdaptableName;
-  readonly configured: string;
-  readonly effective: string;
-  readonly shortest: string;
-  readonly longest: string;
-  readonly reason: string | null;
 }
 
 export class ConfigAdapter {
@@ -207,21 +190,17 @@ export class ConfigAdapter {
     return this.#stability;
   }
 
-  round(): void {
-    const { overrides, configured, facts, onChange, onAdapted, log } = this.#options;
-    this.#stability = evaluateStability(facts());
-    const adaptations = planAdaptations(configured(), overrides.adapted, this.#stability);
+  round(facts: StabilityFacts): void {
+    const { overrides, config, reporter } = this.#options;
+    this.#stability = evaluateStability(facts);
+    const adaptations = planAdaptations(config.configured, overrides.adapted, this.#stability);
     if (adaptations.length === 0) return;
     for (const { name, after, reason } of adaptations) {
       overrides.adapt(name, after);
       this.#reasons.set(name, reason);
     }
-    onChange();
-    for (const adaptation of adaptations) {
-      const { name, before, after, reason } = adaptation;
-      log.info({ option: name, before, after, reason }, "config adapted");
-      onAdapted(adaptation);
-    }
+    config.overlayChanged();
+    for (const adaptation of adaptations) reporter.adapted(adaptation);
   }
 
   /**
@@ -238,11 +217,12 @@ export class ConfigAdapter {
     return true;
   }
 
-  list(): readonly AdaptedOption[] {
-    const { overrides, configured } = this.#options;
-    const config = configured();
+  /** Returns the options as the API reports them, with durations as strings. */
+  list() {
+    const { overrides } = this.#options;
+    const config = this.#options.config.configured;
     return adaptableNames.map((option) => {
-      const value = adaptableOptions[option].read(config.faultTolerance);
+      const value = readOption(config, option);
       const adapted = overrides.adapted.get(option);
       const { shortest, longest } = adaptationBounds(config, option);
       return {

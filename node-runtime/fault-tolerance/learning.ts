@@ -5,10 +5,8 @@ import { z } from "zod";
 import { ignoreMissing, replaceFile } from "../common/files.ts";
 
 /** Decayed counts of attempts and successes. Stored in the checkpoint. */
-interface LearnedRate {
-  readonly attempts: number;
-  readonly successes: number;
-}
+const rate = z.object({ attempts: z.number().min(0), successes: z.number().min(0) });
+type LearnedRate = z.output<typeof rate>;
 
 interface HealingOutcome {
   readonly action: string;
@@ -69,8 +67,6 @@ export class HealingOutcomes {
     this.#pending = [];
   }
 }
-
-const rate = z.object({ attempts: z.number().min(0), successes: z.number().min(0) });
 
 const checkpointSchema = z.object({
   format: z.literal(1),

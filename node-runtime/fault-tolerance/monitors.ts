@@ -1,11 +1,7 @@
 /** Periodic checks that only report: copies of the state, desired gateways, and performance. */
-import type { Logger } from "pino";
-import type { Redundancy } from "@quorumkit/schema/internal/redundancy.ts";
 import type { MemberStatusPoll } from "../cluster/membership/member-status-poll.ts";
-import type { HealingResult } from "./reconciler/types.ts";
 import { PerformanceTracker } from "./performance.ts";
-import type { FaultToleranceSettings } from "./settings.ts";
-import type { FaultToleranceSources } from "./types.ts";
+import type { FaultToleranceContext } from "./types.ts";
 
 /** Target CPU usage per node, as a fraction of one core. */
 const targetCpuRatio = 0.6;
@@ -21,7 +17,7 @@ function wantedGateways(shares: readonly number[], members: number): number {
   return Math.min(maxGateways, Math.max(0, Math.ceil(used / targetCpuRatio) - members));
 }
 
-export interface RedundancyStatus {
+interface RedundancyStatus {
   /** `state` is the voters' copies of the state. `gateways` and `models` are reported by their own managers. */
   readonly component: "state";
   readonly copies: number;
@@ -65,16 +61,12 @@ function describeRedundancy(copies: number, wanted: number, voters: number): str
 
 export class PassiveMonitors {
   readonly tracker = new PerformanceTracker();
-  readonly #sources: FaultToleranceSources;
-  readonly #settings: () => FaultToleranceSettings;
-  readonly #log: Logger;
+  readonly #context: FaultToleranceContext;
   #redundancy: readonly RedundancyStatus[] = [];
   #wantedGateways = 0;
 
-  constructor(sources: FaultToleranceSources, settings: () => FaultToleranceSettings, log: Logger) {
-    this.#sources = sources;
-    this.#settings = settings;
-    this.#log = log;
+  constructor(context: FaultToleranceContext) {
+    this.#context = context;
   }
 
   /** Empty before the first count and while the feature is disabled. */
@@ -88,8 +80,8 @@ export class PassiveMonitors {
 
   /** Counts the copies, and logs when there are too few and when there are enough again. */
   async countCopies(): Promise<void> {
-    const { cluster, engine } = this.#sources;
-    const { redundancy, replicationFactor } = this.#settings();
+    const { cluster, engine, settings, log } = this.#context;
+    const { redundancy, replicationFactor } = settings();
     const poll = engine()?.cluster === undefined ? undefined : await cluster()?.pollMembers();
     const before = new Map(this.#redundancy.map(({ component, copies, wanted }) => [component, copies - wanted]));
     this.#redundancy = countCopies(poll, { replicationFactor, ...redundancy });
@@ -98,16 +90,16 @@ export class PassiveMonitors {
       if (spare < 0 && spare !== spareBefore) {
         // A single node is expected to have only one copy.
         const level = poll === undefined ? "info" : "warn";
-        this.#log[level]({ component, copies, wanted }, `Redundancy is low: ${detail}`);
+        log[level]({ component, copies, wanted }, `Redundancy is low: ${detail}`);
       } else if (spare >= 0 && spareBefore < 0) {
-        this.#log.info({ component, copies, wanted }, "Redundancy is restored");
+        log.info({ component, copies, wanted }, "Redundancy is restored");
       }
     }
   }
 
   /** Updates the desired number of gateways from the load of all reachable nodes. */
   countGateways(): void {
-    const { load, p2p, engine } = this.#sources;
+    const { load, p2p, engine } = this.#context;
     const stats = engine()?.cluster?.stats();
     const own = load.samples().at(-1)?.cpuShare ?? 0;
     const others = [...p2p.peersLoad().values()].map(({ cpu }) => cpu);
@@ -124,13 +116,9 @@ export class PassiveMonitors {
   }
 
   track(): void {
-    const { load, now } = this.#sources;
-    const { newlyDegraded, recovered } = this.tracker.add(load.samples(), now(), this.#settings().trackingWindow);
-    for (const reason of newlyDegraded) this.#log.warn({ reason }, "Performance degradation detected");
-    if (recovered) this.#log.info("Performance is back to normal");
-  }
-
-  recordHealing({ at, target, outcome, milliseconds }: HealingResult): void {
-    this.tracker.recordHealing({ at, target, succeeded: outcome === "succeeded", seconds: milliseconds / 1_000 });
+    const { load, now, settings, log } = this.#context;
+    const { newlyDegraded, recovered } = this.tracker.add(load.samples(), now(), settings().trackingWindow);
+    for (const reason of newlyDegraded) log.warn({ reason }, "Performance degradation detected");
+    if (recovered) log.info("Performance is back to normal");
   }
 }

@@ -1,69 +1,65 @@
 /** A periodic task that can be enabled, disabled and rescheduled at runtime. */
+import type { Change } from "@quorumkit/schema";
+import type { Logger } from "pino";
 import { Loop } from "../common/loop.ts";
+import type { FaultToleranceSettings } from "./settings.ts";
 
-interface PeriodicTaskOptions {
-  round: (signal: AbortSignal) => Promise<void> | void;
-  /** Called only for the first of consecutive failures. */
-  onError: (error: unknown) => void;
+export interface Job {
+  /** The subject of the log message if a run fails. */
+  readonly name: string;
+  /** In milliseconds; null if the job is disabled. */
+  readonly interval: (settings: FaultToleranceSettings) => number | null;
+  /** A reload that changes any option triggers a run. */
+  readonly runsOnReload?: boolean;
+  readonly run: (signal: AbortSignal) => unknown;
 }
 
 export class PeriodicTask {
-  readonly #options: PeriodicTaskOptions;
+  readonly #job: Job;
+  readonly #log: Pick<Logger, "warn">;
   #loop: Loop | undefined;
   #interval = 0;
   #stopped: Promise<void> = Promise.resolve();
 
-  constructor(options: PeriodicTaskOptions) {
-    this.#options = options;
+  constructor(job: Job, log: Pick<Logger, "warn">) {
+    this.#job = job;
+    this.#log = log;
   }
 
-  get running(): boolean {
-    return this.#loop !== undefined;
-  }
-
-  /** @param interval in milliseconds, or null to stop the timer. A changed interval triggers an immediate run */
-  set(interval: number | null): void {
+  /** Starts, stops or reschedules the job. A changed interval triggers an immediate run. */
+  update(settings: FaultToleranceSettings, changes: readonly Change[]): void {
+    const interval = this.#job.interval(settings);
     if (interval === null) {
-      this.#stop();
+      void this.close();
       return;
     }
-    const changed = interval !== this.#interval;
+    if (interval !== this.#interval) this.#loop?.wake();
     this.#interval = interval;
-    if (this.#loop === undefined) this.#start();
-    else if (changed) this.#loop.wake();
-  }
-
-  wake(): void {
-    this.#loop?.wake();
+    this.#loop ??= this.#start();
+    if (this.#job.runsOnReload === true && changes.length > 0) this.#loop.wake();
   }
 
   /** Resolves after the current run has finished. */
   async close(): Promise<void> {
-    this.#stop();
+    if (this.#loop !== undefined)
+      this.#stopped = Promise.all([this.#stopped, this.#loop.close()]).then(() => undefined);
+    this.#loop = undefined;
     await this.#stopped;
   }
 
-  #start(): void {
-    const { round, onError } = this.#options;
+  #start(): Loop {
     // Prevents overlapping runs if the task is disabled and enabled again.
     const previous = this.#stopped;
-    this.#loop = new Loop({
+    return new Loop({
       round: async (signal) => {
         await previous;
-        if (!signal.aborted) await round(signal);
+        if (!signal.aborted) await this.#job.run(signal);
         return this.#interval;
       },
       onError: (error, consecutiveFailures) => {
-        if (consecutiveFailures === 1) onError(error);
+        if (consecutiveFailures === 1) this.#log.warn({ err: error }, `${this.#job.name} failed and will be retried`);
       },
       backoffMilliseconds: { first: 1_000, most: 30_000 },
     });
-  }
-
-  #stop(): void {
-    const loop = this.#loop;
-    this.#loop = undefined;
-    this.#interval = 0;
-    if (loop !== undefined) this.#stopped = Promise.all([this.#stopped, loop.close()]).then(() => undefined);
   }
 }

@@ -1,60 +1,17 @@
 /** Resolved fault tolerance settings: durations in milliseconds, and flags combined with the master switch. */
 import { parseDuration, type NodeConfig } from "@quorumkit/schema";
 
-/** Healing strategies. Each has a flag in `fault_tolerance.self_healing`. */
-export const strategies = [
-  "service_restart",
-  "resource_reallocation",
-  "load_redistribution",
-  "failover",
-  "scaling",
-] as const;
-export type Strategy = (typeof strategies)[number];
+export type FaultToleranceSettings = ReturnType<typeof faultToleranceSettings>;
 
-/** Features that can be toggled, as labelled in the `fault_tolerance_enabled` metric. */
-export const features = [
-  "circuit_breaker",
-  "predictive_detection",
-  "self_healing",
-  "redundancy",
-  "performance_tracking",
-  "config_adaptation",
-] as const;
-export type Feature = (typeof features)[number];
+/** A healing strategy. Each has a flag in `fault_tolerance.self_healing`. */
+export type Strategy = keyof FaultToleranceSettings["healing"]["strategies"];
 
-/** Durations are in milliseconds. */
-export interface FaultToleranceSettings {
-  /** The master switch. If false, all features are disabled. */
-  readonly enabled: boolean;
-  readonly features: Readonly<Record<Feature, boolean>>;
-  readonly retries: {
-    readonly foreground: { readonly retries: number; readonly delay: number };
-    readonly background: { readonly retries: number; readonly delay: number };
-  };
-  readonly recoveryTimeout: number;
-  readonly checkpointInterval: number;
-  readonly replicationFactor: number;
-  readonly healing: {
-    readonly threshold: number;
-    readonly interval: number;
-    readonly monitoringInterval: number;
-    readonly learningInterval: number;
-    readonly strategies: Readonly<Record<Strategy, boolean>>;
-    readonly learning: boolean;
-    readonly predictive: boolean;
-    readonly proactive: boolean;
-  };
-  readonly redundancy: { readonly defaultFactor: number; readonly maxFactor: number; readonly updateInterval: number };
-  readonly trackingWindow: number;
-  readonly adaptationInterval: number;
-}
-
-export function faultToleranceSettings({
-  faultTolerance: options,
-}: Pick<NodeConfig, "faultTolerance">): FaultToleranceSettings {
+export function faultToleranceSettings({ faultTolerance: options }: Pick<NodeConfig, "faultTolerance">) {
   const { enabled, selfHealing: healing, redundancy } = options;
   return {
+    /** The master switch. If false, all features are disabled. */
     enabled,
+    /** The keys are the labels of the `fault_tolerance_enabled` metric. */
     features: {
       circuit_breaker: enabled && options.circuitBreakerEnabled,
       predictive_detection: enabled && options.predictiveDetection.enabled,

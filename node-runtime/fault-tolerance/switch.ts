@@ -31,9 +31,8 @@ export class Overrides implements ConfigOverlay {
     this.#cache = undefined;
   }
 
-  adapt(name: AdaptableName, value: string | undefined): void {
-    if (value === undefined) this.#adapted.delete(name);
-    else this.#adapted.set(name, value);
+  adapt(name: AdaptableName, value: string): void {
+    this.#adapted.set(name, value);
     this.#cache = undefined;
   }
 

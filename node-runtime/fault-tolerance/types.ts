@@ -6,7 +6,6 @@ import type { Logger } from "pino";
 import type { Cluster } from "../cluster/cluster.ts";
 import type { EtcdMaintenance } from "../cluster/etcd-maintenance.ts";
 import type { EtcdCluster } from "../cluster/etcd-cluster.ts";
-import type { ClusterEvent } from "../cluster/events/event.ts";
 import type { EventLoopMonitor } from "../common/event-loop.ts";
 import type { LiveConfig } from "../config/live-config.ts";
 import type { LoadSampler } from "../load/sampler.ts";
@@ -15,6 +14,7 @@ import type { Metrics } from "../metrics/metrics.ts";
 import type { P2pView } from "../p2p/view.ts";
 import type { Store } from "../store/store.ts";
 import type { SupervisedEngine } from "../workloads/workload.ts";
+import type { FaultToleranceSettings } from "./settings.ts";
 
 /** The signals measured on a node. Higher is always worse. */
 export const signalNames = [
@@ -39,7 +39,8 @@ export interface SignalSample {
 }
 
 /** `statistical`: enable_statistical; `trend`: enable_ml_detection; `pattern`: enable_pattern_recognition. */
-export type DetectorName = "statistical" | "trend" | "pattern";
+export const detectorNames = ["statistical", "trend", "pattern"] as const;
+export type DetectorName = (typeof detectorNames)[number];
 
 /** A current or expected problem. */
 export interface Prediction {
@@ -78,9 +79,6 @@ export interface DetectionView {
   readonly lastRound: number | null;
 }
 
-/** Records a cluster event. Never throws. */
-export type EnqueueEvent = (event: ClusterEvent) => void;
-
 interface Engine {
   readonly cluster?: EtcdCluster;
   readonly care?: EtcdMaintenance | undefined;
@@ -106,4 +104,12 @@ export interface FaultToleranceSources {
   readonly engines: readonly SupervisedEngine[];
   /** Milliseconds since the epoch. */
   readonly now: () => number;
+}
+
+/** What the parts of fault tolerance share. */
+export interface FaultToleranceContext extends FaultToleranceSources {
+  /** Follows reloads and config adaptation. */
+  readonly settings: () => FaultToleranceSettings;
+  /** Milliseconds of a monotonic clock. */
+  readonly elapsed: () => number;
 }

@@ -39,8 +39,10 @@ function fixture(t: TestContext) {
       elapsed: () => state.elapsed,
     },
     suspicion: { peers: () => [], heartbeats: () => [], elapsed: () => state.elapsed },
-    onRound: (round) => rounds.push(round),
-    onOutcome: (outcome) => outcomes.push(outcome),
+    reporter: {
+      predictionRound: (round) => rounds.push(round),
+      predictionOutcome: (outcome) => outcomes.push(outcome),
+    },
   });
   t.after(() => {
     detection.close();

@@ -1,54 +1,61 @@
 /** Runs predictive detection: sampling, prediction rounds, peer suspicion, and accuracy tracking. */
-import { type NodeConfig, parseDuration } from "@quorumkit/schema";
-import { type DetectionView, type SignalName, signalNames } from "../types.ts";
+import { type NodeConfig, parseDuration, quotaOf } from "@quorumkit/schema";
+import { type DetectionView, type SignalName, signalNames, type FaultToleranceContext } from "../types.ts";
+import type { Reporter } from "../reports.ts";
 import { type Baselines, type PredictionOutcome, Predictor, type PredictionRound } from "./predictor.ts";
-import { SignalCollector, type SignalSources, type TimedSample } from "./signals.ts";
-import { PeerFailureDetector, type SuspicionSources } from "./suspicions.ts";
+import { SignalCollector, type SignalSources } from "./signals.ts";
+import { PeerFailureDetector, type SuspicionSources, getHeartbeats } from "./suspicions.ts";
 
 /** Hot-reloadable. Durations are in milliseconds. */
-export interface DetectionSettings {
-  /** fault_tolerance.enabled and predictive_detection.enabled. */
-  readonly enabled: boolean;
-  readonly confidenceThreshold: number;
-  readonly predictionMilliseconds: number;
-  readonly windowMilliseconds: number;
-  /** How anomalous a value must be, from 0 to 1. */
-  readonly threshold: number;
-  /** enable_ml_detection. */
-  readonly trend: boolean;
-  /** enable_statistical. */
-  readonly statistical: boolean;
-  /** enable_pattern_recognition. */
-  readonly patterns: boolean;
-  /** How long evaluated predictions count: performance_tracking.window_size. */
-  readonly trackingMilliseconds: number;
-}
+export type DetectionSettings = ReturnType<typeof detectionSettings>;
 
-export function detectionSettings({ faultTolerance }: Pick<NodeConfig, "faultTolerance">): DetectionSettings {
+export function detectionSettings({ faultTolerance }: Pick<NodeConfig, "faultTolerance">) {
   const { enabled, predictiveDetection: detection, performanceTracking } = faultTolerance;
   return {
     enabled: enabled && detection.enabled,
     confidenceThreshold: detection.confidenceThreshold,
     predictionMilliseconds: parseDuration(detection.predictionInterval),
     windowMilliseconds: parseDuration(detection.windowSize),
+    /** How anomalous a value must be, from 0 to 1. */
     threshold: detection.threshold,
     trend: detection.enableMlDetection,
     statistical: detection.enableStatistical,
     patterns: detection.enablePatternRecognition,
+    /** How long evaluated predictions count. */
     trackingMilliseconds: parseDuration(performanceTracking.windowSize),
   };
 }
 
-interface DetectionOptions {
+interface DetectionSources {
   signals: SignalSources;
   suspicion: SuspicionSources;
-  /**
-   * Called after every round.
-   * @param seconds duration of the round
-   */
-  onRound?: (round: PredictionRound, seconds: number) => void;
-  /** Called with the outcome of an alarm, or for a problem that was missed. */
-  onOutcome?: (outcome: PredictionOutcome) => void;
+}
+
+export function getDetectionSources(context: FaultToleranceContext): DetectionSources {
+  const { nodeId, engine, config, p2p, elapsed } = context;
+  const latestPoll = () => engine()?.cluster?.latestPoll;
+  return {
+    signals: {
+      ...context,
+      latestPoll,
+      enginePid: () => engine()?.pid(),
+      plannedRestarts: () => engine()?.care?.plannedRestarts ?? 0,
+      quotaBytes: () => (engine()?.care === undefined ? null : quotaOf(config.current)),
+    },
+    suspicion: {
+      peers: () =>
+        (engine()?.cluster?.nodes() ?? []).flatMap(({ nodeId: id, member, presence }) =>
+          // Do not suspect nodes that are stopping or have not started yet.
+          id === nodeId || presence?.stopping === true || (member?.started !== true && presence === null) ? [] : [id],
+        ),
+      heartbeats: () => getHeartbeats(latestPoll(), p2p.peersLoad()),
+      elapsed,
+    },
+  };
+}
+
+interface DetectionOptions extends DetectionSources {
+  reporter: Pick<Reporter, "predictionRound" | "predictionOutcome">;
 }
 
 /** Enough outcomes per tracking window to compute the accuracy. */
@@ -69,9 +76,8 @@ export class Detection {
   /** Inactive until {@link update} enables it. */
   constructor(options: DetectionOptions) {
     this.#options = options;
-    this.collector = new SignalCollector(options.signals);
-    this.collector.onSample((sample) => {
-      this.#addSample(sample);
+    this.collector = new SignalCollector(options.signals, (sample) => {
+      for (const outcome of this.#predictor?.push(sample) ?? []) this.#recordOutcome(outcome);
     });
     this.#suspicions = new PeerFailureDetector(options.suspicion);
   }
@@ -104,7 +110,7 @@ export class Detection {
     this.#round = round;
     this.#lastRound = now();
     for (const outcome of round.outcomes) this.#recordOutcome(outcome);
-    this.#options.onRound?.(round, (performance.now() - begin) / 1000);
+    this.#options.reporter.predictionRound(round, (performance.now() - begin) / 1000);
     return round;
   }
 
@@ -161,14 +167,10 @@ export class Detection {
     this.#outcomes = [];
   }
 
-  #addSample(sample: TimedSample): void {
-    for (const outcome of this.#predictor?.push(sample) ?? []) this.#recordOutcome(outcome);
-  }
-
   #recordOutcome(outcome: PredictionOutcome): void {
     this.#outcomes.push({ outcome, elapsed: this.#options.signals.elapsed() });
     if (this.#outcomes.length > maxOutcomes) this.#outcomes.shift();
-    this.#options.onOutcome?.(outcome);
+    this.#options.reporter.predictionOutcome(outcome);
   }
 
   #pruneOutcomes(): void {

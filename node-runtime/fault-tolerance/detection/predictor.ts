@@ -28,9 +28,10 @@ const unusualWeight = 1 / 1_800;
 
 class SignalTrack {
   readonly signal: SignalName;
+  /** Null until it is learned. Restoring it after a restart avoids relearning. */
+  baseline: number | null = null;
   #points: Point[] = [];
   #window: number;
-  #baseline: number | null = null;
   #breach: { latest: number } | undefined;
   #alarm: Alarm | undefined;
 
@@ -44,21 +45,8 @@ class SignalTrack {
     return this.#breach !== undefined;
   }
 
-  /** Null until it is learned. Restoring it after a restart avoids relearning. */
-  get baseline(): number | null {
-    return this.#baseline;
-  }
-
-  set baseline(value: number | null) {
-    this.#baseline = value;
-  }
-
   get limit(): number {
-    return getLimit(this.signal, this.#baseline);
-  }
-
-  get latest(): number | null {
-    return this.#points.at(-1)?.value ?? null;
+    return getLimit(this.signal, this.baseline);
   }
 
   resize(window: number): void {
@@ -113,7 +101,7 @@ class SignalTrack {
 
   /** A signal with a relative limit cannot be evaluated until its baseline is known. */
   #canEvaluate(): boolean {
-    const known = signalLimits[this.signal].factor === undefined || this.#baseline !== null;
+    const known = signalLimits[this.signal].factor === undefined || this.baseline !== null;
     return known && this.#points.length >= 3;
   }
 
@@ -133,12 +121,12 @@ class SignalTrack {
   }
 
   #learn(level: number): void {
-    if (this.#baseline === null) {
-      if (this.#points.length >= minPoints) this.#baseline = median(this.#points.map(({ value }) => value));
+    if (this.baseline === null) {
+      if (this.#points.length >= minPoints) this.baseline = median(this.#points.map(({ value }) => value));
       return;
     }
-    const weight = level <= 2 * this.#baseline ? baselineWeight : unusualWeight;
-    this.#baseline += weight * (level - this.#baseline);
+    const weight = level <= 2 * this.baseline ? baselineWeight : unusualWeight;
+    this.baseline += weight * (level - this.baseline);
   }
 }
 

@@ -176,13 +176,12 @@ test("reads the CPU time for any process name, and the disk usage for any path",
 
 test("the collector keeps one window, notifies listeners, and keeps nothing while disabled", async () => {
   const { state, sources } = fixture();
-  const collector = new SignalCollector(sources);
+  let notified = 0;
+  const collector = new SignalCollector(sources, () => (notified += 1));
   await collector.sample();
   assert.equal(collector.latest, null);
   const settings = { enabled: true, windowMilliseconds: 60_000, predictionMilliseconds: 10_000 };
   collector.update(settings);
-  let notified = 0;
-  collector.onSample(() => (notified += 1));
   for (let count = 0; count < 100; count += 1) {
     state.elapsed += 1_000;
     await collector.sample();

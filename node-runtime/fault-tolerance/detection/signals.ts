@@ -2,11 +2,12 @@
 import type { MemberStatusPoll } from "../../cluster/membership/member-status-poll.ts";
 import type { LoopDelay } from "../../common/event-loop.ts";
 import { RingBuffer } from "../../common/series.ts";
-import type { LoadSample, LoadSampler } from "../../load/sampler.ts";
+import type { LoadSample } from "../../load/sampler.ts";
 import type { Store, StoreStatus } from "../../store/store.ts";
-import type { SignalName, SignalSample } from "../types.ts";
+import type { SignalName, SignalSample, FaultToleranceContext } from "../types.ts";
 import { weightedErrorRatio, mean } from "./statistics.ts";
 import { allowedMemory, cores, readCpuTime, residentMemory, readDiskUsage } from "./usage.ts";
+import type { DetectionSettings } from "./detection.ts";
 
 /**
  * Returns how far a member's applied index is behind the longest log in the same poll. On the leader, which can act on it,
@@ -27,10 +28,10 @@ export function followerLag(poll: Pick<MemberStatusPoll, "reports"> | undefined,
 }
 
 /** The sources of the signals. Each is either in memory or a cheap system call. */
-export interface SignalSources {
-  nodeId: string;
-  load: Pick<LoadSampler, "samples">;
-  loop: { readonly delay: LoopDelay };
+export interface SignalSources extends Pick<
+  FaultToleranceContext,
+  "nodeId" | "load" | "loop" | "dataDirectory" | "now" | "elapsed"
+> {
   /** Undefined until the store is open. */
   store: () => Pick<Store, "status"> | undefined;
   /** The latest existing poll; undefined on a single node and before the first poll. */
@@ -39,16 +40,10 @@ export interface SignalSources {
   enginePid: () => number | undefined;
   /** Number of times that the engine was restarted while healthy. */
   plannedRestarts: () => number;
-  /** storage.data_dir. */
-  dataDirectory: string;
   /** Size at which the node's own etcd rejects writes; null if the node has no etcd. */
   quotaBytes: () => number | null;
   /** Memory limit for the node and its engine. Default: the cgroup limit, or else the host's memory. */
   memoryLimitBytes?: () => Promise<number>;
-  /** Milliseconds since the epoch. */
-  now: () => number;
-  /** Monotonic time in milliseconds. */
-  elapsed: () => number;
 }
 
 /** A sample with its monotonic timestamp, which is the one that detection uses. */
@@ -187,17 +182,11 @@ export function samplingInterval(times: { windowMilliseconds: number; prediction
   return Math.max(1_000, window / maxSamplesPerWindow, Math.min(window / samplesPerWindow, prediction));
 }
 
-interface CollectorSettings {
-  enabled: boolean;
-  /** predictive_detection.window_size. */
-  windowMilliseconds: number;
-  /** predictive_detection.prediction_interval. */
-  predictionMilliseconds: number;
-}
+type CollectorSettings = Pick<DetectionSettings, "enabled" | "windowMilliseconds" | "predictionMilliseconds">;
 
 export class SignalCollector {
   readonly #sources: SignalSources;
-  readonly #listeners = new Set<(sample: TimedSample) => void>();
+  readonly #onSample: (sample: TimedSample) => void;
   #reader: SignalReader | undefined;
   #samples: RingBuffer<TimedSample> | undefined;
   #latest: TimedSample | null = null;
@@ -207,8 +196,9 @@ export class SignalCollector {
   #reading: Promise<void> | undefined;
 
   /** Inactive until {@link update} enables it. */
-  constructor(sources: SignalSources) {
+  constructor(sources: SignalSources, onSample: (sample: TimedSample) => void) {
     this.#sources = sources;
+    this.#onSample = onSample;
   }
 
   /** The sampling interval; 0 while disabled. */
@@ -224,15 +214,6 @@ export class SignalCollector {
   /** Returns the samples in the window, oldest first. */
   samples(): readonly TimedSample[] {
     return this.#samples?.items() ?? [];
-  }
-
-  /**
-   * Subscribes to samples.
-   * @returns a function that unsubscribes
-   */
-  onSample(listener: (sample: TimedSample) => void): () => void {
-    this.#listeners.add(listener);
-    return () => this.#listeners.delete(listener);
   }
 
   /** Applies the settings. Disabling stops the timer and drops all samples; resizing the window keeps them. */
@@ -268,7 +249,6 @@ export class SignalCollector {
 
   close(): void {
     this.update({ enabled: false, windowMilliseconds: this.#window, predictionMilliseconds: 1_000 });
-    this.#listeners.clear();
   }
 
   async #read(): Promise<void> {
@@ -278,6 +258,6 @@ export class SignalCollector {
     if (sample === undefined || reader !== this.#reader) return;
     this.#samples?.push(sample);
     this.#latest = sample;
-    for (const listener of this.#listeners) listener(sample);
+    this.#onSample(sample);
   }
 }

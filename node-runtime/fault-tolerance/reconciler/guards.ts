@@ -4,6 +4,9 @@ import type { Logger } from "pino";
 import type { BudgetStore, DisruptionBudget } from "../../cluster/disruption-budget.ts";
 import { toMemberViews } from "../../cluster/membership/member-views.ts";
 import type { MemberStatusPoll } from "../../cluster/membership/member-status-poll.ts";
+import type { Cluster } from "../../cluster/cluster.ts";
+import { raceAbort } from "../../common/race-abort.ts";
+import type { FaultToleranceContext } from "../types.ts";
 import { RefusedError } from "./reconciler.ts";
 import { type ClusterFacts, healthyVoters, getVoters } from "./state/cluster-facts.ts";
 import { type Candidate, getActionKind } from "./types.ts";
@@ -37,13 +40,10 @@ export function getRemainingVoters(facts: ClusterFacts, nodeId: string): Remaini
   return { healthy, unhealthy: getVoters(facts).filter((id) => id !== nodeId && !healthy.includes(id)) };
 }
 
-export interface DisruptionGuardOptions {
-  readonly nodeId: string;
+export interface DisruptionGuardOptions extends Pick<FaultToleranceContext, "nodeId" | "engine" | "settings"> {
   readonly budget: DisruptionBudget;
-  /** Polls all members. */
-  readonly pollMembers: () => Promise<MemberStatusPoll>;
-  /** A store in which the budget can be written; undefined if none is reachable. */
-  readonly budgetStore: () => { store: BudgetStore; close: () => void } | undefined;
+  readonly cluster: () => Pick<Cluster, "pollMembers"> | undefined;
+  readonly store: () => BudgetStore | undefined;
   readonly log: Pick<Logger, "info" | "warn">;
 }
 
@@ -53,17 +53,22 @@ export interface DisruptionGuardOptions {
  * @throws RefusedError; the error of the store or the poll if there is no quorum to decide
  */
 export async function acquireDisruption(
-  { nodeId, budget, pollMembers, budgetStore, log }: DisruptionGuardOptions,
+  options: DisruptionGuardOptions,
   candidate: Candidate,
-  durations: { holdMilliseconds: number; restMilliseconds: number },
+  signal: AbortSignal,
 ): Promise<(() => Promise<void>) | undefined> {
+  const { nodeId, budget, cluster, settings, log } = options;
+  const pollMembers = (): Promise<MemberStatusPoll> =>
+    raceAbort(cluster()?.pollMembers() ?? Promise.reject(new Error("the node has not joined its cluster yet")), signal);
+  // These are read before the first wait, so that a reload cannot make the hold shorter than the action's timeout.
+  const { recoveryTimeout, healing } = settings();
   const poll = await pollMembers();
   requireProblem(nodeId, candidate, poll);
   // An unhealthy single voter has no quorum to lose, and no store for the budget.
   const [only, ...others] = poll.reports.filter(({ member }) => !member.learner);
   if (only?.member.nodeId === nodeId && !only.healthy && others.length === 0) return undefined;
   requireQuorum(nodeId, candidate, poll);
-  const connection = budgetStore();
+  const connection = openBudgetStore(options);
   if (connection === undefined) throw new RefusedError("quorum", "no other member is reachable to approve the action");
   let releaseBudget: (() => Promise<void>) | undefined;
   const release = async (): Promise<void> => {
@@ -75,7 +80,8 @@ export async function acquireDisruption(
   try {
     const result = await budget.acquire(connection.store, {
       target: getActionKind(candidate.action).target,
-      ...durations,
+      holdMilliseconds: recoveryTimeout,
+      restMilliseconds: healing.interval,
     });
     if (!result.granted) {
       const { state = "held", node = "another node", target = "another component" } = result.holder ?? {};
@@ -96,6 +102,17 @@ export async function acquireDisruption(
     await release();
     throw error;
   }
+}
+
+/** If the node's own etcd is unresponsive, the budget is acquired through the other members. */
+function openBudgetStore({
+  engine,
+  store,
+}: DisruptionGuardOptions): { store: BudgetStore; close: () => void } | undefined {
+  const maintenance = engine()?.care;
+  if (maintenance?.probe().state === "silent") return maintenance.openRemoteBudgetStore();
+  const opened = store();
+  return opened === undefined ? undefined : { store: opened, close: () => undefined };
 }
 
 /** If one cause stalled all members, it also ends for all of them at once, and no restart is needed. */

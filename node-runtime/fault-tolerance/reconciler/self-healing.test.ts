@@ -103,8 +103,7 @@ function setUp({
     refused.push(line.replace("Healing attempt skipped", reason));
   const healing = new SelfHealing({
     nodeId: "node-1",
-    facts: { read: () => Promise.resolve(facts) },
-    awaitPeers: () => Promise.resolve(options.laterPeers ?? facts.peers),
+    facts: { read: () => Promise.resolve(facts), awaitPeers: () => Promise.resolve(options.laterPeers ?? facts.peers) },
     actions: {
       run: ({ action }) => {
         done.push(action);
@@ -112,18 +111,23 @@ function setUp({
       },
     },
     budget: new DisruptionBudget({ nodeId: "node-1", now: () => 0 }),
-    pollMembers: () =>
-      Promise.resolve(calls.length > 1 ? (calls.shift() as MemberStatusPoll) : (calls[0] as MemberStatusPoll)),
-    budgetStore: () => (store === undefined ? undefined : { store, close: () => undefined }),
+    cluster: () => ({
+      pollMembers: () =>
+        Promise.resolve(calls.length > 1 ? (calls.shift() as MemberStatusPoll) : (calls[0] as MemberStatusPoll)),
+    }),
+    store: () => store,
+    engine: () => undefined,
     meter,
     log: { info, warn: () => undefined } as never,
     settings: () => settings,
-    onRefused: () => undefined,
-    onResult: (result) => {
-      results.push(result);
-      reported.resolve(result);
+    reporter: {
+      healingRefused: () => undefined,
+      healingResult: (result) => {
+        results.push(result);
+        reported.resolve(result);
+      },
     },
-    averted: () => undefined,
+    detection: { averted: () => undefined },
     now: () => 0,
     elapsed: () => now,
   });

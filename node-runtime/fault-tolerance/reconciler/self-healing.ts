@@ -1,14 +1,15 @@
 /** The reconciler inside the node: it repairs the node's components, and learns which actions help. */
 import { raceAbort } from "../../common/race-abort.ts";
-import type { HealingMeter, HealingEvent } from "../../metrics/healing-meter.ts";
+import type { HealingEvent } from "../../metrics/healing-meter.ts";
 import { HealingOutcomes } from "../learning.ts";
-import type { FaultToleranceSettings } from "../settings.ts";
-import type { SignalName } from "../types.ts";
+import type { SignalName, FaultToleranceContext } from "../types.ts";
+import type { Detection } from "../detection/detection.ts";
+import type { Reporter } from "../reports.ts";
 import { findBetterPeer, listProblems } from "./plan/peers.ts";
 import { acquireDisruption, type DisruptionGuardOptions } from "./guards.ts";
 import { findCandidates, planHealing, type TargetHistory } from "./plan/healing.ts";
 import { type ActionOutcome, type AdmittedAction, Reconciler, RefusedError } from "./reconciler.ts";
-import { healthScore } from "./state/health-facts.ts";
+import { healthScore, type FactsReader } from "./state/health-facts.ts";
 import {
   type ActionName,
   type Candidate,
@@ -19,23 +20,13 @@ import {
   type PlanRejection,
   type RejectionReason,
 } from "./types.ts";
+import type { RemediationActions } from "./actions/remediation-actions.ts";
 
-export interface SelfHealingOptions extends DisruptionGuardOptions {
-  readonly facts: { read: () => Promise<HealthFacts> };
-  /** Waits until the other members have had time to report what this node has just observed. */
-  readonly awaitPeers: (signal: AbortSignal) => Promise<HealthFacts["peers"]>;
-  readonly actions: { run: (candidate: Candidate, signal: AbortSignal) => Promise<string> };
-  readonly meter: HealingMeter;
-  readonly settings: () => FaultToleranceSettings;
-  readonly onRefused: (reason: RejectionReason) => void;
-  /** Called after every attempt, including those of supervisors. */
-  readonly onResult: (result: HealingResult) => void;
-  /** An action addressed this signal, so its prediction must not be scored. */
-  readonly averted: (signal: SignalName) => void;
-  /** Milliseconds since the epoch. */
-  readonly now: () => number;
-  /** Milliseconds of a monotonic clock. */
-  readonly elapsed: () => number;
+interface SelfHealingOptions extends DisruptionGuardOptions, Pick<FaultToleranceContext, "meter" | "now" | "elapsed"> {
+  readonly facts: Pick<FactsReader, "read" | "awaitPeers">;
+  readonly actions: Pick<RemediationActions, "run">;
+  readonly reporter: Pick<Reporter, "healingRefused" | "healingResult">;
+  readonly detection: Pick<Detection, "averted">;
 }
 
 interface NodeState {
@@ -163,16 +154,13 @@ export class SelfHealing extends Reconciler<NodeState, HealingAction> {
   }
 
   protected async admit(candidate: Candidate): Promise<AdmittedAction> {
-    const { settings, pollMembers, meter, actions } = this.#options;
-    const { healing, recoveryTimeout } = settings();
+    const { settings, meter, actions } = this.#options;
     const { target, disruptive } = getActionKind(candidate.action);
     const stop = this.#stop.signal;
     const successor = target === "leadership" ? await this.#chooseSuccessor(stop) : undefined;
-    const signal = AbortSignal.any([stop, AbortSignal.timeout(recoveryTimeout)]);
-    const guard = { ...this.#options, pollMembers: () => raceAbort(pollMembers(), signal) };
-    const durations = { holdMilliseconds: recoveryTimeout, restMilliseconds: healing.interval };
+    const signal = AbortSignal.any([stop, AbortSignal.timeout(settings().recoveryTimeout)]);
     const release = disruptive
-      ? await acquireDisruption(guard, candidate, durations).catch((error: unknown) => {
+      ? await acquireDisruption(this.#options, candidate, signal).catch((error: unknown) => {
           throw error instanceof RefusedError ? error : new RefusedError("quorum", (error as Error).message);
         })
       : undefined;
@@ -194,7 +182,7 @@ export class SelfHealing extends Reconciler<NodeState, HealingAction> {
 
   async #chooseSuccessor(stop: AbortSignal): Promise<string> {
     const own = this.#problems;
-    const successor = findBetterPeer(own, await this.#options.awaitPeers(stop));
+    const successor = findBetterPeer(own, await this.#options.facts.awaitPeers(stop));
     if (successor === undefined || stop.aborted) throw new RefusedError("cooldown", "no other member is doing better");
     return successor;
   }
@@ -208,16 +196,16 @@ export class SelfHealing extends Reconciler<NodeState, HealingAction> {
     const { status, detail, milliseconds } = outcome;
     this.#report(action, { reason, outcome: status, detail, milliseconds });
     if (this.#stop.signal.aborted) return;
-    const { settings, elapsed, averted } = this.#options;
+    const { settings, elapsed, detection } = this.#options;
     const { target } = getActionKind(action);
     const failures = status === "succeeded" ? 0 : (this.#history.get(target)?.failures ?? 0) + 1;
     this.#history.set(target, { endedAt: elapsed(), failures });
     if (settings().healing.learning) this.outcomes.record(action, status === "succeeded");
-    if (status === "succeeded") for (const signal of signals) averted(signal);
+    if (status === "succeeded") for (const signal of signals) detection.averted(signal);
   }
 
   #recordRejection({ action, reason: because }: Candidate, reason: RejectionReason, detail: string): void {
-    this.#options.onRefused(reason);
+    this.#options.reporter.healingRefused(reason);
     this.#refusals.set(reason, (this.#refusals.get(reason) ?? 0) + 1);
     if (this.#logged.has(`${action} ${reason}`)) return;
     this.#logged.add(`${action} ${reason}`);
@@ -251,6 +239,6 @@ export class SelfHealing extends Reconciler<NodeState, HealingAction> {
     const { target, strategy } = getActionKind(action);
     const result = { at: this.#options.now(), action, target, strategy, ...fields };
     this.#results = [result, ...this.#results].slice(0, keptResults);
-    this.#options.onResult(result);
+    this.#options.reporter.healingResult(result);
   }
 }

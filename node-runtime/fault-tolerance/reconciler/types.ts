@@ -121,7 +121,8 @@ export interface Candidate {
 
 /** Rejections by the node's own planner. */
 export type PlanRejection = "cooldown" | "attempts" | "switched-off";
-export type RejectionReason = PlanRejection | "budget" | "quorum";
+export const rejectionReasons = ["budget", "cooldown", "quorum", "attempts", "switched-off"] as const;
+export type RejectionReason = (typeof rejectionReasons)[number];
 
 export interface Rejection {
   readonly candidate: Candidate;

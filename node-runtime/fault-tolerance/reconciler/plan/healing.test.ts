@@ -1,7 +1,7 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
 import fc from "fast-check";
-import { strategies, type Strategy } from "../../settings.ts";
+import type { Strategy } from "../../settings.ts";
 import type { Prediction } from "../../types.ts";
 import { actionKinds, getActionKind, type ActionName, type Candidate, type HealthFacts } from "../types.ts";
 import { healthScore } from "../state/health-facts.ts";
@@ -89,6 +89,13 @@ test("acts on soft limits and predictions only if enabled", () => {
   assert.deepEqual(getActions({ predictions: [{ ...prediction, confidence: 1 }] }), [], "it is there, or was");
 });
 
+const strategies: Strategy[] = [
+  "service_restart",
+  "resource_reallocation",
+  "load_redistribution",
+  "failover",
+  "scaling",
+];
 const allOn = Object.fromEntries(strategies.map((name) => [name, true])) as Record<Strategy, boolean>;
 const settings = { interval: 60_000, attempts: 3, recoveryTimeout: 300_000, strategies: allOn };
 const input: PlanInput = { candidates: [], settings, history: new Map(), rate: () => 0.5, now: 1_000_000 };

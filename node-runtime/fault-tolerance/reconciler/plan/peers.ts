@@ -2,6 +2,9 @@
 import type { NodeEntry } from "../../../cluster/presence/node-table.ts";
 import type { HealthFacts, HealthScore } from "../types.ts";
 
+/** One window of a member's event loop monitor, and one heartbeat of its presence record. */
+export const peerReportMilliseconds = 9_000;
+
 /** Delay, latency and CPU usage are symptoms of one problem. */
 export const slow = "slow";
 

@@ -4,20 +4,21 @@ import { FactsReader } from "./health-facts.ts";
 
 test("ignores commits delayed by a past store outage, but reports persistently slow ones", async () => {
   let [count, total] = [0, 0];
-  const reader = new FactsReader({
-    nodeId: "node-1",
-    store: () => ({
-      status: () =>
-        Promise.resolve({ healthy: true, commitLatency: { count, meanMilliseconds: total / count } } as never),
-    }),
-    engine: () => undefined,
-    p2p: { status: () => Promise.reject(new Error("off")) },
-    loop: { delay: { meanMilliseconds: 0, maximumMilliseconds: 0 } },
-    samples: () => [],
-    detection: () => ({ predictions: [], suspicions: [] }) as never,
-    engines: [],
-    now: () => 0,
-  });
+  const reader = new FactsReader(
+    {
+      nodeId: "node-1",
+      store: () => ({
+        status: () =>
+          Promise.resolve({ healthy: true, commitLatency: { count, meanMilliseconds: total / count } } as never),
+      }),
+      engine: () => undefined,
+      p2p: { status: () => Promise.reject(new Error("off")) },
+      loop: { delay: { meanMilliseconds: 0, maximumMilliseconds: 0 } },
+      engines: [],
+      now: () => 0,
+    },
+    { collector: { samples: () => [] }, view: () => ({ predictions: [], suspicions: [] }) as never },
+  );
   const check = async (commits: number, milliseconds: number) => {
     count += commits;
     total += commits * milliseconds;

@@ -1,25 +1,21 @@
 /** Reads the inputs of self-healing and computes the node's health score. */
+import { setTimeout as delay } from "node:timers/promises";
 import type { EtcdMaintenance } from "../../../cluster/etcd-maintenance.ts";
 import { withTimeout } from "../../../common/phases.ts";
 import type { P2pView } from "../../../p2p/view.ts";
 import type { Store, StoreStatus } from "../../../store/store.ts";
-import {
-  type DetectionView,
-  type FaultToleranceSources,
-  type SignalName,
-  signalNames,
-  type SignalSample,
-} from "../../types.ts";
-import { getPeerProblems } from "../plan/peers.ts";
+import { type FaultToleranceSources, type SignalName, signalNames, type SignalSample } from "../../types.ts";
+import type { Detection } from "../../detection/detection.ts";
+import type { SignalCollector } from "../../detection/signals.ts";
+import { getPeerProblems, peerReportMilliseconds } from "../plan/peers.ts";
 import type { CheckName, CheckScore, HealthFacts, HealthScore, ComponentState } from "../types.ts";
 
 interface FactSources extends Pick<FaultToleranceSources, "nodeId" | "engine" | "engines" | "loop" | "now"> {
   store: () => Pick<Store, "status"> | undefined;
   p2p: Pick<P2pView, "status">;
-  /** Oldest first. */
-  samples: () => readonly SignalSample[];
-  detection: () => DetectionView;
 }
+
+type DetectionSource = Pick<Detection, "view"> & { collector: Pick<SignalCollector, "samples"> };
 
 const timeoutMilliseconds = 2_000;
 /** A signal without a value in this many samples is unknown. */
@@ -28,18 +24,20 @@ const recentSamples = 3;
 /** Never rejects: values that cannot be read are reported as unknown. */
 export class FactsReader {
   readonly #sources: FactSources;
+  readonly #detection: DetectionSource;
   readonly #silentSince = new Map<string, number>();
   /** The database's in-use bytes at the previous check. */
   #inUse = Infinity;
   /** Commit totals at the previous check, and the mean latency of its new commits. */
   #commits = { count: 0, milliseconds: 0, mean: 0 };
 
-  constructor(sources: FactSources) {
+  constructor(sources: FactSources, detection: DetectionSource) {
     this.#sources = sources;
+    this.#detection = detection;
   }
 
   async read(): Promise<HealthFacts> {
-    const { nodeId, loop, detection, engines, now } = this.#sources;
+    const { nodeId, loop, engines, now } = this.#sources;
     const { care: maintenance, cluster } = this.#sources.engine() ?? {};
     const engine = maintenance?.probe() ?? { state: "ended" };
     const [{ storeProblem, commitMilliseconds }, p2p, database] = await Promise.all([
@@ -47,7 +45,7 @@ export class FactsReader {
       this.#p2p(),
       engine.state === "answers" ? this.#database(maintenance) : unknownDatabase,
     ]);
-    const view = detection();
+    const view = this.#detection.view();
     const voters = cluster?.latestPoll?.reports.filter(({ member }) => !member.learner) ?? [];
     return {
       at: now(),
@@ -62,18 +60,24 @@ export class FactsReader {
         ]),
       ),
       loop: loop.delay,
-      signals: getLatestValues(this.#sources.samples().slice(-recentSamples)),
+      signals: getLatestValues(this.#detection.collector.samples().slice(-recentSamples)),
       noSpace: maintenance?.hasNoSpaceAlarm === true,
       ...database,
       leads: cluster?.raftStatus().role === "leader",
       otherVoters: voters.filter(({ member, healthy }) => healthy && member.nodeId !== nodeId).length,
-      peers: this.readPeers(),
+      peers: this.#readPeers(),
       predictions: view.predictions,
       suspicions: view.suspicions,
     };
   }
 
-  readPeers(): HealthFacts["peers"] {
+  /** Waits until the other members have had time to report what this node has just observed. */
+  async awaitPeers(signal: AbortSignal): Promise<HealthFacts["peers"]> {
+    await delay(peerReportMilliseconds, undefined, { signal }).catch(() => undefined);
+    return this.#readPeers();
+  }
+
+  #readPeers(): HealthFacts["peers"] {
     return getPeerProblems(this.#sources.nodeId, this.#sources.engine()?.cluster?.nodes() ?? []);
   }
 
