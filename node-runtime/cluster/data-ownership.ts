@@ -19,10 +19,7 @@ export async function claimCluster(store: Store, { cluster, system, consensus }:
   const expected = { cluster: cluster.name, system };
   const entry = (await store.get(identityKey)) ?? (await writeIdentity(store, JSON.stringify(expected)));
   if (entry === null) return;
-  const identity = JSON.parse(entry.value) as Record<string, unknown>;
-  const differences = Object.entries(expected)
-    .filter(([name, value]) => identity[name] !== value)
-    .map(([name, value]) => `its ${name} is ${String(identity[name])}, but the config has ${value}`);
+  const differences = compareOwner(entry, expected);
   if (differences.length === 0) return;
   const where = consensus.mode === "external" ? `the etcd at ${consensus.endpoints.join(", ")}` : "this etcd";
   throw new ForeignDataError(
@@ -57,19 +54,8 @@ const termKey = "node/term";
 export async function claimData(store: Store, config: NodeConfig): Promise<number> {
   const expected = { cluster: config.cluster.name, node: config.node.id, system: config.system };
   const [owner, term] = await Promise.all([store.get(ownerKey), store.get(termKey)]);
-  if (owner !== null) {
-    const found = JSON.parse(owner.value) as Record<string, unknown>;
-    const foreign = Object.entries(expected).filter(([name, value]) => found[name] !== value);
-    if (foreign.length > 0) {
-      const differences = foreign.map(
-        ([name, value]) => `its ${name} is ${String(found[name])}, but the config has ${value}`,
-      );
-      throw new ForeignDataError(
-        `${config.storage.dataDir} contains the data of a different node: ${differences.join("; ")}. ` +
-          "Give this node its own storage.data_dir, or restore the previous names in the config",
-      );
-    }
-  }
+  const differences = owner === null ? [] : compareOwner(owner, expected);
+  if (differences.length > 0) throw createForeignDataError(config.storage.dataDir, differences);
   const next = (term === null ? 0 : Number(term.value)) + 1;
   await store.txn({
     then: [
@@ -78,4 +64,18 @@ export async function claimData(store: Store, config: NodeConfig): Promise<numbe
     ],
   });
   return next;
+}
+
+function compareOwner(stored: Entry, expected: Record<string, string>): string[] {
+  const owner = JSON.parse(stored.value) as Record<string, unknown>;
+  return Object.entries(expected)
+    .filter(([name, value]) => owner[name] !== value)
+    .map(([name, value]) => `its ${name} is ${String(owner[name])}, but the config has ${value}`);
+}
+
+export function createForeignDataError(dataDirectory: string, differences: readonly string[]): ForeignDataError {
+  return new ForeignDataError(
+    `${dataDirectory} contains the data of a different node: ${differences.join("; ")}. ` +
+      "Give this node its own storage.data_dir, or restore the previous names in the config",
+  );
 }

@@ -6,6 +6,7 @@
 import { z } from "zod";
 import { LeaseNotFoundError } from "../store/errors.ts";
 import type { Entry, Store } from "../store/store.ts";
+import { parseRecord } from "./presence/records.ts";
 
 export const disruptionKey = "fault-tolerance/disruption";
 
@@ -143,10 +144,7 @@ async function revokeLeaseIfExists(store: BudgetStore, lease: string): Promise<v
 
 function parseDisruptionRecord(entry: Entry | null): DisruptionRecord | null {
   if (entry === null) return null;
-  try {
-    return recordSchema.parse(JSON.parse(entry.value));
-  } catch {
-    // Treat an unparsable record as held.
-    return { state: "held", node: "unknown", target: "unknown", since: new Date(0).toISOString() };
-  }
+  // Treat an unparsable record as held.
+  const unknown = { state: "held", node: "unknown", target: "unknown", since: new Date(0).toISOString() } as const;
+  return parseRecord(recordSchema, entry.value) ?? unknown;
 }

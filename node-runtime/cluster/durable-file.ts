@@ -1,4 +1,4 @@
-/** Atomic, crash-safe writes of small files. */
+/** Small files in the data directory. Writes are atomic and crash-safe. */
 import { mkdir } from "node:fs/promises";
 import { dirname } from "node:path";
 import { replaceFile } from "../common/files.ts";
@@ -19,4 +19,19 @@ export async function writeTextDurably(path: string, text: string): Promise<void
   } catch (error) {
     throw fileError(error, path, "storage.data_dir");
   }
+}
+
+/**
+ * Returns the result of an operation on a path, or undefined if the path does not exist.
+ * @throws EtcdError that names the option
+ */
+export function ifExists<Result>(
+  path: string,
+  operation: Promise<Result>,
+  option = "storage.data_dir",
+): Promise<Result | undefined> {
+  return operation.catch((error: unknown) => {
+    if ((error as NodeJS.ErrnoException).code === "ENOENT") return undefined;
+    throw fileError(error, path, option);
+  });
 }

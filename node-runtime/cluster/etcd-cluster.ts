@@ -1,14 +1,19 @@
 /** The `Cluster` implementation for a node that uses etcd. */
 import { hasAlarm } from "../store/etcd/alarms.ts";
+import { withTimeout } from "../common/phases.ts";
 import type { Cluster, ClusterStats, RaftStatus } from "./cluster.ts";
 import type { ClusterEvent, NumberedEvent } from "./events/event.ts";
 import type { EventQuery } from "./events/event-log.ts";
-import { computeClusterStats } from "./stats.ts";
-import { createNoLeaderError, formatEtcdId } from "./membership/members.ts";
+import { computeRaftLag } from "./stats.ts";
+import { createNoLeaderError, formatEtcdId, getMemberName } from "./membership/members.ts";
 import type { MemberStatusPoll } from "./membership/member-status-poll.ts";
 import { buildNodeTable, findRedundancy, type NodeEntry, type ReportingNode } from "./presence/node-table.ts";
 import { quorumCheck } from "./membership/quorum.ts";
-import { createClusterComponents, type ClusterComponents, type EtcdClusterOptions } from "./cluster-components.ts";
+import { type ClusterComponents, startClusterComponents } from "./cluster-components.ts";
+import { type ClusterContext, type EtcdClusterOptions, openClusterContext } from "./context.ts";
+import { LostMembers } from "./membership/lost-members.ts";
+import { Membership } from "./membership/membership.ts";
+import { transferLeadership } from "./membership/leadership.ts";
 
 const leadershipTransferTimeoutMilliseconds = 5_000;
 
@@ -17,32 +22,28 @@ const initialClockPollTimeoutMilliseconds = 1_000;
 
 export class EtcdCluster implements Cluster {
   readonly engine = "etcd";
-  readonly #options: EtcdClusterOptions;
+  readonly membership: Membership;
+  /** Handles members that have lost their data. */
+  readonly lostMembers: LostMembers;
+  readonly #context: ClusterContext;
   readonly #components: ClusterComponents;
 
-  /** Starts the presence heartbeat and the background tasks. The store must be open. */
+  /** Starts the presence heartbeat and the background work. The store must be open. */
   constructor(options: EtcdClusterOptions) {
-    this.#options = options;
-    this.#components = createClusterComponents(options);
+    this.#context = openClusterContext(options);
+    this.#components = startClusterComponents(this.#context);
+    this.membership = new Membership(this.#context);
+    this.lostMembers = new LostMembers(this.#context);
   }
 
   /** Starts and waits until the nodes and members are known. */
   static async start(options: EtcdClusterOptions): Promise<EtcdCluster> {
     const cluster = new EtcdCluster(options);
-    const { presence, admitted } = cluster.#components;
-    await Promise.all([presence.ready, admitted.ready, cluster.#components.poller.poll().catch(() => undefined)]);
+    const { presence, admitted, poller } = cluster.#context;
+    await Promise.all([presence.ready, admitted.ready, poller.poll().catch(() => undefined)]);
     // Time-dependent work starts after this.
     await cluster.#components.clocks?.measure(AbortSignal.timeout(initialClockPollTimeoutMilliseconds));
     return cluster;
-  }
-
-  get membership() {
-    return this.#components.membership;
-  }
-
-  /** Handles members that have lost their data. */
-  get lostMembers() {
-    return this.#components.lost;
   }
 
   get integrity() {
@@ -50,17 +51,17 @@ export class EtcdCluster implements Cluster {
   }
 
   get hasNoSpaceAlarm(): boolean {
-    return hasAlarm(this.#options.monitor.current?.errors ?? [], "NOSPACE");
+    return hasAlarm(this.#context.monitor.current?.errors ?? [], "NOSPACE");
   }
 
   raftStatus(): RaftStatus {
-    const { monitor, kind, clusterName } = this.#options;
+    const { monitor, kind, clusterName } = this.#context;
     const view = monitor.current;
     const leaderId = view?.leaderId ?? null;
     return {
       clusterId: view === undefined ? clusterName : formatEtcdId(view.clusterId),
       role: kind === "member" ? getRaftRole(view) : "gateway",
-      leader: leaderId === null ? null : this.#components.nodeOf(leaderId),
+      leader: leaderId === null ? null : this.#context.directory.getNodeId(leaderId),
       term: view?.term ?? 0,
       raftIndex: view?.raftIndex ?? null,
       appliedIndex: view?.appliedIndex ?? null,
@@ -68,8 +69,7 @@ export class EtcdCluster implements Cluster {
   }
 
   nodes(): readonly NodeEntry[] {
-    const { directory, presence, admitted, poller } = this.#components;
-    const { nodeId, kind, monitor } = this.#options;
+    const { directory, presence, admitted, poller, nodeId, kind, monitor } = this.#context;
     const reports = poller.latest?.reports ?? [];
     const entries = buildNodeTable({
       // Members of an external etcd are not quorumkit nodes.
@@ -83,17 +83,17 @@ export class EtcdCluster implements Cluster {
   }
 
   nodesWithRedundancy(): readonly ReportingNode[] {
-    const own = this.#options.getPresence();
+    const own = this.#context.getPresence();
     return this.nodes().map((entry) => ({ ...entry, ...findRedundancy(entry, own) }));
   }
 
   /** The cached result of the latest poll, or undefined before the first. */
   get latestPoll(): MemberStatusPoll | undefined {
-    return this.#components.poller.latest;
+    return this.#context.poller.latest;
   }
 
   async pollMembers(): Promise<MemberStatusPoll> {
-    const poll = await this.#components.poller.poll().catch(() => {
+    const poll = await this.#context.poller.poll().catch(() => {
       throw createNoLeaderError("the members are not known yet");
     });
     const reported = new Map(this.nodesWithRedundancy().map(({ member, redundancy }) => [member?.id, redundancy]));
@@ -102,34 +102,52 @@ export class EtcdCluster implements Cluster {
   }
 
   events(query: EventQuery): Promise<readonly NumberedEvent[]> {
-    return this.#components.events.list(query);
+    return this.#context.events.list(query);
   }
 
   enqueueEvent(event: ClusterEvent): void {
-    this.#components.recorder.enqueue({ id: event.id, build: () => Promise.resolve({ event }) });
+    this.#context.recorder.enqueue({ id: event.id, build: () => Promise.resolve({ event }) });
   }
 
   recordEvents(events: readonly ClusterEvent[]): Promise<void> {
-    return this.#components.events.appendAll(events);
+    return this.#context.events.appendAll(events);
   }
 
   stats(): ClusterStats {
-    const { poller, elections, integrity, clocks, failures } = this.#components;
-    return computeClusterStats({
-      raftStatus: this.raftStatus(),
-      nodes: this.nodes(),
-      selfId: this.#options.nodeId,
-      poll: poller.latest,
+    const { elections, integrity, clocks, failures } = this.#components;
+    const raftStatus = this.raftStatus();
+    const nodes = this.nodes();
+    const poll = this.latestPoll;
+    const up = nodes.filter(({ status }) => status === "ready" || status === "not-ready" || status === "learner");
+    const members = poll?.reports ?? [];
+    const learners = members.filter(({ member }) => member.learner);
+    return {
+      size: up.length,
+      connected: up.filter(({ nodeId }) => nodeId !== this.#context.nodeId).length,
+      leads: raftStatus.role === "leader",
+      term: raftStatus.term,
       elections: elections.elections,
       leadershipChanges: elections.leadershipChanges,
+      members: {
+        voter: members.length - learners.length,
+        learner: learners.length,
+        gateway: nodes.filter(({ consensusRole }) => consensusRole === "gateway").length,
+      },
+      learnerLag: new Map(
+        learners.flatMap(({ member, raftIndex }) => {
+          const lag = computeRaftLag(poll, raftIndex);
+          return lag === null ? [] : [[getMemberName(member), lag] as const];
+        }),
+      ),
       clockSkew: clocks?.skews ?? new Map(),
       nodeFailures: failures.count,
+      quorumOk: raftStatus.leader !== null && poll?.quorum.ok !== false,
       integrityOk: integrity.last?.status !== "divergent",
-    });
+    };
   }
 
   quorumCheck() {
-    return quorumCheck(this.raftStatus(), this.#components.poller.latest);
+    return quorumCheck(this.raftStatus(), this.#context.poller.latest);
   }
 
   clockOffset(): number {
@@ -138,27 +156,23 @@ export class EtcdCluster implements Cluster {
 
   /** Recreates the clients after a certificate change. */
   renewClients(): void {
-    this.#components.clients.renew();
+    this.#context.clients.renew();
   }
 
   /** Publishes the presence record immediately, when the node becomes ready or is about to stop. */
   refreshPresence(): void {
-    this.#components.publisher.refresh();
+    this.#context.publisher.refresh();
   }
 
   /** Transfers leadership before a leader shuts down. Never throws, because etcd elects a new leader in any case. */
   async stepDown(): Promise<void> {
-    const { leadership, clients } = this.#components;
-    const { logger, kind } = this.#options;
+    const { clients, logger, kind } = this.#context;
     if (kind !== "member" || this.raftStatus().role !== "leader" || this.stats().members.voter < 2) return;
-    const limit = AbortSignal.timeout(leadershipTransferTimeoutMilliseconds);
-    const timedOut = new Promise<never>((_resolve, reject) => {
-      limit.addEventListener("abort", () => {
-        reject(new Error(`timed out after ${leadershipTransferTimeoutMilliseconds} ms`));
-      });
-    });
     try {
-      await Promise.race([leadership.transfer({ kind: "leader-stopped" }), timedOut]);
+      await withTimeout(
+        transferLeadership(this.#context, { kind: "leader-stopped" }),
+        leadershipTransferTimeoutMilliseconds,
+      );
     } catch (error) {
       logger.warn(
         { err: error, open_clients: clients.size },
@@ -167,7 +181,7 @@ export class EtcdCluster implements Cluster {
     }
   }
 
-  /** Withdraws the presence record and stops all background tasks. The store must still be open. */
+  /** Withdraws the presence record and stops all background work. The store must still be open. */
   async close(): Promise<void> {
     await this.#components.close();
   }

@@ -136,7 +136,8 @@ export class EtcdMaintenance {
    * @throws GrpcError
    */
   async databaseSize(): Promise<DatabaseSize> {
-    return getDatabaseSize(this.#options.client);
+    const { dbSize, dbSizeInUse } = await this.#options.client.status();
+    return { size: Number(dbSize), inUse: Number(dbSizeInUse) };
   }
 
   /**
@@ -201,9 +202,4 @@ export class EtcdMaintenance {
     if (!unresponsive) this.#unresponsiveSince = undefined;
     else this.#unresponsiveSince ??= performance.now();
   }
-}
-
-async function getDatabaseSize(client: EtcdClient): Promise<DatabaseSize> {
-  const { dbSize, dbSizeInUse } = await client.status();
-  return { size: Number(dbSize), inUse: Number(dbSizeInUse) };
 }

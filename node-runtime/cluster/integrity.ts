@@ -1,12 +1,10 @@
 /** Compares the state of all members: etcd's HashKV at one revision. */
-import type { Logger } from "pino";
 import { hasAlarm } from "../store/etcd/alarms.ts";
 import { GrpcError } from "../grpc/status.ts";
-import type { EventRecorder, EventLog } from "./events/event-log.ts";
-import { type EtcdAdmin, noMemberId } from "./membership/etcd-admin.ts";
-import type { MemberClients } from "./membership/member-clients.ts";
+import { noMemberId } from "./membership/etcd-admin.ts";
 import { getMemberName } from "./membership/members.ts";
-import type { MemberReport, MemberStatusPoller } from "./membership/member-status-poll.ts";
+import type { MemberReport } from "./membership/member-status-poll.ts";
+import type { ClusterContext } from "./context.ts";
 
 interface IntegrityMember extends MemberHash {
   readonly state: MemberIntegrity;
@@ -22,29 +20,18 @@ export interface IntegrityReport {
   readonly reason: string | null;
 }
 
-interface IntegrityCheckerOptions {
-  client: Pick<EtcdAdmin, "alarms" | "activateAlarm" | "disarmAlarm">;
-  poller: Pick<MemberStatusPoller, "pollFresh">;
-  clients: MemberClients;
-  nodeId: string;
-  events: Pick<EventLog, "list">;
-  recorder: Pick<EventRecorder, "enqueue">;
-  logger: Pick<Logger, "error">;
-  now: () => number;
-}
-
 /** Members compact at slightly different times. Their hashes then cover different history, so the check is retried. */
 const maxAttempts = 4;
 /** The same members are not reported again within this time. */
 const reportSuppressionMilliseconds = 3_600_000;
 
 export class IntegrityChecker {
-  readonly #options: IntegrityCheckerOptions;
+  readonly #context: ClusterContext;
   #last: IntegrityReport | null = null;
   #running: Promise<IntegrityReport> | undefined;
 
-  constructor(options: IntegrityCheckerOptions) {
-    this.#options = options;
+  constructor(context: ClusterContext) {
+    this.#context = context;
   }
 
   /** The latest report; null before the first. */
@@ -77,7 +64,7 @@ export class IntegrityChecker {
    * responded. If a majority agrees, this moves the alarm to the diverged members so that only they can be removed.
    */
   async #correctAlarm({ members }: IntegrityReport): Promise<void> {
-    const { client } = this.#options;
+    const { client } = this.#context;
     const agreeing = members.filter(({ state }) => state === "equal").map(({ memberId }) => memberId);
     const diverged = members.filter(({ state, hash }) => state === "different" && hash !== null);
     if (diverged.length === 0 || agreeing.length * 2 <= countVoters(members)) return;
@@ -91,7 +78,7 @@ export class IntegrityChecker {
   }
 
   #report({ differing, revision, checkedAt, reason }: IntegrityReport): void {
-    const { logger, recorder, nodeId } = this.#options;
+    const { logger, recorder, nodeId } = this.#context;
     logger.error({ nodes: differing, revision }, `the members have different states: ${reason ?? ""}`);
     const nodes = [...differing].sort();
     const id = `integrity-failure/${revision ?? 0}/${nodes.join(",")}`;
@@ -106,14 +93,14 @@ export class IntegrityChecker {
   }
 
   async #wasRecentlyReported(nodes: readonly string[], at: Date): Promise<boolean> {
-    const [latest] = await this.#options.events.list({ limit: 1, types: ["integrity-failure"] });
+    const [latest] = await this.#context.events.list({ limit: 1, types: ["integrity-failure"] });
     if (latest?.event.type !== "integrity-failure") return false;
     const same = latest.event.nodes.join(",") === nodes.join(",");
     return same && Math.abs(at.getTime() - Date.parse(latest.event.at)) < reportSuppressionMilliseconds;
   }
 
   async #compare(): Promise<IntegrityReport> {
-    const { reports } = await this.#options.poller.pollFresh();
+    const { reports } = await this.#context.poller.pollFresh();
     const revisions = reports
       .filter(({ reachable, member }) => reachable && !member.learner)
       .flatMap(({ revision }) => (revision === null ? [] : [revision]));
@@ -122,7 +109,7 @@ export class IntegrityChecker {
     const { status, states, differing, reason } = evaluateHashes(hashes, reports.length === 1);
     return {
       status,
-      checkedAt: new Date(this.#options.now()),
+      checkedAt: new Date(this.#context.now()),
       revision,
       members: hashes.map((hash, index) => ({ ...hash, state: states[index] ?? "unreachable" })),
       differing,
@@ -150,7 +137,7 @@ export class IntegrityChecker {
     // A hash reads the whole state.
     const timeoutMilliseconds = 30_000;
     try {
-      const response = await this.#options.clients.use(member, (client) =>
+      const response = await this.#context.clients.use(member, (client) =>
         client.hashKv(revision, { timeoutMilliseconds }),
       );
       return { ...base, hash: response.hash, compactRevision: Number(response.compact_revision), missing: null };

@@ -1,10 +1,8 @@
 /** Cluster metrics from this node's point of view. */
 import { nodeMetrics } from "@quorumkit/schema";
 import type { Metrics, Unlabelled } from "../metrics/metrics.ts";
-import type { ClusterStats, RaftStatus } from "./cluster.ts";
-import { getMemberName } from "./membership/members.ts";
+import type { ClusterStats } from "./cluster.ts";
 import type { MemberStatusPoll } from "./membership/member-status-poll.ts";
-import type { NodeEntry } from "./presence/node-table.ts";
 
 interface ClusterGaugeSources {
   nodeId: string;
@@ -58,49 +56,6 @@ function registerCounter(metrics: Metrics, definition: Unlabelled<"counter">, re
     counter.inc(Math.max(0, now - counted));
     counted = Math.max(counted, now);
   });
-}
-
-interface ClusterStatsInput {
-  raftStatus: RaftStatus;
-  nodes: readonly NodeEntry[];
-  selfId: string;
-  poll: MemberStatusPoll | undefined;
-  elections: number;
-  leadershipChanges: number;
-  clockSkew: ReadonlyMap<string, number>;
-  nodeFailures: number;
-  integrityOk: boolean;
-}
-
-/** Pure. */
-export function computeClusterStats(sources: ClusterStatsInput): ClusterStats {
-  const { raftStatus, nodes, selfId, poll } = sources;
-  const up = nodes.filter(({ status }) => status === "ready" || status === "not-ready" || status === "learner");
-  const members = poll?.reports ?? [];
-  const learners = members.filter(({ member }) => member.learner);
-  return {
-    size: up.length,
-    connected: up.filter(({ nodeId }) => nodeId !== selfId).length,
-    leads: raftStatus.role === "leader",
-    term: raftStatus.term,
-    elections: sources.elections,
-    leadershipChanges: sources.leadershipChanges,
-    members: {
-      voter: members.length - learners.length,
-      learner: learners.length,
-      gateway: nodes.filter(({ consensusRole }) => consensusRole === "gateway").length,
-    },
-    learnerLag: new Map(
-      learners.flatMap(({ member, raftIndex }) => {
-        const lag = computeRaftLag(poll, raftIndex);
-        return lag === null ? [] : [[getMemberName(member), lag] as const];
-      }),
-    ),
-    clockSkew: sources.clockSkew,
-    nodeFailures: sources.nodeFailures,
-    quorumOk: raftStatus.leader !== null && poll?.quorum.ok !== false,
-    integrityOk: sources.integrityOk,
-  };
 }
 
 /** A single node is its own leader and counts one election, at startup. */

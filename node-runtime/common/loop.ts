@@ -1,6 +1,7 @@
 /** A background loop that runs until it is closed. Each round sets the next delay, and `wake` skips that delay. */
 import { setTimeout as delay } from "node:timers/promises";
 import { ExponentialBackoff } from "cockatiel";
+import type { Logger } from "pino";
 import { runInSpan } from "./spans.ts";
 
 export interface LoopOptions {
@@ -13,6 +14,13 @@ export interface LoopOptions {
   onError: (error: unknown, consecutiveFailures: number) => void;
   /** Initial and maximum delay of the jittered backoff after failed rounds. Default 100 and 2000. */
   backoffMilliseconds?: { first: number; most: number };
+}
+
+/** Returns an `onError` that logs one warning for each series of failures. */
+export function logFirstFailure(log: Pick<Logger, "warn">, message: string): LoopOptions["onError"] {
+  return (error, consecutiveFailures) => {
+    if (consecutiveFailures === 1) log.warn({ err: error }, message);
+  };
 }
 
 /** The maximum timer delay. A loop that waits this long relies on being woken. */

@@ -1,10 +1,10 @@
 /** Detects elections in the local member's status and records each in the event log with its cause. */
 import { z } from "zod";
-import type { MemberMonitor, MemberView } from "../../store/etcd/monitor.ts";
-import type { Store } from "../../store/store.ts";
+import type { MemberView } from "../../store/etcd/monitor.ts";
 import { leadershipIntentKey } from "../keys.ts";
 import { parseRecord } from "../presence/records.ts";
-import type { EventRecorder, EventLog, PendingEvent } from "./event-log.ts";
+import type { ClusterContext } from "../context.ts";
+import type { PendingEvent } from "./event-log.ts";
 import type { ElectionCause } from "./event.ts";
 
 /** The outcome of the latest observed election. */
@@ -88,19 +88,6 @@ export function determineElectionCause(
   return election.previousId === election.leaderId ? "unknown" : "leader-lost";
 }
 
-interface ElectionRecorderOptions {
-  monitor: Pick<MemberMonitor, "current" | "poll" | "subscribe">;
-  store: Pick<Store, "get">;
-  recorder: Pick<EventRecorder, "enqueue">;
-  events: Pick<EventLog, "list">;
-  nodeId: string;
-  /** Returns a member's node id. Fetches the member list if the member is unknown. */
-  getNodeId: (memberId: string) => Promise<string>;
-  /** Whether the view comes from this node's own member. A gateway only observes. */
-  ownMember: boolean;
-  now: () => number;
-}
-
 const intentRecord = z.object({
   kind: z.enum(["transfer", "leader-stopped"]),
   requested_by: z.string(),
@@ -114,18 +101,18 @@ export function serializeIntent({ kind, requestedBy, term, at }: LeadershipInten
 
 /** Records each election in the event log exactly once, with its cause. */
 export class ElectionRecorder {
-  readonly #options: ElectionRecorderOptions;
+  readonly #context: ClusterContext;
   readonly #unsubscribe: () => void;
   #leaderState = initialLeaderState;
   #elections = 0;
   #changes = 0;
 
-  constructor(options: ElectionRecorderOptions) {
-    this.#options = options;
-    this.#unsubscribe = options.monitor.subscribe((view) => {
+  constructor(context: ClusterContext) {
+    this.#context = context;
+    this.#unsubscribe = context.monitor.subscribe((view) => {
       this.#handleView(view);
     });
-    this.#handleView(options.monitor.current);
+    this.#handleView(context.monitor.current);
   }
 
   /** Elections that this process has seen. */
@@ -143,19 +130,19 @@ export class ElectionRecorder {
   }
 
   #handleView(view: MemberView | undefined): void {
-    const { seen, election } = observeLeader(this.#leaderState, view, this.#options.now());
+    const { seen, election } = observeLeader(this.#leaderState, view, this.#context.now());
     this.#leaderState = seen;
     if (election === undefined || view === undefined) return;
     this.#elections += 1;
     if (election.previousId !== null && election.previousId !== election.leaderId) this.#changes += 1;
-    const won = this.#options.ownMember && view.memberId === view.leaderId;
+    const won = this.#context.kind === "member" && view.memberId === view.leaderId;
     // An election that may predate this process is recorded by its winner.
     if (election.first && !won) return;
-    this.#options.recorder.enqueue(this.#createPendingEvent(election, won));
+    if (this.#context.kind !== "gateway") this.#context.recorder.enqueue(this.#createPendingEvent(election, won));
   }
 
   #createPendingEvent(election: ObservedElection, won: boolean): PendingEvent {
-    const { store, nodeId, getNodeId, monitor } = this.#options;
+    const { store, nodeId, directory, monitor } = this.#context;
     const id = `election/${election.term}`;
     // etcd reports a leader slightly before its term, so the view may have contained a later term's leader. Confirm now,
     // because the event may be queued for a long time. Refresh twice, because the first may already be in flight.
@@ -174,8 +161,11 @@ export class ElectionRecorder {
             at: new Date(election.at).toISOString(),
             written_by: nodeId,
             term: election.term,
-            leader: await getNodeId(election.leaderId),
-            previous: election.previousId === null ? await this.#latestLeader() : await getNodeId(election.previousId),
+            leader: await directory.fetchNodeId(election.leaderId),
+            previous:
+              election.previousId === null
+                ? await this.#latestLeader()
+                : await directory.fetchNodeId(election.previousId),
             cause: determineElectionCause(election, intent, won),
             requested_by: matchingIntent?.requestedBy ?? null,
             took_ms: election.tookMilliseconds,
@@ -190,7 +180,7 @@ export class ElectionRecorder {
 
   /** Returns the leader from before this process started. */
   async #latestLeader(): Promise<string | null> {
-    const [latest] = await this.#options.events.list({ limit: 1, types: ["election"] });
+    const [latest] = await this.#context.events.list({ limit: 1, types: ["election"] });
     return latest?.event.type === "election" ? latest.event.leader : null;
   }
 }

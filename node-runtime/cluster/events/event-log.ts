@@ -161,8 +161,8 @@ interface EventRecorderOptions {
   logger: Pick<Logger, "warn">;
   /** Whether this node is the primary writer of cluster events. */
   isEventWriter: () => boolean;
-  /** How long other nodes wait before writing on the event writer's behalf. Default 5 s. */
-  graceMilliseconds?: number;
+  /** How long other nodes wait before writing on the event writer's behalf. */
+  graceMilliseconds: number;
 }
 
 /** The oldest events are dropped beyond this. */
@@ -185,14 +185,10 @@ export class EventRecorder {
     });
   }
 
-  get queueLength(): number {
-    return this.#queue.size;
-  }
-
   /** Queues an event. One node writes it as soon as possible. */
   enqueue(pending: PendingEvent): void {
     if (this.#queue.has(pending.id)) return;
-    const { isEventWriter, graceMilliseconds = 5_000 } = this.#options;
+    const { isEventWriter, graceMilliseconds } = this.#options;
     this.#queue.set(pending.id, { pending, due: performance.now() + (isEventWriter() ? 0 : graceMilliseconds) });
     const [oldest] = this.#queue.keys();
     if (this.#queue.size > maxQueueLength && oldest !== undefined) this.#queue.delete(oldest);

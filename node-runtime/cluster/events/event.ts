@@ -130,27 +130,9 @@ export type ClusterEvent = z.output<typeof clusterEvent>;
 export type ElectionEvent = z.output<typeof electionEvent>;
 export type EventType = ClusterEvent["type"];
 
-export const eventTypes = [
-  "election",
-  "member-added",
-  "member-promoted",
-  "member-removed",
-  "member-data-lost",
-  "node-up",
-  "node-down",
-  "integrity-failure",
-  "alarm",
-  "prediction",
-  "healing",
-  "recovery",
-  "backup-made",
-  "backup-failed",
-  "backup-restored",
-  "drill-passed",
-  "drill-failed",
-  "config-adapted",
-  "fault-tolerance-switched",
-] as const satisfies readonly EventType[];
+export const eventTypes = clusterEvent.options.flatMap<EventType>(({ shape: { type } }) =>
+  type instanceof z.ZodEnum ? type.options : type.value,
+);
 
 export interface NumberedEvent {
   readonly sequence: number;

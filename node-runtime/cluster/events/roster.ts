@@ -1,15 +1,14 @@
 /** Derives events from changes to the member list, the alarms and the presence records. */
-import type { Logger } from "pino";
 import { z } from "zod";
-import { Loop } from "../../common/loop.ts";
+import { logFirstFailure, Loop } from "../../common/loop.ts";
 import type { AlarmResponse } from "../../store/etcd/generated/messages.ts";
-import type { Store } from "../../store/store.ts";
 import { rosterKey } from "../keys.ts";
-import { disarmOrphanedAlarms, type EtcdAdmin, type MemberDirectory } from "../membership/etcd-admin.ts";
+import { disarmOrphanedAlarms } from "../membership/etcd-admin.ts";
 import { type Member, formatEtcdId } from "../membership/members.ts";
 import type { MirrorChange } from "../prefix-mirror.ts";
 import { type PresenceRecord, parseRecord } from "../presence/records.ts";
-import type { EventLog, PendingEvent } from "./event-log.ts";
+import type { ClusterContext } from "../context.ts";
+import type { PendingEvent } from "./event-log.ts";
 import type { ClusterEvent } from "./event.ts";
 
 /** `cluster/roster`, keyed by decimal member id. */
@@ -63,65 +62,35 @@ function diffRosters(before: Roster, after: Roster, source: { at: Date; by: stri
   return events;
 }
 
-interface RosterReconcilerOptions {
-  client: Pick<EtcdAdmin, "alarms" | "disarmAlarm">;
-  directory: MemberDirectory;
-  store: Pick<Store, "get">;
-  events: EventLog;
-  nodeId: string;
-  isEventWriter: () => boolean;
-  logger: Pick<Logger, "warn">;
-  now: () => number;
-  /** Interval between checks on the event writer. Default 2 s. */
-  intervalMilliseconds?: number;
+/** Compares the members with the stored roster, and writes events for the differences along with the new roster. */
+export function startRosterReconciler(context: ClusterContext): Loop {
+  return new Loop({
+    round: async () => {
+      if (context.isEventWriter()) await reconcileRoster(context);
+      return context.timing.rosterMilliseconds;
+    },
+    onError: logFirstFailure(context.logger, "cannot compare the member list with the recorded roster"),
+  });
 }
 
-/** Compares the members with the stored roster, and writes events for the differences along with the new roster. */
-export class RosterReconciler {
-  readonly #options: RosterReconcilerOptions;
-  readonly #loop: Loop;
-
-  constructor(options: RosterReconcilerOptions) {
-    this.#options = options;
-    this.#loop = new Loop({
-      round: async () => {
-        if (options.isEventWriter()) await this.reconcile();
-        return options.intervalMilliseconds ?? 2_000;
-      },
-      onError: (error, consecutiveFailures) => {
-        if (consecutiveFailures === 1)
-          options.logger.warn({ err: error }, "cannot compare the member list with the recorded roster");
-      },
-    });
-  }
-
-  /** Reconciles now, on any node. Concurrent calls write only one set of events, because each compares the roster's revision. */
-  async reconcile(): Promise<void> {
-    const { client, directory, store, events, nodeId, now } = this.#options;
-    // Read the roster first, so that the member list is never older than it.
-    const entry = await store.get(rosterKey);
-    const { members } = await directory.read();
-    const alarms = await disarmOrphanedAlarms(client, members);
-    const before = entry === null ? undefined : parseRecord(rosterRecord, entry.value);
-    const after = toRoster(members, alarms);
-    const value = JSON.stringify(after);
-    if (value === entry?.value) return;
-    const round = entry?.modRevision ?? 0;
-    // The first roster describes the bootstrap, so no member counts as added.
-    const drafts = before === undefined ? [] : diffRosters(before, after, { at: new Date(now()), by: nodeId, round });
-    await events.appendAll(drafts, {
-      compare: [{ key: rosterKey, target: "modRevision", operator: "=", value: round }],
-      then: [{ operation: "put", key: rosterKey, value }],
-    });
-  }
-
-  wake(): void {
-    this.#loop.wake();
-  }
-
-  close(): Promise<void> {
-    return this.#loop.close();
-  }
+/** Reconciles now, on any node. Concurrent calls write only one set of events, because each compares the roster's revision. */
+export async function reconcileRoster(context: ClusterContext): Promise<void> {
+  const { client, directory, store, events, nodeId, now } = context;
+  // Read the roster first, so that the member list is never older than it.
+  const entry = await store.get(rosterKey);
+  const { members } = await directory.read();
+  const alarms = await disarmOrphanedAlarms(client, members);
+  const before = entry === null ? undefined : parseRecord(rosterRecord, entry.value);
+  const after = toRoster(members, alarms);
+  const value = JSON.stringify(after);
+  if (value === entry?.value) return;
+  const round = entry?.modRevision ?? 0;
+  // The first roster describes the bootstrap, so no member counts as added.
+  const drafts = before === undefined ? [] : diffRosters(before, after, { at: new Date(now()), by: nodeId, round });
+  await events.appendAll(drafts, {
+    compare: [{ key: rosterKey, target: "modRevision", operator: "=", value: round }],
+    then: [{ operation: "put", key: rosterKey, value }],
+  });
 }
 
 /**

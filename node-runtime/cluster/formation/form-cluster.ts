@@ -5,7 +5,7 @@ import { type NodeConfig, restoreFailure } from "@quorumkit/schema";
 import { EtcdError } from "../../etcd/errors.ts";
 import type { EtcdStart } from "../../etcd/plan.ts";
 import type { PeerClient } from "../peer-auth/peer-client.ts";
-import { ForeignDataError } from "../data-ownership.ts";
+import { createForeignDataError, ForeignDataError } from "../data-ownership.ts";
 import { queryPeers, requestJoin, findRestoredReplacement } from "./peer-queries.ts";
 import {
   type FormationRecord,
@@ -319,12 +319,5 @@ function fillMissingResponses({ peers }: FormationView, responses: readonly Peer
         apiUrl,
         outcome: { kind: "unreachable", detail: "this node has no join token to authenticate with" },
       },
-  );
-}
-
-function createForeignDataError(dataDirectory: string, differences: readonly string[]): ForeignDataError {
-  return new ForeignDataError(
-    `${dataDirectory} contains the data of a different node: ${differences.join("; ")}. ` +
-      "Give this node its own storage.data_dir, or restore the previous names in the config",
   );
 }

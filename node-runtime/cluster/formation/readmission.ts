@@ -8,6 +8,7 @@ import { z } from "zod";
 import { syncDirectories } from "../../common/files.ts";
 import { fileError } from "../../etcd/errors.ts";
 import { ForeignDataError } from "../data-ownership.ts";
+import { ifExists } from "../durable-file.ts";
 import { formationPath, memberPath, readMember } from "./records.ts";
 
 /** Optional path of the admission file, which contains JSON: `{"admitted_at": "2026-11-21T08:00:00.000Z"}`. */
@@ -46,13 +47,8 @@ export async function readmit(dataDirectory: string, admissionFile: string | und
  * @throws the same errors as `readmit`
  */
 export async function readAdmission(path: string): Promise<number | undefined> {
-  let text: string;
-  try {
-    text = await readFile(path, "utf8");
-  } catch (error) {
-    if ((error as NodeJS.ErrnoException).code === "ENOENT") return undefined;
-    throw fileError(error, path, admissionVariable);
-  }
+  const text = await ifExists(path, readFile(path, "utf8"), admissionVariable);
+  if (text === undefined) return undefined;
   try {
     return Date.parse(admission.parse(JSON.parse(text)).admitted_at);
   } catch (error) {

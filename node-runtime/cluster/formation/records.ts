@@ -6,9 +6,9 @@ import { readdir, readFile, stat } from "node:fs/promises";
 import { join } from "node:path";
 import { engineOfNode, type NodeConfig } from "@quorumkit/schema";
 import { z } from "zod";
-import { writeJsonDurably } from "../durable-file.ts";
 import { fileError } from "../../etcd/errors.ts";
 import { type EtcdStart, logDirectory } from "../../etcd/plan.ts";
+import { ifExists, writeJsonDurably } from "../durable-file.ts";
 import { ForeignDataError } from "../data-ownership.ts";
 
 export interface RecordIdentity {
@@ -123,13 +123,8 @@ export async function readMember(dataDirectory: string): Promise<MemberRecord | 
 }
 
 async function readRecord<Value>(path: string, schema: z.ZodType<Value>): Promise<Value | undefined> {
-  let text: string;
-  try {
-    text = await readFile(path, "utf8");
-  } catch (error) {
-    if ((error as NodeJS.ErrnoException).code === "ENOENT") return undefined;
-    throw fileError(error, path, "storage.data_dir");
-  }
+  const text = await ifExists(path, readFile(path, "utf8"));
+  if (text === undefined) return undefined;
   try {
     return schema.parse(JSON.parse(text));
   } catch (error) {
@@ -145,15 +140,7 @@ function toFile({ cluster, nodeId, system }: RecordIdentity) {
   return { cluster, node_id: nodeId, system };
 }
 
-function fromFile({
-  cluster,
-  node_id: nodeId,
-  system,
-}: {
-  cluster: string;
-  node_id: string;
-  system: string;
-}): RecordIdentity {
+function fromFile({ cluster, node_id: nodeId, system }: ReturnType<typeof toFile>): RecordIdentity {
   return { cluster, nodeId, system };
 }
 
@@ -209,7 +196,8 @@ export async function assertNoOtherEngineData(config: NodeConfig): Promise<void>
   const { storage } = config;
   const { dataDir } = storage;
   if (engineOfNode(config) === "etcd") {
-    if (!(await exists(join(dataDir, "store", "store.sqlite")))) return;
+    const path = join(dataDir, "store", "store.sqlite");
+    if ((await ifExists(path, stat(path))) === undefined) return;
     throw new ForeignDataError(
       `${dataDir} contains the state of an embedded store (store/store.sqlite), which a node with etcd would ignore. ` +
         "Set consensus.engine to embedded to keep using it, or set a different storage.data_dir to start without it",
@@ -249,24 +237,6 @@ async function hasWal(storage: StorageDirectories): Promise<boolean> {
 /** etcd creates the WAL directory atomically, by renaming it once it contains the first entries. */
 async function listWalFiles(storage: StorageDirectories): Promise<string[]> {
   const path = logDirectory(storage);
-  try {
-    return (await readdir(path)).filter((name) => name.endsWith(".wal"));
-  } catch (error) {
-    if (isNotFound(error)) return [];
-    throw fileError(error, path, "storage.data_dir");
-  }
-}
-
-async function exists(path: string): Promise<boolean> {
-  try {
-    await stat(path);
-    return true;
-  } catch (error) {
-    if (isNotFound(error)) return false;
-    throw fileError(error, path, "storage.data_dir");
-  }
-}
-
-function isNotFound(error: unknown): boolean {
-  return (error as NodeJS.ErrnoException).code === "ENOENT";
+  const names = await ifExists(path, readdir(path));
+  return names?.filter((name) => name.endsWith(".wal")) ?? [];
 }

@@ -6,6 +6,7 @@ import type { NodeConfig } from "@quorumkit/schema";
 import type { FastifyInstance } from "fastify";
 import type { ZodTypeProvider } from "fastify-type-provider-zod";
 import { ApiProblem, problemResponses } from "../../http/problem.ts";
+import { Mutex } from "../../common/mutex.ts";
 import { type Member, type MemberList, getMemberName, formatEtcdId } from "../membership/members.ts";
 import type { PeerAuthenticator } from "../peer-auth/peer-authenticator.ts";
 import {
@@ -88,13 +89,11 @@ export function evaluateJoin(
 
 /** Serializes joins on this node. etcd itself rejects a second learner that another node adds concurrently. */
 export class JoinQueue {
-  #last: Promise<unknown> = Promise.resolve();
+  readonly #mutex = new Mutex();
 
   /** @throws ApiProblem from {@link evaluateJoin} or the port */
   join(port: MembershipPort, joiner: Joiner): Promise<JoinResponse & { added: boolean }> {
-    const result = this.#last.then(() => admitJoiner(port, joiner));
-    this.#last = result.catch(() => undefined);
-    return result;
+    return this.#mutex.runExclusive(() => admitJoiner(port, joiner));
   }
 }
 

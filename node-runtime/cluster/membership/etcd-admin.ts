@@ -4,7 +4,7 @@ import { ApiProblem, type ProblemCode } from "../../http/problem.ts";
 import type { EtcdClient } from "../../store/etcd/client.ts";
 import { GrpcError, status as grpcStatus } from "../../grpc/status.ts";
 import type { AlarmMember, AlarmResponse, MemberListResponse } from "../../store/etcd/generated/messages.ts";
-import { type Member, type MemberList, toMemberList as membersOf } from "./members.ts";
+import { formatEtcdId, type Member, type MemberList, toMemberList } from "./members.ts";
 
 export type EtcdAdmin = Pick<
   EtcdClient,
@@ -125,8 +125,18 @@ export class MemberDirectory {
     }
   }
 
+  getNodeId(memberId: string): string {
+    return this.#current?.members.find(({ id }) => id === memberId)?.nodeId ?? `member-${formatEtcdId(memberId)}`;
+  }
+
+  /** Like `getNodeId`, but fetches the list if the member is unknown. */
+  async fetchNodeId(memberId: string): Promise<string> {
+    if (this.#current?.members.some(({ id }) => id === memberId) !== true) await this.latest();
+    return this.getNodeId(memberId);
+  }
+
   update(response: MemberListResponse): MemberList {
-    this.#current = membersOf(response, this.#options.nodeAt);
+    this.#current = toMemberList(response, this.#options.nodeAt);
     return this.#current;
   }
 }

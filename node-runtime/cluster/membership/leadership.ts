@@ -1,29 +1,11 @@
 /** Transfers leadership with etcd's MoveLeader. */
 import { ApiProblem } from "../../http/problem.ts";
-import type { MemberMonitor } from "../../store/etcd/monitor.ts";
-import type { Store } from "../../store/store.ts";
 import { serializeIntent, type LeadershipIntent } from "../events/elections.ts";
 import { leadershipIntentKey } from "../keys.ts";
+import type { ClusterContext } from "../context.ts";
 import { toApiProblem } from "./etcd-admin.ts";
-import type { MemberClients } from "./member-clients.ts";
 import { type Member, getMemberName, createNoLeaderError, createNotAMemberError } from "./members.ts";
-import {
-  findBestSuccessor,
-  type MemberReport,
-  type MemberStatusPoll,
-  type MemberStatusPoller,
-} from "./member-status-poll.ts";
-
-interface LeadershipTransfererOptions {
-  nodeId: string;
-  store: Pick<Store, "txn">;
-  clients: MemberClients;
-  poller: MemberStatusPoller;
-  monitor: Pick<MemberMonitor, "poll">;
-  now: () => number;
-  /** Awaited after the intent is recorded and before the transfer. */
-  beforeTransfer?: ((poll: MemberStatusPoll) => Promise<void>) | undefined;
-}
+import { findBestSuccessor, type MemberReport, type MemberStatusPoll } from "./member-status-poll.ts";
 
 export interface LeadershipTransferResult {
   /** False if the target was already the leader. */
@@ -34,52 +16,50 @@ export interface LeadershipTransferResult {
 
 interface LeadershipTransferRequest {
   /** Node id. Default: the healthy voter with the most up-to-date log. */
-  readonly to?: string;
+  readonly to?: string | undefined;
   readonly kind: LeadershipIntent["kind"];
 }
 
-export class LeadershipTransferer {
-  readonly #options: LeadershipTransfererOptions;
-
-  constructor(options: LeadershipTransfererOptions) {
-    this.#options = options;
+/**
+ * Transfers leadership and waits until the transfer is complete.
+ * @throws ApiProblem `no-quorum`, `not-a-member`, or `conflict` if the target cannot become leader
+ */
+export async function transferLeadership(
+  context: ClusterContext,
+  { to, kind }: LeadershipTransferRequest,
+): Promise<LeadershipTransferResult> {
+  const { clients, poller, monitor } = context;
+  const poll = await poller.pollFresh();
+  const previous = poll.reports.find(({ member }) => member.id === poll.leaderId)?.member;
+  if (previous === undefined) throw createNoLeaderError("cannot transfer leadership");
+  const target = to === undefined ? requireSuccessor(poll, previous) : requireTarget(poll, to);
+  if (target.member.id === previous.id) return { moved: false, leader: previous, previous };
+  await recordIntent(context, { kind, term: poll.term });
+  await context.beforeTransfer?.(poll);
+  try {
+    await clients.use(previous, (client) => client.moveLeader(target.member.id));
+  } catch (error) {
+    await clearIntent(context);
+    throw toApiProblem(error, `cannot transfer leadership to ${getMemberName(target.member)}`);
   }
+  await monitor.poll();
+  return { moved: true, leader: target.member, previous };
+}
 
-  /**
-   * Transfers leadership and waits until the transfer is complete.
-   * @throws ApiProblem `no-quorum`, `not-a-member`, or `conflict` if the target cannot become leader
-   */
-  async transfer({ to, kind }: LeadershipTransferRequest): Promise<LeadershipTransferResult> {
-    const { clients, poller, monitor } = this.#options;
-    const poll = await poller.pollFresh();
-    const previous = poll.reports.find(({ member }) => member.id === poll.leaderId)?.member;
-    if (previous === undefined) throw createNoLeaderError("cannot transfer leadership");
-    const target = to === undefined ? requireSuccessor(poll, previous) : requireTarget(poll, to);
-    if (target.member.id === previous.id) return { moved: false, leader: previous, previous };
-    await this.#recordIntent({ kind, term: poll.term });
-    await this.#options.beforeTransfer?.(poll);
-    try {
-      await clients.use(previous, (client) => client.moveLeader(target.member.id));
-    } catch (error) {
-      await this.#clearIntent();
-      throw toApiProblem(error, `cannot transfer leadership to ${getMemberName(target.member)}`);
-    }
-    await monitor.poll();
-    return { moved: true, leader: target.member, previous };
-  }
+// Best effort: the intent only records a cause and is ignored once it is old. The transfer must work even while etcd
+// rejects writes.
 
-  // Best effort: the intent only records a cause and is ignored once it is old. The transfer must work even while etcd
-  // rejects writes.
+async function recordIntent(
+  context: ClusterContext,
+  { kind, term }: Pick<LeadershipIntent, "kind" | "term">,
+): Promise<void> {
+  const { store, nodeId, now } = context;
+  const value = serializeIntent({ kind, requestedBy: nodeId, term, at: now() });
+  await store.txn({ then: [{ operation: "put", key: leadershipIntentKey, value }] }).catch(() => undefined);
+}
 
-  async #recordIntent({ kind, term }: Pick<LeadershipIntent, "kind" | "term">): Promise<void> {
-    const { store, nodeId, now } = this.#options;
-    const value = serializeIntent({ kind, requestedBy: nodeId, term, at: now() });
-    await store.txn({ then: [{ operation: "put", key: leadershipIntentKey, value }] }).catch(() => undefined);
-  }
-
-  async #clearIntent(): Promise<void> {
-    await this.#options.store.txn({ then: [{ operation: "delete", key: leadershipIntentKey }] }).catch(() => undefined);
-  }
+async function clearIntent(context: ClusterContext): Promise<void> {
+  await context.store.txn({ then: [{ operation: "delete", key: leadershipIntentKey }] }).catch(() => undefined);
 }
 
 function requireTarget({ reports }: MemberStatusPoll, nodeId: string): MemberReport {

@@ -1,21 +1,15 @@
-/** Adds members as learners and promotes those that have caught up. */
-import type { Logger } from "pino";
-import { Loop } from "../../common/loop.ts";
+/** Admits new nodes, and promotes the learners that have caught up. */
+import { logFirstFailure, Loop } from "../../common/loop.ts";
 import { ApiProblem } from "../../http/problem.ts";
 import type { Store } from "../../store/store.ts";
 import { admittedPrefix } from "../keys.ts";
 import { admissionRecord, type AdmissionRecord, parseRecord } from "../presence/records.ts";
-import {
-  type EtcdAdmin,
-  toApiProblem,
-  isLearnerNotReadyError,
-  type MemberDirectory,
-  unhealthyClusterRetry,
-} from "./etcd-admin.ts";
-import { type Member, type MemberList, findMemberByNodeId, getMemberName } from "./members.ts";
-import type { MemberRemover } from "./membership.ts";
+import type { ClusterContext } from "../context.ts";
+import { isLearnerNotReadyError } from "./etcd-admin.ts";
+import { type Member, findMemberByNodeId, getMemberName } from "./members.ts";
+import { removeNode } from "./membership.ts";
 import { evaluateMembershipChange } from "./quorum.ts";
-import { type MemberStatusPoller, toVoters } from "./member-status-poll.ts";
+import { toVoters } from "./member-status-poll.ts";
 
 export interface NewNode {
   readonly nodeId: string;
@@ -83,110 +77,53 @@ export class Admissions {
   }
 }
 
-/**
- * Adds a non-voting member.
- * @throws ApiProblem `join-busy` while there is another learner, `no-quorum`, `conflict`
- */
-export async function addLearner(
-  client: Pick<EtcdAdmin, "memberAdd">,
-  directory: MemberDirectory,
-  peerUrls: readonly string[],
-): Promise<{ member: Member; members: MemberList }> {
-  const context = `cannot add a member at ${peerUrls.join(", ")}`;
-  const response = await unhealthyClusterRetry
-    .execute(() => client.memberAdd(peerUrls, true))
-    .catch((error: unknown) => {
-      throw toApiProblem(error, context);
-    });
-  const members = directory.update(response);
-  const member = members.members.find(({ id }) => id === response.member.ID);
-  if (member === undefined) throw new Error(`${context}: the new member is missing from etcd's response`);
-  return { member, members };
+/** Runs on every node, but only the leader acts. */
+export function startLearnerPromoter(context: ClusterContext): Loop {
+  return new Loop({
+    round: () => promoteLearners(context),
+    onError: logFirstFailure(context.logger, "cannot check the learners for promotion"),
+  });
 }
 
-interface LearnerPromoterOptions {
-  client: Pick<EtcdAdmin, "memberPromote">;
-  directory: MemberDirectory;
-  poller: MemberStatusPoller;
-  admissions: Admissions;
-  removal: MemberRemover;
-  isEventWriter: () => boolean;
-  logger: Pick<Logger, "info" | "warn">;
-  onChange: () => void;
-  /** Interval between checks. Default 5 s without a learner, 500 ms with one. */
-  intervalMilliseconds?: { idle: number; learning: number };
+async function promoteLearners(context: ClusterContext): Promise<number> {
+  const { idle, learning } = context.timing.promotion;
+  if (!context.isLeader()) return idle;
+  const { members } = await context.directory.read();
+  for (const member of members) if (member.learner && member.started) await promote(context, member);
+  await finishReplacements(context);
+  return members.some(({ learner }) => learner) ? learning : idle;
 }
 
-/** Runs on every node, but only the coordinator acts. */
-export class LearnerPromoter {
-  readonly #options: LearnerPromoterOptions;
-  readonly #loop: Loop;
-
-  constructor(options: LearnerPromoterOptions) {
-    this.#options = options;
-    this.#loop = new Loop({
-      round: () => this.#round(),
-      onError: (error, consecutiveFailures) => {
-        if (consecutiveFailures === 1) options.logger.warn({ err: error }, "cannot check the learners for promotion");
-      },
-    });
+/** Does nothing if the learner has not caught up, is unreachable, or promoting it now would endanger quorum. */
+async function promote(context: ClusterContext, learner: Member): Promise<void> {
+  const { client, directory, poller, logger, changes } = context;
+  const { reports } = await poller.pollFresh();
+  const report = reports.find(({ member }) => member.id === learner.id);
+  if (report?.reachable !== true) return;
+  if (!evaluateMembershipChange(toVoters(reports), { kind: "promote", id: learner.id }).allowed) return;
+  try {
+    directory.update(await client.memberPromote(learner.id));
+  } catch (error) {
+    if (isLearnerNotReadyError(error)) return;
+    throw error;
   }
+  logger.info({ node: getMemberName(learner) }, "a learner has caught up and was promoted to a voter");
+  changes.emit("membership");
+}
 
-  wake(): void {
-    this.#loop.wake();
-  }
-
-  close(): Promise<void> {
-    return this.#loop.close();
-  }
-
-  async #round(): Promise<number> {
-    const {
-      isEventWriter,
-      directory,
-      intervalMilliseconds: { idle, learning } = { idle: 5_000, learning: 500 },
-    } = this.#options;
-    if (!isEventWriter()) return idle;
-    const { members } = await directory.read();
-    const learners = members.filter(({ learner, started }) => learner && started);
-    let remaining = 0;
-    for (const learner of learners) if (!(await this.#promote(learner))) remaining += 1;
-    await this.#finishReplacements();
-    return remaining > 0 || members.some(({ learner }) => learner) ? learning : idle;
-  }
-
-  /** @returns false if the learner has not caught up, is unreachable, or promoting it now would endanger quorum */
-  async #promote(learner: Member): Promise<boolean> {
-    const { client, directory, poller, logger, onChange } = this.#options;
-    const { reports } = await poller.pollFresh();
-    const report = reports.find(({ member }) => member.id === learner.id);
-    if (report?.reachable !== true) return false;
-    if (!evaluateMembershipChange(toVoters(reports), { kind: "promote", id: learner.id }).allowed) return false;
-    try {
-      directory.update(await client.memberPromote(learner.id));
-    } catch (error) {
-      if (isLearnerNotReadyError(error)) return false;
-      throw error;
+/** Removes each node that is being replaced as soon as its successor is a voter. */
+async function finishReplacements(context: ClusterContext): Promise<void> {
+  const { admissions, directory, logger, changes } = context;
+  for (const record of await admissions.all()) {
+    if (record.replaces === null) continue;
+    const list = await directory.read();
+    const successor = findMemberByNodeId(list, record.node_id);
+    if (successor === undefined || successor.learner) continue;
+    if (findMemberByNodeId(list, record.replaces) !== undefined) {
+      await removeNode(context, record.replaces, false);
+      logger.info({ node: record.replaces, by: record.node_id }, "a node has been replaced");
+      changes.emit("membership");
     }
-    logger.info({ node: getMemberName(learner) }, "a learner has caught up and was promoted to a voter");
-    onChange();
-    return true;
-  }
-
-  /** Removes each node that is being replaced as soon as its successor is a voter. */
-  async #finishReplacements(): Promise<void> {
-    const { admissions, directory, removal, logger, onChange } = this.#options;
-    for (const record of await admissions.all()) {
-      if (record.replaces === null) continue;
-      const list = await directory.read();
-      const successor = findMemberByNodeId(list, record.node_id);
-      if (successor === undefined || successor.learner) continue;
-      if (findMemberByNodeId(list, record.replaces) !== undefined) {
-        await removal.remove(record.replaces, false);
-        logger.info({ node: record.replaces, by: record.node_id }, "a node has been replaced");
-        onChange();
-      }
-      await admissions.markReplacementDone(record);
-    }
+    await admissions.markReplacementDone(record);
   }
 }

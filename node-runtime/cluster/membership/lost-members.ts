@@ -4,35 +4,13 @@
  * while, every other voter must be healthy, and removal happens at most once a minute. A removed member never votes again
  * under its old Raft id, whatever happens to its data.
  */
-import type { Logger } from "pino";
 import { ApiProblem } from "../../http/problem.ts";
-import type { Store } from "../../store/store.ts";
-import type { EventLog } from "../events/event-log.ts";
 import { rejoinsPrefix } from "../keys.ts";
-import { type EtcdAdmin, toApiProblem, type MemberDirectory, unhealthyClusterRetry } from "./etcd-admin.ts";
+import type { ClusterContext } from "../context.ts";
+import { toApiProblem, unhealthyClusterRetry } from "./etcd-admin.ts";
 import { type Member, type MemberList, getMemberName, requireAllowed, formatEtcdId } from "./members.ts";
 import { evaluateMembershipChange, type Voter } from "./quorum.ts";
-import type { MemberStatusPoll, MemberStatusPoller } from "./member-status-poll.ts";
-
-export interface LostMembersOptions {
-  nodeId: string;
-  client: Pick<EtcdAdmin, "memberRemove">;
-  directory: Pick<MemberDirectory, "update">;
-  poller: Pick<MemberStatusPoller, "pollFresh">;
-  store: Pick<Store, "get" | "grantLease" | "revokeLease">;
-  events: Pick<EventLog, "append">;
-  isLeader: () => boolean;
-  /** Whether the node has a presence record. */
-  isPresent: (nodeId: string) => boolean;
-  logger: Pick<Logger, "warn">;
-  /** Called after each removal. */
-  onChange: () => void;
-  now: () => number;
-  /** How long a member must be unresponsive to be considered lost. Default 10 s. */
-  unresponsiveMilliseconds?: number;
-  /** Minimum time between two rejoins of a node. Default 1 min. */
-  cooldownMilliseconds?: number;
-}
+import type { MemberStatusPoll } from "./member-status-poll.ts";
 
 /** Since when a member has been unresponsive at every join request, and the time of the last request. */
 interface UnresponsivePeriod {
@@ -41,16 +19,16 @@ interface UnresponsivePeriod {
 }
 
 export class LostMembers {
-  readonly #options: LostMembersOptions;
+  readonly #context: ClusterContext;
   readonly #unresponsivePeriods = new Map<string, UnresponsivePeriod>();
 
-  constructor(options: LostMembersOptions) {
-    this.#options = options;
+  constructor(context: ClusterContext) {
+    this.#context = context;
   }
 
   /** @throws ApiProblem `not-leader`, `node-id-taken`, `quorum-would-be-lost`, `no-quorum`; nothing has then changed */
   async remove(nodeId: string, member: Member): Promise<MemberList> {
-    const { isLeader, poller, client, directory, logger, onChange } = this.#options;
+    const { isLeader, poller, client, directory, logger, changes } = this.#context;
     if (!isLeader()) throw new ApiProblem("not-leader", "only the leader can replace a member that has lost its data");
     const poll = await poller.pollFresh();
     this.#assertUnresponsive(nodeId, member, poll);
@@ -68,12 +46,12 @@ export class LostMembers {
       await undo();
       throw toApiProblem(error, `cannot remove the old member of ${nodeId}`);
     } finally {
-      onChange();
+      changes.emit("membership");
     }
   }
 
   #assertUnresponsive(nodeId: string, member: Member, { reports }: MemberStatusPoll): void {
-    const { isPresent, unresponsiveMilliseconds = 10_000 } = this.#options;
+    const { unresponsiveMilliseconds } = this.#context.timing.lost;
     const requestedAt = performance.now();
     if (reports.find((report) => report.member.id === member.id)?.reachable === true) {
       this.#unresponsivePeriods.delete(nodeId);
@@ -84,7 +62,8 @@ export class LostMembers {
     const since =
       known === undefined || requestedAt - known.lastRequestAt > unresponsiveMilliseconds ? requestedAt : known.since;
     this.#unresponsivePeriods.set(nodeId, { since, lastRequestAt: requestedAt });
-    if (isPresent(nodeId)) throw createNodeIsUpError(nodeId, "it sent a heartbeat in the last few seconds");
+    if (this.#context.presence.values.has(nodeId))
+      throw createNodeIsUpError(nodeId, "it sent a heartbeat in the last few seconds");
     if (requestedAt - since >= unresponsiveMilliseconds) return;
     throw new ApiProblem(
       "node-id-taken",
@@ -99,7 +78,8 @@ export class LostMembers {
    * @returns a function that cancels the cooldown
    */
   async #recordRejoin(nodeId: string, member: Member): Promise<() => Promise<void>> {
-    const { store, events, now, nodeId: self, cooldownMilliseconds = 60_000 } = this.#options;
+    const { store, events, now, nodeId: self } = this.#context;
+    const { cooldownMilliseconds } = this.#context.timing.lost;
     const key = rejoinsPrefix + nodeId;
     const { id: lease } = await store.grantLease(cooldownMilliseconds);
     const clearCooldown = async (): Promise<void> => {

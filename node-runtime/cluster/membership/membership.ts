@@ -1,18 +1,17 @@
 /** The membership changes behind the API routes. Any node can serve them. */
 import { ApiProblem } from "../../http/problem.ts";
-import type { PresencePublisher } from "../presence/publisher.ts";
 import type { AdmissionRecord } from "../presence/records.ts";
+import type { ClusterContext } from "../context.ts";
 import {
   disarmOrphanedAlarms,
   type EtcdAdmin,
-  toApiProblem,
-  type MemberDirectory,
+  MemberDirectory,
   noMemberId,
+  toApiProblem,
   unhealthyClusterRetry,
 } from "./etcd-admin.ts";
-import type { LeadershipTransferer, LeadershipTransferResult } from "./leadership.ts";
-import { addLearner, type Admissions, type NewNode } from "./learners.ts";
-import type { MemberClients } from "./member-clients.ts";
+import { type LeadershipTransferResult, transferLeadership } from "./leadership.ts";
+import type { NewNode } from "./learners.ts";
 import {
   type Member,
   type MemberList,
@@ -22,23 +21,7 @@ import {
   requireAllowed,
 } from "./members.ts";
 import { evaluateMembershipChange } from "./quorum.ts";
-import type { MemberReport, MemberStatusPoller } from "./member-status-poll.ts";
-
-interface MemberRemoverOptions {
-  nodeId: string;
-  client: Pick<EtcdAdmin, "memberRemove" | "alarms" | "disarmAlarm">;
-  clients: MemberClients;
-  directory: MemberDirectory;
-  poller: MemberStatusPoller;
-  leadership: LeadershipTransferer;
-  admissions: Admissions;
-  presence: Pick<PresencePublisher, "withdraw" | "start">;
-  /**
-   * Moves the workload's data off a member.
-   * @throws ApiProblem if the member cannot be removed yet
-   */
-  drain?: ((nodeId: string) => Promise<void>) | undefined;
-}
+import type { MemberReport } from "./member-status-poll.ts";
 
 interface RemovalResult {
   /** Null for a node that was admitted but is not a member. */
@@ -47,93 +30,92 @@ interface RemovalResult {
   readonly warnings: readonly string[];
 }
 
-export class MemberRemover {
-  readonly #options: MemberRemoverOptions;
-
-  constructor(options: MemberRemoverOptions) {
-    this.#options = options;
+/**
+ * Removes a node. A leader transfers leadership first. With `force`, only etcd's own safety check applies. The last member
+ * is never removed.
+ * @throws ApiProblem `not-a-member`, `quorum-would-be-lost`, `no-quorum`, `member-draining`
+ */
+export async function removeNode(context: ClusterContext, nodeId: string, force: boolean): Promise<RemovalResult> {
+  const { client, directory, admissions } = context;
+  const list = await directory.read().catch((error: unknown) => {
+    throw toApiProblem(error, `cannot remove ${nodeId}`);
+  });
+  const member = findMemberByNodeId(list, nodeId);
+  if (member === undefined) {
+    if (await admissions.withdraw(nodeId)) return { removed: null, members: list, warnings: [] };
+    throw createNotAMemberError(nodeId, list.members.map(getMemberName));
   }
+  const { alarms } = await client.alarms();
+  const isCorrupted = alarms.some(
+    ({ alarm, memberID }) => alarm === "CORRUPT" && (memberID === member.id || memberID === noMemberId),
+  );
+  // A drain writes to the store, which the alarm prevents. The workload's files stay on the member's disk.
+  const warnings = await prepareRemoval(context, member, force, !force && !isCorrupted);
+  if (isCorrupted) return { ...(await removeCorrupted(context, member)), warnings };
+  // Withdraw first, because the removed member's node loses its store.
+  await admissions.withdraw(nodeId);
+  return { removed: member, members: await removeMember(context, member), warnings };
+}
 
-  /**
-   * Removes a node. A leader transfers leadership first. With `force`, only etcd's own safety check applies. The last member
-   * is never removed.
-   * @throws ApiProblem `not-a-member`, `quorum-would-be-lost`, `no-quorum`, `member-draining`
-   */
-  async remove(nodeId: string, force: boolean): Promise<RemovalResult> {
-    const { client, directory, admissions } = this.#options;
-    const list = await directory.read().catch((error: unknown) => {
-      throw toApiProblem(error, `cannot remove ${nodeId}`);
-    });
-    const member = findMemberByNodeId(list, nodeId);
-    if (member === undefined) {
-      if (await admissions.withdraw(nodeId)) return { removed: null, members: list, warnings: [] };
-      throw createNotAMemberError(nodeId, list.members.map(getMemberName));
-    }
-    const { alarms } = await client.alarms();
-    const isCorrupted = alarms.some(
-      ({ alarm, memberID }) => alarm === "CORRUPT" && (memberID === member.id || memberID === noMemberId),
+/** Nothing can be written until the CORRUPT alarm is disarmed, and the alarm recurs while the member exists. */
+async function removeCorrupted(
+  context: ClusterContext,
+  member: Member,
+): Promise<Pick<RemovalResult, "removed" | "members">> {
+  const { client, admissions, nodeId } = context;
+  if (member.nodeId === nodeId) {
+    throw new ApiProblem(
+      "conflict",
+      `${nodeId} cannot remove itself while its data differs from the other members: send remove-node to another node`,
     );
-    // A drain writes to the store, which the alarm prevents. The workload's files stay on the member's disk.
-    const warnings = await this.#prepareRemoval(member, force, !force && !isCorrupted);
-    if (isCorrupted) return { ...(await this.#removeCorrupted(member)), warnings };
-    // Withdraw first, because the removed member's node loses its store.
-    await admissions.withdraw(nodeId);
-    return { removed: member, members: await this.#removeMember(member), warnings };
   }
+  const members = await removeMember(context, member);
+  await disarmOrphanedAlarms(client, members.members, true);
+  await admissions.withdraw(getMemberName(member));
+  return { removed: member, members };
+}
 
-  /** Nothing can be written until the CORRUPT alarm is disarmed, and the alarm recurs while the member exists. */
-  async #removeCorrupted(member: Member): Promise<Pick<RemovalResult, "removed" | "members">> {
-    const { client, admissions, nodeId } = this.#options;
-    if (member.nodeId === nodeId) {
-      throw new ApiProblem(
-        "conflict",
-        `${nodeId} cannot remove itself while its data differs from the other members: send remove-node to another node`,
-      );
+/**
+ * Checks that a voter can be removed safely, and transfers leadership away from it.
+ * @returns warnings
+ */
+async function prepareRemoval(
+  context: ClusterContext,
+  member: Member,
+  force: boolean,
+  drains: boolean,
+): Promise<readonly string[]> {
+  if (member.learner) return [];
+  const { reports, leaderId } = await context.poller.pollFresh();
+  const voters = reports
+    .filter((report) => !report.member.learner)
+    .map((report) => ({ id: getMemberName(report.member), healthy: report.healthy }));
+  const change = { kind: "remove", id: getMemberName(member) } as const;
+  const warnings = requireAllowed(
+    evaluateMembershipChange(voters, change, force),
+    `cannot remove ${getMemberName(member)}`,
+  );
+  if (drains) await context.drain?.(getMemberName(member));
+  if (leaderId === member.id) await transferLeadership(context, { kind: "transfer" });
+  if (drains || context.drain === undefined) return warnings;
+  return [...warnings, `${change.id} was not drained: keep its disk, which may have the only copies of some data`];
+}
+
+async function removeMember(context: ClusterContext, member: Member): Promise<MemberList> {
+  const { client, clients, directory, nodeId, publisher, poller } = context;
+  try {
+    if (member.nodeId !== nodeId) {
+      return directory.update(await unhealthyClusterRetry.execute(() => client.memberRemove(member.id)));
     }
-    const members = await this.#removeMember(member);
-    await disarmOrphanedAlarms(client, members.members, true);
-    await admissions.withdraw(getMemberName(member));
-    return { removed: member, members };
-  }
-
-  /**
-   * Checks that a voter can be removed safely, and transfers leadership away from it.
-   * @returns warnings
-   */
-  async #prepareRemoval(member: Member, force: boolean, drains: boolean): Promise<readonly string[]> {
-    if (member.learner) return [];
-    const { poller, leadership } = this.#options;
-    const { reports, leaderId } = await poller.pollFresh();
-    const voters = reports
-      .filter((report) => !report.member.learner)
-      .map((report) => ({ id: getMemberName(report.member), healthy: report.healthy }));
-    const change = { kind: "remove", id: getMemberName(member) } as const;
-    const warnings = requireAllowed(
-      evaluateMembershipChange(voters, change, force),
-      `cannot remove ${getMemberName(member)}`,
+    // A removed member stops immediately, so it may not respond, and its store is unusable afterwards.
+    const other = requireOtherVoter((await poller.pollFresh()).reports, member);
+    await publisher.withdraw();
+    return directory.update(
+      await unhealthyClusterRetry.execute(() => clients.use(other, (remote) => remote.memberRemove(member.id))),
     );
-    if (drains) await this.#options.drain?.(getMemberName(member));
-    if (leaderId === member.id) await leadership.transfer({ kind: "transfer" });
-    if (drains || this.#options.drain === undefined) return warnings;
-    return [...warnings, `${change.id} was not drained: keep its disk, which may have the only copies of some data`];
-  }
-
-  async #removeMember(member: Member): Promise<MemberList> {
-    const { client, clients, directory, nodeId, presence, poller } = this.#options;
-    try {
-      if (member.nodeId !== nodeId) {
-        return directory.update(await unhealthyClusterRetry.execute(() => client.memberRemove(member.id)));
-      }
-      // A removed member stops immediately, so it may not respond, and its store is unusable afterwards.
-      const other = requireOtherVoter((await poller.pollFresh()).reports, member);
-      await presence.withdraw();
-      return directory.update(
-        await unhealthyClusterRetry.execute(() => clients.use(other, (remote) => remote.memberRemove(member.id))),
-      );
-    } catch (error) {
-      if (member.nodeId === nodeId) presence.start();
-      throw toApiProblem(error, `cannot remove ${getMemberName(member)}`);
-    }
+  } catch (error) {
+    if (member.nodeId === nodeId) publisher.start();
+    throw toApiProblem(error, `cannot remove ${getMemberName(member)}`);
   }
 }
 
@@ -166,22 +148,11 @@ export interface MembershipChanges {
   transferLeadership(to?: string): Promise<LeadershipTransferResult>;
 }
 
-interface MembershipOptions {
-  nodeId: string;
-  client: Pick<EtcdAdmin, "memberAdd">;
-  directory: MemberDirectory;
-  poller: MemberStatusPoller;
-  leadership: LeadershipTransferer;
-  removal: MemberRemover;
-  admissions: Admissions;
-  onChange: () => void;
-}
-
 export class Membership implements MembershipChanges {
-  readonly #options: MembershipOptions;
+  readonly #context: ClusterContext;
 
-  constructor(options: MembershipOptions) {
-    this.#options = options;
+  constructor(context: ClusterContext) {
+    this.#context = context;
   }
 
   /**
@@ -189,15 +160,15 @@ export class Membership implements MembershipChanges {
    * @throws ApiProblem `no-quorum`
    */
   members(): Promise<MemberList> {
-    return this.#options.directory.read().catch((error: unknown) => {
+    return this.#context.directory.read().catch((error: unknown) => {
       throw toApiProblem(error, "cannot read the member list");
     });
   }
 
   /** Adds a non-voting member, which is promoted once it has caught up. */
   async addLearner(peerUrls: readonly string[]): Promise<{ member: Member; members: MemberList }> {
-    const added = await addLearner(this.#options.client, this.#options.directory, peerUrls);
-    this.#options.onChange();
+    const added = await addLearner(this.#context.client, this.#context.directory, peerUrls);
+    this.#context.changes.emit("membership");
     return added;
   }
 
@@ -207,17 +178,17 @@ export class Membership implements MembershipChanges {
       throw new ApiProblem("conflict", `${node.nodeId} is already a member; give the new node a different ID`);
     }
     const warnings = await this.#getJoinWarnings(node);
-    return { admission: await this.#options.admissions.admit(node), members, warnings };
+    return { admission: await this.#context.admissions.admit(node), members, warnings };
   }
 
   async removeNode(nodeId: string, { force }: { force: boolean }): Promise<RemovalResult> {
-    const result = await this.#options.removal.remove(nodeId, force);
-    if (nodeId !== this.#options.nodeId) this.#options.onChange();
+    const result = await removeNode(this.#context, nodeId, force);
+    if (nodeId !== this.#context.nodeId) this.#context.changes.emit("membership");
     return result;
   }
 
   leave(): Promise<RemovalResult> {
-    return this.removeNode(this.#options.nodeId, { force: false });
+    return this.removeNode(this.#context.nodeId, { force: false });
   }
 
   async replaceNode(nodeId: string, successor: NewNode): Promise<AdmissionResult> {
@@ -237,28 +208,28 @@ export class Membership implements MembershipChanges {
           : `${successor.nodeId} is already a member; give the new node a different ID`;
       throw new ApiProblem("conflict", detail);
     }
-    const { reports } = await this.#options.poller.pollFresh();
+    const { reports } = await this.#context.poller.pollFresh();
     const isHealthy = reports.find(({ member }) => member.nodeId === nodeId)?.healthy === true;
     if (!isHealthy) return this.#replaceDead(nodeId, successor);
     const warnings = await this.#getJoinWarnings(successor);
-    return { admission: await this.#options.admissions.admit(successor, nodeId), members, warnings };
+    return { admission: await this.#context.admissions.admit(successor, nodeId), members, warnings };
   }
 
   /** etcd accepts no new member while another is down, so the dead member is removed first. */
   async #replaceDead(nodeId: string, successor: NewNode): Promise<AdmissionResult> {
     const { members, warnings } = await this.removeNode(nodeId, { force: false });
-    return { admission: await this.#options.admissions.admit(successor), members, warnings };
+    return { admission: await this.#context.admissions.admit(successor), members, warnings };
   }
 
   async transferLeadership(to?: string): Promise<LeadershipTransferResult> {
-    const result = await this.#options.leadership.transfer({ kind: "transfer", ...(to === undefined ? {} : { to }) });
-    this.#options.onChange();
+    const result = await transferLeadership(this.#context, { kind: "transfer", to });
+    this.#context.changes.emit("membership");
     return result;
   }
 
   async #getJoinWarnings({ role }: NewNode): Promise<string[]> {
     if (role === "gateway") return [];
-    const { quorum, reports } = await this.#options.poller.pollFresh();
+    const { quorum, reports } = await this.#context.poller.pollFresh();
     const warnings: string[] = [];
     if (!quorum.ok) warnings.push("the cluster has no quorum: the node will join when the quorum is restored");
     const learner = reports.find(({ member }) => member.learner);
@@ -274,4 +245,25 @@ export class Membership implements MembershipChanges {
     }
     return warnings;
   }
+}
+
+/**
+ * Adds a non-voting member.
+ * @throws ApiProblem `join-busy` while there is another learner, `no-quorum`, `conflict`
+ */
+export async function addLearner(
+  client: Pick<EtcdAdmin, "memberAdd">,
+  directory: MemberDirectory,
+  peerUrls: readonly string[],
+): Promise<{ member: Member; members: MemberList }> {
+  const context = `cannot add a member at ${peerUrls.join(", ")}`;
+  const response = await unhealthyClusterRetry
+    .execute(() => client.memberAdd(peerUrls, true))
+    .catch((error: unknown) => {
+      throw toApiProblem(error, context);
+    });
+  const members = directory.update(response);
+  const member = members.members.find(({ id }) => id === response.member.ID);
+  if (member === undefined) throw new Error(`${context}: the new member is missing from etcd's response`);
+  return { member, members };
 }

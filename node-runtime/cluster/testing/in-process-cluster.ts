@@ -7,8 +7,8 @@ import { openEtcdStore } from "../../store/etcd/etcd-store.ts";
 import type { Store } from "../../store/store.ts";
 import { EtcdCluster } from "../etcd-cluster.ts";
 import { createClientOpener } from "../membership/member-clients.ts";
-import type { ClusterTiming, EtcdClusterOptions } from "../cluster-components.ts";
 import type { PresenceRecord } from "../presence/records.ts";
+import type { ClusterTiming, EtcdClusterOptions } from "../context.ts";
 import { EtcdMembers, until } from "./etcd-members.ts";
 
 export const quickTiming: Partial<ClusterTiming> = {
