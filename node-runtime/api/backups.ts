@@ -1,8 +1,15 @@
 /** `/api/v1/backups`: lists backups, starts a backup and records restore drill results. Served by any node. */
+import {
+  backupResponse,
+  backupTimeoutMilliseconds,
+  backupsResponse,
+  drillResult,
+  latestResponse,
+} from "@quorumkit/schema/internal/node-api/backups.ts";
 import type { FastifyInstance } from "fastify";
 import type { ZodTypeProvider } from "fastify-type-provider-zod";
 import { z } from "zod";
-import { drillResult, getCopyStatuses, readBackupStatus } from "../backup/status.ts";
+import { getCopyStatuses, readBackupStatus } from "../backup/status.ts";
 import { recordFields } from "../backup/repository/record.ts";
 import type { BackupRecord } from "../backup/types.ts";
 import { BackupError, TimelineConflictError } from "../backup/errors.ts";
@@ -10,83 +17,6 @@ import { PeerRefusedError, PeerUnreachableError } from "../cluster/peer-auth/pee
 import { resolveNodeApiUrl } from "../cluster/peer-auth/peer-tls.ts";
 import { ApiProblem, problemResponses, type ProblemCode, problemCodes } from "../http/problem.ts";
 import { type AppDeps, getCluster } from "./deps.ts";
-import { timestamp } from "./shared.ts";
-
-const byKind = z.object({ full: z.number().nullable(), delta: z.number().nullable() });
-
-export const backupResponse = z.object({
-  id: z.string(),
-  kind: z.enum(["full", "delta"]),
-  cluster: z.string(),
-  system: z.string(),
-  timeline: z.string().describe("Timeline that the backup belongs to. Every restore starts a new timeline"),
-  parent: z.string().nullable().describe("ID of the preceding backup. Null for a cluster's first backup"),
-  node_id: z.string().describe("Node that created the backup"),
-  version: z.string(),
-  from_revision: z.int().describe("First revision in an incremental backup, or the snapshot revision of a full backup"),
-  to_revision: z.int(),
-  from_time: timestamp,
-  to_time: timestamp.describe("Latest point in time that this backup can restore"),
-  items: z.int().describe("Number of keys in a full backup, or of changed revisions or keys in an incremental backup"),
-  digest: z.string().describe("SHA-256 of the state (full backup) or of the content (incremental backup)"),
-  size_bytes: z.int().describe("Size in the backup storage"),
-  stored_digest: z.string().describe("SHA-256 of the stored bytes"),
-  took_ms: z.number(),
-});
-
-const latestResponse = z.object({
-  last_success: timestamp.nullable().describe("Start time of the latest full backup. Null if there is none"),
-  last_full: z.string().nullable().describe("ID of the latest full backup"),
-  last_verified: timestamp
-    .nullable()
-    .describe("Time of the latest verification by a test restore. Null if there is none"),
-  verified: z.string().nullable().describe("ID of the latest verified backup"),
-  covered_until: timestamp
-    .nullable()
-    .describe("All changes up to this time are backed up. Null before the first backup"),
-  place: z.string().nullable(),
-  size_bytes: byKind,
-  took_ms: byKind,
-  stored: byKind,
-  drill: drillResult.nullable().describe("The latest restore drill. Null if there is none"),
-});
-
-const copyResponse = z.object({
-  name: z.string(),
-  place: z.string().nullable().describe("A directory or s3://bucket/prefix. Null before the first attempt to copy"),
-  covered_until: timestamp
-    .nullable()
-    .describe("The copy has all changes up to this time. Null before its first backup"),
-  failure: z.string().nullable().describe("Why the latest attempt to update the copy failed. Null if it succeeded"),
-});
-
-const inProgressResponse = backupResponse.pick({ id: true, kind: true }).extend({
-  since: timestamp,
-  files: z.int().describe("Number of the datasets' files that are stored so far"),
-  total_files: z.int(),
-});
-
-export const backupsResponse = z.object({
-  place: z.string().describe("Backup location: a directory or s3://bucket/prefix"),
-  encrypted: z.boolean(),
-  timeline: z.string().describe("The cluster's current timeline"),
-  made_by: z.string().describe("Node that writes the cluster's backups and produced this response"),
-  total: z.int().describe("Number of stored backups, regardless of limit"),
-  backups: z.array(backupResponse).describe("Newest first"),
-  problems: z.array(z.object({ id: z.string(), code: z.string(), reason: z.string() })).describe("Unusable backups"),
-  latest: latestResponse,
-  next_at: timestamp.nullable().describe("Time of the next scheduled full backup"),
-  running: z
-    .object({ since: timestamp, entries: z.int().describe("Number of keys read so far") })
-    .nullable()
-    .describe("The full backup in progress. Null if none is running"),
-  in_progress: z
-    .array(inProgressResponse)
-    .optional()
-    .describe("The full and incremental backups that are being written"),
-  failure: z.string().nullable().describe("Why full backups are failing. Null if they are not"),
-  copies: z.array(copyResponse).optional().describe("The state of each of backup.copies"),
-});
 
 const drillResponse = z.object({ latest: latestResponse });
 
@@ -106,8 +36,6 @@ const createQuery = z.object({ passed_on: forwardedQuery });
 
 /** Timeout for a listing that is forwarded to the node that writes the backups. */
 const listTimeoutMilliseconds = 60_000;
-/** The longest that a timer allows. A backup has no deadline: it fails if its storage makes no progress. */
-export const backupTimeoutMilliseconds = 2 ** 31 - 1;
 
 const tags = ["backups"];
 const path = "/api/v1/backups";

@@ -1,4 +1,5 @@
 /** Membership and leadership changes: `POST /api/v1/cluster/*`, with aliases under `/admin/cluster`. */
+import { memberResponse } from "@quorumkit/schema/internal/node-api/cluster.ts";
 import type { FastifyInstance } from "fastify";
 import { hostAndPortPattern } from "@quorumkit/schema";
 import type { ZodTypeProvider } from "fastify-type-provider-zod";
@@ -7,7 +8,7 @@ import type { Cluster } from "../cluster/cluster.ts";
 import type { Member } from "../cluster/membership/members.ts";
 import { problemResponses } from "../http/problem.ts";
 import { type AppDeps, getCluster } from "./deps.ts";
-import { memberResponse, toMemberResponses, timestamp } from "./shared.ts";
+import { toMemberResponses, timestamp } from "./shared.ts";
 
 const nodeId = z
   .string()

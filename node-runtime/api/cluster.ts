@@ -1,4 +1,10 @@
 /** Cluster and member status: `GET /api/v1/cluster/{status,leader,health,members}`. Served by every node. */
+import {
+  clusterHealthResponse,
+  consensusRole,
+  leaderResponse,
+  membersResponse,
+} from "@quorumkit/schema/internal/node-api/cluster.ts";
 import { toRedundancyReport } from "@quorumkit/schema/internal/redundancy.ts";
 import type { FastifyInstance } from "fastify";
 import type { ZodTypeProvider } from "fastify-type-provider-zod";
@@ -9,14 +15,7 @@ import { computeFaultTolerance } from "../cluster/membership/quorum.ts";
 import { problemResponses } from "../http/problem.ts";
 import { type AppDeps, getCluster } from "./deps.ts";
 import { worstStatus } from "./health-evaluation.ts";
-import {
-  consensusRole,
-  memberResponse,
-  toMemberResponses,
-  quorumResponse,
-  redundancyResponse,
-  timestamp,
-} from "./shared.ts";
+import { toMemberResponses } from "./shared.ts";
 
 const statusResponse = z.object({
   cluster_id: z.string(),
@@ -40,51 +39,6 @@ const statusResponse = z.object({
     redundancy_factor: z.int().describe("Number of copies of the state, which is the number of voters"),
     failures_tolerated: z.int().describe("Number of voters that can fail without loss of quorum"),
   }),
-});
-
-const leaderResponse = z.object({
-  leader: z.string().nullable().describe("Null if the responding node knows of no leader"),
-  term: z.int(),
-  address: z.string().nullable().describe("The leader's API address"),
-  is_self: z.boolean(),
-  answered_by: z
-    .string()
-    .describe(
-      "The responding node. When you compare nodes, a term has at most one leader, and an older term indicates a stale view",
-    ),
-});
-
-const healthResponse = z.object({
-  status: z.enum(["healthy", "degraded", "unhealthy"]),
-  reason: z.string().nullable(),
-  leader: z.string().nullable(),
-  quorum: quorumResponse,
-  members: z.array(
-    z.object({
-      node_id: z.string(),
-      reachable: z.boolean(),
-      healthy: z.boolean(),
-      voter: z.boolean(),
-      round_trip_ms: z.number().nullable(),
-      complaints: z.array(z.string()).describe("Errors that etcd reports, such as alarms or a missing leader"),
-      error: z.string().nullable(),
-      redundancy: redundancyResponse,
-    }),
-  ),
-  checked_at: timestamp,
-});
-
-const membersResponse = z.object({
-  cluster_id: z.string(),
-  leader: z.string().nullable(),
-  term: z.int(),
-  quorum: quorumResponse,
-  members: z.array(
-    memberResponse.extend({
-      lagging: z.boolean().describe("True if it is far behind the leader's log"),
-      redundancy: redundancyResponse,
-    }),
-  ),
 });
 
 const tags = ["cluster"];
@@ -150,7 +104,7 @@ export function clusterRoutes(parent: FastifyInstance, deps: AppDeps): void {
       schema: {
         tags,
         summary: "Check the health of all members",
-        response: { 200: healthResponse, ...problemResponses(503) },
+        response: { 200: clusterHealthResponse, ...problemResponses(503) },
       },
     },
     async () => {

@@ -1,4 +1,5 @@
 /** Routes that show the node's config without secrets, reload it, and reset a section to its defaults. */
+import { reloadResponse, configResponse } from "@quorumkit/schema/internal/node-api/node.ts";
 import { nodeConfigSchema, toWire, withoutSecrets } from "@quorumkit/schema";
 import type { FastifyInstance } from "fastify";
 import type { ZodTypeProvider } from "fastify-type-provider-zod";
@@ -9,28 +10,6 @@ import { ConfigError } from "../config/problems.ts";
 import { resetComponent } from "../config/reset.ts";
 import { ApiProblem, problemResponses } from "../http/problem.ts";
 import type { AppDeps } from "./deps.ts";
-import { timestamp } from "./shared.ts";
-
-const change = z.object({ path: z.string(), apply: z.string(), before: z.string(), after: z.string() });
-const files = z.union([z.string(), z.array(z.string())]);
-const reloadResponse = z.object({
-  outcome: z.enum(["applied", "unchanged"]),
-  changes: z.array(change),
-  generation: z.int(),
-  checksum: z.string(),
-  file: files.describe("The config file that was read, or an ordered list if there are several"),
-});
-const configResponse = z.object({
-  config: z
-    .record(z.string(), z.unknown())
-    .describe("The effective config. Secrets appear as (hidden), and the `security` section requires cluster:admin"),
-  checksum: z.string(),
-  generation: z.int(),
-  file: files.nullable(),
-  last_reload: z
-    .object({ ok: z.boolean(), at: timestamp, error: z.string().optional().describe("Why the reload was rejected") })
-    .nullable(),
-});
 
 const tags = ["config"];
 

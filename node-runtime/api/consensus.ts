@@ -1,4 +1,5 @@
 /** Routes for the progress of each member: consensus state, replication lag and joins in progress. */
+import { consensusResponse, consensusRole, replicationResponse } from "@quorumkit/schema/internal/node-api/cluster.ts";
 import { hasAllCopies } from "@quorumkit/schema/internal/redundancy.ts";
 import type { FastifyInstance } from "fastify";
 import type { ZodTypeProvider } from "fastify-type-provider-zod";
@@ -9,50 +10,6 @@ import { type Member, getMemberName, formatEtcdId } from "../cluster/membership/
 import type { MemberReport, MemberStatusPoll } from "../cluster/membership/member-status-poll.ts";
 import { problemResponses } from "../http/problem.ts";
 import { type AppDeps, getCluster } from "./deps.ts";
-import { consensusRole, quorumResponse } from "./shared.ts";
-
-const consensusResponse = z.object({
-  engine: z.enum(["embedded", "etcd"]),
-  node_id: z.string(),
-  role: z.enum(["leader", "follower", "candidate", "learner", "gateway"]),
-  leader: z.string().nullable(),
-  term: z.int(),
-  raft_index: z.int().nullable(),
-  applied_index: z.int().nullable(),
-  quorum: quorumResponse,
-  members: z.array(
-    z.object({
-      node_id: z.string(),
-      member_id: z.string(),
-      role: consensusRole,
-      leader_seen: z.string().nullable().describe("The leader as seen by this member"),
-      term: z.int().nullable(),
-      raft_index: z.int().nullable(),
-      applied_index: z.int().nullable(),
-      version: z.string().nullable().describe("etcd version"),
-      complaints: z.array(z.string()),
-      error: z.string().nullable(),
-    }),
-  ),
-});
-
-const replicationResponse = z.object({
-  leader: z.string().nullable(),
-  term: z.int(),
-  in_sync: z.boolean().describe("True if every member has caught up with the leader, apart from entries in flight"),
-  members: z.array(
-    z.object({
-      node_id: z.string(),
-      role: consensusRole,
-      state: z.enum(["in-sync", "catching-up", "unreachable", "joining"]),
-      raft_index: z.int().nullable(),
-      applied_index: z.int().nullable(),
-      lag_entries: z.int().nullable().describe("Number of log entries that the member lags behind"),
-      revision: z.int().nullable(),
-      size_bytes: z.int().nullable(),
-    }),
-  ),
-});
 
 const migrationResponse = z.object({
   state: z.enum(["idle", "running"]),

@@ -1,47 +1,14 @@
 /** Detailed health for operators and monitoring: all checks, the database, its log and resource usage. */
 import { statfs } from "node:fs/promises";
 import { availableParallelism, freemem, loadavg, totalmem } from "node:os";
+import { dbResponse, detailedResponse, resourcesResponse } from "@quorumkit/schema/internal/node-api/node.ts";
 import type { FastifyInstance } from "fastify";
 import type { ZodTypeProvider } from "fastify-type-provider-zod";
 import { z } from "zod";
 import { problemResponses } from "../http/problem.ts";
 import { type AppDeps, getCluster } from "./deps.ts";
 import { runAllChecks, evaluateLiveness, worstStatus } from "./health-evaluation.ts";
-import { healthResponse } from "./probes.ts";
-import { getWorkloadActivity, timestamp, uptimeSeconds } from "./shared.ts";
-
-const detailedResponse = healthResponse.extend({
-  system: z.string(),
-  version: z.string(),
-  phase: z.string(),
-  checks: z.array(
-    z.object({
-      name: z.string(),
-      status: z.enum(["healthy", "degraded", "unhealthy"]),
-      reason: z.string().optional(),
-      details: z.record(z.string(), z.unknown()).optional(),
-    }),
-  ),
-  activity: z.record(z.string(), z.unknown()),
-});
-
-const dbResponse = z.object({
-  status: z.enum(["healthy", "unhealthy"]),
-  engine: z.string(),
-  revision: z.int(),
-  compact_revision: z.int(),
-  keys: z.int(),
-  size_bytes: z.int().nullable(),
-  wal_bytes: z.int().nullable(),
-  last_error: z.object({ code: z.string(), message: z.string(), at: timestamp }).nullable(),
-  commit_latency: z.object({
-    count: z.int(),
-    mean_ms: z.number(),
-    p50_ms: z.number(),
-    p99_ms: z.number(),
-    maximum_ms: z.number(),
-  }),
-});
+import { getWorkloadActivity, uptimeSeconds } from "./shared.ts";
 
 const logResponse = z.object({
   status: z.enum(["healthy", "unhealthy"]),
@@ -50,20 +17,6 @@ const logResponse = z.object({
   entries: z.int(),
   term: z.int(),
   size_bytes: z.int().nullable(),
-});
-
-const resourcesResponse = z.object({
-  cpu: z.object({ cores: z.int(), load_1m: z.number(), user_seconds: z.number(), system_seconds: z.number() }),
-  memory: z.object({
-    rss_bytes: z.int(),
-    heap_used_bytes: z.int(),
-    heap_total_bytes: z.int(),
-    machine_total_bytes: z.int(),
-    machine_free_bytes: z.int(),
-  }),
-  disk: z.object({ path: z.string(), total_bytes: z.int(), free_bytes: z.int() }).nullable(),
-  event_loop: z.object({ mean_delay_ms: z.number(), maximum_delay_ms: z.number() }),
-  requests_in_flight: z.int(),
 });
 
 const tags = ["health"];

@@ -1,33 +1,10 @@
 /** `/api/v1/load`: the node's load over the last few minutes. */
+import { loadResponse } from "@quorumkit/schema/internal/node-api/node.ts";
 import type { FastifyInstance } from "fastify";
 import type { ZodTypeProvider } from "fastify-type-provider-zod";
 import { z } from "zod";
 import { problemResponses } from "../http/problem.ts";
 import { intervalSeconds, type LoadSample, type LoadSampler, windowSeconds } from "../load/sampler.ts";
-
-const series = z.array(z.number());
-const nullableSeries = z.array(z.number().nullable());
-
-const loadResponse = z.object({
-  interval_seconds: z.number().describe("Time between samples"),
-  window_seconds: z.number().describe("Maximum age of a sample"),
-  times: z.array(z.iso.datetime()).describe("End time of each sample, oldest first"),
-  requests_per_second: series.describe("Responses per second, including those to the status page"),
-  error_share: nullableSeries.describe(
-    "Fraction of responses with a 5xx status, from 0 to 1. Null if there were no responses",
-  ),
-  latency_p50_ms: nullableSeries.describe("Median request latency, excluding streams and long polls"),
-  latency_p95_ms: nullableSeries.describe("95th percentile of request latency"),
-  commits_per_second: nullableSeries.describe("Durable store commits per second. Null while the store is not open"),
-  cpu_share: series.describe("CPU usage of the process. 1 means one full core"),
-  rss_bytes: series.describe("Resident memory of the process"),
-  event_loop_mean_delay_ms: series,
-  event_loop_maximum_delay_ms: series,
-  tasks: z
-    .record(z.string(), nullableSeries)
-    .nullable()
-    .describe("Tasks by state at the end of each sample. Null if the workload has no tasks"),
-});
 
 /** Also responds while the node starts or drains, which is when operators need it. */
 export function loadRoutes(parent: FastifyInstance, { load }: { load: Pick<LoadSampler, "samples"> }): void {

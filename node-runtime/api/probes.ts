@@ -1,68 +1,23 @@
 /** Startup, readiness and liveness probes for orchestrators and load balancers. They respond in every phase. */
+import { readyResponse, healthResponse } from "@quorumkit/schema/internal/node-api/node.ts";
 import { describeBacklog, hasAllCopies, toRedundancyReport } from "@quorumkit/schema/internal/redundancy.ts";
 import { engineOfNode } from "@quorumkit/schema";
 import type { FastifyInstance } from "fastify";
 import type { ZodTypeProvider } from "fastify-type-provider-zod";
 import { z } from "zod";
 import { isLastResort } from "../cluster/membership/member-views.ts";
+import { readProgress } from "../common/progress.ts";
 import { type AppDeps, getCluster, getRedundancy } from "./deps.ts";
 import { evaluateReadiness, evaluateLiveness } from "./health-evaluation.ts";
-import { redundancyResponse, timestamp, uptimeSeconds } from "./shared.ts";
-import { readProgress } from "../common/progress.ts";
+import { uptimeSeconds } from "./shared.ts";
 
 const startupResponse = z.object({ started: z.boolean(), phase: z.string(), reasons: z.array(z.string()) });
-
-const readyResponse = z.object({
-  ready: z.boolean(),
-  node_id: z.string(),
-  system: z.string(),
-  engine: z.enum(["embedded", "etcd"]).describe("The store type. A node with the embedded store has no other members"),
-  reasons: z.array(z.string()).describe("Why the node is not ready, or the limitations of a ready node"),
-  waiting_for_members: z
-    .boolean()
-    .describe("True if the node is healthy and will finish starting as soon as other members are available"),
-  progress: z
-    .record(z.string(), z.number())
-    .optional()
-    .describe(
-      "Only during startup: the work done so far in a restore, a migration or an index rebuild. The names may change",
-    ),
-  handing_over: z
-    .array(z.string())
-    .describe(
-      "Credential rotations in progress, and what each is waiting for. The old credentials are accepted until they finish",
-    ),
-  redundancy: redundancyResponse,
-  backup_password_id: z
-    .string()
-    .optional()
-    .describe("An opaque ID that changes when the node loads a new backup password. May be absent"),
-  leader: z.string().nullable().describe("The leader as seen by this node. Null if it knows of no leader"),
-  term: z.int().describe("The leader's term. 0 until the node has joined its cluster"),
-  config: z.object({
-    checksum: z.string().describe("SHA-256 of the whole config"),
-    generation: z.int().describe("Starts at 1 and increases with each reload that changes the config"),
-    last_reload: z
-      .object({ ok: z.boolean(), at: timestamp })
-      .nullable()
-      .describe("If the reload was rejected, the reason is in the log and in /api/v1/config"),
-  }),
-  started_at: timestamp,
-  version: z.string(),
-});
 
 const readyQuery = z.object({
   copies: z
     .enum(["all"])
     .optional()
     .describe("Also respond with 503 while this member is missing copies, unless no other member can serve instead"),
-});
-
-export const healthResponse = z.object({
-  status: z.enum(["healthy", "degraded", "unhealthy"]),
-  node_id: z.string(),
-  uptime_seconds: z.number(),
-  reasons: z.array(z.string()),
 });
 
 const config = { always: true, access: "public" } as const;

@@ -1,5 +1,6 @@
 /** `/api/v1/regions`: DNS health checks, requests between regions, and switchover, failover and drill. */
 import { Readable } from "node:stream";
+import { overviewSchema, positionSchema, regionStatusSchema } from "@quorumkit/schema/internal/node-api/regions.ts";
 import { regionChecks } from "@quorumkit/schema";
 import type { FastifyInstance, FastifyReply } from "fastify";
 import type { ZodTypeProvider } from "fastify-type-provider-zod";
@@ -12,11 +13,8 @@ import {
   digestSchema,
   type StreamLine,
   type Outcome,
-  overviewSchema,
-  positionSchema,
   regionsPath,
   unreplicatedWritesSchema,
-  regionStatusSchema,
 } from "../regions/schemas.ts";
 import type { Regions } from "../regions/index.ts";
 import {

@@ -2,6 +2,7 @@
  * Diagnosis of diverged members and a lost quorum. These routes only compare and advise: the repair needs access to the
  * hosts, and the responses list the commands to run.
  */
+import { checksumResponse, integrityResponse, quorumResponse } from "@quorumkit/schema/internal/node-api/cluster.ts";
 import type { FastifyInstance } from "fastify";
 import type { ZodTypeProvider } from "fastify-type-provider-zod";
 import { z } from "zod";
@@ -12,35 +13,6 @@ import type { MemberStatusPoll } from "../cluster/membership/member-status-poll.
 import { ApiProblem, problemResponses } from "../http/problem.ts";
 import type { Checksum } from "../store/store.ts";
 import { type AppDeps, getCluster } from "./deps.ts";
-import { quorumResponse, timestamp } from "./shared.ts";
-
-const checksumResponse = z.object({
-  checksum: z
-    .string()
-    .describe("etcd's HashKV, or a digest of all live keys. Members with the same state have the same checksum"),
-  revision: z.int().describe("Revision at which the checksum was computed"),
-  node_id: z.string(),
-  engine: z.string().describe("The store type. Only checksums of the same type are comparable"),
-});
-
-const integrityResponse = z.object({
-  status: z.enum(["consistent", "divergent", "unknown"]),
-  reason: z.string().nullable(),
-  checked_at: timestamp,
-  revision: z.int().nullable().describe("Revision at which the members were compared"),
-  differing: z.array(z.string()).describe("Nodes whose state differs from the majority"),
-  members: z.array(
-    z.object({
-      node_id: z.string(),
-      state: z
-        .enum(["equal", "different", "incomparable", "unreachable", "learner", "not-started"])
-        .describe("incomparable: the member retains a different history; learner: etcd learners do not report a hash"),
-      hash: z.string().nullable().describe("etcd's HashKV, hexadecimal"),
-      compact_revision: z.int().nullable(),
-      error: z.string().nullable(),
-    }),
-  ),
-});
 
 const repairResponse = z.object({
   state: z

@@ -1,7 +1,6 @@
 /** Schemas and helpers that several route files share. */
-import { redundancyReport } from "@quorumkit/schema/internal/redundancy.ts";
+import type { memberResponse } from "@quorumkit/schema/internal/node-api/cluster.ts";
 import { z } from "zod";
-import { nodeStatus } from "../cluster/presence/node-table.ts";
 import type { Cluster } from "../cluster/cluster.ts";
 import { type Member, formatEtcdId } from "../cluster/membership/members.ts";
 import type { AppDeps } from "./deps.ts";
@@ -16,31 +15,6 @@ export const wholeNumber = (min: number, max: number) =>
     .meta({ type: "integer", minimum: min, maximum: max, pattern: undefined });
 
 export const timestamp = z.iso.datetime();
-
-export const consensusRole = z.enum(["leader", "follower", "learner", "gateway", "none"]);
-
-export const quorumResponse = z.object({
-  ok: z.boolean().describe("True if the healthy voters form a quorum"),
-  voters: z.int(),
-  healthy: z.int(),
-  needed: z.int(),
-  spare: z.int().describe("Number of additional voters that can fail without loss of quorum"),
-});
-
-export const redundancyResponse = redundancyReport
-  .optional()
-  .describe("The member's share of the data outside the Raft log. Absent if the system has no such data");
-
-export const memberResponse = z.object({
-  node_id: z.string().nullable().describe("Null for a member that has not started"),
-  member_id: z.string().describe("Member ID as shown by etcdctl"),
-  status: nodeStatus,
-  role: consensusRole,
-  voter: z.boolean(),
-  stopping: z.boolean().describe("True if the node has announced that it is about to stop (announce-stop)"),
-  peer_urls: z.array(z.string()),
-  client_urls: z.array(z.string()),
-});
 
 export function toMemberResponses(cluster: Cluster, members: readonly Member[]): z.input<typeof memberResponse>[] {
   const byMember = new Map(cluster.nodes().map((entry) => [entry.member?.id, entry]));

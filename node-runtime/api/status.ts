@@ -1,73 +1,15 @@
 /** Node status, node list and version: `/api/status`, `/api/v1/nodes`, `/api/v1/version`. */
+import { statusResponse, versionResponse } from "@quorumkit/schema/internal/node-api/node.ts";
+import { consensusRole, nodesResponse } from "@quorumkit/schema/internal/node-api/cluster.ts";
 import type { FastifyInstance } from "fastify";
 import type { ZodTypeProvider } from "fastify-type-provider-zod";
 import { z } from "zod";
-import { nodeStatus } from "../cluster/presence/node-table.ts";
 import { formatEtcdId } from "../cluster/membership/members.ts";
 import type { NodeEntry } from "../cluster/presence/node-table.ts";
 import { problemResponses } from "../http/problem.ts";
 import { type AppDeps, getCluster } from "./deps.ts";
 import { evaluateReadiness } from "./health-evaluation.ts";
-import { getWorkloadActivity, consensusRole, timestamp, uptimeSeconds } from "./shared.ts";
-
-const statusResponse = z.object({
-  node_id: z.string(),
-  name: z.string(),
-  system: z.string(),
-  cluster: z.string(),
-  version: z.string(),
-  phase: z.string(),
-  ready: z.boolean(),
-  role: z
-    .enum(["leader", "follower", "candidate", "learner", "gateway"])
-    .describe("candidate: knows of no leader; learner: replicates without a vote; gateway: does not take part in Raft"),
-  current_leader: z.string().nullable(),
-  term: z.int().describe("Raft term. On a single node, the number of starts with this data directory"),
-  commit_index: z.int().describe("Raft commit index. On a single node, the store revision"),
-  last_applied: z.int(),
-  revision: z.int().describe("Store revision"),
-  engine: z.string(),
-  members: z
-    .array(
-      z.object({
-        node_id: z.string(),
-        role: z.string().describe("member or gateway"),
-        self: z.boolean(),
-        consensus_role: consensusRole,
-        status: z.string(),
-      }),
-    )
-    .describe("All nodes, this one first"),
-  started_at: timestamp,
-  uptime_seconds: z.number(),
-  activity: z.record(z.string(), z.unknown()),
-});
-
-const nodesResponse = z.object({
-  nodes: z.array(
-    z.object({
-      node_id: z.string(),
-      name: z.string(),
-      role: z.string(),
-      leader: z.boolean(),
-      self: z.boolean(),
-      address: z.string(),
-      region: z.string().nullable(),
-      zone: z.string().nullable(),
-      rack: z.string().nullable(),
-      labels: z.record(z.string(), z.string()),
-      version: z.string(),
-      peer_id: z.string().nullable().describe("libp2p peer ID. Null if libp2p is disabled or the node is down"),
-      p2p_addresses: z.array(z.string()),
-      status: nodeStatus,
-      consensus_role: consensusRole,
-      member_id: z.string().nullable().describe("Member ID as shown by etcdctl. Null if the node is not a member"),
-      started_at: timestamp.nullable(),
-    }),
-  ),
-});
-
-const versionResponse = z.object({ version: z.string(), node: z.string(), sqlite: z.string() });
+import { getWorkloadActivity, uptimeSeconds } from "./shared.ts";
 
 const tags = ["status"];
 

@@ -1,4 +1,5 @@
 /** The cluster's backup status: a single record in the store, written by the nodes that create and verify backups. */
+import { drillResult } from "@quorumkit/schema/internal/node-api/backups.ts";
 import type { Logger } from "pino";
 import { z } from "zod";
 import { parseJson } from "@quorumkit/schema/internal/kit/json.ts";
@@ -7,20 +8,6 @@ import type { Entry, Store } from "../store/store.ts";
 import type { Coverage } from "./writer/delta-recorder.ts";
 import { isInFuture } from "./repository/timelines.ts";
 import type { BackupKind, BackupRecord } from "./types.ts";
-
-/** The result of a restore drill. The CLI output, the store and the API all use this JSON format. */
-export const drillResult = z.object({
-  at: z.iso.datetime().describe("When the drill started"),
-  succeeded: z.boolean().describe("Whether the restored state matched the backup"),
-  backup: z.string().nullable().describe("The ID of the full backup; null if none was found"),
-  rpo_seconds: z.number().min(0).nullable().describe("The age of the restored state when the drill started (RPO)"),
-  rto_seconds: z
-    .number()
-    .min(0)
-    .nullable()
-    .describe("The time from the start of the drill until the restored node was ready (RTO)"),
-  reason: z.string().nullable().describe("Why the drill failed; null if it passed"),
-});
 
 export type DrillResult = z.output<typeof drillResult>;
 

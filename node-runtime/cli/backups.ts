@@ -1,9 +1,13 @@
 /** `backups` and `backup-data`: ask the running node to list the backups or to take a full backup. */
 import { setTimeout as delay } from "node:timers/promises";
+import {
+  backupResponse,
+  backupsResponse,
+  backupTimeoutMilliseconds,
+} from "@quorumkit/schema/internal/node-api/backups.ts";
 import type { NodeConfig } from "@quorumkit/schema";
 import type { z } from "zod";
 import { formatSize } from "../common/format-size.ts";
-import { backupResponse, backupsResponse, backupTimeoutMilliseconds } from "../api/backups.ts";
 import { isInFuture } from "../backup/repository/timelines.ts";
 import { Loop } from "../common/loop.ts";
 import { loadNodeConfig, readFromNode } from "../cluster/local-node-client.ts";

@@ -1,5 +1,6 @@
 /** `regions …`: needs only the URL of one reachable region and the admin token, not Pulumi or cloud access. */
 import { readFile } from "node:fs/promises";
+import { overviewSchema } from "@quorumkit/schema/internal/node-api/regions.ts";
 import { z } from "zod";
 import { parseJson } from "@quorumkit/schema/internal/kit/json.ts";
 import { clockLeewayMilliseconds } from "../cluster/peer-auth/signer.ts";
@@ -8,7 +9,6 @@ import {
   comparePositions,
   type Outcome,
   type Overview,
-  overviewSchema,
   regionsPath,
   unreplicatedWritesSchema,
 } from "../regions/schemas.ts";

@@ -2,10 +2,11 @@
  * Finds where this region's history diverged from the primary's, to distinguish unreplicated writes from the primary's newer
  * ones.
  */
+import { positionSchema } from "@quorumkit/schema/internal/node-api/regions.ts";
 import { RevisionCompactedError } from "../store/errors.ts";
 import type { Store, WatchEvent } from "../store/store.ts";
 import { isReplicated } from "./replicated-keys.ts";
-import { type Position, positionSchema, sameSource } from "./schemas.ts";
+import { type Position, sameSource } from "./schemas.ts";
 import { type VersionedState, stateKey } from "./state.ts";
 
 /** Revisions are those of this region's own store. Changes between the two bounds may or may not have been replicated. */

@@ -1,4 +1,5 @@
 /** Client for the APIs of the other regions. */
+import { regionStatusSchema } from "@quorumkit/schema/internal/node-api/regions.ts";
 import type { z } from "zod";
 import { CallError, type RegionHttpClient } from "./http-client.ts";
 import {
@@ -10,7 +11,6 @@ import {
   progressSchema,
   regionsPath,
   type RegionStatus,
-  regionStatusSchema,
 } from "./schemas.ts";
 import type { RegionSettings } from "./settings.ts";
 

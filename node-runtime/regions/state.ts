@@ -1,8 +1,9 @@
 /** A region's state, kept in its own store. This key's revision fences every client write and every replicated write. */
 import { randomBytes } from "node:crypto";
+import { positionSchema } from "@quorumkit/schema/internal/node-api/regions.ts";
 import { z } from "zod";
 import type { Compare, Operation, Store } from "../store/store.ts";
-import { type Position, positionSchema } from "./schemas.ts";
+import type { Position } from "./schemas.ts";
 
 export const stateKey = "regions/state";
 /** The primary writes the time here every second, so that lag can be measured even without other writes. */

@@ -2,9 +2,10 @@
  * Keys that are stored by a quorum of three witnesses. Witnesses are ordinary nodes, and this client uses their key-value
  * API.
  */
+import { drillSchema } from "@quorumkit/schema/internal/node-api/regions.ts";
 import { z } from "zod";
 import { CallError, type RegionHttpClient } from "./http-client.ts";
-import { type Drill, drillSchema, type PrimaryRecord, primaryRecordSchema } from "./schemas.ts";
+import { type Drill, type PrimaryRecord, primaryRecordSchema } from "./schemas.ts";
 
 /** A value and its key's revision; null and 0 if the key does not exist. */
 export interface Witnessed<Value> {

@@ -5,10 +5,10 @@ import { once } from "node:events";
 import { readdir, readFile, writeFile } from "node:fs/promises";
 import { join } from "node:path";
 import { test, type TestContext } from "node:test";
+import { drillResult } from "@quorumkit/schema/internal/node-api/backups.ts";
 import pino from "pino";
 import { encodedChanges } from "../../node-runtime/backup/repository/testing/fixtures.ts";
 import { availableMemory, requireMemory } from "../../node-runtime/backup/restore/drill.ts";
-import { drillResult } from "../../node-runtime/backup/status.ts";
 import { runScheduledDrill } from "../../node-runtime/backup/restore/scheduled-drill.ts";
 import { throwawayConfig } from "../../node-runtime/backup/restore/throwaway-node.ts";
 import { startTestNode, testConfig } from "../../node-runtime/node/testing/in-process-node.ts";
@@ -20,6 +20,8 @@ import {
   type NodeSetup,
   nodeEnvironment,
 } from "../support/running-cluster.ts";
+import { folderFor } from "../support/temporary.ts";
+import { until } from "../support/until.ts";
 import {
   backUpMap,
   createBackupFolder,
@@ -28,8 +30,6 @@ import {
   mountSmallDisk,
   type BackupFolder,
 } from "./restore-support.ts";
-import { folderFor } from "../support/temporary.ts";
-import { until } from "../support/until.ts";
 
 const keys = 500;
 

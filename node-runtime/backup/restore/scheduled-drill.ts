@@ -1,10 +1,11 @@
 /** Runs a scheduled drill in a separate process, so that its memory and CPU use are isolated from the node. */
 import { spawn } from "node:child_process";
+import { drillResult } from "@quorumkit/schema/internal/node-api/backups.ts";
 import type { Logger } from "pino";
 import { z } from "zod";
 import { parseJson } from "@quorumkit/schema/internal/kit/json.ts";
 import { failureReason } from "../../common/failure-reason.ts";
-import { drillResult, type DrillResult } from "../status.ts";
+import type { DrillResult } from "../status.ts";
 import { nodeCommand } from "./throwaway-node.ts";
 
 /** Grace period after SIGTERM, in which the drill stops its node and removes its directory. */

@@ -1,5 +1,6 @@
 /** Combines members, presence records and admissions into a list of all nodes with their status. Pure. */
-import { z } from "zod";
+import type { nodeStatus } from "@quorumkit/schema/internal/node-api/cluster.ts";
+import type { z } from "zod";
 import { parseRedundancy, type Redundancy, unknownRedundancy } from "@quorumkit/schema/internal/redundancy.ts";
 import type { Member } from "../membership/members.ts";
 import type { MirrorChange } from "../prefix-mirror.ts";
@@ -10,11 +11,6 @@ import type { AdmissionRecord, PresenceRecord } from "./records.ts";
  * `joining`: admitted or added, but not started. `learner`: replicating, and promoted once it has caught up. `removed`: up,
  * but no longer a member.
  */
-export const nodeStatus = z
-  .enum(["ready", "not-ready", "unreachable", "joining", "learner", "removed"])
-  .describe(
-    "joining: added but not started; learner: catching up without a vote; removed: running but no longer a member",
-  );
 
 type NodeStatus = z.output<typeof nodeStatus>;
 
