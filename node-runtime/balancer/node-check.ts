@@ -1,9 +1,9 @@
 /** Checks whether a node is ready and which leader it follows. */
 import { lookup } from "node:dns/promises";
-import { Agent as HttpAgent, request as httpRequest, type RequestOptions } from "node:http";
-import { Agent as HttpsAgent, request as httpsRequest } from "node:https";
-import { z } from "zod";
-import { parseJson } from "@quorumkit/schema/internal/kit/json.ts";
+import { leaderResponse } from "@quorumkit/schema/internal/node-api/cluster.ts";
+import { readyResponse } from "@quorumkit/schema/internal/node-api/node.ts";
+import { ConnectionPool, type JsonResponse, requestJson } from "@quorumkit/schema/internal/node-api/transport.ts";
+import { formatUrl } from "../etcd/plan.ts";
 import { withTimeout } from "../common/phases.ts";
 import { describeError } from "../config/file.ts";
 import type { BalancedNode } from "./config.ts";
@@ -54,41 +54,28 @@ const maxResponseBytes = 64 * 1024;
 /** Nothing listens at the address, or the name does not exist, so waiting will not help. */
 const definitiveErrors: ReadonlySet<unknown> = new Set(["ECONNREFUSED", "ENOTFOUND"]);
 
-const leadership = { leader: z.string().nullable(), term: z.int() };
 /** A node may include its leader in the readiness response, which needs no credential and saves a request. */
-const readyResponse = z.object({
-  ready: z.boolean(),
-  node_id: z.string(),
-  reasons: z.array(z.string()),
-  ...z.object(leadership).partial().shape,
-});
-const leaderResponse = z.object(leadership);
+const readiness = readyResponse
+  .pick({ ready: true, node_id: true, reasons: true, leader: true, term: true })
+  .partial({ leader: true, term: true });
+const leadership = leaderResponse.pick({ leader: true, term: true });
 
 export interface NodeTls {
   /** The CA certificate (PEM) and the name in the node certificates. Without it, any certificate is accepted. */
   authority?: { certificate: string; name: string };
 }
 
-interface JsonResponse {
-  status: number;
-  body: unknown;
-}
-
 /** Checks nodes over keep-alive connections. */
 export class NodeChecker {
   readonly #timeout: number;
   readonly #addresses = new AddressCache();
-  readonly #http = new HttpAgent({ keepAlive: true });
-  readonly #https: HttpsAgent;
-  #isClosed = false;
+  readonly #pool: ConnectionPool;
 
   /** @param timeout for all requests of one check together, in ms */
   constructor(timeout: number, { authority: ca }: NodeTls) {
     this.#timeout = timeout;
-    this.#https = new HttpsAgent({
-      keepAlive: true,
-      ...(ca === undefined ? { rejectUnauthorized: false } : { ca: ca.certificate, servername: ca.name }),
-    });
+    const tls = ca === undefined ? { rejectUnauthorized: false } : { ca: ca.certificate, servername: ca.name };
+    this.#pool = new ConnectionPool(tls);
   }
 
   /** Never rejects. */
@@ -98,7 +85,7 @@ export class NodeChecker {
       // nginx gets the checked address, because one unresolvable name would make it reject the entire config.
       const address = await withTimeout(this.#addresses.get(node.host), timeout);
       const ready = await this.#getJson(node, address, "/api/v1/ready", signal);
-      const parsed = readyResponse.safeParse(ready.body);
+      const parsed = readiness.safeParse(ready.body);
       if (!parsed.success) return failed(`invalid readiness response: status ${ready.status}`);
       if (parsed.data.node_id !== node.id)
         return failed(`a different node (${parsed.data.node_id}) responds at this address`);
@@ -115,9 +102,7 @@ export class NodeChecker {
   }
 
   close(): void {
-    this.#isClosed = true;
-    this.#http.destroy();
-    this.#https.destroy();
+    this.#pool.close();
   }
 
   /** A node that does not reveal its leader to unauthenticated clients still counts as ready. */
@@ -127,42 +112,16 @@ export class NodeChecker {
     signal: AbortSignal,
   ): Promise<{ leader: string | null | undefined; term: number }> {
     const { status, body } = await this.#getJson(node, address, "/api/v1/cluster/leader", signal);
-    const parsed = leaderResponse.safeParse(body);
+    const parsed = leadership.safeParse(body);
     return status === 200 && parsed.success ? parsed.data : { leader: undefined, term: 0 };
   }
 
   #getJson(node: BalancedNode, address: string, path: string, signal: AbortSignal): Promise<JsonResponse> {
-    const options: RequestOptions = {
-      host: address,
-      port: node.port,
-      path,
-      headers: { host: `${node.host}:${node.port}`, accept: "application/json" },
-      signal,
-    };
-    return new Promise((resolve, reject) => {
-      const request = node.secure
-        ? httpsRequest({ ...options, agent: this.#https })
-        : httpRequest({ ...options, agent: this.#http });
-      request.on("error", (error: NodeJS.ErrnoException) => {
-        // The node had already closed this reused connection, which does not indicate a failure.
-        if (!this.#isClosed && request.reusedSocket && error.code === "ECONNRESET")
-          resolve(this.#getJson(node, address, path, signal));
-        else reject(error);
-      });
-      request.on("response", (response) => {
-        const chunks: Buffer[] = [];
-        let size = 0;
-        response.on("error", reject);
-        response.on("data", (chunk: Buffer) => {
-          size += chunk.length;
-          if (size > maxResponseBytes) response.destroy(new Error("the response is too large"));
-          else chunks.push(chunk);
-        });
-        response.on("end", () => {
-          resolve({ status: response.statusCode ?? 0, body: parseJson(Buffer.concat(chunks).toString()) });
-        });
-      });
-      request.end();
+    const host = `${node.host}:${node.port}`;
+    const request = { path, hostname: address, headers: { host }, signal, maxResponseBytes, retryIfStale: true };
+    return requestJson(formatUrl(node.secure ? "https" : "http", node.host, node.port), {
+      ...request,
+      pool: this.#pool,
     });
   }
 }

@@ -1,17 +1,19 @@
 /** A client for the nodes' HTTP API that classifies the outcome of each request. */
+import { once } from "node:events";
+import type { AgentOptions } from "node:https";
 import { readFile } from "node:fs/promises";
 import { connect } from "node:net";
-import { tlsPortOf, type NodeConfig } from "@quorumkit/schema";
-import { Agent, request } from "../common/undici.ts";
-import { parseJson } from "@quorumkit/schema/internal/kit/json.ts";
+import { computeDigest } from "@quorumkit/schema/internal/node-api/signature.ts";
+import { ConnectionPool, parseProblem, requestJson } from "@quorumkit/schema/internal/node-api/transport.ts";
+import { isMap, tlsPortOf, type NodeConfig } from "@quorumkit/schema";
 import { sharedLookup } from "../common/shared-lookup.ts";
 import { readCredentials, readJoinToken } from "../config/credentials.ts";
-import { getPeerApiUrl, readPeerTls } from "./peer-auth/peer-tls.ts";
-import { computeDigest, PeerSigner } from "./peer-auth/signer.ts";
 import { formatUrl } from "../etcd/plan.ts";
-import { appendPath, describeConnectionError, readLimited } from "../common/http-client-helpers.ts";
+import { describeRequestError } from "../common/http-client-helpers.ts";
 import { planListeners } from "../http/listeners.ts";
 import { getLeafAndRoots } from "../tls/material.ts";
+import { getPeerApiUrl, readPeerTls } from "./peer-auth/peer-tls.ts";
+import { PeerSigner } from "./peer-auth/signer.ts";
 
 export interface NodeTarget {
   /** Undefined if only an address was given. */
@@ -40,27 +42,26 @@ export interface NodeApiRequest {
   readonly timeoutMilliseconds?: number;
 }
 
-/** The expected responses are small. */
-const maxResponseBytes = 8 * 1024 * 1024;
+interface Credentials {
+  readonly adminToken: string | undefined;
+  readonly signer?: PeerSigner | undefined;
+  readonly localTls?: AgentOptions;
+  readonly peerTls?: AgentOptions;
+}
+
 const defaultTimeout = 3_000;
-const connectMilliseconds = 1_500;
+/** Short for peers, to detect unreachable hosts quickly. */
+const connectMilliseconds = { peer: 1_500, self: 10_000 };
 
 export class NodeApiClient {
   readonly targets: readonly NodeTarget[];
-  readonly #agents: { peers: Agent; self: Agent };
-  readonly #signer: PeerSigner | undefined;
-  readonly #adminToken: string | undefined;
+  readonly #pools: { peer: ConnectionPool; self: ConnectionPool };
+  readonly #credentials: Credentials;
 
-  private constructor(
-    targets: readonly NodeTarget[],
-    agents: { peers: Agent; self: Agent },
-    signer?: PeerSigner,
-    adminToken?: string,
-  ) {
+  private constructor(targets: readonly NodeTarget[], credentials: Credentials) {
     this.targets = targets;
-    this.#agents = agents;
-    this.#signer = signer;
-    this.#adminToken = adminToken;
+    this.#pools = { peer: createPool(credentials.peerTls), self: createPool(credentials.localTls) };
+    this.#credentials = credentials;
   }
 
   /**
@@ -73,8 +74,7 @@ export class NodeApiClient {
     const token = adminToken === undefined ? await readJoinToken(cluster) : undefined;
     const signer = token === undefined ? undefined : new PeerSigner({ nodeId: node.id, cluster: cluster.name, token });
     const target = { nodeId: node.id, url: getLocalUrl(config), gateway: node.role === "gateway", self: true };
-    const agent = new Agent({ connect: await readLocalTls(config) });
-    return new NodeApiClient([target], { peers: agent, self: agent }, signer, adminToken);
+    return new NodeApiClient([target], { adminToken, signer, localTls: await readLocalTls(config) });
   }
 
   /**
@@ -83,20 +83,13 @@ export class NodeApiClient {
    */
   static async forCluster(config: NodeConfig): Promise<NodeApiClient> {
     const own = await NodeApiClient.forNode(config);
-    const { ca, cert, key, minVersion } = await readPeerTls(config);
-    const tls = {
-      minVersion,
-      ...(ca === undefined ? {} : { ca: [...ca] }),
-      ...(cert === undefined ? {} : { cert, key }),
-    };
     const peers = config.cluster.peers.map((peer) => ({
       nodeId: peer.id,
       url: getPeerApiUrl(config, peer),
       gateway: peer.role === "gateway",
       self: false,
     }));
-    const agents = { peers: createAgent(tls), self: own.#agents.self };
-    return new NodeApiClient([...own.targets, ...peers], agents, own.#signer, own.#adminToken);
+    return new NodeApiClient([...own.targets, ...peers], { ...own.#credentials, peerTls: await readPeerTls(config) });
   }
 
   /** Creates a client without a config. Each address is `host:port` or a URL. */
@@ -106,8 +99,7 @@ export class NodeApiClient {
       const url = origin + pathname.replace(/\/+$/, "");
       return { nodeId: undefined, url, gateway: false, self: false };
     });
-    const agent = createAgent({});
-    return new NodeApiClient(targets, { peers: agent, self: agent }, undefined, adminToken);
+    return new NodeApiClient(targets, { adminToken });
   }
 
   /**
@@ -123,107 +115,76 @@ export class NodeApiClient {
   /** Never throws. */
   async request(target: Pick<NodeTarget, "url" | "self">, call: NodeApiRequest): Promise<RequestOutcome> {
     const { method = "GET", path, timeoutMilliseconds = defaultTimeout } = call;
-    const text = call.body === undefined ? "" : JSON.stringify(call.body);
-    const begin = performance.now();
+    const text = call.body === undefined ? undefined : JSON.stringify(call.body);
+    const destination = target.self ? "self" : "peer";
+    const startedAt = performance.now();
     const timeout = AbortSignal.timeout(timeoutMilliseconds);
     try {
-      const token = await this.#getToken(call, text);
-      const { statusCode, body } = await request(appendPath(target.url, path), {
+      const { status, body } = await requestJson(target.url, {
         method,
-        dispatcher: target.self ? this.#agents.self : this.#agents.peers,
-        headers: {
-          ...(text === "" ? {} : { "content-type": "application/json" }),
-          ...(token === undefined ? {} : { authorization: `Bearer ${token}` }),
-        },
-        ...(text === "" ? {} : { body: text }),
+        path,
+        body: text,
+        token: await this.#getToken(call, text),
+        pool: this.#pools[destination],
+        connectMilliseconds: connectMilliseconds[destination],
         signal: timeout,
-        // A backup request gets its response only after the backup has finished.
-        headersTimeout: 0,
-        bodyTimeout: 0,
       });
-      const parsed = parseJson(await readLimited(body, maxResponseBytes, () => new Error("the response is too large")));
-      if (typeof parsed !== "object" || parsed === null) {
-        return {
-          kind: "silent",
-          way: "hangs",
-          detail: `the server at this address is not a quorumkit node (HTTP status ${statusCode})`,
-        };
-      }
-      const milliseconds = performance.now() - begin;
-      return { kind: "answer", status: statusCode, body: parsed as Record<string, unknown>, milliseconds };
+      if (isMap(body)) return { kind: "answer", status, body, milliseconds: performance.now() - startedAt };
+      const detail = `the server at this address is not a quorumkit node (HTTP status ${status})`;
+      return { kind: "silent", way: "hangs", detail };
     } catch (error) {
-      return timeout.aborted ? this.#classifyTimeout(target.url, timeoutMilliseconds) : classifyError(error);
+      return timeout.aborted ? classifyTimeout(target.url, timeoutMilliseconds) : classifyError(error);
     }
   }
 
-  /** Distinguishes an unreachable host from a process that accepts connections but hangs. */
-  async #classifyTimeout(url: string, milliseconds: number): Promise<RequestOutcome> {
-    const { hostname, port, protocol } = new URL(url);
-    const reached = await canConnect(
-      hostname.replace(/^\[|\]$/g, ""),
-      Number(port) || (protocol === "https:" ? 443 : 80),
-    );
-    return reached
-      ? {
-          kind: "silent",
-          way: "hangs",
-          detail: `connected, but no response within ${milliseconds / 1000} s`,
-        }
-      : { kind: "silent", way: "no-way", detail: "connection timed out" };
-  }
-
-  async #getToken({ method = "GET", path, peers = false }: NodeApiRequest, text: string): Promise<string | undefined> {
+  async #getToken({ method = "GET", path, peers = false }: NodeApiRequest, text = ""): Promise<string | undefined> {
+    const { adminToken, signer } = this.#credentials;
     // This route is public, and the responder may not be a node.
     if (path === "/api/v1/ready") return undefined;
-    if (this.#adminToken !== undefined) return this.#adminToken;
-    if (!peers || this.#signer === undefined) return undefined;
-    return (await this.#signer.signRequest({ method, path, bodyDigest: computeDigest(text) })).signature;
+    if (adminToken !== undefined || !peers) return adminToken;
+    return (await signer?.signRequest({ method, path, bodyDigest: computeDigest(text) }))?.signature;
   }
 
-  async close(): Promise<void> {
-    await Promise.all([this.#agents.peers.destroy(), this.#agents.self.destroy()]);
+  close(): Promise<void> {
+    this.#pools.peer.close();
+    this.#pools.self.close();
+    return Promise.resolve();
   }
 }
 
-export function getErrorDetail({ status, body }: { status: number; body: Readonly<Record<string, unknown>> }): string {
-  return typeof body["detail"] === "string" ? body["detail"] : `HTTP status ${status}`;
+export function getErrorDetail({ status, body }: { status: number; body: unknown }): string {
+  return parseProblem(body).detail ?? `HTTP status ${status}`;
 }
 
-/** Uses a short connect timeout to detect unreachable hosts quickly. */
-function createAgent(connect: object): Agent {
-  return new Agent({
-    connect: { timeout: connectMilliseconds, lookup: sharedLookup, ...connect },
-    keepAliveTimeout: 10_000,
-  });
+/**
+ * Idle connections are closed before the node closes them, because a reset would be taken for a crash. TCP keepalive starts
+ * late, so that a short partition does not end the wait for a backup.
+ */
+function createPool(tls: AgentOptions | undefined): ConnectionPool {
+  return new ConnectionPool({ ...tls, lookup: sharedLookup, timeout: 10_000, keepAliveMsecs: 60_000 });
 }
 
 function classifyError(error: unknown): RequestOutcome {
   const cause = error instanceof AggregateError ? (error.errors[0] as unknown) : error;
-  const { code, message } = cause as NodeJS.ErrnoException;
-  const detail = describeConnectionError(cause) ?? (message || (code ?? "connection failed"));
-  if (code === "ECONNREFUSED") return { kind: "silent", way: "nothing-listens", detail };
+  const { code } = cause as NodeJS.ErrnoException;
   // A process that is killed mid-response resets the connection, which shows that its host is up.
-  if (code === "ECONNRESET" || code === "UND_ERR_SOCKET") return { kind: "silent", way: "nothing-listens", detail };
-  return { kind: "silent", way: "no-way", detail };
+  const isHostUp = code === "ECONNREFUSED" || code === "ECONNRESET";
+  return { kind: "silent", way: isHostUp ? "nothing-listens" : "no-way", detail: describeRequestError(cause) };
 }
 
-function canConnect(host: string, port: number): Promise<boolean> {
-  return new Promise((resolve) => {
-    const socket = connect({ host, port, timeout: connectMilliseconds, lookup: sharedLookup });
-    const end = (reached: boolean): void => {
-      socket.destroy();
-      resolve(reached);
-    };
-    socket.once("connect", () => {
-      end(true);
-    });
-    socket.once("timeout", () => {
-      end(false);
-    });
-    socket.once("error", () => {
-      end(false);
-    });
-  });
+/** Distinguishes an unreachable host from a process that accepts connections but hangs. */
+async function classifyTimeout(url: string, milliseconds: number): Promise<RequestOutcome> {
+  const { hostname, port, protocol } = new URL(url);
+  const host = hostname.replace(/^\[|\]$/g, "");
+  const socket = connect({ host, port: Number(port) || (protocol === "https:" ? 443 : 80), lookup: sharedLookup });
+  try {
+    await once(socket, "connect", { signal: AbortSignal.timeout(connectMilliseconds.peer) });
+    return { kind: "silent", way: "hangs", detail: `connected, but no response within ${milliseconds / 1000} s` };
+  } catch {
+    return { kind: "silent", way: "no-way", detail: "connection timed out" };
+  } finally {
+    socket.destroy();
+  }
 }
 
 function getLocalUrl(config: NodeConfig): string {
@@ -237,7 +198,7 @@ function getLocalUrl(config: NodeConfig): string {
  * Trusts the node's own certificate, because the config may not name its CA. Also trusts the configured CAs, because the node
  * serves the previous certificate until it has reloaded a renewed one.
  */
-async function readLocalTls({ api, p2p }: NodeConfig): Promise<object> {
+async function readLocalTls({ api, p2p }: NodeConfig): Promise<AgentOptions> {
   if (tlsPortOf(api) === undefined) return {};
   const { certFile, keyFile, caFile, verifyPeer } = api.tls;
   const read = (names: readonly (string | undefined)[]) =>

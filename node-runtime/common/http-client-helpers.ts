@@ -1,4 +1,4 @@
-/** Helpers for calling other services: connection error descriptions, size-limited bodies and lenient JSON parsing. */
+/** Helpers for calling other services: connection error descriptions and size-limited bodies. */
 
 const connectionErrorReasons: Readonly<Record<string, string>> = {
   ECONNREFUSED: "connection refused",
@@ -18,6 +18,12 @@ export function describeConnectionError(error: unknown): string | undefined {
   return code === undefined ? undefined : connectionErrorReasons[code];
 }
 
+/** Like {@link describeConnectionError}, but falls back to the error's own message. */
+export function describeRequestError(error: unknown): string {
+  const { code, message } = error as NodeJS.ErrnoException;
+  return describeConnectionError(error) ?? (message || (code ?? "connection failed"));
+}
+
 /**
  * Reads a body of at most `maximumBytes`.
  * @throws the error created by `tooLarge` if the body is larger
@@ -35,9 +41,4 @@ export async function readLimited(
     parts.push(part);
   }
   return Buffer.concat(parts).toString("utf8");
-}
-
-/** Appends a path to a configured URL. `new URL(path, base)` would drop the URL's own path, and so call a different server. */
-export function appendPath(base: string, path: string): string {
-  return base.replace(/\/+$/, "") + path;
 }

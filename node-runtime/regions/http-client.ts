@@ -1,10 +1,11 @@
 /** HTTP client for witnesses and other regions. Responses are JSON or newline-delimited JSON. */
 import { rootCertificates } from "node:tls";
-import { createAgent, getDefaultNetwork, type NetworkSettings } from "../common/connections.ts";
-import { type Agent, request } from "../common/undici.ts";
+import { appendPath, parseProblem } from "@quorumkit/schema/internal/node-api/transport.ts";
 import type { z } from "zod";
 import { parseJson } from "@quorumkit/schema/internal/kit/json.ts";
-import { appendPath, describeConnectionError } from "../common/http-client-helpers.ts";
+import { createAgent, getDefaultNetwork, type NetworkSettings } from "../common/connections.ts";
+import { type Agent, request } from "../common/undici.ts";
+import { describeConnectionError } from "../common/http-client-helpers.ts";
 import { raceAbort } from "../common/race-abort.ts";
 
 /** `status` is undefined if there was no response. */
@@ -14,7 +15,7 @@ export class CallError extends Error {
   /** The code from the problem document. */
   readonly code: unknown;
 
-  constructor(message: string, response?: { status: number; code: unknown }) {
+  constructor(message: string, response?: { status: number; code?: unknown }) {
     super(message);
     this.status = response?.status;
     this.code = response?.code;
@@ -110,21 +111,15 @@ export class RegionHttpClient {
     // undici checks the signal only once it is connected, and connecting to a partitioned region hangs for seconds.
     const { statusCode: status, body } = await raceAbort(sent, signal);
     if (status === 200) return body;
-    const { code, detail } = (parseJson(await body.text()) ?? {}) as Record<string, unknown>;
-    throw new CallError(`${url}: ${typeof detail === "string" ? detail : `it responded with ${status}`}`, {
-      status,
-      code,
-    });
+    const { code, detail = `it responded with ${status}` } = parseProblem(parseJson(await body.text()));
+    throw new CallError(`${url}: ${detail}`, { status, code });
   }
 }
 
 function parseResponse<Body>({ url, answer: schema }: Call<Body>, text: string): Body {
   const { data, success } = schema.safeParse(parseJson(text));
   if (success) return data;
-  throw new CallError(`${url}: its response is not in the format that this version expects`, {
-    status: 200,
-    code: undefined,
-  });
+  throw new CallError(`${url}: its response is not in the format that this version expects`, { status: 200 });
 }
 
 function toCallError({ url }: { url: string }, error: unknown): CallError {

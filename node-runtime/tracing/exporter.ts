@@ -1,9 +1,10 @@
 /** Sends spans to the collector in the background. If the collector is down or slow, spans are dropped and counted. */
+import { appendPath } from "@quorumkit/schema/internal/node-api/transport.ts";
 import { ExportResultCode, parseKeyPairsIntoRecord } from "@opentelemetry/core";
 import { OTLPTraceExporter } from "@opentelemetry/exporter-trace-otlp-proto";
 import { BatchSpanProcessor, type ReadableSpan, type SpanProcessor } from "@opentelemetry/sdk-trace";
 import type { Logger } from "pino";
-import { appendPath, describeConnectionError } from "../common/http-client-helpers.ts";
+import { describeConnectionError } from "../common/http-client-helpers.ts";
 import { withTimeout } from "../common/phases.ts";
 import { sharedLookup } from "../common/shared-lookup.ts";
 

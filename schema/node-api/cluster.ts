@@ -1,6 +1,6 @@
 /** The responses about the whole cluster that the routes share with their clients. */
 import { z } from "zod";
-import { redundancyReport } from "../redundancy.ts";
+import { parseRedundancy, redundancyReport } from "../redundancy.ts";
 
 export const nodeStatus = z
   .enum(["ready", "not-ready", "unreachable", "joining", "learner", "removed"])
@@ -43,6 +43,21 @@ export const membersResponse = z.object({
       lagging: z.boolean().describe("True if it is far behind the leader's log"),
       redundancy: redundancyResponse,
     }),
+  ),
+});
+
+/** Reads the member list of any release. Earlier ones omit `stopping` and `lagging`, and later ones may add a status. */
+export const memberListSchema = membersResponse.pick({ cluster_id: true, leader: true }).extend({
+  members: z.array(
+    memberResponse
+      .pick({ node_id: true, voter: true })
+      .extend({
+        status: z.string(),
+        stopping: z.boolean().default(false),
+        lagging: z.boolean().default(false),
+        redundancy: z.unknown().optional(),
+      })
+      .transform(({ redundancy, ...member }) => ({ ...member, ...parseRedundancy(redundancy) })),
   ),
 });
 

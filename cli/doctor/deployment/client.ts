@@ -2,12 +2,15 @@
 import type { X509Certificate } from "node:crypto";
 import { lookup, Resolver } from "node:dns/promises";
 import { once } from "node:events";
-import type { RequestOptions } from "node:https";
 import { isIP, type LookupFunction } from "node:net";
 import { connect, type PeerCertificate } from "node:tls";
-import { isLoopback, isMap } from "@quorumkit/schema";
-import { parseJson } from "@quorumkit/schema/internal/kit/json.ts";
-import { send } from "@quorumkit/components/internal/provider/core/requests.ts";
+import {
+  parseProblem,
+  requestJson,
+  type JsonRequest,
+  type JsonResponse,
+} from "@quorumkit/schema/internal/node-api/transport.ts";
+import { isLoopback } from "@quorumkit/schema";
 import type { z } from "zod";
 
 export interface Endpoint {
@@ -20,18 +23,9 @@ export interface Endpoint {
   token?: string | undefined;
 }
 
-interface Request {
-  method?: "PUT" | "DELETE";
-  headers?: Record<string, string>;
-  body?: string;
+interface Request extends Pick<JsonRequest, "method" | "headers" | "body"> {
   /** For routes that query the backup storage or other regions before they respond. */
   slow?: boolean;
-}
-
-export interface ApiResponse {
-  status: number;
-  /** Undefined if the body is not JSON. */
-  body: unknown;
 }
 
 export interface Handshake {
@@ -48,9 +42,9 @@ export class ApiError extends Error {
   /** The code of the problem document. */
   readonly code: unknown;
 
-  constructor({ status, body }: ApiResponse) {
-    const { code, detail } = isMap(body) ? body : {};
-    super(`HTTP ${status}${typeof detail === "string" ? `: ${detail}` : ""}`);
+  constructor({ status, body }: JsonResponse) {
+    const { code, detail } = parseProblem(body);
+    super(`HTTP ${status}${detail === undefined ? "" : `: ${detail}`}`);
     this.status = status;
     this.code = code;
   }
@@ -112,23 +106,17 @@ export class Client {
   }
 
   /** Returns the response, whatever its status. */
-  async request(endpoint: Endpoint, path: string, { method, headers, body, slow }: Request = {}): Promise<ApiResponse> {
-    const { url, token, ca } = endpoint;
-    const options: RequestOptions = {
+  request(endpoint: Endpoint, path: string, { slow, ...request }: Request = {}): Promise<JsonResponse> {
+    return requestJson(endpoint.url, {
+      ...request,
       ...this.#getConnectOptions(endpoint),
       // Explicit, because NODE_TLS_REJECT_UNAUTHORIZED changes the default.
-      rejectUnauthorized: ca !== "unverified",
+      rejectUnauthorized: endpoint.ca !== "unverified",
       agent: false,
-      method: method ?? "GET",
-      headers: {
-        ...headers,
-        ...(token !== undefined && isSafeForToken(endpoint) ? { authorization: `Bearer ${token}` } : {}),
-        ...(body === undefined ? {} : { "content-type": "application/json" }),
-      },
-      signal: AbortSignal.timeout(this.#timeout * (slow === true ? 4 : 1)),
-    };
-    const { status, text } = await send(`${url.replace(/\/+$/, "")}${path}`, options, body);
-    return { status, body: parseJson(text) };
+      path,
+      token: isSafeForToken(endpoint) ? endpoint.token : undefined,
+      timeoutMilliseconds: this.#timeout * (slow === true ? 4 : 1),
+    });
   }
 
   /** @throws ApiError unless the status is 200 */

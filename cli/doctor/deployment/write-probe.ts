@@ -1,11 +1,12 @@
 /** Writes a key, reads it back and deletes it. Every system has the key-value API, and standbys replicate it. */
 import { randomUUID } from "node:crypto";
+import type { JsonResponse } from "@quorumkit/schema/internal/node-api/transport.ts";
 import { isMap } from "@quorumkit/schema";
 import { poll } from "@quorumkit/components/internal/provider/core/requests.ts";
 import { z } from "zod";
 import { docsPath } from "../../docs.ts";
 import type { Finding } from "../checks.ts";
-import { ApiError, type ApiResponse, describeError, type Endpoint } from "./client.ts";
+import { ApiError, describeError, type Endpoint } from "./client.ts";
 import { type CheckContext, formatAge, peeringFix, requestFailed } from "./context.ts";
 
 export const writeCheck = "Write and read";
@@ -52,7 +53,7 @@ export async function checkWrite(writer: Endpoint, context: CheckContext, standb
   return [result, ...cleanup];
 }
 
-function wasRejected({ status, body }: ApiResponse): boolean {
+function wasRejected({ status, body }: JsonResponse): boolean {
   return (status >= 300 && status < 500) || (isMap(body) && body["outcome"] === "not-applied");
 }
 

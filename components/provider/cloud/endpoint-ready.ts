@@ -1,9 +1,10 @@
 /** `quorumkit:cloud:EndpointReady`: a cloud's load balancer has its name minutes before it routes, and DNS follows later. */
+import { send } from "@quorumkit/schema/internal/node-api/transport.ts";
 import { formatDuration } from "@quorumkit/schema";
 import { endpointReadyInputs } from "../../resources/host/inputs/cloud.ts";
 import type { Context, Handler, Properties } from "../core/handler.ts";
 import { createHandlerBase } from "../core/inputs.ts";
-import { nodeRequestOptions, poll, send } from "../core/requests.ts";
+import { nodeRequestOptions, poll } from "../core/requests.ts";
 
 const { standard, byState, parseInputs } = createHandlerBase(endpointReadyInputs, []);
 

@@ -220,10 +220,10 @@ test("the join token is secret", () => {
 
 test("parses a member list and rejects other responses", () => {
   const members = [
-    { node_id: "n1", voter: true },
-    { node_id: "n2", voter: true },
-    { node_id: "n3", voter: false },
-    { node_id: null, voter: false },
+    { node_id: "n1", voter: true, status: "ready" },
+    { node_id: "n2", voter: true, status: "ready" },
+    { node_id: "n3", voter: false, status: "joining" },
+    { node_id: null, voter: false, status: "joining" },
   ];
   assert.deepEqual(parseClusterView({ cluster_id: "c1", leader: "n1", members }), {
     clusterId: "c1",

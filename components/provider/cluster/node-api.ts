@@ -1,12 +1,11 @@
 /** The provider's client for the API of a cluster's nodes. */
-import { createHash, randomUUID } from "node:crypto";
-import { parseRedundancy, type Redundancy } from "@quorumkit/schema/internal/redundancy.ts";
-import { SignJWT } from "jose";
-import { isMap } from "@quorumkit/schema";
-import { parseJson } from "@quorumkit/schema/internal/kit/json.ts";
-
+import { createSecretKey, randomUUID } from "node:crypto";
+import { memberListSchema } from "@quorumkit/schema/internal/node-api/cluster.ts";
+import { computeDigest, signMessage } from "@quorumkit/schema/internal/node-api/signature.ts";
+import { parseProblem, requestJson, type JsonResponse } from "@quorumkit/schema/internal/node-api/transport.ts";
+import type { Redundancy } from "@quorumkit/schema/internal/redundancy.ts";
 import type { Properties } from "../core/handler.ts";
-import { send, nodeRequestOptions } from "../core/requests.ts";
+import { nodeRequestOptions } from "../core/requests.ts";
 import { fetchReadiness, type ReadyResponse } from "../node/ready.ts";
 
 interface NodeRequest {
@@ -14,12 +13,6 @@ interface NodeRequest {
   path: string;
   /** JSON. */
   body?: string;
-}
-
-interface NodeResponse {
-  status: number;
-  /** Undefined if the body is not JSON. */
-  body: unknown;
 }
 
 /** The target node, which is also the request's issuer, and the timeout in milliseconds. */
@@ -30,68 +23,28 @@ interface RequestTarget {
 }
 
 /** Sends a request to a node. Throws if there is no response in time. */
-type SendRequest = (target: RequestTarget, request: NodeRequest, signal: AbortSignal) => Promise<NodeResponse>;
+type SendRequest = (target: RequestTarget, request: NodeRequest, signal: AbortSignal) => Promise<JsonResponse>;
 
 /**
  * Returns a function that sends signed requests to a cluster's nodes.
  * @param previousToken the previous join token, for nodes that do not have the new one yet
  */
-export function createSignedSender(cluster: string, joinToken: string, previousToken?: string): SendRequest {
-  const sendSigned = createSenderForToken(cluster, joinToken);
-  if (previousToken === undefined || previousToken === joinToken) return sendSigned;
-  return async (target, request, signal) => {
-    const response = await sendSigned(target, request, signal);
-    const isWrongToken = isMap(response.body) && response.body["code"] === "join-token-wrong";
-    return isWrongToken ? createSenderForToken(cluster, previousToken)(target, request, signal) : response;
-  };
-}
-
-function createSenderForToken(cluster: string, joinToken: string): SendRequest {
-  return async ({ id, address, limit }, { method, path, body }, signal) => {
-    const token = await signRequest({ cluster, issuer: id, method, path, body: body ?? "", joinToken });
-    const headers = {
-      authorization: `Bearer ${token}`,
-      ...(body === undefined ? {} : { "content-type": "application/json" }),
+export function createSignedSender(cluster: string, joinToken: string, previousToken = joinToken): SendRequest {
+  return async ({ id, address, limit }, request, signal) => {
+    const { method, path, body = "" } = request;
+    const sendWith = async (secret: string): Promise<JsonResponse> => {
+      const signer = { nodeId: id, cluster, key: createSecretKey(secret, "utf8"), now: Date.now };
+      const token = await signMessage(signer, randomUUID(), { method, path, body: computeDigest(body) });
+      return requestJson(address, { ...nodeRequestOptions, ...request, token, timeoutMilliseconds: limit, signal });
     };
-    const bounded = AbortSignal.any([signal, AbortSignal.timeout(limit)]);
-    const { status, text } = await send(
-      `${address}${path}`,
-      { ...nodeRequestOptions, method, headers, signal: bounded },
-      body,
-    );
-    return { status, body: parseJson(text) };
+    const response = await sendWith(joinToken);
+    const isWrongToken = parseProblem(response.body).code === "join-token-wrong";
+    return isWrongToken && previousToken !== joinToken ? sendWith(previousToken) : response;
   };
 }
 
 export function getErrorDetail(body: unknown): string | undefined {
-  return isMap(body) && typeof body["detail"] === "string" ? body["detail"] : undefined;
-}
-
-interface SigningInput {
-  cluster: string;
-  /** ID of the node on whose behalf the request is sent. */
-  issuer: string;
-  method: string;
-  path: string;
-  body: string;
-  joinToken: string;
-}
-
-/**
- * The join token is never sent. It signs a single request, valid for 30 seconds, as nodes do
- * (node-runtime/cluster/peer-auth).
- */
-function signRequest({ cluster, issuer, method, path, body, joinToken }: SigningInput): Promise<string> {
-  const now = Date.now();
-  const time = Math.floor(now / 1_000);
-  return new SignJWT({ method, path, body: createHash("sha256").update(body).digest("base64url"), time: now })
-    .setProtectedHeader({ alg: "HS256", typ: "quorumkit-request+jwt" })
-    .setIssuer(issuer)
-    .setAudience(cluster)
-    .setIssuedAt(time)
-    .setExpirationTime(time + 30)
-    .setJti(randomUUID())
-    .sign(Buffer.from(joinToken));
+  return parseProblem(body).detail;
 }
 
 export interface ClusterNode {
@@ -151,10 +104,9 @@ export const nodeApi: ConnectNodes<NodeApi> = (cluster, joinToken, previousToken
         body: JSON.stringify({ node_id: id }),
       } as const;
       const { status, body } = await sendSigned({ ...via, limit: timeoutsMs.removal }, request, signal);
-      const code = isMap(body) ? body["code"] : undefined;
+      const { code, detail = `status ${status}` } = parseProblem(body);
       // A member that is already removed counts as success.
       if (status < 300 || code === "not-a-member") return undefined;
-      const detail = getErrorDetail(body) ?? `status ${status}`;
       if (code === "member-draining") return detail.replace(/; repeat the request.*/, "");
       throw new Error(`${via.id} rejected the removal of ${id}: ${detail}`);
     },
@@ -163,25 +115,21 @@ export const nodeApi: ConnectNodes<NodeApi> = (cluster, joinToken, previousToken
 
 /** Parses the response of `/api/v1/cluster/members`. */
 export function parseClusterView(body: unknown): ClusterView | undefined {
-  if (!isMap(body) || typeof body["cluster_id"] !== "string" || !Array.isArray(body["members"])) return undefined;
-  return {
-    clusterId: body["cluster_id"],
-    leader: typeof body["leader"] === "string" ? body["leader"] : undefined,
+  const { data } = memberListSchema.safeParse(body);
+  if (data === undefined) return undefined;
+  const members = data.members.flatMap(({ node_id: id, voter, status, lagging, redundancy }) => {
     // A member that has not started yet may have no node id.
-    members: body["members"].filter(isMap).flatMap(({ node_id: id, voter, status, lagging, redundancy }) =>
-      typeof id === "string"
-        ? [
-            {
-              id,
-              voter: voter === true,
-              ...(status === "unreachable" ? { unreachable: true as const } : {}),
-              ...(lagging === true && { lagging }),
-              ...parseRedundancy(redundancy),
-            },
-          ]
-        : [],
-    ),
-  };
+    if (id === null) return [];
+    const unreachable = status === "unreachable";
+    return {
+      id,
+      voter,
+      ...(unreachable && { unreachable }),
+      ...(lagging && { lagging }),
+      ...(redundancy && { redundancy }),
+    };
+  });
+  return { clusterId: data.cluster_id, leader: data.leader ?? undefined, members };
 }
 
 /** Returns the last update's join token, which nodes use until this update reaches them. */

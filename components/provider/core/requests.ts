@@ -1,34 +1,6 @@
-/** HTTP request and polling helpers. */
-import { type IncomingHttpHeaders, request as requestHttp, type RequestOptions } from "node:http";
-import { request as requestHttps } from "node:https";
+/** Options for requests to nodes, and polling. */
 import { setTimeout as delay } from "node:timers/promises";
 import { type ProgressCounters, ProgressTracker } from "@quorumkit/schema/internal/kit/progress.ts";
-
-export interface HttpResponse {
-  status: number;
-  text: string;
-  headers: IncomingHttpHeaders;
-}
-
-/** Sends a request and returns the response, regardless of its status. */
-export function send(url: string, options: RequestOptions, body?: string): Promise<HttpResponse> {
-  return new Promise((resolve, reject) => {
-    const request = (url.startsWith("https:") ? requestHttps : requestHttp)(url, options, (response) => {
-      const chunks: Buffer[] = [];
-      response.on("data", (chunk: Buffer) => chunks.push(chunk));
-      response.on("end", () => {
-        resolve({
-          status: response.statusCode ?? 0,
-          text: Buffer.concat(chunks).toString(),
-          headers: response.headers,
-        });
-      });
-      response.on("error", reject);
-    });
-    request.on("error", reject);
-    request.end(body);
-  });
-}
 
 /**
  * As with Kubernetes probes, the certificate is not verified: a request carries no secret, and what it sends is valid only

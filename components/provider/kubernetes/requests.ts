@@ -1,11 +1,11 @@
 /** Requests to the Kubernetes API. */
 import type { RequestOptions } from "node:http";
 import { setTimeout as delay } from "node:timers/promises";
+import { type HttpResponse, send } from "@quorumkit/schema/internal/node-api/transport.ts";
 import type { KubeConfig } from "@kubernetes/client-node";
 import { z } from "zod";
 import { mapAt, shellQuote } from "@quorumkit/schema";
 import { parseJson } from "@quorumkit/schema/internal/kit/json.ts";
-import { type HttpResponse, send } from "../core/requests.ts";
 
 /** Requests by API path. objects.ts parses the objects. */
 export interface KubernetesRequests {

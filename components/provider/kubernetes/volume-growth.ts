@@ -1,8 +1,9 @@
 /** Decides whether the members' data volumes grow (`autoscaling.vertical.storage`). volumes.ts expands them. */
+import { send } from "@quorumkit/schema/internal/node-api/transport.ts";
 import { z } from "zod";
 import { kubernetesVolumeGrowthSchema } from "../../resources/host/inputs/kubernetes.ts";
 import type { Context } from "../core/handler.ts";
-import { nodeRequestOptions, send } from "../core/requests.ts";
+import { nodeRequestOptions } from "../core/requests.ts";
 import type { KubernetesClient } from "./connection.ts";
 import type { WithNodes } from "./members.ts";
 import { checkVolumes, type Claim, findClaims, type MemberVolumes, parseQuantity } from "./volumes.ts";

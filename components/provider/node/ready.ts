@@ -1,4 +1,5 @@
 /** Queries a node's readiness and reloads its config. */
+import { send } from "@quorumkit/schema/internal/node-api/transport.ts";
 import {
   createProgressPrinter,
   parseProgress,
@@ -7,7 +8,7 @@ import {
 import { parseRedundancy, type Redundancy } from "@quorumkit/schema/internal/redundancy.ts";
 import { configChecksum, isMap, type NodeConfig } from "@quorumkit/schema";
 
-import { poll, send, nodeRequestOptions } from "../core/requests.ts";
+import { poll, nodeRequestOptions } from "../core/requests.ts";
 
 /** The response of `GET /api/v1/ready`. */
 export interface ReadyResponse {

@@ -1,8 +1,9 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
+import { computeDigest } from "@quorumkit/schema/internal/node-api/signature.ts";
 import { call, startTestNode } from "../../node/testing/in-process-node.ts";
 import { formationProtocol } from "../formation/view.ts";
-import { computeDigest, PeerSigner } from "./signer.ts";
+import { PeerSigner } from "./signer.ts";
 
 const joinToken = "TPnJZ0k3v8Qy1mXc5RfW7sLbHd2aGe4u";
 const security = { admin_token: "an-admin-token-of-a-test", auth: { enabled: true } };

@@ -1,6 +1,7 @@
 /** Authenticates signed requests from other nodes, on routes that the auth guard treats as `public`. */
 import { createHash } from "node:crypto";
 import { type Readable, Transform } from "node:stream";
+import { computeDigest, requestType } from "@quorumkit/schema/internal/node-api/signature.ts";
 import type {
   FastifyReply,
   FastifyRequest,
@@ -11,7 +12,7 @@ import type {
 } from "fastify";
 import { BucketTable, toRateLimitKey } from "../../http/access/rate-limits.ts";
 import { ApiProblem, type ProblemCode } from "../../http/problem.ts";
-import { computeDigest, type PeerSigner, requestType, type VerifiedPeer } from "./signer.ts";
+import type { PeerSigner, VerifiedPeer } from "./signer.ts";
 
 export const responseSignatureHeader = "x-quorumkit-signature";
 

@@ -4,6 +4,7 @@ import { createServer, type RequestListener } from "node:http";
 import { createServer as createSecureServer } from "node:https";
 import type { AddressInfo } from "node:net";
 import { test, type TestContext } from "node:test";
+import { computeDigest } from "@quorumkit/schema/internal/node-api/signature.ts";
 import { z } from "zod";
 import { formationPaths } from "../formation/formation.ts";
 import {
@@ -15,7 +16,7 @@ import {
 } from "../formation/testing/forming-node.ts";
 import { PeerClient, PeerRefusedError, PeerUnreachableError } from "./peer-client.ts";
 import { readPeerTls, type PeerTls } from "./peer-tls.ts";
-import { computeDigest, PeerSigner } from "./signer.ts";
+import { PeerSigner } from "./signer.ts";
 import { createCaAndCertificate } from "./testing/certificates.ts";
 
 const signer = new PeerSigner({ nodeId: "node-1", cluster: "test", token: testToken });

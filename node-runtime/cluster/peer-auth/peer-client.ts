@@ -1,18 +1,24 @@
 /** Client for the API of other nodes. It signs every request and accepts only signed responses. */
-import { Agent as HttpAgent, request as requestHttp, type IncomingMessage } from "node:http";
-import { Agent as HttpsAgent, request as requestHttps } from "node:https";
-import { httpClientSpan, statusAttributes, type TraceHeaders, traceCall } from "../../common/spans.ts";
+import { isMap } from "@quorumkit/schema";
+import { computeDigest } from "@quorumkit/schema/internal/node-api/signature.ts";
+import {
+  ConnectionPool,
+  parseProblem,
+  requestJson,
+  type JsonRequest,
+  type JsonResponse,
+} from "@quorumkit/schema/internal/node-api/transport.ts";
 import type { Logger } from "pino";
 import type { z } from "zod";
-import { parseJson } from "@quorumkit/schema/internal/kit/json.ts";
-import { appendPath, describeConnectionError, readLimited } from "../../common/http-client-helpers.ts";
+import { httpClientSpan, statusAttributes, traceCall } from "../../common/spans.ts";
+import { describeRequestError } from "../../common/http-client-helpers.ts";
 import type { LiveConfig } from "../../config/live-config.ts";
 import type { CertificateSet } from "../../tls/certificates.ts";
 import { PeerCircuitBreakers, circuitBreakersEnabled } from "../circuit-breakers.ts";
 import { computeClockReading, type ClockReading } from "./clock-reading.ts";
 import { responseSignatureHeader } from "./peer-authenticator.ts";
 import { type PeerTls, readPeerTls } from "./peer-tls.ts";
-import { computeDigest, type PeerSigner } from "./signer.ts";
+import type { PeerSigner } from "./signer.ts";
 
 /** Responses between nodes are small. A larger one comes from some other service. */
 const maxResponseBytes = 256 * 1024;
@@ -64,45 +70,40 @@ interface PeerRequest<ResponseBody> {
 
 export class PeerClient {
   readonly #signer: PeerSigner;
-  readonly #plain = new HttpAgent({ keepAlive: true });
-  #secure: HttpsAgent;
+  readonly #pool: ConnectionPool;
 
   constructor(signer: PeerSigner, tls: PeerTls = { minVersion: "TLSv1.2" }) {
     this.#signer = signer;
-    this.#secure = createHttpsAgent(tls);
+    this.#pool = new ConnectionPool(tls);
   }
 
   /** New connections use these certificates. */
   useTls(tls: PeerTls): void {
-    this.#secure.destroy();
-    this.#secure = createHttpsAgent(tls);
+    this.#pool.useTls(tls);
   }
 
   close(): void {
-    this.#plain.destroy();
-    this.#secure.destroy();
+    this.#pool.close();
   }
 
   /** @throws PeerUnreachableError, PeerRefusedError, or the abort reason of `signal` */
   async call<ResponseBody>(call: PeerRequest<ResponseBody>): Promise<SignedPeerResponse<ResponseBody>> {
-    const { url, path, method } = call;
-    const body = call.body === undefined ? "" : JSON.stringify(call.body);
-    const { signature, requestId } = await this.#signer.signRequest({ method, path, bodyDigest: computeDigest(body) });
+    const { url, path, method, signal, timeoutMilliseconds = defaultTimeoutMilliseconds } = call;
+    const body = call.body === undefined ? undefined : JSON.stringify(call.body);
+    const bodyDigest = computeDigest(body ?? "");
+    const { signature: token, requestId } = await this.#signer.signRequest({ method, path, bodyDigest });
     const sentAt = this.#signer.now();
     const startedAt = performance.now();
-    const {
-      status,
-      text,
-      answerSignature: responseSignature,
-    } = await traceCall(
+    const response = await traceCall(
       () => httpClientSpan(method, url),
-      (trace) => this.#send(call, body, signature, trace),
+      (headers) => this.#send(url, { method, path, headers, body, token, timeoutMilliseconds, signal }),
       (sent) => statusAttributes(sent.status),
     );
     const roundTripMilliseconds = performance.now() - startedAt;
-    const parsed = parseJson(text);
+    const { status, text, body: parsed } = response;
     if (status < 200 || status >= 300) throw toResponseError(url, status, parsed);
-    const signed = await this.#signer.verifyResponse(responseSignature, { requestId, status, body: text });
+    const signature = response.headers[responseSignatureHeader]?.toString();
+    const signed = await this.#signer.verifyResponse(signature, { requestId, status, body: text });
     if (signed === undefined) {
       const detail = `the response from ${url} is not signed with this cluster's join token`;
       throw new PeerRefusedError("join-token-wrong", status, detail);
@@ -120,41 +121,12 @@ export class PeerClient {
     return { answer: validated.data, nodeId, clock: computeClockReading({ sentAt, roundTripMilliseconds, peerTime }) };
   }
 
-  async #send(
-    { url, path, method, ...options }: PeerRequest<unknown>,
-    body: string,
-    signature: string,
-    trace: TraceHeaders,
-  ) {
-    const timeout = AbortSignal.timeout(options.timeoutMilliseconds ?? defaultTimeoutMilliseconds);
-    const signal = options.signal === undefined ? timeout : AbortSignal.any([timeout, options.signal]);
-    const target = new URL(appendPath(url, path));
-    const secure = target.protocol === "https:";
-    const headers = {
-      ...trace,
-      authorization: `Bearer ${signature}`,
-      accept: "application/json, application/problem+json",
-      ...(body === "" ? {} : { "content-type": "application/json", "content-length": Buffer.byteLength(body) }),
-    };
-    const agent = secure ? this.#secure : this.#plain;
+  async #send(url: string, request: JsonRequest): Promise<JsonResponse> {
     try {
-      const response = await new Promise<IncomingMessage>((resolve, reject) => {
-        const send = secure ? requestHttps : requestHttp;
-        send(target, { method, headers, agent, signal }, resolve).once("error", reject).end(body);
-      });
-      const responseSignature = response.headers[responseSignatureHeader];
-      return {
-        status: response.statusCode ?? 0,
-        text: await readLimited(
-          response as AsyncIterable<Buffer>,
-          maxResponseBytes,
-          () => new Error("the response is too large"),
-        ),
-        answerSignature: typeof responseSignature === "string" ? responseSignature : undefined,
-      };
+      return await requestJson(url, { ...request, pool: this.#pool, maxResponseBytes });
     } catch (error) {
-      options.signal?.throwIfAborted();
-      const reason = timeout.aborted ? "request timed out" : describeError(error);
+      request.signal?.throwIfAborted();
+      const reason = (error as Error).name === "AbortError" ? "request timed out" : describeRequestError(error);
       throw new PeerUnreachableError(`${url}: ${reason}`, { cause: error });
     }
   }
@@ -194,19 +166,10 @@ export function createApiCircuitBreakers(live: LiveConfig): PeerCircuitBreakers 
   });
 }
 
-function createHttpsAgent({ ca, cert, key, minVersion }: PeerTls): HttpsAgent {
-  return new HttpsAgent({
-    keepAlive: true,
-    minVersion,
-    ...(ca === undefined ? {} : { ca: [...ca] }),
-    ...(cert === undefined || key === undefined ? {} : { cert, key }),
-  });
-}
-
 function toResponseError(url: string, status: number, body: unknown): Error {
-  const problem = (typeof body === "object" && body !== null ? body : {}) as Record<string, unknown>;
-  const { code, detail, clock_difference_milliseconds: difference } = problem;
-  if (typeof code === "string" && typeof detail === "string") {
+  const { code, detail } = parseProblem(body);
+  if (code !== undefined && detail !== undefined) {
+    const difference = isMap(body) && body["clock_difference_milliseconds"];
     return new PeerRefusedError(code, status, detail, typeof difference === "number" ? difference : undefined);
   }
   if (status === 301 || status === 308) {
@@ -215,9 +178,4 @@ function toResponseError(url: string, status: number, body: unknown): Error {
   return new PeerUnreachableError(
     `${url} responded with status ${status}, but not like a quorumkit node; check whether another service uses this address`,
   );
-}
-
-function describeError(error: unknown): string {
-  const { code, message } = error as NodeJS.ErrnoException;
-  return describeConnectionError(error) ?? (message || (code ?? "connection failed"));
 }

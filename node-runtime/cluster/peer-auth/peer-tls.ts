@@ -6,7 +6,7 @@ import { readPem } from "../../tls/material.ts";
 /** Certificates in PEM. */
 export interface PeerTls {
   /** Trusted CAs. Default: the system's. */
-  ca?: readonly Buffer[];
+  ca?: Buffer[];
   cert?: Buffer;
   key?: Buffer;
   minVersion: "TLSv1.2" | "TLSv1.3";

@@ -1,9 +1,10 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
+import { computeDigest } from "@quorumkit/schema/internal/node-api/signature.ts";
 import fc from "fast-check";
 import { SignJWT } from "jose";
 import { ApiProblem } from "../../http/problem.ts";
-import { computeDigest, PeerSigner, ReplayCache, type RequestParts } from "./signer.ts";
+import { PeerSigner, ReplayCache, type RequestParts } from "./signer.ts";
 
 const token = "a-join-token-of-tests-0123456789abcdef";
 const epoch = Date.UTC(2026, 0, 1);

@@ -1,6 +1,13 @@
 /** Signs and verifies messages between nodes, using JWTs (HS256) keyed with the join token. */
 import { createHash, createSecretKey, type KeyObject, randomUUID } from "node:crypto";
 import { setImmediate as nextTurn } from "node:timers/promises";
+import {
+  computeDigest,
+  requestType,
+  responseType,
+  type SignedMessage,
+  signMessage,
+} from "@quorumkit/schema/internal/node-api/signature.ts";
 import { z } from "zod";
 import { ApiProblem } from "../../http/problem.ts";
 
@@ -41,13 +48,6 @@ export class ReplayCache {
 
 /** Allowed clock skew between two nodes, including a request's transit time. */
 export const clockLeewayMilliseconds = 5_000;
-
-const ttlSeconds = 30;
-/** Loaded lazily, which saves memory on nodes without a join token. */
-const loadJose = () => import("jose");
-/** Distinct JWT types prevent a request, a response and a user token from being used as one another. */
-export const requestType = "quorumkit-request+jwt";
-const types = { request: requestType, answer: "quorumkit-answer+jwt" } as const;
 
 const commonClaims = {
   iss: z.string().min(1).max(63),
@@ -94,11 +94,6 @@ interface SignerOptions {
   now?: () => number;
 }
 
-/** SHA-256 in base64url. */
-export function computeDigest(body: string | Uint8Array): string {
-  return createHash("sha256").update(body).digest("base64url");
-}
-
 const digestChunkBytes = 256 * 1024;
 
 /** Like {@link computeDigest} for a body in parts, but yields to the event loop while hashing a large one. */
@@ -140,7 +135,7 @@ export class PeerSigner {
 
   async signRequest({ method, path, bodyDigest }: RequestParts): Promise<{ signature: string; requestId: string }> {
     const requestId = randomUUID();
-    const signature = await this.#sign(types.request, requestId, { method, path, body: bodyDigest });
+    const signature = await this.#sign(requestId, { method, path, body: bodyDigest });
     return { signature, requestId };
   }
 
@@ -151,7 +146,7 @@ export class PeerSigner {
         "requests between nodes must be signed with the join token, but this request is not signed",
       );
     }
-    const verified = await this.#verifyClaims(types.request, signature, requestClaims);
+    const verified = await this.#verifyClaims(requestType, signature, requestClaims);
     if (verified === undefined) {
       throw createWrongTokenError(
         "the request was signed with a different join token; give every node of the cluster the same " +
@@ -185,7 +180,7 @@ export class PeerSigner {
 
   /** @param key the request's key, because the caller may have no other */
   signResponse(requestId: string, status: number, body: string | Uint8Array, key?: KeyObject): Promise<string> {
-    return this.#sign(types.answer, requestId, { status, body: computeDigest(body) }, key);
+    return this.#sign(requestId, { status, body: computeDigest(body) }, key);
   }
 
   /** @returns the responder and signing time, or undefined unless a node of this cluster signed this response to that request */
@@ -194,25 +189,16 @@ export class PeerSigner {
     { requestId, status, body }: { requestId: string; status: number; body: string | Uint8Array },
   ): Promise<VerifiedResponse | undefined> {
     const verified =
-      signature === undefined ? undefined : await this.#verifyClaims(types.answer, signature, responseClaims);
+      signature === undefined ? undefined : await this.#verifyClaims(responseType, signature, responseClaims);
     const claims = verified?.claims;
     if (claims === undefined || claims.aud !== this.#cluster || claims.jti !== requestId) return undefined;
     if (claims.status !== status || claims.body !== computeDigest(body)) return undefined;
     return { nodeId: claims.iss, time: claims.time };
   }
 
-  async #sign(type: string, id: string, claims: Record<string, string | number>, key = this.#keys[0]): Promise<string> {
+  async #sign(requestId: string, message: SignedMessage, key = this.#keys[0]): Promise<string> {
     if (key === undefined) throw new Error("the node no longer has a join token");
-    const { SignJWT } = await loadJose();
-    const time = this.#now();
-    return new SignJWT({ ...claims, time })
-      .setProtectedHeader({ alg: "HS256", typ: type })
-      .setIssuer(this.#nodeId)
-      .setAudience(this.#cluster)
-      .setIssuedAt(Math.floor(time / 1000))
-      .setExpirationTime(Math.floor(time / 1000) + ttlSeconds)
-      .setJti(id)
-      .sign(key);
+    return signMessage({ nodeId: this.#nodeId, cluster: this.#cluster, key, now: this.#now }, requestId, message);
   }
 
   /** Returns the claims and the key if the signature matches an accepted token. The caller must check the time. */
@@ -221,7 +207,7 @@ export class PeerSigner {
     signature: string,
     schema: z.ZodType<Claims>,
   ): Promise<{ claims: Claims; key: KeyObject } | undefined> {
-    const { compactVerify, errors } = await loadJose();
+    const { compactVerify, errors } = await import("jose");
     for (const key of this.#keys) {
       try {
         const { payload, protectedHeader } = await compactVerify(signature, key, { algorithms: ["HS256"] });

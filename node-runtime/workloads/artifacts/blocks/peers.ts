@@ -2,11 +2,11 @@
 import { rm } from "node:fs/promises";
 import { join } from "node:path";
 import { isDeepStrictEqual } from "node:util";
+import { computeDigest } from "@quorumkit/schema/internal/node-api/signature.ts";
 import type { Dispatcher } from "undici";
 import { createAgent } from "../../../common/connections.ts";
 import { type Agent, request } from "../../../common/undici.ts";
 import type { PeerTls } from "../../../cluster/peer-auth/peer-tls.ts";
-import { computeDigest } from "../../../cluster/peer-auth/signer.ts";
 import { getBlockDirectory } from "../../../p2p/settings.ts";
 import type { ClusterNode, WorkloadContext } from "../../workload.ts";
 import { diskFull } from "../problems.ts";

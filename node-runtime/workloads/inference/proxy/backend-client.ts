@@ -4,13 +4,14 @@
  */
 import type { IncomingHttpHeaders } from "node:http";
 import { Readable } from "node:stream";
+import { computeDigest } from "@quorumkit/schema/internal/node-api/signature.ts";
 import type { FastifyRequest } from "fastify";
 import type { Dispatcher } from "undici";
 import { activeSpan, httpClientSpan } from "../../../common/spans.ts";
 import { createPool, getDefaultNetwork, type NetworkSettings } from "../../../common/connections.ts";
 import type { Pool } from "../../../common/undici.ts";
 import type { PeerTls } from "../../../cluster/peer-auth/peer-tls.ts";
-import { computeDigestInChunks, computeDigest } from "../../../cluster/peer-auth/signer.ts";
+import { computeDigestInChunks } from "../../../cluster/peer-auth/signer.ts";
 import type { PeerTransport } from "../../workload.ts";
 import type { Backend, BackendApi } from "../types.ts";
 import type { Attempt } from "./attempt.ts";
