@@ -5,11 +5,12 @@ import { type RetryOutcome, retryOutcomes } from "../common/retrier.ts";
 import { type TypedGauge, oncePerScrape } from "../metrics/metrics.ts";
 import { adaptableNames, type Adaptation, type StabilityFacts, readOption } from "./adaptation.ts";
 import type { PredictionOutcome, PredictionRound } from "./detection/predictor.ts";
-import { actionKinds, type RejectionReason, type HealingResult, rejectionReasons } from "./reconciler/types.ts";
+import { type RejectionReason, type HealingResult, rejectionReasons } from "./reconciler/types.ts";
 import { signalNames, type FaultToleranceContext, detectorNames } from "./types.ts";
 import type { FaultTolerance } from "./fault-tolerance.ts";
 import type { PerformanceTracker } from "./performance.ts";
 import { UsageMeter } from "./detection/usage.ts";
+import { actionKinds } from "./reconciler/actions/table.ts";
 
 type FaultToleranceEvent = Extract<
   ClusterEvent,

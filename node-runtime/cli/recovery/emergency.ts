@@ -15,12 +15,14 @@ import {
   respondingNodes,
   type ClusterFacts,
   findNodeWithLeader,
-  type SplitBrainSides,
-  findSides,
 } from "../../fault-tolerance/reconciler/state/cluster-facts.ts";
-import { listUnknownSides } from "../../fault-tolerance/reconciler/diagnosis/unchecked.ts";
 import { gatherCluster } from "../../fault-tolerance/reconciler/state/gather.ts";
 import { compareNatural, CommandError, exitCode, type Output, printResult } from "../../common/command-output.ts";
+import {
+  type SplitBrainSides,
+  findSides,
+  listUnknownSides,
+} from "../../fault-tolerance/reconciler/diagnosis/split-brain.ts";
 import { type CommonOptions, confirm, pollUntil, requireCluster, withLocalNode } from "./context.ts";
 
 export interface RestartOptions extends CommonOptions {

@@ -9,7 +9,8 @@ import { raceAbort } from "../../common/race-abort.ts";
 import type { FaultToleranceContext } from "../types.ts";
 import { RefusedError } from "./reconciler.ts";
 import { type ClusterFacts, healthyVoters, getVoters } from "./state/cluster-facts.ts";
-import { type Candidate, getActionKind } from "./types.ts";
+import type { Candidate } from "./types.ts";
+import { getActionKind } from "./actions/table.ts";
 
 /** Durations are in milliseconds. */
 interface RetryLimits {

@@ -9,7 +9,8 @@ import { HealingMeter } from "../../metrics/healing-meter.ts";
 import { Metrics } from "../../metrics/metrics.ts";
 import { faultToleranceSettings } from "../settings.ts";
 import { SelfHealing } from "./self-healing.ts";
-import type { ActionName, HealingResult, HealthFacts } from "./types.ts";
+import type { HealingResult, HealthFacts } from "./types.ts";
+import type { ActionName } from "./actions/table.ts";
 
 const etcdHangs: HealthFacts = {
   at: 0,

@@ -10,17 +10,9 @@ import { acquireDisruption, type DisruptionGuardOptions } from "./guards.ts";
 import { findCandidates, planHealing, type TargetHistory } from "./plan/healing.ts";
 import { type ActionOutcome, type AdmittedAction, Reconciler, RefusedError } from "./reconciler.ts";
 import { healthScore, type FactsReader } from "./state/health-facts.ts";
-import {
-  type ActionName,
-  type Candidate,
-  getActionKind,
-  type HealingResult,
-  type HealthFacts,
-  type HealthScore,
-  type PlanRejection,
-  type RejectionReason,
-} from "./types.ts";
+import type { Candidate, HealingResult, HealthFacts, HealthScore, PlanRejection, RejectionReason } from "./types.ts";
 import type { RemediationActions } from "./actions/remediation-actions.ts";
+import { type ActionName, getActionKind } from "./actions/table.ts";
 
 interface SelfHealingOptions extends DisruptionGuardOptions, Pick<FaultToleranceContext, "meter" | "now" | "elapsed"> {
   readonly facts: Pick<FactsReader, "read" | "awaitPeers">;

@@ -5,7 +5,8 @@ import type { Cluster } from "../../../cluster/cluster.ts";
 import type { EtcdMaintenance } from "../../../cluster/etcd-maintenance.ts";
 import type { Store } from "../../../store/store.ts";
 import type { SupervisedEngine } from "../../../workloads/workload.ts";
-import { type BuiltInAction, type Candidate, isBuiltIn, restartAction } from "../types.ts";
+import type { Candidate } from "../types.ts";
+import { type BuiltInAction, isBuiltIn, restartAction } from "./table.ts";
 
 let collect: (() => void) | undefined;
 

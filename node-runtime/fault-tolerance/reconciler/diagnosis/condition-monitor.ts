@@ -4,9 +4,9 @@ import { nodeMetrics } from "@quorumkit/schema";
 import type { Cluster } from "../../../cluster/cluster.ts";
 import { Loop } from "../../../common/loop.ts";
 import type { Metrics } from "../../../metrics/metrics.ts";
+import { buildClusterFacts } from "../state/poll-facts.ts";
 import { conditionNames, nameFinding } from "./conditions.ts";
 import { diagnose, type Finding, type DiagnosisHistory, emptyHistory } from "./diagnosis.ts";
-import { buildClusterFacts } from "../state/cluster-facts.ts";
 
 const intervalMilliseconds = 10_000;
 

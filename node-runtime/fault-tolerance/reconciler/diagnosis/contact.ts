@@ -2,6 +2,7 @@
 import { quorumSize } from "../../../cluster/membership/quorum.ts";
 import { respondingNodes, type ClusterFacts, type NodeFacts, getVoters } from "../state/cluster-facts.ts";
 import { gracePeriods, type Symptom } from "./conditions.ts";
+import { splitBrain } from "./split-brain.ts";
 
 /** A node that started more recently than this may still be initialising. */
 const startupGraceSeconds = 60;
@@ -169,32 +170,6 @@ function lostQuorum(facts: ClusterFacts): Symptom[] {
   ];
   const confidence = stopped ? 0.5 : up.length > 0 ? 0.95 : 0.8;
   return [{ condition: "quorum-lost", node: null, confidence, evidence, gracePeriod: gracePeriods.consensus }];
-}
-
-function splitBrain(facts: ClusterFacts): Symptom[] {
-  const up = respondingNodes(facts).filter(({ gateway }) => !gateway);
-  const clusters = Map.groupBy(
-    up.filter(({ clusterId, members }) => clusterId !== null && members.length > 0),
-    ({ clusterId }) => clusterId,
-  );
-  if (clusters.size > 1) {
-    const sides = [...clusters].map(([id, nodes]) => `${nodes.map(({ nodeId }) => nodeId).join(", ")} in ${id ?? ""}`);
-    const evidence = [`the nodes belong to ${clusters.size} clusters with the same name: ${sides.join("; ")}`];
-    return [{ condition: "split-brain", node: null, confidence: 1, evidence, gracePeriod: 0 }];
-  }
-  const leaders = up.filter(({ role }) => role === "leader");
-  if (leaders.length < 2) return [];
-  const list = leaders.map(({ nodeId, term }) => `${nodeId} in term ${term ?? "?"}`).join(", ");
-  const terms = new Set(leaders.map(({ term }) => term));
-  if (terms.size < leaders.length) {
-    const evidence = [`several nodes are leader in the same term: ${list}`];
-    return [{ condition: "split-brain", node: null, confidence: 0.95, evidence, gracePeriod: gracePeriods.consensus }];
-  }
-  const evidence = [
-    `several nodes claim to be the leader: ${list}`,
-    "a partitioned leader steps down after an election timeout; a leader of an older term that remains is stale",
-  ];
-  return [{ condition: "split-brain", node: null, confidence: 0.7, evidence, gracePeriod: gracePeriods.consensus }];
 }
 
 function termDivergence(facts: ClusterFacts, before: ClusterFacts | undefined): Symptom[] {

@@ -1,8 +1,8 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
-import { findSides } from "../state/cluster-facts.ts";
 import { clusterFacts, silent } from "../testing/facts.ts";
-import { listUnchecked, listUnknownSides } from "./unchecked.ts";
+import { listUnchecked } from "./unchecked.ts";
+import { findSides, listUnknownSides } from "./split-brain.ts";
 
 test("lists a rejected status request and a failed comparison", () => {
   assert.deepEqual(listUnchecked(clusterFacts(3)), []);

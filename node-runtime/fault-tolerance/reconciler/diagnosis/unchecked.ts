@@ -14,15 +14,3 @@ export function listUnchecked({ nodes, engine, integrity, local }: ClusterFacts)
     ...(local?.unchecked ?? []),
   ];
 }
-
-/** Lists the members that may be serving as part of a different cluster. A refused connection shows that a node is down. */
-export function listUnknownSides({ nodes }: ClusterFacts): string[] {
-  return nodes
-    .filter(({ gateway }) => !gateway)
-    .filter(({ contact, leader, clusterId }) =>
-      contact.kind === "answers"
-        ? leader !== null && clusterId === null
-        : contact.kind !== "silent" || contact.way !== "nothing-listens",
-    )
-    .map(({ nodeId }) => nodeId);
-}

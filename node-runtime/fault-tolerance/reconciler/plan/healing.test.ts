@@ -3,8 +3,9 @@ import { test } from "node:test";
 import fc from "fast-check";
 import type { Strategy } from "../../settings.ts";
 import type { Prediction } from "../../types.ts";
-import { actionKinds, getActionKind, type ActionName, type Candidate, type HealthFacts } from "../types.ts";
+import type { Candidate, HealthFacts } from "../types.ts";
 import { healthScore } from "../state/health-facts.ts";
+import { type ActionName, actionKinds, getActionKind } from "../actions/table.ts";
 import { findCandidates, planHealing, type PlanInput, type TargetHistory } from "./healing.ts";
 
 const calm: HealthFacts = {

@@ -2,19 +2,17 @@
 import type { Strategy } from "../../settings.ts";
 import type { SignalName } from "../../types.ts";
 import { checkRetryLimits } from "../guards.ts";
-import {
-  getActionKind,
-  type ActionName,
-  type Candidate,
-  type CheckName,
-  type CheckScore,
-  type HealingPlan,
-  type HealthFacts,
-  type HealthScore,
-  type PlanRejection,
-  type Rejection,
-  restartAction,
+import type {
+  Candidate,
+  CheckName,
+  CheckScore,
+  HealingPlan,
+  HealthFacts,
+  HealthScore,
+  PlanRejection,
+  Rejection,
 } from "../types.ts";
+import { type ActionName, getActionKind, restartAction } from "../actions/table.ts";
 import { findBetterPeer, isShared, listProblems, slow } from "./peers.ts";
 
 interface PlanSettings {

@@ -1,11 +1,8 @@
 /** The observed state of a cluster at one moment, before any diagnosis. Plain data. */
 import type { Redundancy } from "@quorumkit/schema/internal/redundancy.ts";
 import type { MemberView } from "@quorumkit/schema/internal/stop-rule.ts";
-import type { Cluster } from "../../../cluster/cluster.ts";
 import { isLagging } from "../../../cluster/membership/member-views.ts";
-import { getMemberName } from "../../../cluster/membership/members.ts";
-import { quorumSize, type Quorum } from "../../../cluster/membership/quorum.ts";
-import type { MemberStatusPoll } from "../../../cluster/membership/member-status-poll.ts";
+import type { Quorum } from "../../../cluster/membership/quorum.ts";
 
 /** The result of a node's status request. */
 export type Contact =
@@ -175,101 +172,4 @@ export function getMemberViews(facts: ClusterFacts): MemberView[] {
     lagging: reachable.some((member) => member.nodeId === id && isLagging(member, reachable)),
     redundancy: getMemberRedundancy(facts, id),
   }));
-}
-
-interface LocalView {
-  cluster: Pick<Cluster, "engine" | "raftStatus" | "nodes" | "integrity">;
-  /** Undefined on the embedded engine. */
-  call: MemberStatusPoll | undefined;
-  nodeId: string;
-  at: number;
-  quotaBytes: number | null;
-}
-
-/** Builds the facts from one node's own view, without calling other nodes' APIs. Pure. */
-export function buildClusterFacts({ cluster, call, nodeId, at, quotaBytes }: LocalView): ClusterFacts {
-  const { leader, role, term } = cluster.raftStatus();
-  const entries = cluster.nodes();
-  const stopping = new Set(entries.filter(({ presence }) => presence?.stopping).map((entry) => entry.nodeId));
-  const names = new Map(call?.reports.map(({ member }) => [member.id, getMemberName(member)]));
-  const members = (call?.reports ?? [])
-    .filter(({ member }) => member.started)
-    .map((report): ObservedMember => {
-      const name = getMemberName(report.member);
-      return {
-        nodeId: name,
-        reachable: report.reachable,
-        voter: !report.member.learner,
-        stopping: stopping.has(name),
-        leaderSeen: report.leaderId === null ? null : (names.get(report.leaderId) ?? report.leaderId),
-        term: report.term,
-        raftIndex: report.raftIndex,
-        appliedIndex: report.appliedIndex,
-        errors: report.complaints,
-        redundancy: report.redundancy,
-      };
-    });
-  const nodes = entries
-    .filter(({ nodeId: id, member }) => id === nodeId || member?.started === true)
-    .map((entry): NodeFacts => {
-      const self = entry.nodeId === nodeId;
-      const report = call?.reports.find(({ member }) => getMemberName(member) === entry.nodeId);
-      const base = {
-        ...unknownFacts,
-        nodeId: entry.nodeId,
-        url: entry.presence?.address ?? "its address is unknown",
-        gateway: entry.consensusRole === "gateway",
-        phase: self ? "ready" : null,
-        databaseBytes: report?.sizeBytes ?? null,
-      };
-      if (!self) {
-        const contact = inferContact(report?.reachable !== false, entry.presence !== null);
-        return { ...base, contact, ready: null, role: null, leader: null };
-      }
-      const contact = { kind: "answers", milliseconds: 0 } as const;
-      return { ...base, contact, ready: true, role, leader, term, members, quorum: call?.quorum ?? null };
-    });
-  const last = cluster.integrity.last;
-  const integrity =
-    last === null || cluster.engine === "embedded"
-      ? null
-      : { status: last.status, differing: last.differing, revision: last.revision, reason: last.reason };
-  return { at, cluster: "", engine: cluster.engine, self: nodeId, nodes, local: null, integrity, quotaBytes };
-}
-
-/** Both a partitioned node and a crashed node keep their presence until the lease expires. */
-function inferContact(reachable: boolean, present: boolean): Contact {
-  if (reachable) return { kind: "refuses", detail: "it was not queried" };
-  return present
-    ? { kind: "silent", way: "no-way", detail: "its etcd is unreachable, but the node was up a moment ago" }
-    : {
-        kind: "silent",
-        way: "nothing-listens",
-        detail: "its etcd is unreachable, and the node no longer reports that it is up",
-      };
-}
-
-export interface SplitBrainSides {
-  readonly all: readonly (readonly string[])[];
-  /** The side with more than half of the configured nodes, if any. */
-  readonly majority: readonly string[] | undefined;
-  readonly minority: readonly string[];
-  /** The sides are separate clusters, not one partitioned cluster. */
-  readonly clusters: boolean;
-}
-
-/** Returns undefined if there is no split brain. */
-export function findSides(facts: ClusterFacts): SplitBrainSides | undefined {
-  // An unknown cluster ID is not a different one: the minority side loses its data.
-  const up = respondingNodes(facts).filter(
-    ({ gateway, leader, clusterId }) => !gateway && leader !== null && clusterId !== null,
-  );
-  const byCluster = Map.groupBy(up, ({ clusterId }) => clusterId);
-  const clusters = byCluster.size > 1;
-  const groups = clusters ? byCluster : Map.groupBy(up, ({ leader }) => leader);
-  if (groups.size < 2) return undefined;
-  const all = [...groups.values()].map((nodes) => nodes.map(({ nodeId }) => nodeId));
-  const needed = quorumSize(facts.nodes.filter(({ gateway }) => !gateway).length);
-  const majority = all.find((side) => side.length >= needed);
-  return { all, majority, minority: all.filter((side) => side !== majority).flat(), clusters };
 }
