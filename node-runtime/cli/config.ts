@@ -13,17 +13,10 @@ import {
 import { detectImportFormat } from "@quorumkit/schema/import-command";
 import { tryReadText } from "../common/files.ts";
 import { checkConfig, type ConfigFiles, toFileList, toFileOrList } from "../config/load.ts";
-import { ConfigError, createFileProblem } from "../config/problems.ts";
+import { ConfigError, createFileProblem, formatProblems, toProblemDocument } from "../config/problems.ts";
 import { resetComponent } from "../config/reset.ts";
 import { loadNodeConfig, requireFromNode } from "../cluster/local-node-client.ts";
-import {
-  CommandError,
-  exitCode,
-  type Output,
-  printResult,
-  toProblemDocument,
-  formatProblems,
-} from "../common/command-output.ts";
+import { CommandError, exitCode, type Output, printResult } from "../common/command-output.ts";
 
 /**
  * `validate-config`: reports all problems in the files and the environment.

@@ -1,14 +1,7 @@
 /** Runs the command line. */
 import { CommanderError } from "commander";
-import { ConfigError } from "../config/problems.ts";
-import {
-  CommandError,
-  exitCode,
-  type Output,
-  toProblemDocument,
-  formatProblems,
-  processOutput,
-} from "../common/command-output.ts";
+import { ConfigError, formatProblems, toProblemDocument } from "../config/problems.ts";
+import { CommandError, exitCode, type Output, processOutput } from "../common/command-output.ts";
 import { buildProgram } from "./program.ts";
 
 /** @returns the exit code */

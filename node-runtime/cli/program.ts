@@ -3,7 +3,8 @@ import { defineImportCommand } from "@quorumkit/schema/import-command";
 import { Command, Option } from "commander";
 import { maximumFileBytes, readText } from "../config/file.ts";
 import { version } from "../node/version.ts";
-import { workloadModules } from "../node/workloads.ts";
+import { workloadModules } from "../workloads/registry.ts";
+import { CommandError, exitCode, type Output } from "../common/command-output.ts";
 import {
   addBackupCommands,
   addMonitorCommand,
@@ -21,7 +22,6 @@ import {
   programName as name,
   parseWholeNumber,
 } from "./options.ts";
-import { CommandError, exitCode, type Output } from "../common/command-output.ts";
 import type { PreStopOptions } from "./pre-stop.ts";
 import { addRegionsCommands } from "./regions-commands.ts";
 import type { StartCommandOptions } from "./start.ts";

@@ -10,14 +10,14 @@ import { openSource } from "../backup/restore/source.ts";
 import type { BackupRepository, RestoreRequest } from "../backup/types.ts";
 import { loadConfig } from "../config/load.ts";
 import { getErrorDetail } from "../cluster/node-api-client.ts";
-import { isConflict, listBackups, type SourceFlags } from "./backups.ts";
 import { requestNode } from "../cluster/local-node-client.ts";
-import { programName } from "./options.ts";
 import { CommandError, count, exitCode, type Output, printResult } from "../common/command-output.ts";
-import { workloadModules } from "../node/workloads.ts";
+import { workloadModules } from "../workloads/registry.ts";
 import { claimPrefix } from "../workloads/tasks/layout.ts";
 import { useDeployedPrograms } from "../process/deployed-programs.ts";
 import { printProgress } from "../common/progress.ts";
+import { isConflict, listBackups, type SourceFlags } from "./backups.ts";
+import { programName } from "./options.ts";
 
 export async function withCommandErrors<Result>(work: () => Promise<Result>): Promise<Result> {
   try {

@@ -10,9 +10,10 @@ import { ConfigWatcher, fingerprintContents, getReferencedFiles } from "../confi
 import { startLoaded, type RunningNode } from "../node/start.ts";
 import { guardEventLoop } from "../common/loop-guard.ts";
 import { StartError } from "../common/phases.ts";
-import { CommandError, exitCode, type Output, formatProblems } from "../common/command-output.ts";
-import { waitForStop } from "./stop.ts";
+import { CommandError, exitCode, type Output } from "../common/command-output.ts";
 import { useDeployedPrograms } from "../process/deployed-programs.ts";
+import { formatProblems } from "../config/problems.ts";
+import { waitForStop } from "./stop.ts";
 
 /** Gives a load balancer time to see the failing readiness probe before the listeners close. */
 const drainNoticeMilliseconds = 1_000;

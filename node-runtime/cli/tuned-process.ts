@@ -10,7 +10,7 @@ import { homedir } from "node:os";
 import { join } from "node:path";
 import { parseArgs } from "node:util";
 import { parseDocument } from "yaml";
-import { workloadModules } from "../node/workloads.ts";
+import { workloadModules } from "../workloads/registry.ts";
 import type { MemoryProfile } from "../workloads/module.ts";
 
 /**

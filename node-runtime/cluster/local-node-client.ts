@@ -2,8 +2,9 @@
 import type { NodeConfig } from "@quorumkit/schema";
 import type { z } from "zod";
 import { checkConfig } from "../config/load.ts";
+import { CommandError, exitCode, type Output } from "../common/command-output.ts";
+import { formatProblems } from "../config/problems.ts";
 import { getErrorDetail, NodeApiClient, type NodeApiRequest } from "./node-api-client.ts";
-import { CommandError, exitCode, type Output, formatProblems } from "../common/command-output.ts";
 
 export interface NodeResponse {
   readonly status: number;

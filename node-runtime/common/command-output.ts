@@ -1,7 +1,5 @@
 /** Command output: text, coloured on a terminal, or one JSON document with --json. */
 import { stripVTControlCharacters, styleText } from "node:util";
-import { show } from "@quorumkit/schema";
-import { describeLocated, type LocatedProblem } from "../config/problems.ts";
 
 /** Results go to stdout, everything else to stderr. */
 export interface Output {
@@ -32,20 +30,6 @@ function ignoreBrokenPipe(error: NodeJS.ErrnoException): void {
 /** Prints a result: the document with --json, else the text. */
 export function printResult(output: Output, document: Readonly<Record<string, unknown>>, text: string): void {
   output.out(output.json ? JSON.stringify(document) : text);
-}
-
-export function formatProblems(output: Output, problems: readonly LocatedProblem[]): string {
-  return problems
-    .map((problem) => {
-      const word = problem.severity === "error" ? output.style("red", "error") : output.style("yellow", "warning");
-      return `quorumkit-node: ${word}: ${describeLocated(problem)}`;
-    })
-    .join("\n");
-}
-
-export function toProblemDocument(problem: LocatedProblem): Record<string, unknown> {
-  const { severity, where, path, message, want, rule, got } = problem;
-  return { severity, where, path, message, want, rule, ...(got === undefined ? {} : { got: show(got) }) };
 }
 
 export type Cell = string | { text: string; colour?: Parameters<typeof styleText>[0] | undefined };

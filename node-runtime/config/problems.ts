@@ -1,5 +1,7 @@
 /** Config problems with their source locations, and the error that carries them. */
 import { describeProblem, type NodeConfig, type Problem, readNodeConfig } from "@quorumkit/schema";
+import { show } from "@quorumkit/schema/internal/kit/problems.ts";
+import type { Output } from "../common/command-output.ts";
 
 /** A problem with its location: `node.yaml:12:3`, `environment variable PORT`, or just the file. */
 export interface LocatedProblem extends Problem {
@@ -38,4 +40,18 @@ export function requireConfig(wire: unknown, where: (path: string) => string): N
   const { value, errors } = readNodeConfig(wire);
   if (value !== undefined) return value;
   throw new ConfigError(errors.map((problem) => ({ ...problem, where: where(problem.path) })));
+}
+
+export function formatProblems(output: Output, problems: readonly LocatedProblem[]): string {
+  return problems
+    .map((problem) => {
+      const word = problem.severity === "error" ? output.style("red", "error") : output.style("yellow", "warning");
+      return `quorumkit-node: ${word}: ${describeLocated(problem)}`;
+    })
+    .join("\n");
+}
+
+export function toProblemDocument(problem: LocatedProblem): Record<string, unknown> {
+  const { severity, where, path, message, want, rule, got } = problem;
+  return { severity, where, path, message, want, rule, ...(got === undefined ? {} : { got: show(got) }) };
 }

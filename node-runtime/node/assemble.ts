@@ -43,6 +43,7 @@ import type { Store } from "../store/store.ts";
 import { restrictWrites } from "../store/restricted-store.ts";
 import { CertificateSet } from "../tls/certificates.ts";
 import type { AfterReplication, ReplicationBatch } from "../workloads/workload.ts";
+import { workloadModules } from "../workloads/registry.ts";
 import type { RunningApi } from "./api.ts";
 import { describeNodes } from "./cluster-nodes.ts";
 import type { Engine } from "./engine/engine.ts";
@@ -50,7 +51,6 @@ import { registerNodeGauges } from "./gauges.ts";
 import { loadWorkload } from "./load-workload.ts";
 import { createLogger } from "./logger.ts";
 import { version } from "./version.ts";
-import { workloadModules } from "./workloads.ts";
 
 /** Options that are not part of the config, for tests and the CLI. */
 export interface StartOptions {

@@ -3,7 +3,7 @@ import { getWorkload } from "@quorumkit/schema/internal/workloads.ts";
 import type { WorkloadSlot } from "../api/deps.ts";
 import { EngineSupervisor } from "../process/engine-supervisor.ts";
 import type { WorkloadContext } from "../workloads/workload.ts";
-import { workloadModules } from "./workloads.ts";
+import { workloadModules } from "../workloads/registry.ts";
 
 /**
  * Loads the workload of the config's system.
@@ -14,7 +14,7 @@ export async function loadWorkload(
 ): Promise<(context: () => Omit<WorkloadContext, "engine">) => WorkloadSlot> {
   const { engine: declared } = getWorkload(config.system);
   const factory = await workloadModules.find(({ system }) => system === config.system)?.load(config);
-  if (factory === undefined) throw new Error(`System ${config.system} has no module in node/workloads.ts.`);
+  if (factory === undefined) throw new Error(`System ${config.system} has no module in workloads/registry.ts.`);
   return (createContext) => {
     const context = createContext();
     const engine =

@@ -7,9 +7,9 @@ import { admissionRecord, type AdmissionRecord, parseRecord } from "../presence/
 import type { ClusterContext } from "../context.ts";
 import { isLearnerNotReadyError } from "./etcd-admin.ts";
 import { type Member, findMemberByNodeId, getMemberName } from "./members.ts";
-import { removeNode } from "./membership.ts";
 import { evaluateMembershipChange } from "./quorum.ts";
 import { toVoters } from "./member-status-poll.ts";
+import { removeNode } from "./removal.ts";
 
 export interface NewNode {
   readonly nodeId: string;

@@ -12,8 +12,8 @@ import {
   formatTable,
   type Output,
   printResult,
-  formatProblems,
 } from "../../common/command-output.ts";
+import { formatProblems } from "../../config/problems.ts";
 
 const model = z.looseObject({
   name: z.string(),
