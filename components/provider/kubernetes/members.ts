@@ -1,7 +1,9 @@
 /** Reaches the members of a cluster in their pods. */
 import { z } from "zod";
-import { kubernetesMemberSchema } from "../../resources/host/inputs/kubernetes.ts";
+import { kubernetesMemberSchema, kubernetesMembersBeforeInputs } from "../../resources/host/inputs/kubernetes.ts";
 import type { ClusterNode } from "../cluster/node-api.ts";
+import type { Properties } from "../core/handler.ts";
+import { readInputs } from "../core/inputs.ts";
 import { type KubernetesClient, openForward } from "./connection.ts";
 
 export const memberInput = kubernetesMemberSchema.extend({
@@ -35,3 +37,10 @@ export const withForwards: WithNodes = async (kubernetes, namespace, members, wo
     await Promise.all(forwards.map(({ close }) => close()));
   }
 };
+
+const recordedNodesSchema = kubernetesMembersBeforeInputs.pick({ nodes: true });
+
+export function getRecordedNodes(old: Properties): Omit<Member, "checksum">[] {
+  // An unreadable list must not count as empty, or leaving members would be stopped without being removed.
+  return old["nodes"] === undefined ? [] : readInputs(recordedNodesSchema, old).nodes;
+}

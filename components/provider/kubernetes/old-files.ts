@@ -3,7 +3,10 @@
  * it: the pod's containers may restart at any time, including during a stalled rollout.
  */
 import { instanceLabel } from "../../plan/kubernetes-names.ts";
-import { corePath } from "./objects.ts";
+import type { Context } from "../core/handler.ts";
+import { poll } from "../core/requests.ts";
+import type { KubernetesClient } from "./connection.ts";
+import { corePath, readStatefulSet } from "./objects.ts";
 import type { KubernetesRequests } from "./requests.ts";
 
 const kinds = ["configmaps", "secrets"] as const;
@@ -25,5 +28,29 @@ export async function deleteOldFiles(
       if (!pattern.test(name) || pods.includes(JSON.stringify(name))) continue;
       await kubernetes.remove(corePath(namespace, kind, name), undefined, signal);
     }
+  }
+}
+
+/** A deleted StatefulSet remains until its pods have stopped. Pods on a lost Kubernetes node may never stop. */
+export async function waitForStatefulSetDeletion(
+  kubernetes: KubernetesClient,
+  { namespace, statefulSet }: { namespace: string; statefulSet: string },
+  { log, signal }: Pick<Context, "log" | "signal">,
+): Promise<void> {
+  const readCurrent = () => readStatefulSet(kubernetes, namespace, statefulSet, signal);
+  const found = await readCurrent();
+  if (found?.metadata.deletionTimestamp === undefined) return;
+  const seconds = found.spec.template.spec.terminationGracePeriodSeconds + 30;
+  const { done } = await poll(
+    readCurrent,
+    (now) => now?.metadata.deletionTimestamp === undefined,
+    seconds * 1_000,
+    signal,
+  );
+  if (!done) {
+    await log(
+      "warning",
+      `pods of StatefulSet ${statefulSet} are still running after ${seconds} s; continuing without waiting for them`,
+    );
   }
 }

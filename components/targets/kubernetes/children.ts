@@ -1,37 +1,28 @@
 /** Creates the child resources of a KubernetesCluster. */
-import { isDeepStrictEqual } from "node:util";
 import * as kubernetes from "@pulumi/kubernetes";
 import * as pulumi from "@pulumi/pulumi";
-import { mapAt } from "@quorumkit/schema";
-import { managedRollout, getNamespace, objectName } from "../../plan/kubernetes-names.ts";
+import { getNamespace, objectName } from "../../plan/kubernetes-names.ts";
 import { deriveCaKey, type SharedToken, deriveSharedToken } from "../../plan/regions/keys.ts";
 import type { RegionPart } from "../../plan/regions/parts.ts";
-import { type BackupsParent, checkBootstrap } from "../../resources/bootstrap-check.ts";
-import {
-  createToken,
-  generatedBackupPassword,
-  issueCertificates,
-  override,
-  type Parent,
-} from "../../resources/children.ts";
+import { checkBootstrap } from "../../resources/bootstrap-check.ts";
+import { createToken, generatedBackupPassword, issueCertificates, override } from "../../resources/children.ts";
 import type { ClusterCertificates, RandomToken } from "../../resources/host/keys.ts";
 import {
   KubernetesAddress,
-  type KubernetesConnection,
   KubernetesDriftRepair,
   KubernetesMembersBefore,
   KubernetesMembersReady,
   KubernetesPreflight,
   type KubernetesPreflightArgs,
 } from "../../resources/host/kubernetes.ts";
-import { type LateValues, withLateValues } from "./late-values.ts";
+import { type KubernetesContext, required } from "./context.ts";
+import { withLateValues } from "./late-values.ts";
+import { declareObject, outputsAsJson } from "./object-resources.ts";
 import { deferred, type DeferredName, type PlannedObject, resolveDeferred } from "./object.ts";
-import { nodeSet } from "./nodes/index.ts";
 import {
   type KubernetesPlan,
   getRequiredMaterials,
   computeSecretName,
-  type OtherChild,
   computeRolloutChecksum,
   witnessPrefix,
 } from "./plan.ts";
@@ -43,40 +34,6 @@ import {
   getMemberVolumes,
   getVolumeGrowth,
 } from "./preflight.ts";
-
-/** An object whose values may be Outputs. */
-type ObjectArgs = pulumi.Inputs & { apiVersion: string; kind: string };
-
-/** A resource class. The object's kind determines its args. */
-type ResourceClass = new (name: string, args: never, options: pulumi.CustomResourceOptions) => pulumi.CustomResource;
-
-const { admissionregistration, apps, autoscaling, batch, core, networking, policy } = kubernetes;
-
-/** Kinds with a dedicated class, so that users of a cluster's objects get their typed fields. */
-const classes: Readonly<Record<string, ResourceClass>> = {
-  "v1/Namespace": core.v1.Namespace,
-  "v1/ServiceAccount": core.v1.ServiceAccount,
-  "v1/ConfigMap": core.v1.ConfigMap,
-  "v1/Secret": core.v1.Secret,
-  "v1/Service": core.v1.Service,
-  "v1/PersistentVolumeClaim": core.v1.PersistentVolumeClaim,
-  "apps/v1/StatefulSet": apps.v1.StatefulSet,
-  "apps/v1/Deployment": apps.v1.Deployment,
-  "batch/v1/CronJob": batch.v1.CronJob,
-  "policy/v1/PodDisruptionBudget": policy.v1.PodDisruptionBudget,
-  "autoscaling/v2/HorizontalPodAutoscaler": autoscaling.v2.HorizontalPodAutoscaler,
-  "networking.k8s.io/v1/NetworkPolicy": networking.v1.NetworkPolicy,
-  "networking.k8s.io/v1/Ingress": networking.v1.Ingress,
-  "admissionregistration.k8s.io/v1/ValidatingAdmissionPolicy": admissionregistration.v1.ValidatingAdmissionPolicy,
-  "admissionregistration.k8s.io/v1/ValidatingAdmissionPolicyBinding":
-    admissionregistration.v1.ValidatingAdmissionPolicyBinding,
-};
-
-/** Third-party kinds, such as monitors and certificates, become a CustomResource of `@pulumi/kubernetes`. */
-function createObject(name: string, args: ObjectArgs, options: pulumi.CustomResourceOptions): pulumi.CustomResource {
-  const Resource = classes[`${args.apiVersion}/${args.kind}`] ?? kubernetes.apiextensions.CustomResource;
-  return new Resource(name, args as never, options);
-}
 
 /** The resources of a cluster on Kubernetes. */
 export interface Children {
@@ -105,20 +62,6 @@ export interface Children {
   witness?: Children;
 }
 
-interface KubernetesContext extends Parent<OtherChild>, Pick<BackupsParent, "usesBackups"> {
-  /** The plan that determines which resources exist. */
-  shape: KubernetesPlan;
-  /** The plan, if all args are plain. */
-  known: KubernetesPlan | undefined;
-  plan: pulumi.Output<KubernetesPlan>;
-  /** Override values that are substituted when objects are created, by placeholder name. */
-  lateValues: LateValues["values"];
-  /** The images that are Outputs, by placeholder name. */
-  lateImages: LateValues["values"];
-  /** Not part of the plan, because the kubeconfig may be secret or unknown. */
-  connection: pulumi.Output<KubernetesConnection>;
-}
-
 export function createChildren(context: KubernetesContext): Children {
   const { component, name, plan, shape, known, overrides } = context;
   const args = override(context, "preflight", withLateOptions(context, preflightArgs(plan)), []);
@@ -137,11 +80,6 @@ export function createChildren(context: KubernetesContext): Children {
   };
   const namespace = children.objects["namespace"];
   return { ...children, witness: createPart(witnessContext, preflight, namespace === undefined ? [] : [namespace]) };
-}
-
-function required<Value>(value: Value | undefined, what: string): Value {
-  if (value === undefined) throw new Error(`the plan is missing ${what}`);
-  return value;
 }
 
 /** Creates the resources of one member StatefulSet. `first` are prerequisites that another part creates. */
@@ -343,101 +281,6 @@ function withLateOptions(
     ([field, value]) => [field, pulumi.output(value as object).apply(substitute)] as const,
   );
   return { ...args, ...Object.fromEntries(fields), connection };
-}
-
-function declareObject(
-  { component, name, plan, known, shape }: KubernetesContext,
-  { key, manifest, keep, secret }: PlannedObject,
-  resolveValue: (wanted: DeferredName) => unknown,
-  dependsOn: pulumi.Resource[],
-): pulumi.CustomResource {
-  const { apiVersion, kind } = manifest;
-  // If all args are plain, the shape's manifest is final.
-  const resolved =
-    known === undefined
-      ? Object.fromEntries(
-          Object.keys(manifest).map((field) => [
-            field,
-            plan.apply((planned) => pulumi.output(resolveDeferred(getManifest(planned, key)[field], resolveValue))),
-          ]),
-        )
-      : (resolveDeferred(manifest, resolveValue) as Record<string, unknown>);
-  const fields = { ...resolved, ...(secret === true ? secretFields(resolved) : {}) };
-  const args = { ...(key === "nodes" ? withManagedRollout(fields) : fields), apiVersion, kind } as ObjectArgs;
-  const annotations = {
-    // After `kubectl edit` or `kubectl scale` another field manager owns the field, and an apply would fail with a conflict.
-    "pulumi.com/patchForce": "true",
-    ...(shouldAwait(key, kind, shape.spec.restore !== undefined) ? {} : { "pulumi.com/skipAwait": "true" }),
-  };
-  return createObject(`${name}-${key}`, annotate(args, annotations), {
-    parent: component,
-    dependsOn,
-    // Pods start from these objects, so only the member resources can determine when they are unused.
-    ...(keep === true || key === "config-cold" || key === "secret" ? { retainOnDelete: true } : {}),
-    // The templates are immutable, so a change would replace the set and all its pods. Existing volumes are expanded
-    // separately.
-    ...(kind === "StatefulSet" ? { ignoreChanges: ["spec.volumeClaimTemplates"] } : {}),
-  });
-}
-
-/** The object as the API server returned it to Pulumi. Like the ID, it is unknown in a preview that creates the object. */
-function outputsAsJson({ manifest }: PlannedObject, resource: pulumi.CustomResource): pulumi.Output<string> {
-  const outputs = resource as unknown as pulumi.Inputs;
-  // The API server stores `stringData` as `data`.
-  const fields = Object.keys(manifest).map((field) => (field === "stringData" ? "data" : field));
-  const object = Object.fromEntries(fields.map((field) => [field, outputs[field]]));
-  return pulumi.all([object, resource.id]).apply(([values]) => JSON.stringify(values));
-}
-
-/** Switches to `OnDelete`, so that the kit replaces the pods. Without Pulumi, Kubernetes rolls them automatically. */
-function withManagedRollout(fields: Readonly<Record<string, unknown>>): Record<string, unknown> {
-  const spec = mergeInto(fields["spec"], ({ updateStrategy }) => ({
-    // Keep a strategy that an override sets.
-    updateStrategy: pulumi
-      .output(updateStrategy as object)
-      .apply((strategy) => (isDeepStrictEqual(strategy, nodeSet.updateStrategy) ? { type: "OnDelete" } : strategy)),
-  }));
-  return { ...annotate(fields, { [managedRollout.key]: managedRollout.value }), spec };
-}
-
-/**
- * Whether Pulumi awaits an object. The kit waits for the members and the client address instead: Pulumi would mistake old
- * pods for new ones, and wait ten minutes for an address that is never assigned. A claim may not be bound until its pod
- * exists.
- */
-function shouldAwait(key: string, kind: string, restores: boolean): boolean {
-  // Gateways become ready only after a restore, which can take hours. MembersReady then waits for them.
-  if (key === "gateways") return !restores;
-  return key !== "nodes" && kind !== "Service" && kind !== "PersistentVolumeClaim";
-}
-
-function annotate<Fields extends pulumi.Inputs>(fields: Fields, annotations: Record<string, string>): Fields {
-  const metadata = mergeInto(fields["metadata"], (given) => ({
-    annotations: mergeInto(given["annotations"], () => annotations),
-  }));
-  return { ...fields, metadata };
-}
-
-/**
- * Adds entries to a map. An `apply` on a plain map would make all of it unknown or secret as soon as one value is, and policies
- * could not check it in a first preview.
- */
-function mergeInto(input: unknown, entries: (map: Record<string, unknown>) => object): unknown {
-  const merge = (map: unknown) => ({ ...mapAt(map), ...entries(mapAt(map)) });
-  return pulumi.Output.isInstance(input) ? input.apply(merge) : merge(input);
-}
-
-function secretFields(fields: Readonly<Record<string, unknown>>): Record<string, unknown> {
-  return Object.fromEntries(
-    ["data", "stringData"].flatMap((field) =>
-      fields[field] === undefined ? [] : [[field, pulumi.secret(fields[field])]],
-    ),
-  );
-}
-
-function getManifest({ objects }: KubernetesPlan, key: string): PlannedObject["manifest"] {
-  const found = objects.find((object) => object.key === key);
-  return required(found, key).manifest;
 }
 
 /** Reads the token from the Secret that the spec refers to, using the same provider as all other objects. */

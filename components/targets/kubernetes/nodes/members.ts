@@ -111,7 +111,7 @@ export const nodeSet = {
   ordinals: { start: 1 },
   // Members bootstrap the cluster together, so none can wait for its predecessor.
   podManagementPolicy: "Parallel",
-  // One pod at a time, from the highest ordinal down. With Pulumi, the kit rolls the members itself (children.ts).
+  // One pod at a time, from the highest ordinal down. With Pulumi, the kit rolls the members itself (object-resources.ts).
   updateStrategy: { type: "RollingUpdate", rollingUpdate: { partition: 0 } },
   // A pod that crashes right after starting halts the rollout.
   minReadySeconds: 5,
