@@ -1,5 +1,6 @@
 /** Plans which members an update removes and restarts, describes that for a preview, and prepares the cluster for it. */
-import { isReady, findAgreedLeader, probeMembers, type MemberStatus } from "../cluster/formation.ts";
+import { rolloutAnnotation } from "../../plan/kubernetes-names.ts";
+import { isReady, findAgreedLeader, probeMembers, type MemberStatus, isView } from "../cluster/formation.ts";
 import type { ClusterNode, NodeApi } from "../cluster/node-api.ts";
 import { planMemberRemovals, prepareRemovals, removeMembers } from "../cluster/remove-members.ts";
 import {
@@ -13,114 +14,119 @@ import {
 } from "../cluster/rollout.ts";
 import { rejectionNotePrefix } from "../core/handler.ts";
 import { poll } from "../core/requests.ts";
-import type { KubernetesClient } from "./connection.ts";
 import { findQuorumBlocker } from "./cross-region.ts";
-import type { Member } from "./members.ts";
+import type { Pod } from "./objects.ts";
 import { orderLeaderLast } from "./replacement-order.ts";
 
-export interface PendingWork {
-  kubernetes: KubernetesClient;
-  /** The members that have a pod or are leaving, in ascending ordinal order. */
-  members: Member[];
-  /** IDs of the members to remove from the cluster, in ascending ordinal order. */
-  dropped: string[];
-  /** IDs of the members that have a pod. */
-  standing: string[];
-  /** IDs of the members whose pod will be replaced, in ascending ordinal order. */
-  rolling: string[];
+/** What an update does to the members. The lists have member IDs, in ascending ordinal order. */
+export interface MemberChanges {
+  withPod: string[];
+  toRemove: string[];
+  /** Their pods will be replaced. */
+  toRestart: string[];
   /** Some pods are already replaced. In that case members-ready.ts reports what blocks the others. */
-  begun: boolean;
-  /** The cluster has members in other regions. */
-  across: boolean;
-  /** The previous join token, which the members may still use. */
-  formerToken: string | undefined;
+  isRolloutStarted: boolean;
+  /** The cluster has members in other regions. It never removes a member (immutable-inputs.ts). */
+  isCrossRegion: boolean;
+}
+
+/** Uses the live pods, not the recorded state: an update may have been interrupted. */
+export function planMemberChanges(
+  pods: readonly Pod[],
+  toRemove: string[],
+  rolloutChecksum: string,
+  isCrossRegion: boolean,
+): MemberChanges {
+  const outdated = pods.filter(({ metadata }) => metadata.annotations[rolloutAnnotation] !== rolloutChecksum);
+  return {
+    withPod: pods.map(({ metadata }) => metadata.name),
+    toRemove,
+    toRestart: outdated.map(({ metadata }) => metadata.name).filter((id) => !toRemove.includes(id)),
+    isRolloutStarted: outdated.length < pods.length,
+    isCrossRegion,
+  };
 }
 
 /** Rejects an unsafe change before doing anything, then removes leaving members. Returns the statuses from before the removal. */
-export async function prepareChanges(
+export async function prepareMemberChanges(
   api: NodeApi,
   nodes: readonly ClusterNode[],
-  { rolling, begun, dropped }: PendingWork,
+  changes: MemberChanges,
   options: WaitOptions,
 ): Promise<readonly MemberStatus[]> {
-  if (rolling.length > 0 && !begun && nodes.length > 1) {
-    const { plan, statuses } = await requireSafeRollout(
-      api,
-      createRolloutRequest(nodes, { rolling, dropped }),
-      options,
-    );
+  const { toRestart, toRemove, isRolloutStarted, isCrossRegion } = changes;
+  if (isCrossRegion) return requireCrossRegionQuorum(api, nodes, changes, options);
+  if (toRestart.length > 0 && !isRolloutStarted && nodes.length > 1) {
+    const { plan, statuses } = await requireSafeRollout(api, toRolloutRequest(nodes, changes), options);
     await warnIfRepair(plan, options);
-    if (dropped.length === 0) return statuses;
+    if (toRemove.length === 0) return statuses;
   }
   const probe = () => probeMembers(api, nodes, options.signal);
-  if (dropped.length === 0) return probe();
-  const found = await prepareRemovals(probe, pickNodes(nodes, dropped), options);
-  await removeMembers(api, found.removals, options);
-  return found.statuses;
+  if (toRemove.length === 0) return probe();
+  const { removals, statuses } = await prepareRemovals(probe, pickNodes(nodes, toRemove), options);
+  await removeMembers(api, removals, options);
+  return statuses;
 }
 
-/** Like `prepareChanges` for a cluster that spans regions, where no member is removed ({@link rejectVoterChanges}). */
-export async function prepareCrossRegionChanges(
+async function requireCrossRegionQuorum(
   api: NodeApi,
   nodes: readonly ClusterNode[],
-  work: PendingWork,
-  { patience, signal }: WaitOptions,
+  changes: MemberChanges,
+  options: WaitOptions,
 ): Promise<readonly MemberStatus[]> {
-  const probe = () => probeMembers(api, nodes, signal, true);
-  const { seen } = await poll(
-    probe,
-    (statuses) => findCrossRegionRejection(statuses, work) === undefined,
-    patience,
-    signal,
-  );
-  const rejection = findCrossRegionRejection(seen, work);
-  if (rejection === undefined) return seen;
+  const probe = () => probeMembers(api, nodes, options.signal, true);
+  const isSafe = (statuses: readonly MemberStatus[]) => findCrossRegionBlocker(statuses, changes) === undefined;
+  const { seen: statuses } = await poll(probe, isSafe, options.patience, options.signal);
+  const blocker = findCrossRegionBlocker(statuses, changes);
+  if (blocker === undefined) return statuses;
   throw new Error(
-    `cannot restart ${work.rolling.join(", ")}: ${rejection}. Fix: recover the other regions first, or revert the changed options.`,
+    `cannot restart ${changes.toRestart.join(", ")}: ${blocker}. Fix: recover the other regions first, or revert the changed options.`,
   );
 }
 
-function findCrossRegionRejection(
-  statuses: readonly MemberStatus[],
-  { rolling, begun }: PendingWork,
-): string | undefined {
-  const stopping = begun ? [] : statuses.filter(({ node }) => rolling.includes(node.id));
-  return stopping.map((status) => findQuorumBlocker(status, rolling)).find((reason) => reason !== undefined);
-}
-
-function createRolloutRequest(
-  nodes: readonly ClusterNode[],
-  { rolling, dropped }: Pick<PendingWork, "rolling" | "dropped">,
-): RolloutRequest {
-  return { nodes, rolling, gone: dropped, unreadyFirst: true };
+function findCrossRegionBlocker(statuses: readonly MemberStatus[], changes: MemberChanges): string | undefined {
+  const { toRestart, isRolloutStarted } = changes;
+  const stopping = isRolloutStarted ? [] : statuses.filter(({ node }) => toRestart.includes(node.id));
+  return stopping.map((status) => findQuorumBlocker(status, toRestart)).find((reason) => reason !== undefined);
 }
 
 /** Returns preview lines for the planned actions, in order. */
-export function describePendingWork(statuses: readonly MemberStatus[], work: PendingWork): string[] {
-  const { dropped, rolling, begun, standing, across } = work;
-  if (across && rolling.length > 0) {
-    const rejection = findCrossRegionRejection(statuses, work);
-    const rolls = `rolling update: restarts ${rolling.join(", ")}, each only if the cross-region quorum survives without it`;
-    return [rolls, ...(rejection === undefined ? [] : [`${rejectionNotePrefix}${rejection}`])];
-  }
+export function describeMemberChanges(statuses: readonly MemberStatus[], changes: MemberChanges): string[] {
+  if (changes.toRestart.length === 0) return describeRemovals(statuses, changes);
+  if (!changes.isCrossRegion) return [...describeRemovals(statuses, changes), ...describeRestarts(statuses, changes)];
+  const blocker = findCrossRegionBlocker(statuses, changes);
+  const rollout = `rolling update: restarts ${changes.toRestart.join(", ")}, each only if the cross-region quorum survives without it`;
+  return blocker === undefined ? [rollout] : [rollout, `${rejectionNotePrefix}${blocker}`];
+}
+
+function describeRemovals(statuses: readonly MemberStatus[], { toRemove }: MemberChanges): string[] {
+  if (toRemove.length === 0) return [];
   const nodes = statuses.map(({ node }) => node);
-  const lines: string[] = [];
-  if (dropped.length > 0) {
-    const removals = planMemberRemovals(statuses, pickNodes(nodes, dropped));
-    if ("refusal" in removals) lines.push(`${rejectionNotePrefix}${removals.refusal}`);
-    else lines.push(...removals.ids.map((id) => `removes member ${id}`));
-  }
-  if (rolling.length > 0) {
-    const ready = (id: string) => statuses.some((status) => status.node.id === id && isReady(status));
-    const unready = rolling.filter((id) => !ready(id));
-    const order = [...unready, ...orderLeaderLast(rolling.filter(ready), findAgreedLeader(statuses))];
-    lines.push(describeRollout(order, standing.filter((id) => !dropped.includes(id)).length));
-    if (!begun)
-      lines.push(
-        ...describeRolloutAction(evaluateRollout(statuses, createRolloutRequest(nodes, { rolling, dropped }))),
-      );
-  }
-  return lines;
+  const removals = planMemberRemovals(statuses, pickNodes(nodes, toRemove));
+  if ("refusal" in removals) return [`${rejectionNotePrefix}${removals.refusal}`];
+  return removals.ids.map((id) => `removes member ${id}`);
+}
+
+function describeRestarts(statuses: readonly MemberStatus[], changes: MemberChanges): string[] {
+  const { withPod, toRemove, toRestart, isRolloutStarted } = changes;
+  const ready = toRestart.filter((id) => statuses.some((status) => status.node.id === id && isReady(status)));
+  const unready = toRestart.filter((id) => !ready.includes(id));
+  const order = [...unready, ...orderLeaderLast(ready, findAgreedLeader(statuses))];
+  const rollout = describeRollout(order, withPod.filter((id) => !toRemove.includes(id)).length);
+  if (isRolloutStarted) return [rollout];
+  const nodes = statuses.map(({ node }) => node);
+  return [rollout, ...describeRolloutAction(evaluateRollout(statuses, toRolloutRequest(nodes, changes)))];
+}
+
+/** Lists the planned nodes that have a pod but are not members of the serving cluster, because a removal was abandoned. */
+export function listNonMembers(statuses: readonly MemberStatus[], { withPod, toRemove }: MemberChanges): string[] {
+  const view = statuses.find((status) => isReady(status) && isView(status.view))?.view;
+  if (!isView(view)) return [];
+  return withPod.filter((id) => !toRemove.includes(id) && !view.members.some((member) => member.id === id));
+}
+
+function toRolloutRequest(nodes: readonly ClusterNode[], { toRestart, toRemove }: MemberChanges): RolloutRequest {
+  return { nodes, rolling: toRestart, gone: toRemove, unreadyFirst: true };
 }
 
 function pickNodes(nodes: readonly ClusterNode[], ids: readonly string[]): ClusterNode[] {

@@ -4,9 +4,8 @@
  */
 import { parseDuration } from "@quorumkit/schema";
 import { z } from "zod";
-import { rolloutAnnotation } from "../../plan/kubernetes-names.ts";
 import { kubernetesMembersBeforeInputs } from "../../resources/host/inputs/kubernetes.ts";
-import { isReady, isView, probeMembers, type MemberStatus } from "../cluster/formation.ts";
+import { probeMembers, type MemberStatus } from "../cluster/formation.ts";
 import { type ClusterNode, type ConnectNodes, type NodeApi, getRecordedToken } from "../cluster/node-api.ts";
 import type { Context, DiffResult, Handler, PreviewHandler, Properties } from "../core/handler.ts";
 import { unknownValue } from "../core/values.ts";
@@ -14,9 +13,15 @@ import { completeOnChange, listOnChange, withOnChange } from "../node/on-change.
 import { checkInputs, createHandlerBase } from "../core/inputs.ts";
 import type { ConnectKubernetes } from "./connection.ts";
 import { rejectMoves } from "./immutable-inputs.ts";
-import { type PendingWork, prepareChanges, prepareCrossRegionChanges, describePendingWork } from "./member-changes.ts";
+import {
+  describeMemberChanges,
+  listNonMembers,
+  type MemberChanges,
+  planMemberChanges,
+  prepareMemberChanges,
+} from "./member-changes.ts";
 import { type WithNodes, getRecordedNodes } from "./members.ts";
-import { type Pod, readPod } from "./objects.ts";
+import { readPod } from "./objects.ts";
 import { deleteOldFiles, waitForStatefulSetDeletion } from "./old-files.ts";
 
 /** The config is compared option by option. */
@@ -40,6 +45,8 @@ interface MembersBeforeDeps {
   now: () => number;
 }
 
+type StatusQuery = (api: NodeApi, nodes: ClusterNode[], plan: MemberChanges) => Promise<readonly MemberStatus[]>;
+
 const check: PreviewHandler["check"] = (_context, olds, news) => {
   const failures = checkInputs(kubernetesMembersBeforeInputs, news);
   return Promise.resolve(failures.length > 0 || olds === undefined ? failures : rejectMoves(olds, news));
@@ -52,56 +59,31 @@ const complete: NonNullable<PreviewHandler["completeInputs"]> = (context, olds, 
   });
 
 export function membersBefore({ connect, withNodes, api: createApi, now }: MembersBeforeDeps): Handler {
-  const findPendingWork = async (inputs: Inputs, old: Properties, signal: AbortSignal): Promise<PendingWork> => {
-    const kubernetes = await connect(inputs.connection);
+  /** Plans the changes from the live pods, and gets the statuses from `query`. There are none if no member has a pod. */
+  const queryMembers = async (inputs: Inputs, old: Properties, signal: AbortSignal, query: StatusQuery) => {
+    const { connection, namespace, cluster, joinToken } = inputs;
+    const kubernetes = await connect(connection);
     const leaving = getRecordedNodes(old).filter(({ id }) => !inputs.nodes.some((node) => node.id === id));
     const all = [...inputs.nodes, ...leaving].map((node) => ({ ...node, checksum: "" }));
-    const found = await Promise.all(all.map(({ id }) => readPod(kubernetes, inputs.namespace, id, signal)));
+    const found = await Promise.all(all.map(({ id }) => readPod(kubernetes, namespace, id, signal)));
     const pods = found.filter((pod) => pod !== undefined);
-    const dropped = leaving.map(({ id }) => id);
-    // Uses the live state, not the recorded state: an update may have been interrupted.
-    const isNew = ({ metadata: { annotations } }: Pod) => annotations[rolloutAnnotation] === inputs.rolls;
-    const rolling = pods
-      .filter((pod) => !isNew(pod))
-      .map(({ metadata: { name } }) => name)
-      .filter((id) => !dropped.includes(id));
-    const standing = pods.map(({ metadata: { name } }) => name);
-    const members = all.filter(({ id }) => standing.includes(id) || dropped.includes(id));
-    const begun = pods.some(isNew);
-    return {
-      kubernetes,
-      members,
-      dropped,
-      rolling,
-      begun,
-      standing,
-      across: inputs.elsewhere !== undefined,
-      formerToken: getRecordedToken(old),
-    };
+    const toRemove = leaving.map(({ id }) => id);
+    const plan = planMemberChanges(pods, toRemove, inputs.rolls, inputs.elsewhere !== undefined);
+    if (pods.length === 0) return { plan, statuses: [] };
+
+    const members = all.filter(({ id }) => plan.withPod.includes(id) || toRemove.includes(id));
+    // The members may still use the previous join token.
+    const api = createApi(cluster, joinToken, getRecordedToken(old));
+    return { plan, statuses: await withNodes(kubernetes, namespace, members, (nodes) => query(api, nodes, plan)) };
   };
 
-  const withMemberApi = <Result>(
-    { cluster, namespace, joinToken }: Inputs,
-    { kubernetes, members, formerToken }: PendingWork,
-    work: (api: NodeApi, nodes: ClusterNode[]) => Promise<Result>,
-  ): Promise<Result> =>
-    withNodes(kubernetes, namespace, members, (nodes) => work(createApi(cluster, joinToken, formerToken), nodes));
-
-  /** Returns the nodes to admit. */
-  const prepare = async (inputs: Inputs, old: Properties, { log, signal }: Context): Promise<string[]> => {
-    const work = await findPendingWork(inputs, old, signal);
-    const added = listAddedNodes(old, inputs);
-    if (work.standing.length === 0) return added;
+  /** Returns the new state. */
+  const prepare = async ({ log, signal }: Context, old: Properties, inputs: Inputs): Promise<Properties> => {
     const options = { log, signal, patience: parseDuration(inputs.patience) };
-    const statuses = await withMemberApi(inputs, work, (api, nodes) =>
-      (work.across ? prepareCrossRegionChanges : prepareChanges)(api, nodes, work, options),
-    );
-    return [...added, ...listNonMembers(statuses, inputs, work)];
-  };
-
-  const toState = (inputs: Inputs, old: Properties, admitted: readonly string[]): Properties => {
-    const time = new Date(now()).toISOString();
-    return { ...inputs, admissions: computeAdmissions(inputs, old, admitted, time) };
+    const query: StatusQuery = (api, nodes, plan) => prepareMemberChanges(api, nodes, plan, options);
+    const { plan, statuses } = await queryMembers(inputs, old, signal, query);
+    const admitted = [...listAddedNodes(old, inputs), ...listNonMembers(statuses, plan)];
+    return { ...inputs, admissions: computeAdmissions(inputs, old, admitted, new Date(now()).toISOString()) };
   };
 
   return {
@@ -117,20 +99,17 @@ export function membersBefore({ connect, withNodes, api: createApi, now }: Membe
     async diff({ signal }, _id, old, news): Promise<DiffResult> {
       const inputs = parseInputs(news);
       const changes = [...diffInputs(old, inputs), ...listOnChange(news)];
-      const work = await findPendingWork(inputs, old, signal);
-      if (work.standing.length === 0) return { changes, notes: [] };
-      const statuses = await withMemberApi(inputs, work, (api, nodes) =>
-        probeMembers(api, nodes, signal, work.across || nodes.length > 1),
+      const { plan, statuses } = await queryMembers(inputs, old, signal, (api, nodes, { isCrossRegion }) =>
+        probeMembers(api, nodes, signal, isCrossRegion || nodes.length > 1),
       );
-      const readmitted = listNonMembers(statuses, inputs, work).filter(
-        (id) => !listAddedNodes(old, inputs).includes(id),
-      );
-      if (changes.length === 0 && work.rolling.length > 0)
+      if (plan.withPod.length === 0) return { changes, notes: [] };
+      const readmitted = listNonMembers(statuses, plan).filter((id) => !listAddedNodes(old, inputs).includes(id));
+      if (changes.length === 0 && plan.toRestart.length > 0)
         changes.push({ path: "rolls", kind: "update", input: false });
       if (changes.length === 0 && readmitted.length > 0)
         changes.push({ path: "admissions", kind: "update", input: false });
       const notes = readmitted.map((id) => `readmits ${id}, which is currently not a member`);
-      return { changes, notes: [...describePendingWork(statuses, work), ...notes] };
+      return { changes, notes: [...describeMemberChanges(statuses, plan), ...notes] };
     },
 
     predictOutputs(old, news) {
@@ -141,15 +120,10 @@ export function membersBefore({ connect, withNodes, api: createApi, now }: Membe
     async create(context, news) {
       const inputs = parseInputs(news);
       // Members may already exist if this resource was lost or added later.
-      const admitted = await prepare(inputs, {}, context);
-      const id = `${inputs.namespace}/${inputs.statefulSet}`;
-      return { id, state: toState(inputs, {}, admitted) };
+      return { id: `${inputs.namespace}/${inputs.statefulSet}`, state: await prepare(context, {}, inputs) };
     },
 
-    async update(context, _id, old, news) {
-      const inputs = parseInputs(news);
-      return toState(inputs, old, await prepare(inputs, old, context));
-    },
+    update: async (context, _id, old, news) => prepare(context, old, parseInputs(news)),
 
     /**
      * The StatefulSet is being deleted by now; resources deleted after this one wait for its pods. Pulumi retains the pods'
@@ -179,15 +153,6 @@ function listAddedNodes(old: Properties, { nodes }: Inputs): string[] {
     : nodes.filter(({ id }) => !before.some((node) => node.id === id)).map(({ id }) => id);
 }
 
-/** Lists the nodes that have a pod but are not members of the serving cluster, because a removal was abandoned. */
-function listNonMembers(statuses: readonly MemberStatus[], { nodes }: Inputs, { standing }: PendingWork): string[] {
-  const view = statuses.find((status) => isReady(status) && isView(status.view))?.view;
-  if (!isView(view)) return [];
-  return nodes
-    .map(({ id }) => id)
-    .filter((id) => standing.includes(id) && !view.members.some((member) => member.id === id));
-}
-
 /** Returns the admission times of the planned nodes, with a new time for each node admitted now. */
 function computeAdmissions(
   { nodes }: Inputs,
@@ -195,8 +160,7 @@ function computeAdmissions(
   admitted: readonly string[],
   time: string,
 ): Record<string, string> {
-  const parsed = recordedAdmissionsSchema.safeParse(old);
-  const before = parsed.success ? parsed.data.admissions : {};
+  const before = recordedAdmissionsSchema.safeParse(old).data?.admissions ?? {};
   return Object.fromEntries(
     nodes.flatMap(({ id }) => {
       const value = admitted.includes(id) ? time : before[id];
