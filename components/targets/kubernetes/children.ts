@@ -1,53 +1,29 @@
 /** Creates the child resources of a KubernetesCluster. */
-import * as kubernetes from "@pulumi/kubernetes";
+import type * as kubernetes from "@pulumi/kubernetes";
 import * as pulumi from "@pulumi/pulumi";
+import { mapAt } from "@quorumkit/schema";
 import { getNamespace, objectName } from "../../plan/kubernetes-names.ts";
-import { deriveCaKey, type SharedToken, deriveSharedToken } from "../../plan/regions/keys.ts";
-import type { RegionPart } from "../../plan/regions/parts.ts";
 import { checkBootstrap } from "../../resources/bootstrap-check.ts";
-import { createToken, generatedBackupPassword, issueCertificates, override } from "../../resources/children.ts";
-import type { ClusterCertificates, RandomToken } from "../../resources/host/keys.ts";
+import { generatedBackupPassword, override } from "../../resources/children.ts";
+import type { RandomToken } from "../../resources/host/keys.ts";
 import {
   KubernetesAddress,
   KubernetesDriftRepair,
   KubernetesMembersBefore,
   KubernetesMembersReady,
   KubernetesPreflight,
-  type KubernetesPreflightArgs,
 } from "../../resources/host/kubernetes.ts";
 import { type KubernetesContext, required } from "./context.ts";
+import { createCredentials, type Credentials, readJoinToken } from "./credentials.ts";
 import { withLateValues } from "./late-values.ts";
 import { declareObject, outputsAsJson } from "./object-resources.ts";
-import { deferred, type DeferredName, type PlannedObject, resolveDeferred } from "./object.ts";
-import {
-  type KubernetesPlan,
-  getRequiredMaterials,
-  computeSecretName,
-  computeRolloutChecksum,
-  witnessPrefix,
-} from "./plan.ts";
-import {
-  certificateSubjects,
-  getRemoteMembers,
-  getMemberArgs,
-  getPreflightInputs,
-  getMemberVolumes,
-  getVolumeGrowth,
-} from "./preflight.ts";
+import { deferred, resolveDeferred, type DeferredSources } from "./object.ts";
+import { type KubernetesPlan, computeSecretName, computeRolloutChecksum, witnessPrefix } from "./plan.ts";
+import { getRemoteMembers, getPreflightInputs, getMemberVolumes, getVolumeGrowth, getMembers } from "./preflight.ts";
 
 /** The resources of a cluster on Kubernetes. */
-export interface Children {
+export interface Children extends Credentials {
   preflight: KubernetesPreflight;
-  /** The shared join token. Undefined if the spec refers to an existing Secret. */
-  token?: RandomToken;
-  /** The API's admin token, used if the spec sets none. Always generated. */
-  adminToken: RandomToken;
-  /** Password for encrypted backups, used if the spec sets no file. Always generated, and kept if backups are disabled. */
-  backupPassword: RandomToken;
-  /** Undefined for a single node, and if the kit does not issue the certificates. */
-  certificates?: ClusterCertificates;
-  /** Grafana's password. Undefined if there is no Grafana or the spec sets one. */
-  password?: RandomToken;
   /** Runs before the members change: removes surplus members and prepares the rollout. */
   before: KubernetesMembersBefore;
   /** Runs after the members change: replaces their pods and waits until they form a healthy cluster. */
@@ -63,234 +39,191 @@ export interface Children {
 }
 
 export function createChildren(context: KubernetesContext): Children {
-  const { component, name, plan, shape, known, overrides } = context;
-  const args = override(context, "preflight", withLateOptions(context, preflightArgs(plan)), []);
-  const preflight = new KubernetesPreflight(`${name}-preflight`, args, { parent: component });
+  const preflight = createPreflight(context);
   const children = createPart(context, preflight, []);
-  if (shape.witness === undefined) return children;
-  const own = Object.entries(overrides).filter(([key]) => key.startsWith(witnessPrefix));
-  const witnessContext: KubernetesContext = {
-    ...context,
-    name: `${name}-witness`,
-    overrides: Object.fromEntries(own.map(([key, value]) => [key.slice(witnessPrefix.length), value])),
-    shape: shape.witness,
-    usesBackups: false,
-    known: known?.witness,
-    plan: plan.apply(({ witness }) => required(witness, "witness")),
+  const { witness } = context.shape;
+  if (witness === undefined) return children;
+  const { namespace } = children.objects;
+  return {
+    ...children,
+    witness: createPart(getWitnessContext(context, witness), preflight, namespace ? [namespace] : []),
   };
-  const namespace = children.objects["namespace"];
-  return { ...children, witness: createPart(witnessContext, preflight, namespace === undefined ? [] : [namespace]) };
 }
 
-/** Creates the resources of one member StatefulSet. `first` are prerequisites that another part creates. */
-function createPart(
-  context: KubernetesContext,
-  preflight: KubernetesPreflight,
-  first: readonly pulumi.Resource[],
-): Children {
-  const { component, name, plan, shape, lateValues, lateImages, connection } = context;
-  const parent = { parent: component };
-  const materials = getRequiredMaterials(shape);
-  // Regions derive the secrets that a single-region cluster generates.
-  const derived = (derive: (part: RegionPart) => string) =>
-    pulumi.secret(plan.apply(({ part }) => derive(required(part, "region"))));
-  const given = (purpose: SharedToken | undefined) =>
-    purpose === undefined ? {} : { given: derived(({ keys }) => deriveSharedToken(keys, purpose)) };
-  const { part } = shape;
+function getWitnessContext(context: KubernetesContext, shape: KubernetesPlan): KubernetesContext {
+  const overrides = Object.entries(context.overrides).filter(([key]) => key.startsWith(witnessPrefix));
+  return {
+    ...context,
+    name: `${context.name}-witness`,
+    overrides: Object.fromEntries(overrides.map(([key, value]) => [key.slice(witnessPrefix.length), value])),
+    shape,
+    usesBackups: false,
+    known: context.known?.witness,
+    plan: context.plan.apply(({ witness }) => required(witness, "witness")),
+  };
+}
 
-  const token = materials.drawn.includes("join-token")
-    ? createToken(context, "token", parent, given(part?.tokens.join))
-    : undefined;
-  const joinToken = token?.token ?? adoptedToken(context, preflight);
-  const adminToken = createToken(context, "admin-token", parent, given(part?.tokens.admin));
-  const backupPassword = createToken(context, "backup-password", parent, given(part && "backup-password"));
-  const certificates = materials.certificates
-    ? issueCertificates(
-        context,
-        {
-          clusterName: plan.apply((planned) => planned.part?.keys.name ?? planned.spec.name),
-          nodes: plan.apply(certificateSubjects),
-          ...(part === undefined ? {} : { authorityKey: derived(({ keys }) => deriveCaKey(keys)) }),
-        },
-        parent,
-      )
-    : undefined;
-  const password = materials.drawn.includes("grafana-password")
-    ? createToken(context, "password", parent, { length: 32 })
-    : undefined;
+/** Each arg is its own Output, so that an unknown image does not make the namespace unknown, which would be a replacement. */
+function createPreflight(context: KubernetesContext): KubernetesPreflight {
+  const { component, name, plan, shape, connection, lateImages } = context;
+  const inputs = plan.apply(getPreflightInputs);
+  const withImages = (value: unknown) =>
+    pulumi.output(resolveDeferred(value, (image) => lateImages[image] ?? deferred(image)));
+  const shapeInputs = getPreflightInputs(shape);
+  const fields = Object.keys(shapeInputs).map(
+    (field) => [field, inputs.apply((all) => withImages(mapAt(all)[field]))] as const,
+  );
+  const args = { ...shapeInputs, ...Object.fromEntries(fields), connection };
+  return new KubernetesPreflight(`${name}-preflight`, override(context, "preflight", args, []), { parent: component });
+}
 
-  const complete = pulumi
+/** Creates one member StatefulSet and all that belongs to it, in the order of an update. Another part creates `shared`. */
+function createPart(context: KubernetesContext, preflight: KubernetesPreflight, shared: pulumi.Resource[]): Children {
+  const credentials = createCredentials(context);
+  const joinToken = credentials.token?.token ?? readJoinToken(context, preflight);
+  const sources = getDeferredSources(context, credentials, joinToken);
+  const members = getMembersArgs(context, joinToken, sources.rolls());
+  const password = credentials.backupPassword;
+  const bootstrapCheck = checkBootstrap(context, { members: getMemberStorage(context), paths: "none", password });
+  const prerequisites = [preflight, ...shared, ...bootstrapCheck];
+
+  // The namespace is deleted last, because deleting it with terminating pods takes minutes.
+  const objects: Children["objects"] = {};
+  const namespace = context.shape.objects.find(({ key }) => key === "namespace");
+  if (namespace !== undefined) objects[namespace.key] = declareObject(context, namespace, sources, prerequisites);
+
+  const before = createMembersBefore(context, members, [preflight, ...shared, ...Object.values(objects)]);
+  const allSources = { ...sources, admission: (id: string) => getAdmissionFile(before, id) };
+  for (const object of context.shape.objects.filter((each) => each !== namespace)) {
+    const dependsOn = [...prerequisites, ...object.after.flatMap((key) => objects[key] ?? [])];
+    if (object.key === "nodes") dependsOn.push(before);
+    objects[object.key] = declareObject(context, object, allSources, dependsOn);
+  }
+
+  const drift = createDriftRepair(context, objects);
+  const ready = createMembersReady(context, members, password, objects, drift);
+  return { preflight, ...credentials, before, ready, ...createAddresses(context, objects, drift), objects };
+}
+
+function getDeferredSources(
+  { plan, lateValues, lateImages }: KubernetesContext,
+  { adminToken, backupPassword, password, certificates }: Credentials,
+  joinToken: pulumi.Output<string>,
+) {
+  const overridden = pulumi
     .all([plan, pulumi.all(lateValues)])
     .apply(([planned, values]) => withLateValues(planned, values));
-  const secretName = pulumi
-    .all([complete, joinToken])
-    .apply(([planned, generated]) => computeSecretName(planned, generated));
+  const secretName = pulumi.all([overridden, joinToken]).apply(([planned, key]) => computeSecretName(planned, key));
   const rolloutChecksum = pulumi
-    .all([complete, pulumi.all(lateImages), secretName])
-    .apply(([planned, images, named]) => computeRolloutChecksum(withLateValues(planned, images), named));
-  // The cluster's identity never depends on Outputs.
-  const identity = {
+    .all([overridden, pulumi.all(lateImages), secretName])
+    .apply(([planned, images, secret]) => computeRolloutChecksum(withLateValues(planned, images), secret));
+  return {
+    "join-token": () => joinToken,
+    "admin-token": () => adminToken.token,
+    "backup-password": () => backupPassword.token,
+    "grafana-password": () => password?.token,
+    "secret-name": () => secretName,
+    rolls: () => rolloutChecksum,
+    "certificate-authority": () => certificates?.caCertificate,
+    certificate: (id) => certificates?.certificates[id]?.certificate,
+    "certificate-key": (id) => certificates?.certificates[id]?.key,
+    image: (id) => lateImages[`image/${id}`],
+    override: (id) => lateValues[`override/${id}`],
+    // No member is admitted until MembersBefore has run.
+    admission: () => undefined,
+  } satisfies DeferredSources;
+}
+
+function getAdmissionFile({ admissions }: KubernetesMembersBefore, id: string): pulumi.Output<string | undefined> {
+  return admissions.apply((times) =>
+    times[id] === undefined ? undefined : JSON.stringify({ admitted_at: times[id] }),
+  );
+}
+
+/** The args that MembersBefore and MembersReady share. */
+type MembersArgs = ReturnType<typeof getMembersArgs>;
+
+function getMembersArgs(
+  { plan, shape, connection }: KubernetesContext,
+  joinToken: pulumi.Output<string>,
+  rolloutChecksum: pulumi.Output<string>,
+) {
+  return {
+    connection,
+    // The cluster's identity never depends on Outputs.
     cluster: shape.plan.name,
     namespace: getNamespace(shape.spec),
     statefulSet: objectName(shape.spec),
-  };
-  const elsewhere = getRemoteMembers(shape) && { elsewhere: plan.apply((planned) => getRemoteMembers(planned) ?? []) };
-  const members = {
-    ...getMemberArgs(plan),
-    connection,
-    ...identity,
-    ...elsewhere,
+    nodes: plan.apply(getMembers),
+    ...(getRemoteMembers(shape) && { elsewhere: plan.apply((planned) => getRemoteMembers(planned) ?? []) }),
     joinToken: pulumi.secret(joinToken),
-  };
-  const config = plan.apply(({ plan: { nodes } }) => nodes[0]?.content.config ?? {});
-  const resolveValue = (wanted: DeferredName): unknown => {
-    const [kind = "", id = ""] = wanted.split("/");
-    const issued = certificates?.certificates[id] as pulumi.Output<{ certificate: string; key: string }> | undefined;
-    switch (kind) {
-      case "join-token":
-        return joinToken;
-      case "grafana-password":
-        return password?.token;
-      case "backup-password":
-        return backupPassword.token;
-      case "admin-token":
-        return adminToken.token;
-      case "secret-name":
-        return secretName;
-      case "rolls":
-        return rolloutChecksum;
-      case "certificate-authority":
-        return certificates?.caCertificate;
-      case "certificate":
-        return issued?.certificate;
-      case "certificate-key":
-        return issued?.key;
-      case "image":
-        return lateImages[wanted];
-      case "override":
-        return lateValues[wanted];
-      case "admission":
-        return before.admissions.apply((admissions) =>
-          admissions[id] === undefined ? undefined : JSON.stringify({ admitted_at: admissions[id] }),
-        );
-      default:
-        throw new Error(`unknown value ${wanted}`);
-    }
-  };
-  const storage = pulumi.output({ ...getMemberArgs(plan), connection }).apply(({ nodes, ...location }) => ({
-    kubernetes: { ...location, members: nodes.map(({ id, port, secure }) => ({ id, port, secure })) },
-  }));
-  const checked = checkBootstrap(context, { members: storage, paths: "none", password: backupPassword });
-  const objects: Children["objects"] = {};
-  const declare = (planned: PlannedObject, needed: pulumi.Resource[]) => {
-    objects[planned.key] = declareObject(context, planned, resolveValue, [
-      ...first,
-      ...checked,
-      ...needed,
-      ...planned.after.flatMap((key) => objects[key] ?? []),
-    ]);
-  };
-  // The namespace is deleted last, because deleting it with terminating pods takes minutes.
-  const isNamespace = ({ key }: PlannedObject) => key === "namespace";
-  for (const planned of shape.objects.filter(isNamespace)) declare(planned, [preflight]);
-  const beforeArgs = { ...members, rolls: rolloutChecksum, config };
-  const before = new KubernetesMembersBefore(
-    `${name}-before`,
-    override(context, "before", beforeArgs, ["cluster", "nodes", "joinToken", "rolls"]),
-    { ...parent, dependsOn: [preflight, ...first, ...Object.values(objects)] },
-  );
-  for (const planned of shape.objects.filter((planned) => !isNamespace(planned))) {
-    declare(planned, planned.key === "nodes" ? [preflight, before] : [preflight]);
-  }
-  const applied = shape.objects.map((planned) => outputsAsJson(planned, required(objects[planned.key], planned.key)));
-  const driftArgs = { connection: members.connection, objects: pulumi.secret(applied) };
-  const drift = new KubernetesDriftRepair(`${name}-drift`, driftArgs, parent);
-  const readyArgs = {
-    ...members,
     rolls: rolloutChecksum,
-    ...(part?.multiRegion?.mode === "standby" ? { standby: true } : {}),
+  };
+}
+
+function getMemberStorage({ plan, connection }: KubernetesContext) {
+  const members = plan.apply((planned) => getMembers(planned).map(({ id, port, secure }) => ({ id, port, secure })));
+  return pulumi.output({
+    kubernetes: { connection, namespace: plan.apply(({ spec }) => getNamespace(spec)), members },
+  });
+}
+
+function createMembersBefore(
+  context: KubernetesContext,
+  members: MembersArgs,
+  dependsOn: pulumi.Resource[],
+): KubernetesMembersBefore {
+  const { component, name, plan } = context;
+  const config = plan.apply(({ plan: { nodes } }) => nodes[0]?.content.config ?? {});
+  const args = override(context, "before", { ...members, config }, ["cluster", "nodes", "joinToken", "rolls"]);
+  return new KubernetesMembersBefore(`${name}-before`, args, { parent: component, dependsOn });
+}
+
+function createDriftRepair(context: KubernetesContext, objects: Children["objects"]): KubernetesDriftRepair {
+  const { component, name, shape, connection } = context;
+  const applied = shape.objects.map((object) => outputsAsJson(object, required(objects[object.key], object.key)));
+  const args = { connection, objects: pulumi.secret(applied) };
+  return new KubernetesDriftRepair(`${name}-drift`, args, { parent: component });
+}
+
+function createMembersReady(
+  context: KubernetesContext,
+  members: MembersArgs,
+  backupPassword: RandomToken,
+  objects: Children["objects"],
+  drift: KubernetesDriftRepair,
+): KubernetesMembersReady {
+  const { component, name, plan, shape } = context;
+  const planned = {
+    ...members,
+    ...(shape.part?.multiRegion?.mode === "standby" && { standby: true }),
     backupPassword: pulumi.secret(generatedBackupPassword(plan, backupPassword)),
     volumes: plan.apply(getMemberVolumes),
     ...(getVolumeGrowth(shape) && { growth: plan.apply(getVolumeGrowth) }),
     statefulSetUid: (objects["nodes"] as kubernetes.apps.v1.StatefulSet).metadata.uid,
-    readyTimeout: plan.apply((planned) => planned.spec.target.kubernetes.startTimeout),
+    readyTimeout: plan.apply(({ spec }) => spec.target.kubernetes.startTimeout),
   };
-  const ready = new KubernetesMembersReady(
-    `${name}-ready`,
-    override(context, "ready", readyArgs, ["cluster", "nodes", "joinToken"]),
-    { ...parent, dependsOn: [...Object.values(objects), drift] },
-  );
-  const waitForAddress = (key: string, resourceName: string) => {
+  const args = override(context, "ready", planned, ["cluster", "nodes", "joinToken"]);
+  const dependsOn = [...Object.values(objects), drift];
+  return new KubernetesMembersReady(`${name}-ready`, args, { parent: component, dependsOn });
+}
+
+/** Waits for the external addresses of Services. Other regions cannot reach a voter whose Service has none. */
+function createAddresses(
+  context: KubernetesContext,
+  objects: Children["objects"],
+  drift: KubernetesDriftRepair,
+): Pick<Children, "address" | "voterAddresses"> {
+  const { component, name, shape, connection } = context;
+  const namespace = getNamespace(shape.spec);
+  const create = (key: string, resourceName: string) => {
     const service = (objects[key] as kubernetes.core.v1.Service).metadata.name;
-    const addressArgs = { connection: members.connection, namespace: identity.namespace, service };
-    const args = override(context, "address", addressArgs, ["namespace", "service"]);
-    return new KubernetesAddress(resourceName, args, { ...parent, dependsOn: [drift] });
+    const args = override(context, "address", { connection, namespace, service }, ["namespace", "service"]);
+    return new KubernetesAddress(resourceName, args, { parent: component, dependsOn: [drift] });
   };
-  const isExposed = shape.spec.loadBalancer.serviceType === "LoadBalancer";
-  const address = isExposed ? waitForAddress("public", `${name}-address`) : undefined;
-  // Other regions cannot reach a voter whose Service has no address.
-  const voterAddresses = shape.objects
-    .filter(({ key }) => key.startsWith("voter-"))
-    .map(({ key }) => waitForAddress(key, `${name}-${key}-address`));
+  const voters = Object.keys(objects).filter((key) => key.startsWith("voter-"));
   return {
-    preflight,
-    adminToken,
-    backupPassword,
-    ...(token === undefined ? {} : { token }),
-    ...(certificates === undefined ? {} : { certificates }),
-    ...(password === undefined ? {} : { password }),
-    before,
-    ready,
-    ...(address === undefined ? {} : { address }),
-    voterAddresses,
-    objects,
+    ...(shape.spec.loadBalancer.serviceType === "LoadBalancer" && { address: create("public", `${name}-address`) }),
+    voterAddresses: voters.map((key) => create(key, `${name}-${key}-address`)),
   };
-}
-
-/** Returns the preflight args, with one Output per field. */
-function preflightArgs(plan: pulumi.Output<KubernetesPlan>): KubernetesPreflightArgs {
-  const inputs = plan.apply(getPreflightInputs);
-  return {
-    connection: inputs.connection,
-    namespace: inputs.namespace,
-    statefulSet: inputs.statefulSet,
-    createNamespace: inputs.createNamespace,
-    keepData: inputs.keepData,
-    defaultStorageClass: inputs.defaultStorageClass,
-    objects: inputs.objects,
-    definitions: inputs.definitions,
-    pods: inputs.pods,
-    made: inputs.made,
-    unpublishedImages: inputs.unpublishedImages,
-    placeholderHosts: inputs.placeholderHosts,
-    cloudProvider: inputs.cloudProvider,
-    loadBalancers: inputs.loadBalancers,
-    dnsNames: inputs.dnsNames,
-    nodeSelector: inputs.nodeSelector,
-  };
-}
-
-/** Substitutes field by field, so that an unknown image does not make the namespace unknown, which would be a replacement. */
-function withLateOptions(
-  { connection, lateImages }: KubernetesContext,
-  args: KubernetesPreflightArgs,
-): KubernetesPreflightArgs {
-  const substitute = (value: unknown) =>
-    pulumi.output(resolveDeferred(value, (name) => lateImages[name] ?? deferred(name)));
-  const fields = Object.entries(args).map(
-    ([field, value]) => [field, pulumi.output(value as object).apply(substitute)] as const,
-  );
-  return { ...args, ...Object.fromEntries(fields), connection };
-}
-
-/** Reads the token from the Secret that the spec refers to, using the same provider as all other objects. */
-function adoptedToken(
-  { component, name, plan }: KubernetesContext,
-  preflight: KubernetesPreflight,
-): pulumi.Output<string> {
-  const id = plan.apply(
-    ({ spec }) => `${getNamespace(spec)}/${spec.target.kubernetes.joinTokenSecret ?? objectName(spec, "join-token")}`,
-  );
-  const secret = kubernetes.core.v1.Secret.get(`${name}-join-token`, id, { parent: component, dependsOn: [preflight] });
-  return pulumi.secret(secret.data.apply((data) => Buffer.from(data["join-token"] ?? "", "base64").toString()));
 }

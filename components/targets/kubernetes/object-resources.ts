@@ -6,11 +6,14 @@ import { mapAt } from "@quorumkit/schema";
 import { managedRollout } from "../../plan/kubernetes-names.ts";
 import { type KubernetesContext, required } from "./context.ts";
 import { nodeSet } from "./nodes/index.ts";
-import { type DeferredName, type PlannedObject, resolveDeferred } from "./object.ts";
+import {
+  type DeferredName,
+  type PlannedObject,
+  resolveDeferred,
+  type DeferredSources,
+  lookUpDeferred,
+} from "./object.ts";
 import type { KubernetesPlan } from "./plan.ts";
-
-/** An object whose values may be Outputs. */
-type ObjectArgs = pulumi.Inputs & { apiVersion: string; kind: string };
 
 /** A resource class. The object's kind determines its args. */
 type ResourceClass = new (name: string, args: never, options: pulumi.CustomResourceOptions) => pulumi.CustomResource;
@@ -37,19 +40,14 @@ const classes: Readonly<Record<string, ResourceClass>> = {
     admissionregistration.v1.ValidatingAdmissionPolicyBinding,
 };
 
-/** Third-party kinds, such as monitors and certificates, become a CustomResource of `@pulumi/kubernetes`. */
-function createObject(name: string, args: ObjectArgs, options: pulumi.CustomResourceOptions): pulumi.CustomResource {
-  const Resource = classes[`${args.apiVersion}/${args.kind}`] ?? kubernetes.apiextensions.CustomResource;
-  return new Resource(name, args as never, options);
-}
-
 export function declareObject(
   { component, name, plan, known, shape }: KubernetesContext,
   { key, manifest, keep, secret }: PlannedObject,
-  resolveValue: (wanted: DeferredName) => unknown,
+  sources: DeferredSources,
   dependsOn: pulumi.Resource[],
 ): pulumi.CustomResource {
   const { apiVersion, kind } = manifest;
+  const resolveValue = (deferredName: DeferredName) => lookUpDeferred(sources, deferredName);
   // If all args are plain, the shape's manifest is final.
   const resolved =
     known === undefined
@@ -61,13 +59,15 @@ export function declareObject(
         )
       : (resolveDeferred(manifest, resolveValue) as Record<string, unknown>);
   const fields = { ...resolved, ...(secret === true ? secretFields(resolved) : {}) };
-  const args = { ...(key === "nodes" ? withManagedRollout(fields) : fields), apiVersion, kind } as ObjectArgs;
+  const args = { ...(key === "nodes" ? withManagedRollout(fields) : fields), apiVersion, kind };
   const annotations = {
     // After `kubectl edit` or `kubectl scale` another field manager owns the field, and an apply would fail with a conflict.
     "pulumi.com/patchForce": "true",
     ...(shouldAwait(key, kind, shape.spec.restore !== undefined) ? {} : { "pulumi.com/skipAwait": "true" }),
   };
-  return createObject(`${name}-${key}`, annotate(args, annotations), {
+  // Third-party kinds, such as monitors and certificates, have no class.
+  const Resource = classes[`${apiVersion}/${kind}`] ?? kubernetes.apiextensions.CustomResource;
+  return new Resource(`${name}-${key}`, annotate(args, annotations) as never, {
     parent: component,
     dependsOn,
     // Pods start from these objects, so only the member resources can determine when they are unused.

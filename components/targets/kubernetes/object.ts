@@ -33,8 +33,8 @@ export interface PlannedObject {
   secret?: boolean;
 }
 
-/** Values that are known only at deployment. */
-export type DeferredName =
+/** Deferred values of which a cluster has one. */
+type SingleValue =
   | "join-token"
   | "admin-token"
   | "grafana-password"
@@ -42,14 +42,16 @@ export type DeferredName =
   | "secret-name"
   /** Changes if the pods must be recreated. */
   | "rolls"
-  | "certificate-authority"
-  | `certificate/${string}`
-  | `certificate-key/${string}`
-  | `admission/${string}`
-  /** An image that is an Output. */
-  | `image/${string}`
-  /** A value from an override. */
-  | `override/${string}`;
+  | "certificate-authority";
+
+/** Deferred values with an ID: that of a node, of an image that is an Output, or of an Output in an override. */
+type IndexedValue = "certificate" | "certificate-key" | "admission" | "image" | "override";
+
+/** Values that are known only at deployment. */
+export type DeferredName = SingleValue | `${IndexedValue}/${string}`;
+
+/** Where each kind of deferred value comes from. */
+export type DeferredSources = Readonly<Record<SingleValue | IndexedValue, (id: string) => unknown>>;
 
 const pattern = /^\$\{quorumkit:([^}]+)\}$/;
 const imagePattern = /^deferred\.invalid\/(image\/[a-z-]+)@sha256:0{64}$/;
@@ -82,6 +84,14 @@ export function resolveDeferred(value: unknown, resolveValue: (name: DeferredNam
       .map(([key, item]) => [key, resolveDeferred(item, resolveValue)] as const)
       .filter(([, item]) => item !== undefined),
   );
+}
+
+export function lookUpDeferred(sources: DeferredSources, name: DeferredName): unknown {
+  const [kind = "", id = ""] = name.split("/");
+  const source = new Map(Object.entries(sources)).get(kind);
+  // A string in an override may look like a placeholder.
+  if (source === undefined) throw new Error(`unknown value ${name}`);
+  return source(id);
 }
 
 export function resolveManifests(objects: PlannedObject[], resolve: (name: DeferredName) => unknown): PlannedObject[] {

@@ -1,5 +1,4 @@
-/** Derives the inputs of the kit's own resources from a plan. Pure, apart from the use of Outputs. */
-import type * as pulumi from "@pulumi/pulumi";
+/** Derives the inputs of the kit's own resources from a plan. Pure. */
 import { type ClusterSpec, clientTlsOf, mapAt, metricsOf } from "@quorumkit/schema";
 import { localImages } from "@quorumkit/schema/internal/concerns/default-images.ts";
 import { getCloudSettings, toProvider } from "../../plan/regions/clouds.ts";
@@ -22,7 +21,7 @@ import type {
   RequiredCrd,
   RequiredObject,
 } from "../../resources/host/kubernetes.ts";
-import { toQuantity } from "./common.ts";
+import { toQuantity, getNodesByRole } from "./common.ts";
 import { hostnameAnnotation } from "./nodes/index.ts";
 import { dataVolume } from "./nodes/volumes.ts";
 import { deferredName, type KubernetesObject } from "./object.ts";
@@ -53,20 +52,12 @@ export function getConnection({ spec }: KubernetesPlan): KubernetesConnection {
   return { ...(kubeconfig === undefined ? {} : { kubeconfig }), ...(context === undefined ? {} : { context }) };
 }
 
-/** Returns the args that MembersBefore and MembersReady share. */
-export function getMemberArgs(plan: pulumi.Output<KubernetesPlan>) {
-  return {
-    connection: plan.apply(getConnection),
-    namespace: plan.apply(({ spec }) => getNamespace(spec)),
-    nodes: plan.apply(({ plan: { nodes } }) =>
-      nodes
-        .filter(({ role }) => role === "member")
-        .map((node) => {
-          const { port, purpose } = apiEndpoint(node);
-          return { id: node.id, port, secure: purpose === "api-tls", checksum: node.checksum };
-        }),
-    ),
-  };
+/** Returns how the provider reaches each member, and the checksum of the config that it must run. */
+export function getMembers(plan: KubernetesPlan) {
+  return getNodesByRole(plan, "member").map((node) => {
+    const { port, purpose } = apiEndpoint(node);
+    return { id: node.id, port, secure: purpose === "api-tls", checksum: node.checksum };
+  });
 }
 
 /** Returns the members in other regions and their required ports, or undefined if there are none. */
@@ -109,26 +100,7 @@ export function getVolumeGrowth({ spec }: KubernetesPlan) {
   };
 }
 
-interface PreflightInputs {
-  connection: KubernetesConnection;
-  namespace: string;
-  statefulSet: string;
-  createNamespace: boolean;
-  keepData: boolean;
-  defaultStorageClass: boolean;
-  objects: RequiredObject[];
-  definitions: RequiredCrd[];
-  pods: Record<string, unknown>[];
-  made: { apiVersion: string; kind: string; name: string }[];
-  unpublishedImages: { name: string; option: string; alwaysPulled: boolean }[];
-  placeholderHosts: { name: string; option: string }[];
-  cloudProvider: string;
-  loadBalancers: { service: string; className: string }[];
-  dnsNames: string[];
-  nodeSelector: Record<string, string>;
-}
-
-export function getPreflightInputs(plan: KubernetesPlan): PreflightInputs {
+export function getPreflightInputs(plan: KubernetesPlan) {
   const { spec, witness } = plan;
   const { kubernetes } = spec.target;
   const objects = [...plan.objects, ...(witness?.objects ?? [])];
@@ -167,7 +139,7 @@ export function getPreflightInputs(plan: KubernetesPlan): PreflightInputs {
 }
 
 /** Reads the pods rather than the options, because an override may replace an image. */
-function findUnpublishedImages(pods: readonly Record<string, unknown>[]): PreflightInputs["unpublishedImages"] {
+function findUnpublishedImages(pods: readonly Record<string, unknown>[]) {
   const containers = pods.flatMap((pod) => (pod["spec"] as { containers: Container[] }).containers);
   return [
     { name: localImages.node, option: "target.kubernetes.image" },
