@@ -74,7 +74,7 @@ export async function startCommand({ config, watch }: StartCommandOptions, outpu
   }
   // Until the cache is flushed, the compiled code of all loaded modules is in memory twice.
   flushCompileCache();
-  const failed = await Promise.race([stopRequested, failure, node.hopeless]);
+  const failed = await Promise.race([stopRequested, failure, node.livenessFailure]);
   if (failed !== undefined) node.log.fatal({ err: failed }, "the node failed and is stopping");
   await watcher?.close();
   await node.stop();

@@ -7,8 +7,8 @@ export interface StartPhase {
   startLimitMilliseconds: number;
   stopLimitMilliseconds: number;
   /** A failed start must clean up after itself; `stop` is not called for it. */
-  start: () => Promise<void>;
-  stop: () => Promise<void>;
+  start: () => Promise<void> | void;
+  stop: () => Promise<void> | void;
 }
 
 interface PhaseListener {
@@ -57,7 +57,7 @@ export async function startPhases(
   for (const phase of phases) {
     const begin = performance.now();
     listener.starting(phase.name);
-    const starting = phase.start();
+    const starting = Promise.resolve(phase.start());
     try {
       await withTimeout(starting, phase.startLimitMilliseconds);
     } catch (error) {
@@ -75,7 +75,7 @@ export async function startPhases(
 async function stopPhase(phase: StartPhase, listener: PhaseListener): Promise<void> {
   const begin = performance.now();
   try {
-    await withTimeout(phase.stop(), phase.stopLimitMilliseconds);
+    await withTimeout(Promise.resolve(phase.stop()), phase.stopLimitMilliseconds);
     listener.stopped(phase.name, performance.now() - begin);
   } catch (error) {
     listener.stopFailed(phase.name, error);

@@ -5,7 +5,8 @@ import type { FastifyInstance } from "fastify";
 import { buildApp } from "../api/app.ts";
 import type { AppDeps } from "../api/deps.ts";
 import { GracefulShutdown } from "../common/graceful-shutdown.ts";
-import { listen, planListeners, type PortOverrides, createServerFactory, startRedirect } from "../http/listeners.ts";
+import { listen, planListeners, createServerFactory, startRedirect } from "../http/listeners.ts";
+import type { StartOptions } from "./core.ts";
 
 export interface RunningApi {
   /** For example `http://127.0.0.1:8080`. The HTTPS URL if TLS is enabled. */
@@ -21,8 +22,7 @@ export interface RunningApi {
 export async function startApi(
   config: NodeConfig,
   deps: AppDeps,
-  ports: PortOverrides,
-  idleGraceMilliseconds: number,
+  { ports = {}, idleGraceMilliseconds = 1_000 }: StartOptions,
 ): Promise<RunningApi> {
   const apps: FastifyInstance[] = [];
   const shutdowns: GracefulShutdown[] = [];

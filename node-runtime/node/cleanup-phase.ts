@@ -25,13 +25,11 @@ export function cleanupPhase({ config, log }: Pick<AppDeps, "config" | "log">): 
         backoffMilliseconds: { first: 60_000, most: 3_600_000 },
       });
       unsubscribe = config.subscribe(() => loop?.wake());
-      return Promise.resolve();
     },
     // An interrupted deletion is harmless, so the shutdown does not wait for it.
     stop: () => {
       unsubscribe?.();
       void loop?.close();
-      return Promise.resolve();
     },
   };
 }

@@ -2,6 +2,8 @@ import type { NodeConfig } from "@quorumkit/schema";
 import { getPeerApiUrl, resolveNodeApiUrl } from "../cluster/peer-auth/peer-tls.ts";
 import type { NodeEntry } from "../cluster/presence/node-table.ts";
 import type { ClusterNode } from "../workloads/workload.ts";
+import { type AppDeps, getCluster } from "../api/deps.ts";
+import type { Cluster } from "../cluster/cluster.ts";
 
 /** Returns the workload's view of the node table. The members of an external etcd are not nodes. */
 export function describeNodes(config: NodeConfig, entries: readonly NodeEntry[]): ClusterNode[] {
@@ -21,4 +23,9 @@ export function describeNodes(config: NodeConfig, entries: readonly NodeEntry[])
       region: presence?.region ?? undefined,
     };
   });
+}
+
+/** Undefined until the node has joined its cluster. */
+export function getJoinedCluster(deps: AppDeps): Cluster | undefined {
+  return deps.cluster !== undefined && deps.cluster.current === undefined ? undefined : getCluster(deps);
 }

@@ -24,7 +24,7 @@ export function registerNodeGauges(node: NodeComponents): void {
   });
   const stats = (): ClusterStats | undefined =>
     cluster === undefined
-      ? computeSingleNodeStats({ leads: node.engine !== undefined, term: deps.term() })
+      ? computeSingleNodeStats({ leads: node.started.engine !== undefined, term: deps.term() })
       : cluster.current?.stats();
   registerClusterGauges(metrics, { nodeId, stats });
   metrics.gauge(nodeMetrics.missingCopies, (gauge) => {
@@ -54,7 +54,7 @@ export function registerNodeGauges(node: NodeComponents): void {
   });
   registerStoreGauges(metrics, () => status().catch(() => undefined));
   registerDiskGauges(metrics, config.current.storage.dataDir);
-  registerMemoryGauges(metrics, () => node.engine?.pid());
+  registerMemoryGauges(metrics, () => node.started.engine?.pid());
   metrics.gauge(nodeMetrics.certificateExpiry, (gauge) => {
     for (const { use, notAfter } of certificates.all) gauge.set({ use }, notAfter.getTime() / 1000);
   });

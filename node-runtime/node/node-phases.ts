@@ -1,4 +1,5 @@
 /** The node's startup phases. The API listens before the store opens, so that probes get a response immediately. */
+import { setTimeout as delay } from "node:timers/promises";
 import { engineOfNode, isLoopback, parseDuration } from "@quorumkit/schema";
 import { getDataPaths, findData } from "../backup/restore/data-paths.ts";
 import { markIfEmpty } from "../backup/restore/empty-store.ts";
@@ -26,8 +27,7 @@ function backupsPhase(node: NodeComponents): StartPhase {
     // Allows a few seconds to store pending changes.
     stopLimitMilliseconds: 20_000,
     start: () => {
-      if (node.engine !== undefined) backups.start(node.engine.source);
-      return Promise.resolve();
+      if (node.started.engine !== undefined) backups.start(node.started.engine.source);
     },
     stop: async () => {
       await backups.close();
@@ -43,7 +43,7 @@ function restorePhase(node: NodeComponents): StartPhase {
     startLimitMilliseconds: Number.POSITIVE_INFINITY,
     stopLimitMilliseconds: 0,
     start: async () => {
-      const config = node.deps.config.current;
+      const config = node.config.current;
       await prepareDataDirectory(node);
       if (config.restore === undefined || engineOfNode(config) === "etcd") return;
       if ((await findData(getDataPaths(config))).length === 0) await restoreAtStart(node, config.restore);
@@ -70,7 +70,6 @@ function recoveryPhase(monitor: ConditionMonitor): StartPhase {
     stopLimitMilliseconds: 5_000,
     start: () => {
       monitor.start();
-      return Promise.resolve();
     },
     stop: () => monitor.close(),
   };
@@ -98,25 +97,25 @@ const abortMarginMilliseconds = 2_000;
 /** Returns the phases in startup order. */
 export function createPhases(node: NodeComponents): StartPhase[] {
   return [
-    ...(node.deps.tracing === undefined ? [] : [node.deps.tracing.phase]),
+    ...(node.tracing === undefined ? [] : [node.tracing.phase]),
     securityPhase(node),
     metricsPhase(node),
     apiPhase(node),
-    p2pPhase(node.deps.p2p),
+    p2pPhase(node.p2p),
     restorePhase(node),
     storePhase(node),
-    faultTolerancePhase(node.deps.faultTolerance),
+    faultTolerancePhase(node.faultTolerance),
     backupsPhase(node),
     recoveryPhase(node.recovery),
     cleanupPhase(node.deps),
-    ...(node.deps.regions === undefined ? [] : [regionsPhase(node.deps.regions)]),
+    ...(node.regions === undefined ? [] : [regionsPhase(node.regions)]),
     workloadPhase(node),
     servingPhase(node),
   ];
 }
 
 function metricsPhase(node: NodeComponents): StartPhase {
-  const { monitoring, api } = node.deps.config.current;
+  const { monitoring, api } = node.config.current;
   return {
     name: "metrics",
     startLimitMilliseconds: 5_000,
@@ -124,11 +123,11 @@ function metricsPhase(node: NodeComponents): StartPhase {
     start: async () => {
       if (!monitoring.enabled) return;
       const host = monitoring.metricsHost ?? api.host;
-      const port = node.ports.metrics ?? monitoring.metricsPort;
-      const certificates = monitoring.tls ? node.deps.certificates.get("api") : undefined;
-      const tls = certificates === undefined ? {} : { tls: { config: node.deps.config.current, certificates } };
-      const externalMetrics = () => node.engine?.metricsText() ?? Promise.resolve("");
-      const hostAllowlist = () => createHostAllowlist(node.deps.config.current, host);
+      const port = node.options.ports?.metrics ?? monitoring.metricsPort;
+      const certificates = monitoring.tls ? node.certificates.get("api") : undefined;
+      const tls = certificates === undefined ? {} : { tls: { config: node.config.current, certificates } };
+      const externalMetrics = () => node.started.engine?.metricsText() ?? Promise.resolve("");
+      const hostAllowlist = () => createHostAllowlist(node.config.current, host);
       const starting = startMetricsServer(node.metrics, {
         host,
         port,
@@ -136,9 +135,9 @@ function metricsPhase(node: NodeComponents): StartPhase {
         externalMetrics,
         ...tls,
       });
-      node.metricsServer = await withListenContext(`metrics on ${host}:${port}`, starting);
+      node.started.metricsServer = await withListenContext(`metrics on ${host}:${port}`, starting);
     },
-    stop: async () => node.metricsServer?.close(),
+    stop: async () => node.started.metricsServer?.close(),
   };
 }
 
@@ -148,13 +147,13 @@ function apiPhase(node: NodeComponents): StartPhase {
     startLimitMilliseconds: 10_000,
     stopLimitMilliseconds: 5_000,
     start: async () => {
-      const config = node.deps.config.current;
-      const label = `API on ${config.api.host}:${node.ports.api ?? config.api.port}`;
-      node.api = await withListenContext(label, startApi(config, node.deps, node.ports, node.idleGraceMilliseconds));
+      const config = node.config.current;
+      const label = `API on ${config.api.host}:${node.options.ports?.api ?? config.api.port}`;
+      node.started.api = await withListenContext(label, startApi(config, node.deps, node.options));
     },
     // The `serving` phase normally drains. This handles a startup that failed before it.
     stop: async () => {
-      await node.api?.drain(0);
+      await node.started.api?.drain(0);
     },
   };
 }
@@ -168,30 +167,24 @@ function storePhase(node: NodeComponents): StartPhase {
     startLimitMilliseconds: usesEtcd ? Number.POSITIVE_INFINITY : 120_000,
     stopLimitMilliseconds: usesEtcd ? 60_000 : 30_000,
     start: async () => {
-      const engine = usesEtcd ? await openEtcd(node) : await openEmbedded(node);
-      node.engine = engine;
+      const engine = await openEngine(node, usesEtcd);
+      node.started.engine = engine;
       store.open(tracing?.traceStore(engine.store) ?? engine.store);
       if (engine.cluster !== undefined) cluster?.open(engine.cluster);
     },
     stop: async () => {
       // Step down while this node can still communicate.
-      await node.engine?.stepDown();
-      await node.engine?.close();
+      await node.started.engine?.stepDown();
+      await node.started.engine?.close();
       await store.close();
     },
   };
 }
 
 /** Engines are loaded lazily, so a single node does not load gRPC and a member does not load SQLite. */
-async function openEtcd(node: NodeComponents): Promise<Engine> {
-  const { openEtcdEngine } = await import("./engine/etcd-engine.ts");
-  return openEtcdEngine(node);
-}
-
-async function openEmbedded({ deps: { log, config, now, slot } }: NodeComponents): Promise<Engine> {
-  const { openEmbeddedEngine } = await import("./engine/embedded-engine.ts");
-  const quotaPrefixes = slot.workload.quotaPrefixes ?? [];
-  return openEmbeddedEngine({ config, log, now, quotaPrefixes });
+async function openEngine(node: NodeComponents, usesEtcd: boolean): Promise<Engine> {
+  if (usesEtcd) return (await import("./engine/etcd-engine.ts")).openEtcdEngine(node);
+  return (await import("./engine/embedded-engine.ts")).openEmbeddedEngine(node);
 }
 
 function workloadPhase(node: NodeComponents): StartPhase {
@@ -219,22 +212,22 @@ function servingPhase(node: NodeComponents): StartPhase {
     stopLimitMilliseconds: drainLimitMilliseconds,
     start: () => {
       state.ready();
-      node.engine?.cluster?.refreshPresence();
-      return Promise.resolve();
+      node.started.engine?.cluster?.refreshPresence();
     },
     stop: async () => {
       const limit = parseDuration(deps.config.current.api.drainTimeout);
       deps.log.info({ limit_ms: limit }, "draining");
       state.draining();
-      node.engine?.cluster?.refreshPresence();
-      const notice = Math.min(node.drainNoticeMilliseconds, limit / 2);
+      node.started.engine?.cluster?.refreshPresence();
+      const notice = Math.min(node.options.drainNoticeMilliseconds ?? 0, limit / 2);
       // A load balancer may open one connection per request, and have none open right now.
-      const isBalanced = !isLoopback(deps.config.current.api.host) || (await node.api?.hasConnections()) === true;
+      const isBalanced =
+        !isLoopback(deps.config.current.api.host) || (await node.started.api?.hasConnections()) === true;
       const noticed = (async (): Promise<void> => {
-        if (notice > 0 && isBalanced) await node.pause(notice);
+        if (notice > 0 && isBalanced) await (node.options.pause ?? delay)(notice);
         node.drain.abort();
       })();
-      const finished = await node.api?.drain(limit - Math.min(abortMarginMilliseconds, limit / 4), noticed);
+      const finished = await node.started.api?.drain(limit - Math.min(abortMarginMilliseconds, limit / 4), noticed);
       if (finished === false) deps.log.warn({ limit_ms: limit }, "requests were aborted because drain_timeout expired");
     },
   };

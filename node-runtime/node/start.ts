@@ -4,10 +4,11 @@ import type { Logger } from "pino";
 import { evaluateLiveness } from "../api/health-evaluation.ts";
 import type { LiveConfig } from "../config/live-config.ts";
 import { type LoadedConfig, loadCredentialFiles } from "../config/load.ts";
-import { assemble, type StartOptions } from "./assemble.ts";
+import { startPhases } from "../common/phases.ts";
+import { assemble } from "./assemble.ts";
 import { livenessWatchdog } from "./liveness-watchdog.ts";
 import { createPhases } from "./node-phases.ts";
-import { startPhases } from "../common/phases.ts";
+import type { StartOptions } from "./core.ts";
 
 export interface RunningNode {
   /** The URL of the API, for example `http://127.0.0.1:8080`. */
@@ -19,6 +20,8 @@ export interface RunningNode {
   config: LiveConfig;
   log: Logger;
   /** Resolves with an error if the node needs a restart to recover. */
+  livenessFailure: Promise<Error | undefined>;
+  /** The former name of `livenessFailure`. */
   hopeless: Promise<Error | undefined>;
   /** Drains and stops the node. Idempotent. */
   stop: () => Promise<void>;
@@ -55,20 +58,22 @@ export async function startLoaded(loaded: LoadedConfig, options: StartOptions): 
       deps.log.error({ phase, err: error }, "phase did not stop cleanly");
     },
   });
-  const { api } = node;
+  const { api } = node.started;
   deps.log.info(
-    { url: api?.url, metrics_port: node.metricsServer?.port, term: deps.term(), checksum: loaded.checksum },
+    { url: api?.url, metrics_port: node.started.metricsServer?.port, term: deps.term(), checksum: loaded.checksum },
     "ready",
   );
+  const livenessFailure = livenessWatchdog(() => evaluateLiveness(deps), node.drain.signal);
   let stopping: Promise<void> | undefined;
   return {
     url: api?.url ?? "",
     apiPort: api?.port,
     tlsPort: api?.tlsPort,
-    metricsPort: node.metricsServer?.port,
+    metricsPort: node.started.metricsServer?.port,
     config: deps.config,
     log: deps.log,
-    hopeless: livenessWatchdog(() => evaluateLiveness(deps), node.drain.signal),
+    livenessFailure,
+    hopeless: livenessFailure,
     stop: () => {
       stopping ??= stopPhases().finally(() => {
         state.stopped();

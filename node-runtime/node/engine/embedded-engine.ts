@@ -3,7 +3,6 @@ import { realpath } from "node:fs/promises";
 import { join } from "node:path";
 import { type NodeConfig, parseSize } from "@quorumkit/schema";
 import type { Logger } from "pino";
-import type { LiveConfig } from "../../config/live-config.ts";
 import { EventLog } from "../../cluster/events/event-log.ts";
 import { assertNoOtherEngineData } from "../../cluster/formation/records.ts";
 import { embeddedSource } from "../../backup/writer/embedded-source.ts";
@@ -11,25 +10,12 @@ import { openEmbeddedStore } from "../../store/embedded/embedded-store.ts";
 import type { Pragmas } from "../../store/embedded/schema.ts";
 import type { Store } from "../../store/store.ts";
 import { claimData } from "../../cluster/data-ownership.ts";
-import type { Engine } from "./engine.ts";
+import type { NodeComponents } from "../assemble.ts";
+import { type Engine, logStoreHealth } from "./engine.ts";
 import { getGrowthRestrictions } from "./growth.ts";
 
-interface EmbeddedEngineOptions {
-  config: LiveConfig;
-  log: Logger;
-  /** Milliseconds since the epoch. */
-  now: () => number;
-  /** See `Workload.quotaPrefixes`. */
-  quotaPrefixes: readonly string[];
-}
-
 /** @throws ForeignDataError, or any error from opening the store */
-export async function openEmbeddedEngine({
-  config: live,
-  log,
-  now,
-  quotaPrefixes,
-}: EmbeddedEngineOptions): Promise<Engine> {
+export async function openEmbeddedEngine({ config: live, log, now, slot }: NodeComponents): Promise<Engine> {
   const config = live.current;
   const directory = join(config.storage.dataDir, "store");
   await assertNoOtherEngineData(config);
@@ -39,11 +25,8 @@ export async function openEmbeddedEngine({
     pragmas: getPragmas(config),
     historyLimit: config.consensus.maxLogSize,
     maximumBytes: parseSize(config.storage.maxSize),
-    additions: getGrowthRestrictions(quotaPrefixes),
-    onHealthChange: (healthy, error) => {
-      if (healthy) log.info("the store is accepting writes again");
-      else log.error({ reason: error?.message }, "the store is not accepting writes");
-    },
+    additions: getGrowthRestrictions(slot.workload.quotaPrefixes),
+    onHealthChange: logStoreHealth(log),
   });
   if (!store.canShrink) {
     log.warn(

@@ -1,4 +1,5 @@
 /** A node's open storage engine: the embedded store, or an etcd member and the store on top of it. */
+import type { Logger } from "pino";
 import type { EtcdCluster } from "../../cluster/etcd-cluster.ts";
 import type { StateSource } from "../../backup/types.ts";
 import type { Store } from "../../store/store.ts";
@@ -22,4 +23,11 @@ export interface Engine {
   readonly stepDown: () => Promise<void>;
   /** Closes everything, and stops the engine's process last. */
   readonly close: () => Promise<void>;
+}
+
+export function logStoreHealth(log: Logger): (healthy: boolean, error?: { message: string } | null) => void {
+  return (healthy, error) => {
+    if (healthy) log.info("the store is accepting writes again");
+    else log.error({ reason: error?.message }, "the store is not accepting writes");
+  };
 }

@@ -17,7 +17,6 @@ import { CredentialRotator } from "../../cluster/credential-rotation/credential-
 import { acquireRestartPermit } from "../../cluster/credential-rotation/restart-permit.ts";
 import { admittedPrefix } from "../../cluster/keys.ts";
 import { createClientOpener } from "../../cluster/membership/member-clients.ts";
-import type { PeerClient } from "../../cluster/peer-auth/peer-client.ts";
 import { createPresenceRecord } from "../../cluster/presence/publisher.ts";
 import { waitForWritesToQuiesce } from "../../cluster/stretched/quiesce-writes.ts";
 import { CleanupStack } from "../../common/phases.ts";
@@ -28,7 +27,7 @@ import { openEtcdStore } from "../../store/etcd/etcd-store.ts";
 import { type MemberMonitor, startMemberMonitor } from "../../store/etcd/monitor.ts";
 import type { NodeComponents } from "../assemble.ts";
 import { retryTransient } from "../retry-transient.ts";
-import type { Engine } from "./engine.ts";
+import { type Engine, logStoreHealth } from "./engine.ts";
 import { getGrowthRestrictions } from "./growth.ts";
 import { startMember, waitUntilVoting } from "./start-member.ts";
 import { startStretched, type EtcdConnection } from "./stretched.ts";
@@ -58,7 +57,8 @@ async function open(node: NodeComponents, cleanup: CleanupStack): Promise<Engine
     state.waiting(reasons);
     if (reasons.length > 0) log.info({ reasons }, "waiting for other members");
   };
-  const peers = await openPeers(node, cleanup);
+  const peers = await node.openPeers();
+  cleanup.add(() => peers?.close());
   const etcd = kind === "member" ? await startMember(node, peers, cleanup, onWaiting) : undefined;
   const own = await openConnection(node, kind, etcd, cleanup);
   const { client, monitor } = own;
@@ -76,10 +76,7 @@ async function open(node: NodeComponents, cleanup: CleanupStack): Promise<Engine
       cacheBytes: parseSize(config.consensus.cacheSize),
       maximumBatch: config.consensus.maxBatchSize,
       requestTimeoutMilliseconds: parseDuration(config.consensus.requestTimeout),
-      onHealthChange: (healthy, error) => {
-        if (healthy) log.info("the store is accepting writes again");
-        else log.error({ reason: error?.message }, "the store is not accepting writes");
-      },
+      onHealthChange: logStoreHealth(log),
     }),
   );
   cleanup.add(() => store.close());
@@ -103,7 +100,7 @@ async function open(node: NodeComponents, cleanup: CleanupStack): Promise<Engine
         identity: deps.identity,
         config: deps.config.current,
         memberId: kind === "member" ? (monitor.current?.memberId ?? null) : null,
-        peer: node.peer,
+        peer: node.started.peer ?? null,
         ready: state.phase === "ready",
         redundancy: getRedundancy(deps),
         keys: deps.keys.describe(),
@@ -131,7 +128,7 @@ async function open(node: NodeComponents, cleanup: CleanupStack): Promise<Engine
   cleanup.add(syncPeers(node, cluster));
   reconnectOnCertificateChange(node, kind, new Set([client, stores.client]), cluster, cleanup);
   if (stretched) startStretched(node, { cluster, store, own, stores }, cleanup);
-  if (kind === "member") node.membership = membershipPort(cluster, store);
+  if (kind === "member") node.started.membership = membershipPort(cluster, store);
   let maintenance: EtcdMaintenance | undefined;
   if (etcd !== undefined) {
     const compactor = new HistoryCompactor({
@@ -189,17 +186,6 @@ function getNodeKind({ consensus, node }: NodeConfig): NodeKind {
   return node.role;
 }
 
-/** Opens the peer client. Returns undefined if the node has no join token. */
-async function openPeers(node: NodeComponents, cleanup: CleanupStack): Promise<PeerClient | undefined> {
-  const peers = await node.openPeerClient();
-  if (peers !== undefined) {
-    cleanup.add(() => {
-      peers.close();
-    });
-  }
-  return peers;
-}
-
 async function confirmMembership({ deps, formation }: NodeComponents, monitor: MemberMonitor): Promise<void> {
   const view = monitor.current;
   if (view === undefined) return;
@@ -236,11 +222,7 @@ async function openConnection(
         ? consensus.endpoints
         : otherMembers(config).map(({ url }) => url);
   const tls = getEtcdTls(node, kind) ?? (await readTlsWithoutCertificate(config));
-  const client = new EtcdClient({
-    endpoints,
-    timeoutMilliseconds: parseDuration(consensus.requestTimeout),
-    ...(tls === undefined ? {} : { tls }),
-  });
+  const client = createClientOpener(() => tls, parseDuration(consensus.requestTimeout))(endpoints);
   const monitor = startMemberMonitor(client);
   cleanup.add(() => {
     monitor.close();
@@ -341,10 +323,10 @@ function syncPeers(node: NodeComponents, cluster: EtcdCluster): () => void {
     p2p.setMembers([...known.values()]);
     node.breakers.retain(new Set(entries.map(({ nodeId }) => nodeId)));
     const { peerId, announced } = await p2p.status();
-    const before = node.peer;
+    const before = node.started.peer;
     if (peerId === null) return;
     if (before?.peerId === peerId && before.addresses.join() === announced.join()) return;
-    node.peer = { peerId, addresses: announced };
+    node.started.peer = { peerId, addresses: announced };
     cluster.refreshPresence();
   };
   const timer = setInterval(() => void sync().catch(() => undefined), intervalMilliseconds);

@@ -1,4 +1,4 @@
-/** A member's additional tasks in a cluster that is stretched across regions. */
+/** A member's additional work in a cluster that is stretched across regions. */
 import { parseDuration } from "@quorumkit/schema";
 import { DisruptionBudget } from "../../cluster/disruption-budget.ts";
 import type { EtcdCluster } from "../../cluster/etcd-cluster.ts";

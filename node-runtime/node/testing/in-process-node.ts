@@ -7,8 +7,8 @@ import type { TestContext } from "node:test";
 import { setTimeout as delay } from "node:timers/promises";
 import { readNodeConfig, type NodeConfig } from "@quorumkit/schema";
 import pino, { type Logger } from "pino";
-import type { StartOptions } from "../assemble.ts";
 import { startNode, type RunningNode } from "../start.ts";
+import type { StartOptions } from "../core.ts";
 
 /**
  * Creates a directory that is removed when the test ends. Anything started later is stopped after the removal and may still
