@@ -6,7 +6,7 @@ import { join } from "node:path";
 import { setTimeout as delay } from "node:timers/promises";
 import type { NodeConfig } from "@quorumkit/schema";
 import { checkConfig } from "../../config/load.ts";
-import { diagnose, type DiagnosisHistory, emptyHistory } from "../../fault-tolerance/reconciler/diagnosis/diagnosis.ts";
+import { diagnose, type Diagnosis } from "../../fault-tolerance/reconciler/diagnosis/diagnosis.ts";
 import { respondingNodes, findNodeWithLeader } from "../../fault-tolerance/reconciler/state/cluster-facts.ts";
 import { NodeApiClient } from "../../cluster/node-api-client.ts";
 import { CommandError, exitCode, type Output } from "../../common/command-output.ts";
@@ -62,13 +62,12 @@ interface MonitorRun {
 
 async function run({ asker, config, options, output, history, screen, signal }: MonitorRun): Promise<void> {
   const observer = new Observer(asker, config, options.config ?? []);
-  let memory: DiagnosisHistory = emptyHistory;
+  let diagnosis: Diagnosis | undefined;
   for (let first = true; !signal.aborted; first = false) {
     const begin = performance.now();
     const snapshot = await observer.poll();
-    const { findings, pending, memory: after } = diagnose(snapshot.facts, memory);
-    memory = after;
-    const observation: Observation = { ...snapshot, findings, pending };
+    diagnosis = diagnose(snapshot.facts, diagnosis);
+    const observation: Observation = { ...snapshot, ...diagnosis };
     await history?.write(toMonitorDocument(observation));
     if (output.json) output.out(JSON.stringify(toMonitorDocument(observation)));
     else if (screen !== undefined)

@@ -81,8 +81,7 @@ export class Observer {
   /** Never throws. */
   async poll(): Promise<ClusterSnapshot> {
     const due = performance.now() - this.#checkedAt > checksumIntervalMilliseconds;
-    const config = this.#config === undefined ? {} : { config: this.#config, files: this.#files };
-    const facts = await gatherCluster({ asker: this.#asker, ...config });
+    const facts = await gatherCluster(this.#asker, this.#config, this.#files);
     const up = respondingNodes(facts);
     const loads = await Promise.all(
       up.map(async ({ url }) => {

@@ -1,7 +1,7 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
 import { stripVTControlCharacters } from "node:util";
-import { clusterFacts, observedMember, silent } from "../../fault-tolerance/reconciler/testing/facts.ts";
+import { clusterFacts, observedMember, unresponsive } from "../../fault-tolerance/reconciler/testing/facts.ts";
 import type { Observation } from "./observe.ts";
 import { toMonitorDocument } from "./monitor.ts";
 import { formatShortAge } from "./screen.ts";
@@ -9,7 +9,7 @@ import { render } from "./view.ts";
 
 const ids = ["node-1", "node-2", "node-3"];
 const members = ids.map((id) => observedMember(id, id === "node-2" ? { raftIndex: 3_000 } : {}));
-const facts = clusterFacts(3, { "node-1": { members }, "node-3": silent("nothing-listens") });
+const facts = clusterFacts(3, { "node-1": { members }, "node-3": unresponsive("down") });
 const seen: Observation = {
   facts,
   loads: new Map(

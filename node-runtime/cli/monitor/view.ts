@@ -161,9 +161,9 @@ function getColumns(observation: Observation): Column[] {
 }
 
 export function stateCell({ contact, ready, phase, waitingForMembers }: NodeFacts): Cell {
-  if (contact.kind === "refuses") return { text: "rejects", colour: "yellow" };
-  if (contact.kind === "silent") {
-    return { text: { "nothing-listens": "down", "no-way": "no route", hangs: "hung" }[contact.way], colour: "red" };
+  if (contact.state === "rejecting") return { text: "rejects", colour: "yellow" };
+  if (contact.state !== "up") {
+    return { text: contact.state === "unreachable" ? "no route" : contact.state, colour: "red" };
   }
   if (ready === true) return { text: "ready", colour: "green" };
   if (waitingForMembers) return { text: "waiting", colour: "yellow" };

@@ -2,12 +2,9 @@
 import { realpathSync } from "node:fs";
 import { createInterface } from "node:readline/promises";
 import type { NodeConfig } from "@quorumkit/schema";
-import { ConstantBackoff, handleWhenResult, retry } from "cockatiel";
 import { checkConfig } from "../../config/load.ts";
 import type { LocalNode } from "../../fault-tolerance/reconciler/actions/local-node.ts";
-import type { ClusterFacts } from "../../fault-tolerance/reconciler/state/cluster-facts.ts";
 import { NodeApiClient } from "../../cluster/node-api-client.ts";
-import { gatherCluster } from "../../fault-tolerance/reconciler/state/gather.ts";
 import { CommandError, exitCode, type Output } from "../../common/command-output.ts";
 import { useDeployedPrograms } from "../../process/deployed-programs.ts";
 
@@ -91,15 +88,4 @@ export function requireCluster(config: NodeConfig): void {
       ? `${config.node.id} ${withoutPeers}`
       : `${config.node.id} is not a member with a managed etcd: run this command on a member`;
   throw new CommandError(detail, exitCode.failure);
-}
-
-/** No poll starts after this time. */
-const pollTimeoutMilliseconds = 15_000;
-
-/** Polls until `settled` returns true or the timeout expires, and returns the last result in either case. */
-export async function pollUntil(node: LocalNode, settled: (facts: ClusterFacts) => boolean): Promise<ClusterFacts> {
-  const end = performance.now() + pollTimeoutMilliseconds;
-  const shouldRetry = handleWhenResult((facts) => !settled(facts as ClusterFacts) && performance.now() < end);
-  const policy = retry(shouldRetry, { maxAttempts: Infinity, backoff: new ConstantBackoff(1_000) });
-  return policy.execute(() => gatherCluster(node));
 }

@@ -15,15 +15,17 @@ import {
   respondingNodes,
   type ClusterFacts,
   findNodeWithLeader,
+  runningNodes,
 } from "../../fault-tolerance/reconciler/state/cluster-facts.ts";
-import { gatherCluster } from "../../fault-tolerance/reconciler/state/gather.ts";
+import { gatherCluster, observeUntil } from "../../fault-tolerance/reconciler/state/gather.ts";
 import { compareNatural, CommandError, exitCode, type Output, printResult } from "../../common/command-output.ts";
 import {
   type SplitBrainSides,
   findSides,
   listUnknownSides,
 } from "../../fault-tolerance/reconciler/diagnosis/split-brain.ts";
-import { type CommonOptions, confirm, pollUntil, requireCluster, withLocalNode } from "./context.ts";
+import type { Diagnosis } from "../../fault-tolerance/reconciler/diagnosis/diagnosis.ts";
+import { type CommonOptions, confirm, requireCluster, withLocalNode } from "./context.ts";
 
 export interface RestartOptions extends CommonOptions {
   /** Only stop the node. */
@@ -90,10 +92,10 @@ async function requireDown({ asker, config: { node } }: LocalNode): Promise<void
 export async function splitBrainCommand(options: CommonOptions, output: Output): Promise<void> {
   await withLocalNode(options, output, async (node) => {
     requireCluster(node.config);
-    const facts = await gatherCluster(node);
+    const facts = await gatherCluster(node.asker, node.config, node.files);
     const sides = findSides(facts);
     const lines = facts.nodes.map(({ nodeId, contact, leader, term, clusterId }) =>
-      contact.kind === "answers"
+      contact.state === "up"
         ? `  ${nodeId}: leader ${leader ?? "none"}, term ${term ?? 0}, cluster ${clusterId ?? "none"}`
         : `  ${nodeId}: ${contact.detail}`,
     );
@@ -161,8 +163,7 @@ export async function forceSingleCommand(options: ForceSingleOptions, output: Ou
   await withLocalNode(options, output, async (node) => {
     const { config } = node;
     requireCluster(config);
-    // A member keeps reporting a lost leader until an election timeout has passed.
-    const facts = await pollUntil(node, (current) => hasQuorum(current) || findNodeWithLeader(current) === undefined);
+    const { facts } = await observeUntil(node, isLeaderSettled);
     const own = facts.nodes.find(({ nodeId }) => nodeId === config.node.id);
     if (own?.quorum?.ok === true && own.quorum.voters === 1) {
       printResult(
@@ -207,8 +208,9 @@ export async function forceSingleCommand(options: ForceSingleOptions, output: Ou
   });
 }
 
-function hasQuorum(facts: ClusterFacts): boolean {
-  return respondingNodes(facts).some(({ quorum }) => quorum?.ok === true);
+/** A member keeps reporting a lost leader until an election timeout has passed. */
+function isLeaderSettled({ facts }: Diagnosis): boolean {
+  return respondingNodes(facts).some(({ quorum }) => quorum?.ok === true) || findNodeWithLeader(facts) === undefined;
 }
 
 /** @throws CommandError if the cluster has a quorum or other members are still running */
@@ -225,10 +227,7 @@ function requireQuorumLost(facts: ClusterFacts, { force, cluster }: ForceSingleO
       exitCode.failure,
     );
   }
-  const others = facts.nodes.filter(
-    ({ nodeId, gateway, contact }) =>
-      nodeId !== facts.self && !gateway && (contact.kind !== "silent" || contact.way === "hangs"),
-  );
+  const others = runningNodes(facts).filter(({ nodeId, gateway }) => nodeId !== facts.self && !gateway);
   if (others.length > 0) {
     const names = others.map(({ nodeId }) => nodeId).join(", ");
     throw new CommandError(

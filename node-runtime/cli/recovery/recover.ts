@@ -75,6 +75,15 @@ function report(result: RecoveryResult, act: boolean, output: Output): void {
   if (failed) throw new CommandError(found, exitCode.failure);
 }
 
+/** The values of `contact` in the JSON output, which scripts depend on. */
+const contactNames = {
+  up: "answers",
+  rejecting: "refuses",
+  hung: "hangs",
+  down: "nothing-listens",
+  unreachable: "no-way",
+};
+
 function toRecoveryDocument({ facts, outcomes, pending }: RecoveryResult): Record<string, unknown> {
   const unchecked = listUnchecked(facts);
   return {
@@ -85,7 +94,7 @@ function toRecoveryDocument({ facts, outcomes, pending }: RecoveryResult): Recor
     nodes: facts.nodes.map(({ nodeId, url, contact, ready, role, leader, term, raftIndex }) => ({
       node_id: nodeId,
       url,
-      contact: contact.kind === "silent" ? contact.way : contact.kind,
+      contact: contactNames[contact.state],
       ready,
       role,
       leader,

@@ -2,16 +2,20 @@
 import { decideStop, type StopDecision } from "@quorumkit/schema/internal/stop-rule.ts";
 import { removeNode } from "../../fault-tolerance/reconciler/actions/catch-up.ts";
 import { replaceLocalData, type LocalNode } from "../../fault-tolerance/reconciler/actions/local-node.ts";
-import { diagnose, emptyHistory } from "../../fault-tolerance/reconciler/diagnosis/diagnosis.ts";
+import { diagnose } from "../../fault-tolerance/reconciler/diagnosis/diagnosis.ts";
 import { getRemainingVoters } from "../../fault-tolerance/reconciler/guards.ts";
 import {
-  respondingNodes,
   getMemberViews,
   getVoters,
   type ClusterFacts,
+  getNodeIds,
+  getObservations,
+  isResponding,
+  runningNodes,
 } from "../../fault-tolerance/reconciler/state/cluster-facts.ts";
 import { CommandError, exitCode, type Output, printResult } from "../../common/command-output.ts";
-import { type CommonOptions, confirm, pollUntil, requireCluster, requireNode, withLocalNode } from "./context.ts";
+import { observeUntil } from "../../fault-tolerance/reconciler/state/gather.ts";
+import { type CommonOptions, confirm, requireCluster, requireNode, withLocalNode } from "./context.ts";
 
 export interface ReplaceOptions extends CommonOptions {
   /** The node's ID. */
@@ -32,21 +36,16 @@ export async function replaceCommand(
     const { config } = node;
     requireNode(config, options.node);
     requireCluster(config);
-    const facts = await pollUntil(node, (current) => {
+    const { facts } = await observeUntil(node, ({ facts: current }) => {
       // A running node may be ready soon: it has just started or is too busy to respond in time.
-      const running = current.nodes.filter(({ contact }) => contact.kind !== "silent" || contact.way === "hangs");
-      const couldBe = decideReplacement(
-        options.node,
-        current,
-        running.map(({ nodeId }) => nodeId),
-      );
+      const couldBe = decideReplacement(options.node, current, getNodeIds(runningNodes(current)));
       return decideReplacement(options.node, current).allowed || !couldBe.allowed;
     });
     const problem = findProblem(why, options.node, facts);
     if (problem === undefined && !options.force) {
       const state = describeNodeState(options.node, facts);
       const isRemote = options.node !== config.node.id;
-      if (isRemote && !respondingNodes(facts).some(({ nodeId }) => nodeId === options.node)) {
+      if (isRemote && !isResponding(facts, options.node)) {
         throw new CommandError(`${state}. To check its data, run this command on its host`, exitCode.failure);
       }
       const text = `${state}: there is nothing to replace. Use --force to replace it anyway`;
@@ -105,7 +104,7 @@ async function replaceRemote(
 
 /** Returns the evidence for replacing the node, or undefined if it is healthy. */
 function findProblem(why: "corrupted" | "failed", nodeId: string, facts: ClusterFacts): string | undefined {
-  const { findings, pending } = diagnose(facts, emptyHistory);
+  const { findings, pending } = diagnose(facts);
   const data = ["database-corruption", "log-corruption", "state-divergence"];
   const found = [...findings, ...pending].find(
     ({ condition, node }) =>
@@ -117,13 +116,13 @@ function findProblem(why: "corrupted" | "failed", nodeId: string, facts: Cluster
   const self = facts.nodes.find((node) => node.nodeId === nodeId);
   // The node may have been removed already and still needs to rejoin.
   const member = getVoters(facts).includes(nodeId);
-  if (respondingNodes(facts).some(({ members }) => members.length > 0) && !member) return `${nodeId} is not a member`;
+  if (getObservations(facts).length > 0 && !member) return `${nodeId} is not a member`;
   return why === "failed" && self?.ready !== true ? describeNodeState(nodeId, facts) : undefined;
 }
 
 function describeNodeState(nodeId: string, facts: ClusterFacts): string {
   const node = facts.nodes.find((each) => each.nodeId === nodeId);
-  if (node?.contact.kind !== "answers") return `${nodeId} is not responding: ${node?.contact.detail ?? "unknown node"}`;
+  if (node?.contact.state !== "up") return `${nodeId} is not responding: ${node?.contact.detail ?? "unknown node"}`;
   if (node.ready === true) return `${nodeId} is ready and shows no corruption`;
   return `${nodeId} is not ready: ${node.reasons.join("; ")}`;
 }

@@ -1,5 +1,4 @@
 /** The reconciler of the `recover` command. It runs outside the node, and keeps its history in a journal on disk. */
-import { setTimeout as delay } from "node:timers/promises";
 import { parseDuration } from "@quorumkit/schema";
 import { ActionError, requestAny, freeEngineSpace, moveLeadership } from "./actions/cluster-calls.ts";
 import {
@@ -11,7 +10,7 @@ import {
   stopLocal,
 } from "./actions/local-node.ts";
 import { nameFinding } from "./diagnosis/conditions.ts";
-import { diagnose, type Diagnosis, type Finding, type DiagnosisHistory, emptyHistory } from "./diagnosis/diagnosis.ts";
+import type { Diagnosis, Finding } from "./diagnosis/diagnosis.ts";
 import { createRecoveryEvent, journalPath, readJournal, type RecoveryEvent, writeJournal } from "./journal.ts";
 import {
   getRecoveryLimits,
@@ -22,7 +21,7 @@ import {
 } from "./plan/recovery.ts";
 import { type ActionOutcome, type AdmittedAction, Reconciler } from "./reconciler.ts";
 import { respondingNodes, type ClusterFacts } from "./state/cluster-facts.ts";
-import { gatherCluster } from "./state/gather.ts";
+import { observeUntil } from "./state/gather.ts";
 
 export interface StepOutcome {
   readonly step: RecoveryStep;
@@ -46,15 +45,14 @@ interface SessionOptions extends LocalNode {
   supervised?: boolean | undefined;
 }
 
-/** While symptoms are pending, the cluster is polled at this interval, for at most `settleMilliseconds`. */
-const pollMilliseconds = 1_500;
-const settleMilliseconds = 30_000;
+/** The cluster is polled until every symptom has either disappeared or lasted long enough to count. In milliseconds. */
+const polling = { interval: 1_500, timeout: 30_000 };
 const keptAttempts = 200;
 
 export class RecoverySession extends Reconciler<ClusterState, ActionStep> {
   readonly #options: SessionOptions;
   readonly #journalPath: string;
-  #memory: DiagnosisHistory = emptyHistory;
+  #diagnosis: Diagnosis | undefined;
 
   constructor(options: SessionOptions) {
     super(options.now);
@@ -72,7 +70,9 @@ export class RecoverySession extends Reconciler<ClusterState, ActionStep> {
 
   protected async observe(signal: AbortSignal | undefined): Promise<ClusterState> {
     const { config, supervised, report } = this.#options;
-    const { facts, findings, pending } = await this.#waitForDiagnosis(signal);
+    const options = { ...polling, previous: this.#diagnosis, signal };
+    this.#diagnosis = await observeUntil(this.#options, ({ pending }) => pending.length === 0, options);
+    const { facts, findings, pending } = this.#diagnosis;
     const affected = new Set(findings.map(({ node }) => node));
     // The attempts for a node that has recovered count only until their cooldown ends.
     const attempts = (await readJournal(this.#journalPath)).attempts.filter(
@@ -121,20 +121,6 @@ export class RecoverySession extends Reconciler<ClusterState, ActionStep> {
         return moveLeadership(node.asker, action.to);
       case "free-space":
         return freeEngineSpace(node.config, node.report);
-    }
-  }
-
-  /** Polls until every symptom has either disappeared or lasted long enough to count. */
-  async #waitForDiagnosis(signal: AbortSignal | undefined): Promise<Diagnosis & { facts: ClusterFacts }> {
-    const { now } = this.#options;
-    const deadline = now() + settleMilliseconds;
-    for (;;) {
-      const facts = await gatherCluster(this.#options);
-      const diagnosis = diagnose(facts, this.#memory);
-      this.#memory = diagnosis.memory;
-      if (diagnosis.pending.length === 0 || now() > deadline || signal?.aborted === true)
-        return { ...diagnosis, facts };
-      await delay(pollMilliseconds, undefined, signal === undefined ? {} : { signal }).catch(() => undefined);
     }
   }
 

@@ -24,19 +24,21 @@ export function nameFinding({ condition, node }: Pick<Symptom, "condition" | "no
 
 export interface Symptom {
   readonly condition: ConditionName;
+  /** The affected node; null for a cluster-wide condition. */
   readonly node: string | null;
+  /** From 0 to 1. Below 1, the evidence mentions the alternative explanations. */
   readonly confidence: number;
+  /** Sentences with the observed values. */
   readonly evidence: readonly string[];
-  /** How long the symptom must last before it counts, in milliseconds. 0 means immediately. */
-  readonly gracePeriod: number;
+  /** How long the symptom must last before it counts, in milliseconds. 0 means immediately. Default: `gracePeriods.usual`. */
+  readonly gracePeriod?: number;
 }
 
 /** How long a possibly transient symptom must last. A node is down for a few seconds during an update. */
 export const gracePeriods = {
+  usual: 4_000,
+  /** The node itself, or its disk, shows the problem. */
+  firstHand: 2_500,
   /** From another host, a graceful stop looks like a crash. */
   remoteCrash: 20_000,
-  localCrash: 2_500,
-  contact: 4_000,
-  consensus: 4_000,
-  resources: 2_500,
 } as const;

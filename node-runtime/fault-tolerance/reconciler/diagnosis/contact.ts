@@ -1,6 +1,15 @@
 /** Derives symptoms from reachability and leadership: crashes, partitions, hangs, quorum loss, split brain. Pure. */
 import { quorumSize } from "../../../cluster/membership/quorum.ts";
-import { respondingNodes, type ClusterFacts, type NodeFacts, getVoters } from "../state/cluster-facts.ts";
+import {
+  respondingNodes,
+  type ClusterFacts,
+  type NodeFacts,
+  getVoters,
+  getNodeIds,
+  getObservations,
+  getReachability,
+  reachesOwnEtcd,
+} from "../state/cluster-facts.ts";
 import { gracePeriods, type Symptom } from "./conditions.ts";
 import { splitBrain } from "./split-brain.ts";
 
@@ -20,45 +29,27 @@ function isStarting({ phase, uptimeSeconds }: NodeFacts): boolean {
   return phase === "starting" && (uptimeSeconds ?? 0) < startupGraceSeconds;
 }
 
-/** Splits the other nodes by whether they can reach this node's etcd. */
-function getPeerReachability(id: string, facts: ClusterFacts): { see: string[]; miss: string[] } {
-  const seen = respondingNodes(facts)
-    .filter(({ nodeId }) => nodeId !== id)
-    .flatMap(({ nodeId, members }) => {
-      const member = members.find((each) => each.nodeId === id);
-      return member === undefined ? [] : [{ nodeId, reachable: member.reachable }];
-    });
-  return {
-    see: seen.filter(({ reachable }) => reachable).map(({ nodeId }) => nodeId),
-    miss: seen.filter(({ reachable }) => !reachable).map(({ nodeId }) => nodeId),
-  };
-}
-
 function unreachableSymptoms(node: NodeFacts, facts: ClusterFacts): Symptom[] {
   const { contact, nodeId } = node;
-  if (contact.kind !== "silent") return [];
-  const isStopping = respondingNodes(facts).some(({ members }) =>
-    members.some((member) => member.nodeId === nodeId && member.stopping),
-  );
-  if (isStopping) return [];
-  const { local } = facts;
-  const own = local?.nodeId === nodeId ? local : undefined;
-  const { see, miss } = getPeerReachability(nodeId, facts);
+  if (contact.state === "up" || contact.state === "rejecting") return [];
+  if (getObservations(facts).some((member) => member.nodeId === nodeId && member.stopping)) return [];
+  const own = facts.local?.nodeId === nodeId ? facts.local : undefined;
+  const { reachedBy, missedBy } = getReachability(facts, nodeId);
   const summary = `${nodeId} (${node.url}): ${contact.detail}`;
   const others =
-    see.length > 0
-      ? `${see.join(", ")} can still reach its etcd`
-      : miss.length > 0
-        ? `${miss.join(", ")} cannot reach its etcd either`
+    reachedBy.length > 0
+      ? `${reachedBy.join(", ")} can still reach its etcd`
+      : missedBy.length > 0
+        ? `${missedBy.join(", ")} cannot reach its etcd either`
         : "no other node could report on it";
-  if (own?.process != null || contact.way === "hangs") {
+  if (own?.process != null || contact.state === "hung") {
     const how = own?.process == null ? "it accepts connections" : `its process ${own.process.pid} is running`;
     const evidence = [summary, `${how}, but it does not respond: it is hung, or the host is overloaded; ${others}`];
-    return [{ condition: "deadlock", node: nodeId, confidence: 0.9, evidence, gracePeriod: gracePeriods.contact }];
+    return [{ condition: "deadlock", node: nodeId, confidence: 0.9, evidence }];
   }
   // For the local node, `localSymptoms` has better evidence than a refused connection.
   if (own !== undefined) return [];
-  if (contact.way === "nothing-listens") {
+  if (contact.state === "down") {
     const evidence = [
       summary,
       `its host refuses the connection, so the network is not partitioned; ${others}`,
@@ -69,15 +60,15 @@ function unreachableSymptoms(node: NodeFacts, facts: ClusterFacts): Symptom[] {
     ];
   }
   const evidence =
-    see.length > 0
+    reachedBy.length > 0
       ? [summary, `${others}: this host is partitioned from ${nodeId}`]
       : [
           summary,
           `its host does not respond; ${others}`,
           "a host that is down looks the same from here: a host that refuses connections is up, and a host that does not respond is down or partitioned",
         ];
-  const confidence = see.length > 0 ? 0.9 : 0.5;
-  return [{ condition: "network-partition", node: nodeId, confidence, evidence, gracePeriod: gracePeriods.contact }];
+  const confidence = reachedBy.length > 0 ? 0.9 : 0.5;
+  return [{ condition: "network-partition", node: nodeId, confidence, evidence }];
 }
 
 const corruptLogPattern = /\bwal\b|log.*(?:damaged|corrupt)|crc mismatch/i;
@@ -87,24 +78,23 @@ const exitedPattern = /etcd (?:ended|exited|was killed)|etcd-failed|ended with e
 
 /** A node lists engine failures among its reasons for not being ready. */
 function engineSymptoms(node: NodeFacts): Symptom[] {
-  if (node.contact.kind !== "answers" || node.ready !== false) return [];
+  if (node.contact.state !== "up" || node.ready !== false) return [];
   const { nodeId } = node;
   const reasons = node.reasons.filter((reason) => !/waits for /.test(reason));
   const broken = reasons.find((reason) => corruptPattern.test(reason) || corruptLogPattern.test(reason));
   if (broken !== undefined) {
     const condition = corruptLogPattern.test(broken) ? "log-corruption" : "database-corruption";
     const evidence = [`${nodeId} reports: ${broken}`];
-    return [{ condition, node: nodeId, confidence: 0.9, evidence, gracePeriod: gracePeriods.resources }];
+    return [{ condition, node: nodeId, confidence: 0.9, evidence, gracePeriod: gracePeriods.firstHand }];
   }
   const gone = reasons.find((reason) => exitedPattern.test(reason));
   if (gone !== undefined) {
     const evidence = [`${nodeId} reports: ${gone}`, "the node restarts its etcd automatically"];
-    return [{ condition: "process-crash", node: nodeId, confidence: 0.9, evidence, gracePeriod: gracePeriods.contact }];
+    return [{ condition: "process-crash", node: nodeId, confidence: 0.9, evidence }];
   }
-  const own = node.members.find((member) => member.nodeId === nodeId);
-  if (own?.reachable === false && !isStarting(node)) {
+  if (reachesOwnEtcd(node) === false && !isStarting(node)) {
     const evidence = [`${nodeId} responds, but its own etcd does not: etcd is hung`];
-    return [{ condition: "deadlock", node: nodeId, confidence: 0.8, evidence, gracePeriod: gracePeriods.contact }];
+    return [{ condition: "deadlock", node: nodeId, confidence: 0.8, evidence }];
   }
   return [];
 }
@@ -112,22 +102,17 @@ function engineSymptoms(node: NodeFacts): Symptom[] {
 /** Finds running nodes that cannot reach each other's etcd. */
 function partitionSymptoms(facts: ClusterFacts): Symptom[] {
   const up = respondingNodes(facts).filter(
-    (node) => !node.gateway && !isStarting(node) && node.members.some((m) => m.nodeId === node.nodeId && m.reachable),
+    (node) => !node.gateway && !isStarting(node) && reachesOwnEtcd(node) === true,
   );
-  const ids = new Set(up.map(({ nodeId }) => nodeId));
   const missed = new Map<string, string[]>();
+  const addBrokenLink = (from: string, to: string) => missed.set(from, [...new Set(missed.get(from)).add(to)]);
   for (const { nodeId, members } of up) {
-    for (const member of members) {
-      if (member.reachable || member.nodeId === nodeId || !ids.has(member.nodeId)) continue;
-      for (const [end, other] of [
-        [member.nodeId, nodeId],
-        [nodeId, member.nodeId],
-      ] as const) {
-        missed.set(end, [...new Set([...(missed.get(end) ?? []), other])]);
-      }
+    for (const { nodeId: other, reachable } of members) {
+      if (reachable || other === nodeId || !getNodeIds(up).includes(other)) continue;
+      addBrokenLink(other, nodeId);
+      addBrokenLink(nodeId, other);
     }
   }
-  if (missed.size === 0) return [];
   // The node with the most broken links is the partitioned one. In a tie, each is reported.
   const maxMissed = Math.max(...[...missed.values()].map((ends) => ends.length));
   return [...missed]
@@ -136,7 +121,7 @@ function partitionSymptoms(facts: ClusterFacts): Symptom[] {
       const evidence = [
         `${node} is running and responds, but its etcd and the etcd of ${ends.join(", ")} cannot reach each other`,
       ];
-      return { condition: "network-partition", node, confidence: 0.9, evidence, gracePeriod: gracePeriods.contact };
+      return { condition: "network-partition", node, confidence: 0.9, evidence };
     });
 }
 
@@ -152,24 +137,23 @@ function lostQuorum(facts: ClusterFacts): Symptom[] {
   const voters = getVoters(facts);
   const needed = quorumSize(voters.length);
   const known = facts.nodes.filter(({ nodeId }) => voters.includes(nodeId));
-  const up = known.filter(({ contact }) => contact.kind === "answers");
+  const up = known.filter(({ contact }) => contact.state === "up");
   if (up.some(({ leader, quorum }) => leader !== null || quorum?.ok === true)) return [];
   // Nodes that have just started may be about to form their cluster.
   if (up.some(isStarting)) return [];
   // If no node has data yet, there was never a quorum to lose.
   if (facts.local?.hasData === false && up.every(({ waitingForMembers }) => waitingForMembers)) return [];
-  const gone = known.filter(({ contact }) => contact.kind === "silent" && contact.way === "nothing-listens");
-  const without = up.filter(({ leader }) => leader === null);
-  if (without.length === 0 && gone.length <= voters.length - needed) return [];
+  const gone = known.filter(({ contact }) => contact.state === "down");
+  if (up.length === 0 && gone.length <= voters.length - needed) return [];
   const stopped = facts.local !== null && !facts.local.crashed && facts.local.process === null && up.length === 0;
-  const silent = known.filter(({ contact }) => contact.kind !== "answers").map(({ nodeId }) => nodeId);
+  const silent = known.filter(({ contact }) => contact.state !== "up").map(({ nodeId }) => nodeId);
   const evidence = [
-    `no reachable voter has a leader: ${up.length} of ${voters.length} respond (${up.map(({ nodeId }) => nodeId).join(", ") || "none"}), and a quorum requires ${needed}`,
+    `no reachable voter has a leader: ${up.length} of ${voters.length} respond (${getNodeIds(up).join(", ") || "none"}), and a quorum requires ${needed}`,
     ...(silent.length === 0 ? [] : [`unreachable: ${silent.join(", ")}`]),
     ...(stopped ? ["the node on this host was shut down cleanly; the whole cluster may have been stopped"] : []),
   ];
   const confidence = stopped ? 0.5 : up.length > 0 ? 0.95 : 0.8;
-  return [{ condition: "quorum-lost", node: null, confidence, evidence, gracePeriod: gracePeriods.consensus }];
+  return [{ condition: "quorum-lost", node: null, confidence, evidence }];
 }
 
 function termDivergence(facts: ClusterFacts, before: ClusterFacts | undefined): Symptom[] {
@@ -181,20 +165,14 @@ function termDivergence(facts: ClusterFacts, before: ClusterFacts | undefined): 
     const evidence = [
       `${node} is in term ${term}, but other members are in term ${highest}: it receives no messages from the leader`,
     ];
-    found.push({ condition: "term-divergence", node, confidence: 0.8, evidence, gracePeriod: gracePeriods.consensus });
+    found.push({ condition: "term-divergence", node, confidence: 0.8, evidence });
   }
   if (before === undefined || highest === 0) return found;
   const earlier = Math.max(0, ...getTerms(before).values());
   if (earlier > 0 && highest - earlier > maxTermsPerCheck) {
     const seconds = Math.round((facts.at - before.at) / 1000);
     const evidence = [`${highest - earlier} elections within ${seconds} s: leadership is unstable`];
-    found.push({
-      condition: "term-divergence",
-      node: null,
-      confidence: 0.8,
-      evidence,
-      gracePeriod: gracePeriods.consensus,
-    });
+    found.push({ condition: "term-divergence", node: null, confidence: 0.8, evidence });
   }
   return found;
 }

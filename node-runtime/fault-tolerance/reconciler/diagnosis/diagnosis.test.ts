@@ -3,21 +3,19 @@ import { test } from "node:test";
 import fc from "fast-check";
 import { createCorruptAlarmError } from "../../../store/etcd/failures.ts";
 import type { ClusterFacts, LocalFacts } from "../state/cluster-facts.ts";
-import { clusterFacts, observedMember, silent } from "../testing/facts.ts";
+import { clusterFacts, observedMember, unresponsive } from "../testing/facts.ts";
 import { conditionNames } from "./conditions.ts";
-import { diagnose, type Diagnosis, emptyHistory } from "./diagnosis.ts";
+import { diagnose, type Diagnosis } from "./diagnosis.ts";
 
 const ids = ["node-1", "node-2", "node-3"];
 
 /** Runs repeated checks on facts that stay the same or change as listed in `looks`. */
 function diagnoseAll(...looks: readonly ClusterFacts[]): Diagnosis {
-  let memory = emptyHistory;
   let last: Diagnosis | undefined;
   for (let round = 0; round < Math.max(2, looks.length); round += 1) {
     const facts = looks[Math.min(round, looks.length - 1)];
     assert.ok(facts !== undefined);
-    last = diagnose({ ...facts, at: 1_000_000 + round * 30_000 }, memory);
-    memory = last.memory;
+    last = diagnose({ ...facts, at: 1_000_000 + round * 30_000 }, last);
   }
   assert.ok(last !== undefined);
   return last;
@@ -46,23 +44,27 @@ function seeing(...changed: Parameters<typeof observedMember>[]) {
 }
 
 const cases: readonly [string, readonly string[], readonly ClusterFacts[]][] = [
-  [
-    "nothing listens on another host",
-    ["process-crash node-3"],
-    [clusterFacts(3, { "node-3": silent("nothing-listens") })],
-  ],
+  ["nothing listens on another host", ["process-crash node-3"], [clusterFacts(3, { "node-3": unresponsive("down") })]],
   [
     "this host's node left without a stop in order",
     ["process-crash node-1"],
-    [clusterFacts(3, { "node-1": silent("nothing-listens") }, { local: local({ crashed: true }) })],
+    [clusterFacts(3, { "node-1": unresponsive("down") }, { local: local({ crashed: true }) })],
   ],
   [
     "this host's node was stopped in order",
     [],
-    [clusterFacts(3, { "node-1": silent("nothing-listens") }, { local: local({}) })],
+    [clusterFacts(3, { "node-1": unresponsive("down") }, { local: local({}) })],
   ],
-  ["a node takes connections and says nothing", ["deadlock node-2"], [clusterFacts(3, { "node-2": silent("hangs") })]],
-  ["nothing comes back from a host", ["network-partition node-2"], [clusterFacts(3, { "node-2": silent("no-way") })]],
+  [
+    "a node takes connections and says nothing",
+    ["deadlock node-2"],
+    [clusterFacts(3, { "node-2": unresponsive("hung") })],
+  ],
+  [
+    "nothing comes back from a host",
+    ["network-partition node-2"],
+    [clusterFacts(3, { "node-2": unresponsive("unreachable") })],
+  ],
   [
     "a node that runs is missed by the others",
     ["network-partition node-3"],
@@ -79,7 +81,7 @@ const cases: readonly [string, readonly string[], readonly ClusterFacts[]][] = [
     [
       clusterFacts(
         3,
-        { "node-1": silent("nothing-listens") },
+        { "node-1": unresponsive("down") },
         { local: local({ corruption: { database: null, log: "x is damaged" } }) },
       ),
     ],
@@ -174,8 +176,8 @@ const cases: readonly [string, readonly string[], readonly ClusterFacts[]][] = [
           ready: false,
           quorum: { ok: false, voters: 3, healthy: 0, needed: 2, spare: 0 },
         },
-        "node-2": silent("nothing-listens"),
-        "node-3": silent("nothing-listens"),
+        "node-2": unresponsive("down"),
+        "node-3": unresponsive("down"),
       }),
     ],
   ],
@@ -194,7 +196,7 @@ const cases: readonly [string, readonly string[], readonly ClusterFacts[]][] = [
     [
       clusterFacts(3, {
         "node-1": { members: seeing(["node-3", { stopping: true, reachable: false }]) },
-        "node-3": silent("nothing-listens"),
+        "node-3": unresponsive("down"),
       }),
     ],
   ],
@@ -227,13 +229,12 @@ test("reports nothing for a healthy, starting or rolling cluster, whatever its n
       (looks, start, gap) => {
         const count = looks[0]?.count ?? 1;
         const term = Math.max(...looks.map((look) => look.term));
-        let memory = emptyHistory;
+        let diagnosis: Diagnosis | undefined;
         for (const [round, { lags, starting, away }] of looks.entries()) {
           // More is written between checks than any member lags by, so every member advances.
           const index = start + 1_000 * (round + 1);
           const members = Array.from({ length: count }, (_, at) =>
             observedMember(`node-${at + 1}`, {
-              term,
               raftIndex: index - (lags[at] ?? 0),
               appliedIndex: index - (lags[at] ?? 0),
             }),
@@ -242,7 +243,7 @@ test("reports nothing for a healthy, starting or rolling cluster, whatever its n
             members.map(({ nodeId }, at) => [
               nodeId,
               at === away && at > 0
-                ? silent("nothing-listens")
+                ? unresponsive("down")
                 : at === starting && at > 0
                   ? {
                       phase: "starting",
@@ -257,12 +258,8 @@ test("reports nothing for a healthy, starting or rolling cluster, whatever its n
                   : { term, members },
             ]),
           );
-          const { findings, memory: after } = diagnose(
-            clusterFacts(count, changes, { at: 1_000_000 + round * gap }),
-            memory,
-          );
-          memory = after;
-          assert.deepEqual(findings, []);
+          diagnosis = diagnose(clusterFacts(count, changes, { at: 1_000_000 + round * gap }), diagnosis);
+          assert.deepEqual(diagnosis.findings, []);
         }
       },
     ),
@@ -274,9 +271,9 @@ test("ignores node order, gives evidence for every finding, and never confirms a
   const trouble = fc.constantFrom(
     {},
     {},
-    silent("hangs"),
-    silent("no-way"),
-    silent("nothing-listens"),
+    unresponsive("hung"),
+    unresponsive("unreachable"),
+    unresponsive("down"),
     { term: 1 },
     { clusterId: "c2" },
     { role: "leader" as const },
@@ -296,7 +293,7 @@ test("ignores node order, gives evidence for every finding, and never confirms a
         assert.ok(evidence.length > 0 && evidence.every((sentence) => sentence !== ""));
         assert.ok(confidence > 0 && confidence <= 1);
       }
-      const once = names(diagnose(facts, emptyHistory));
+      const once = names(diagnose(facts));
       assert.ok(
         once.every((name) => name.startsWith("split-brain")),
         once.join(),

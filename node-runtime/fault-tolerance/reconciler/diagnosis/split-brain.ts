@@ -1,7 +1,7 @@
 /** Detects a split brain, and finds its sides. Pure. */
 import { quorumSize } from "../../../cluster/membership/quorum.ts";
-import { type ClusterFacts, respondingNodes } from "../state/cluster-facts.ts";
-import { type Symptom, gracePeriods } from "./conditions.ts";
+import { type ClusterFacts, respondingNodes, getConfiguredMembers, getNodeIds } from "../state/cluster-facts.ts";
+import type { Symptom } from "./conditions.ts";
 
 export function splitBrain(facts: ClusterFacts): Symptom[] {
   const up = respondingNodes(facts).filter(({ gateway }) => !gateway);
@@ -10,7 +10,7 @@ export function splitBrain(facts: ClusterFacts): Symptom[] {
     ({ clusterId }) => clusterId,
   );
   if (clusters.size > 1) {
-    const sides = [...clusters].map(([id, nodes]) => `${nodes.map(({ nodeId }) => nodeId).join(", ")} in ${id ?? ""}`);
+    const sides = [...clusters].map(([id, nodes]) => `${getNodeIds(nodes).join(", ")} in ${id ?? ""}`);
     const evidence = [`the nodes belong to ${clusters.size} clusters with the same name: ${sides.join("; ")}`];
     return [{ condition: "split-brain", node: null, confidence: 1, evidence, gracePeriod: 0 }];
   }
@@ -20,13 +20,13 @@ export function splitBrain(facts: ClusterFacts): Symptom[] {
   const terms = new Set(leaders.map(({ term }) => term));
   if (terms.size < leaders.length) {
     const evidence = [`several nodes are leader in the same term: ${list}`];
-    return [{ condition: "split-brain", node: null, confidence: 0.95, evidence, gracePeriod: gracePeriods.consensus }];
+    return [{ condition: "split-brain", node: null, confidence: 0.95, evidence }];
   }
   const evidence = [
     `several nodes claim to be the leader: ${list}`,
     "a partitioned leader steps down after an election timeout; a leader of an older term that remains is stale",
   ];
-  return [{ condition: "split-brain", node: null, confidence: 0.7, evidence, gracePeriod: gracePeriods.consensus }];
+  return [{ condition: "split-brain", node: null, confidence: 0.7, evidence }];
 }
 
 export interface SplitBrainSides {
@@ -48,8 +48,8 @@ export function findSides(facts: ClusterFacts): SplitBrainSides | undefined {
   const clusters = byCluster.size > 1;
   const groups = clusters ? byCluster : Map.groupBy(up, ({ leader }) => leader);
   if (groups.size < 2) return undefined;
-  const all = [...groups.values()].map((nodes) => nodes.map(({ nodeId }) => nodeId));
-  const needed = quorumSize(facts.nodes.filter(({ gateway }) => !gateway).length);
+  const all = [...groups.values()].map(getNodeIds);
+  const needed = quorumSize(getConfiguredMembers(facts).length);
   const majority = all.find((side) => side.length >= needed);
   return { all, majority, minority: all.filter((side) => side !== majority).flat(), clusters };
 }
@@ -59,9 +59,7 @@ export function listUnknownSides({ nodes }: ClusterFacts): string[] {
   return nodes
     .filter(({ gateway }) => !gateway)
     .filter(({ contact, leader, clusterId }) =>
-      contact.kind === "answers"
-        ? leader !== null && clusterId === null
-        : contact.kind !== "silent" || contact.way !== "nothing-listens",
+      contact.state === "up" ? leader !== null && clusterId === null : contact.state !== "down",
     )
     .map(({ nodeId }) => nodeId);
 }

@@ -10,6 +10,9 @@ import {
   type NodeFacts,
   getMemberRedundancy,
   getVoters,
+  getNodeIds,
+  getObservations,
+  isResponding,
 } from "../state/cluster-facts.ts";
 import { gracePeriods, type Symptom } from "./conditions.ts";
 
@@ -17,24 +20,18 @@ export function localSymptoms(facts: ClusterFacts): Symptom[] {
   const { local } = facts;
   if (local === null || local.removed || !local.hasData) return [];
   const { nodeId: node, corruption } = local;
-  const responds = respondingNodes(facts).some(({ nodeId }) => nodeId === node);
-  if (local.process !== null || responds) return [];
-  const symptoms = (
-    [
-      ["database-corruption", corruption.database],
-      ["log-corruption", corruption.log],
-    ] as const
-  ).flatMap(([condition, found]): Symptom[] =>
-    found === null
-      ? []
-      : [{ condition, node, confidence: 1, evidence: [`${node} is down, and ${found}`], gracePeriod: 0 }],
-  );
+  if (local.process !== null || isResponding(facts, node)) return [];
+  const symptoms = (["database", "log"] as const).flatMap((file): Symptom[] => {
+    if (corruption[file] === null) return [];
+    const evidence = [`${node} is down, and ${corruption[file]}`];
+    return [{ condition: `${file}-corruption`, node, confidence: 1, evidence, gracePeriod: 0 }];
+  });
   if (symptoms.length > 0) return symptoms;
   if (!local.crashed) return [];
   const evidence = [
     `${node} is not running on this host, and its data directory shows that it did not shut down cleanly`,
   ];
-  return [{ condition: "process-crash", node, confidence: 1, evidence, gracePeriod: gracePeriods.localCrash }];
+  return [{ condition: "process-crash", node, confidence: 1, evidence, gracePeriod: gracePeriods.firstHand }];
 }
 
 const minDiskFreeRatio = 0.03;
@@ -52,7 +49,7 @@ export function resourceSymptoms(facts: ClusterFacts): Symptom[] {
 
 /** One full member blocks writes on all, and etcd raises the alarm for each of them. */
 function quotaAlarms(facts: ClusterFacts): Symptom[] {
-  const nodes = getNoSpaceNodes(facts);
+  const nodes = getAlarmedMembers(facts, "NOSPACE");
   if (nodes.length === 0) return [];
   const sizes = facts.nodes.flatMap(({ nodeId, databaseBytes }) =>
     databaseBytes === null ? [] : [`${nodeId} has ${databaseBytes} bytes`],
@@ -64,10 +61,9 @@ function quotaAlarms(facts: ClusterFacts): Symptom[] {
   return [{ condition: "resource-exhaustion", node: null, confidence: 1, evidence, gracePeriod: 0 }];
 }
 
-function getNoSpaceNodes(facts: ClusterFacts): string[] {
-  const seen = respondingNodes(facts).flatMap(({ members }) => members);
-  const named = seen.filter(({ errors }) => errors.some((error) => error.includes("NOSPACE")));
-  return [...new Set(named.map(({ nodeId }) => nodeId))].sort();
+function getAlarmedMembers(facts: ClusterFacts, alarm: "NOSPACE" | "CORRUPT"): string[] {
+  const alarmed = getObservations(facts).filter(({ errors }) => errors.some((error) => error.includes(alarm)));
+  return [...new Set(getNodeIds(alarmed))].sort();
 }
 
 function shortageSymptoms(node: NodeFacts, facts: ClusterFacts): Symptom[] {
@@ -76,7 +72,7 @@ function shortageSymptoms(node: NodeFacts, facts: ClusterFacts): Symptom[] {
   const disk = node.disk ?? (local?.nodeId === nodeId ? local.disk : null);
   const evidence: string[] = [];
   const nearQuota = quotaBytes !== null && databaseBytes !== null && databaseBytes > quotaBytes * usableQuotaShare;
-  if (nearQuota && getNoSpaceNodes(facts).length === 0) {
+  if (nearQuota && getAlarmedMembers(facts, "NOSPACE").length === 0) {
     evidence.push(`the database of ${nodeId} uses ${databaseBytes} of ${quotaBytes} bytes of consensus.quota`);
   }
   if (disk !== null && disk.freeBytes < disk.totalBytes * minDiskFreeRatio) {
@@ -89,14 +85,14 @@ function shortageSymptoms(node: NodeFacts, facts: ClusterFacts): Symptom[] {
   if (full !== undefined) evidence.push(`${nodeId} reports: ${full}`);
   if (evidence.length === 0) return [];
   return [
-    { condition: "resource-exhaustion", node: nodeId, confidence: 0.9, evidence, gracePeriod: gracePeriods.resources },
+    { condition: "resource-exhaustion", node: nodeId, confidence: 0.9, evidence, gracePeriod: gracePeriods.firstHand },
   ];
 }
 
 function stuckLoop({ nodeId, loopDelayMilliseconds: delay }: NodeFacts): Symptom[] {
   if (delay === null || delay < stuckMilliseconds) return [];
   const evidence = [`the event loop of ${nodeId} is delayed by ${Math.round(delay)} ms: the node barely responds`];
-  return [{ condition: "deadlock", node: nodeId, confidence: 0.8, evidence, gracePeriod: gracePeriods.contact }];
+  return [{ condition: "deadlock", node: nodeId, confidence: 0.8, evidence }];
 }
 
 /** Number of entries that may be in flight to a follower in a healthy cluster. */
@@ -115,9 +111,7 @@ function missingCopies(facts: ClusterFacts): Symptom[] {
   return reachableMembers(facts).flatMap(({ nodeId: node }): Symptom[] => {
     const problem = describeRedundancyProblem(node, getMemberRedundancy(facts, node));
     if (problem === undefined) return [];
-    return [
-      { condition: "missing-copies", node, confidence: 1, evidence: [problem], gracePeriod: gracePeriods.contact },
-    ];
+    return [{ condition: "missing-copies", node, confidence: 1, evidence: [problem] }];
   });
 }
 
@@ -145,19 +139,15 @@ const corruptAlarm = /data of a member differs/;
 function alarmSymptoms(facts: ClusterFacts): Symptom[] {
   // The integrity check already accounts for the alarm and may be more specific.
   if (facts.integrity?.status === "divergent") return [];
-  const named = respondingNodes(facts)
-    .flatMap(({ members }) => members)
-    .filter(({ errors }) => errors.some((error) => error.includes("CORRUPT")));
+  const named = getAlarmedMembers(facts, "CORRUPT");
   if (named.length === 0) {
     if (!respondingNodes(facts).some(({ reasons }) => reasons.some((reason) => corruptAlarm.test(reason)))) return [];
     const evidence = [
       "etcd raised the CORRUPT alarm without naming a member: it cannot tell which member's data is wrong",
     ];
-    return [
-      { condition: "state-divergence", node: null, confidence: 0.9, evidence, gracePeriod: gracePeriods.consensus },
-    ];
+    return [{ condition: "state-divergence", node: null, confidence: 0.9, evidence }];
   }
-  return [...new Set(named.map(({ nodeId }) => nodeId))].map((node) => ({
+  return named.map((node) => ({
     condition: "state-divergence",
     node,
     confidence: 0.9,
@@ -184,7 +174,7 @@ function lagging(facts: ClusterFacts, before: ClusterFacts | undefined): Symptom
     if (lag > suspicious && !shrinks) {
       const compared = earlier === undefined ? "" : ` (${lagBefore} at the previous check) and is not catching up`;
       const evidence = [`${node} is ${lag} log entries behind${compared}`];
-      return [{ condition: "slow-follower", node, confidence: 0.9, evidence, gracePeriod: gracePeriods.contact }];
+      return [{ condition: "slow-follower", node, confidence: 0.9, evidence }];
     }
     const unapplied = raftIndex - (appliedIndex ?? raftIndex);
     const isStalled = earlier === undefined || appliedIndex === earlier.appliedIndex;
@@ -192,7 +182,7 @@ function lagging(facts: ClusterFacts, before: ClusterFacts | undefined): Symptom
       const evidence = [
         `${node} has ${unapplied} unapplied log entries; its applied index is stuck at ${appliedIndex}`,
       ];
-      return [{ condition: "deadlock", node, confidence: 0.8, evidence, gracePeriod: gracePeriods.contact }];
+      return [{ condition: "deadlock", node, confidence: 0.8, evidence }];
     }
     return [];
   });

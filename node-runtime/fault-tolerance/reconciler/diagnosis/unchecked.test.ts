@@ -1,6 +1,6 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
-import { clusterFacts, silent } from "../testing/facts.ts";
+import { clusterFacts, unresponsive } from "../testing/facts.ts";
 import { listUnchecked } from "./unchecked.ts";
 import { findSides, listUnknownSides } from "./split-brain.ts";
 
@@ -9,7 +9,7 @@ test("lists a rejected status request and a failed comparison", () => {
   assert.deepEqual(listUnchecked(clusterFacts(1, {}, { integrity: null })), []);
   const facts = clusterFacts(
     3,
-    { "node-2": { contact: { kind: "refuses", detail: "status 403" } } },
+    { "node-2": { contact: { state: "rejecting", detail: "status 403" } } },
     { integrity: null },
   );
   assert.deepEqual(listUnchecked(facts), [
@@ -21,8 +21,8 @@ test("lists a rejected status request and a failed comparison", () => {
 test("a member that does not report its cluster is on an unknown side, not on the minority side", () => {
   const facts = clusterFacts(5, {
     "node-3": { clusterId: null },
-    "node-4": silent("no-way"),
-    "node-5": silent("nothing-listens"),
+    "node-4": unresponsive("unreachable"),
+    "node-5": unresponsive("down"),
   });
   assert.equal(findSides(facts), undefined);
   assert.deepEqual(listUnknownSides(facts), ["node-3", "node-4"]);

@@ -6,7 +6,7 @@ export function listUnchecked({ nodes, engine, integrity, local }: ClusterFacts)
   const isCompared = engine !== "etcd" || members.length < 2 || (integrity !== null && integrity.status !== "unknown");
   return [
     ...nodes.flatMap(({ nodeId, contact }) =>
-      contact.kind === "refuses" ? [`${nodeId} rejected the status request: ${contact.detail}`] : [],
+      contact.state === "rejecting" ? [`${nodeId} rejected the status request: ${contact.detail}`] : [],
     ),
     ...(isCompared
       ? []

@@ -5,7 +5,7 @@ import fc from "fast-check";
 import { conditionNames, type ConditionName } from "../diagnosis/conditions.ts";
 import type { Finding } from "../diagnosis/diagnosis.ts";
 import { healthyVoters, type ClusterFacts } from "../state/cluster-facts.ts";
-import { clusterFacts, observedMember, silent } from "../testing/facts.ts";
+import { clusterFacts, observedMember, unresponsive } from "../testing/facts.ts";
 import { getRecoveryLimits, planRecovery, type RecoveryAttempt, type RecoveryLimits } from "./recovery.ts";
 
 function configure(recovery: object = {}): RecoveryLimits {
@@ -42,7 +42,7 @@ function planOne(
   return step;
 }
 
-const crashed = clusterFacts(3, { "node-3": silent("nothing-listens") }, onHost("node-3"));
+const crashed = clusterFacts(3, { "node-3": unresponsive("down") }, onHost("node-3"));
 
 test("restarts a crashed local node within the attempt limit and cooldown, unless it is supervised", () => {
   assert.deepEqual(planOne("process-crash", "node-3", crashed).action, { kind: "restart-node", node: "node-3" });
@@ -61,19 +61,27 @@ test("restarts a crashed local node within the attempt limit and cooldown, unles
 
 test("does not stop a hung node whose vote the quorum needs", () => {
   const members = clusterFacts(3).nodes[0]?.members ?? [];
-  const gone = { "node-2": silent("nothing-listens") };
-  const facts = clusterFacts(3, { ...gone, "node-1": { members }, "node-3": silent("hangs") }, onHost("node-3", 7));
+  const gone = { "node-2": unresponsive("down") };
+  const facts = clusterFacts(
+    3,
+    { ...gone, "node-1": { members }, "node-3": unresponsive("hung") },
+    onHost("node-3", 7),
+  );
   assert.match(
     planOne("deadlock", "node-3", facts).reason,
     /without node-3, 1 of 3 members would be ready, but a quorum needs 2/,
   );
-  const enough = clusterFacts(3, { "node-3": silent("hangs") }, onHost("node-3", 7));
+  const enough = clusterFacts(3, { "node-3": unresponsive("hung") }, onHost("node-3", 7));
   assert.equal(planOne("deadlock", "node-3", enough).action?.kind, "restart-node");
 });
 
 test("takes no action on a lost quorum and reports how many members must return", () => {
   const gone = { leader: null, ready: false, role: "candidate" } as const;
-  const away = { "node-4": silent("no-way"), "node-5": silent("hangs"), "node-3": silent("nothing-listens") };
+  const away = {
+    "node-4": unresponsive("unreachable"),
+    "node-5": unresponsive("hung"),
+    "node-3": unresponsive("down"),
+  };
   const facts = clusterFacts(5, { "node-1": gone, "node-2": gone, ...away }, onHost("node-1", 7));
   const { action, guide } = planOne("quorum-lost", "node-1", facts);
   assert.equal(action, null);
@@ -92,13 +100,17 @@ test("does not restart a responding node, however slow", () => {
 
 test("replaces corrupted data only if all other copies are healthy, and moves it aside", () => {
   assert.equal(planOne("log-corruption", "node-3", crashed).action?.kind, "replace-data");
-  const two = clusterFacts(3, { "node-2": silent("no-way"), "node-3": silent("nothing-listens") }, onHost("node-3"));
+  const two = clusterFacts(
+    3,
+    { "node-2": unresponsive("unreachable"), "node-3": unresponsive("down") },
+    onHost("node-3"),
+  );
   assert.match(planOne("database-corruption", "node-3", two).reason, /node-2 must be healthy first/);
   assert.match(
     planOne("database-corruption", "node-3", crashed, configure({ backup_before_recovery: false })).reason,
     /never discarded without a copy/,
   );
-  const alone = clusterFacts(1, { "node-1": silent("nothing-listens") }, onHost("node-1"));
+  const alone = clusterFacts(1, { "node-1": unresponsive("down") }, onHost("node-1"));
   assert.match(planOne("database-corruption", "node-1", alone).guide.join(), /restore-data/);
 });
 
@@ -119,7 +131,9 @@ test("always plans at most one action, never risks the quorum or data, and gives
     fc.tuple(fc.constantFrom(...conditionNames), fc.constantFrom("node-1", "node-2", "node-3", null)),
     { maxLength: 8, selector: ([condition, node]) => `${condition}${node ?? ""}` },
   );
-  const state = fc.constantFrom({}, {}, silent("hangs"), silent("nothing-listens"), silent("no-way"), { leader: null });
+  const state = fc.constantFrom({}, {}, unresponsive("hung"), unresponsive("down"), unresponsive("unreachable"), {
+    leader: null,
+  });
   const pid = fc.option(fc.constant(7));
   fc.assert(
     fc.property(findings, fc.array(state, { minLength: 3, maxLength: 3 }), pid, (found, states, running) => {

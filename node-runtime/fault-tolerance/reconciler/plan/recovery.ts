@@ -5,7 +5,17 @@ import { computeQuorumShortfall } from "../../../cluster/membership/quorum.ts";
 import { nameFinding } from "../diagnosis/conditions.ts";
 import { severityRank, type Finding } from "../diagnosis/diagnosis.ts";
 import { checkRetryLimits, getRemainingVoters } from "../guards.ts";
-import { respondingNodes, getMemberViews, getVoters, type ClusterFacts } from "../state/cluster-facts.ts";
+import {
+  respondingNodes,
+  getMemberViews,
+  getVoters,
+  type ClusterFacts,
+  getNodeIds,
+  getObservations,
+  getReachability,
+  isResponding,
+  reachesOwnEtcd,
+} from "../state/cluster-facts.ts";
 
 export type RecoveryAction =
   /** Starts the local node, stopping it first if it hangs. */
@@ -125,7 +135,7 @@ function planStep(finding: Finding, inputs: PlanInputs): RecoveryStep {
 
 function lostQuorum(finding: Finding, facts: ClusterFacts): RecoveryStep {
   const voters = getVoters(facts);
-  const missing = voters.filter((id) => !respondingNodes(facts).some(({ nodeId }) => nodeId === id));
+  const missing = voters.filter((id) => !isResponding(facts, id));
   const { count, among } = computeQuorumShortfall(voters, missing);
   return manualStep(finding, "restoring the quorum can lose data, so it is never done automatically", [
     `start ${count} of ${among.join(", ")} with their data: the quorum returns automatically, and no data is lost`,
@@ -140,9 +150,7 @@ const slowGuide = ["check its disk (commit latency), CPU and network: quorumkit-
 /** If the node and its etcd both respond, it is only slow and a restart does not help. Otherwise undefined. */
 function skipIfOnlySlow(finding: Finding, facts: ClusterFacts): RecoveryStep | undefined {
   const own = respondingNodes(facts).find(({ nodeId }) => nodeId === finding.node);
-  if (own === undefined || own.members.some(({ nodeId, reachable }) => nodeId === finding.node && !reachable)) {
-    return undefined;
-  }
+  if (own === undefined || reachesOwnEtcd(own) === false) return undefined;
   return manualStep(finding, "it responds, although slowly, and a restart would not make it faster", slowGuide);
 }
 
@@ -171,8 +179,7 @@ function restart(finding: Finding, { facts, limits, attempts }: PlanInputs, why:
     return manualStep(finding, "systemd, Docker or Kubernetes restarts it on this host", guide);
   }
   if (!limits.autoRestart) return manualStep(finding, "recovery.auto_restart is off", guide);
-  const responds = respondingNodes(facts).some(({ nodeId }) => nodeId === node);
-  if (responds && finding.condition === "process-crash")
+  if (isResponding(facts, node) && finding.condition === "process-crash")
     return manualStep(finding, "the node restarts its etcd automatically", guide);
   const blocker = checkAttempts(node, "restart-node", { facts, limits, attempts });
   if (blocker !== undefined) return manualStep(finding, blocker, guide);
@@ -209,10 +216,8 @@ function checkAttempts(
 function checkRemovable(node: string, facts: ClusterFacts): string | undefined {
   const remaining = getRemainingVoters(facts, node);
   // If no peer can reach its etcd, its vote is already lost.
-  const observed = respondingNodes(facts).flatMap(({ nodeId, members }) =>
-    members.filter((member) => nodeId !== node && member.nodeId === node),
-  );
-  const isDown = observed.length > 0 && !observed.some(({ reachable }) => reachable) && remaining.healthy.length > 0;
+  const { reachedBy, missedBy } = getReachability(facts, node);
+  const isDown = missedBy.length > 0 && reachedBy.length === 0 && remaining.healthy.length > 0;
   const members = getMemberViews(facts).map((view) =>
     isDown && view.id === node ? { ...view, state: "down" as const } : view,
   );
@@ -279,11 +284,8 @@ function freeSpace(finding: Finding, { facts, attempts, limits }: PlanInputs): R
   if (!quota) return manualStep(finding, "disk space and memory cannot be freed automatically", guide);
   // No node is ready while the quota is exhausted, so check instead that every member participates in Raft.
   const voters = getVoters(facts);
-  const participating = voters.filter((id) =>
-    respondingNodes(facts).some(({ members }) =>
-      members.some((member) => member.nodeId === id && member.reachable && member.leaderSeen !== null),
-    ),
-  ).length;
+  const active = getNodeIds(getObservations(facts).filter(({ reachable, hasLeader }) => reachable && hasLeader));
+  const participating = voters.filter((id) => active.includes(id)).length;
   if (participating < voters.length) {
     return manualStep(
       finding,

@@ -1,20 +1,25 @@
-/** The observed state of a cluster at one moment, before any diagnosis. Plain data. */
+/**
+ * The observed state of a cluster at one moment, before any diagnosis: plain data, and the queries on it. `gather.ts` builds it
+ * from the nodes' APIs, and `poll-facts.ts` from one node's poll of the etcd members.
+ */
 import type { Redundancy } from "@quorumkit/schema/internal/redundancy.ts";
 import type { MemberView } from "@quorumkit/schema/internal/stop-rule.ts";
+import type { IntegrityReport } from "../../../cluster/integrity.ts";
 import { isLagging } from "../../../cluster/membership/member-views.ts";
 import type { Quorum } from "../../../cluster/membership/quorum.ts";
 
 /** The result of a node's status request. */
 export type Contact =
-  | { readonly kind: "answers"; readonly milliseconds: number }
-  /** The node is up but rejects this client. */
-  | { readonly kind: "refuses"; readonly detail: string }
+  | { readonly state: "up" }
   /**
-   * `nothing-listens`: connection refused. `no-way`: the host is unreachable. `hangs`: the connection is accepted but there
-   * is no response.
+   * - `rejecting`: the node runs, but does not give its status to this client.
+   * - `hung`: it accepts the connection, but does not respond.
+   * - `down`: its host refuses the connection, which proves that the node is not running.
+   * - `unreachable`: its host does not respond, so the node may be running behind a partition.
    */
-  | { readonly kind: "silent"; readonly way: "nothing-listens" | "no-way" | "hangs"; readonly detail: string };
+  | { readonly state: "rejecting" | "hung" | "down" | "unreachable"; readonly detail: string };
 
+/** An etcd member as one node sees it. */
 export interface ObservedMember {
   readonly nodeId: string;
   /** Its etcd responded to the observing node. */
@@ -22,8 +27,7 @@ export interface ObservedMember {
   readonly voter: boolean;
   /** It has announced that it will stop. */
   readonly stopping: boolean;
-  readonly leaderSeen: string | null;
-  readonly term: number | null;
+  readonly hasLeader: boolean;
   readonly raftIndex: number | null;
   readonly appliedIndex: number | null;
   /** The errors in its etcd status, such as alarms or a missing leader. */
@@ -41,14 +45,12 @@ export interface NodeFacts {
   readonly waitingForMembers: boolean;
   readonly reasons: readonly string[];
   readonly phase: string | null;
-  readonly version: string | null;
   readonly uptimeSeconds: number | null;
   readonly clusterId: string | null;
   readonly role: "leader" | "follower" | "candidate" | "learner" | "gateway" | null;
   readonly leader: string | null;
   readonly term: number | null;
   readonly raftIndex: number | null;
-  readonly appliedIndex: number | null;
   readonly revision: number | null;
   readonly members: readonly ObservedMember[];
   readonly quorum: Quorum | null;
@@ -65,14 +67,12 @@ export const unknownFacts = {
   waitingForMembers: false,
   reasons: [],
   phase: null,
-  version: null,
   uptimeSeconds: null,
   clusterId: null,
   role: null,
   leader: null,
   term: null,
   raftIndex: null,
-  appliedIndex: null,
   revision: null,
   members: [],
   quorum: null,
@@ -96,15 +96,7 @@ export interface LocalFacts {
   readonly corruption: { readonly database: string | null; readonly log: string | null };
   /** The reasons why files could not be checked for corruption. */
   readonly unchecked?: readonly string[];
-  readonly disk: { readonly freeBytes: number; readonly totalBytes: number } | null;
-}
-
-/** The latest comparison of the members' states. */
-export interface IntegrityFacts {
-  readonly status: "consistent" | "divergent" | "unknown";
-  readonly differing: readonly string[];
-  readonly revision: number | null;
-  readonly reason: string | null;
+  readonly disk: NodeFacts["disk"];
 }
 
 export interface ClusterFacts {
@@ -118,13 +110,48 @@ export interface ClusterFacts {
   readonly nodes: readonly NodeFacts[];
   /** Null if this host does not run a node. */
   readonly local: LocalFacts | null;
-  readonly integrity: IntegrityFacts | null;
+  /** The latest comparison of the members' states. */
+  readonly integrity: Pick<IntegrityReport, "status" | "differing" | "revision" | "reason"> | null;
   /** consensus.quota; null if there is none. */
   readonly quotaBytes: number | null;
 }
 
 export function respondingNodes(facts: ClusterFacts): readonly NodeFacts[] {
-  return facts.nodes.filter(({ contact }) => contact.kind === "answers");
+  return facts.nodes.filter(({ contact }) => contact.state === "up");
+}
+
+/** Returns the nodes that are known to have a process, whether or not it responds. */
+export function runningNodes(facts: ClusterFacts): readonly NodeFacts[] {
+  return facts.nodes.filter(({ contact }) => contact.state !== "down" && contact.state !== "unreachable");
+}
+
+export function isResponding(facts: ClusterFacts, id: string): boolean {
+  return respondingNodes(facts).some(({ nodeId }) => nodeId === id);
+}
+
+export function getNodeIds(nodes: readonly { readonly nodeId: string }[]): string[] {
+  return nodes.map(({ nodeId }) => nodeId);
+}
+
+/** Returns what each responding node sees of each member. */
+export function getObservations(facts: ClusterFacts): (ObservedMember & { readonly observer: string })[] {
+  return respondingNodes(facts).flatMap(({ nodeId, members }) =>
+    members.map((each) => ({ ...each, observer: nodeId })),
+  );
+}
+
+/** Splits the other nodes by whether they reach this node's etcd. */
+export function getReachability(facts: ClusterFacts, id: string): { reachedBy: string[]; missedBy: string[] } {
+  const observations = getObservations(facts).filter(({ nodeId, observer }) => nodeId === id && observer !== id);
+  return {
+    reachedBy: observations.filter(({ reachable }) => reachable).map(({ observer }) => observer),
+    missedBy: observations.filter(({ reachable }) => !reachable).map(({ observer }) => observer),
+  };
+}
+
+/** Undefined if the node does not report on its own etcd. */
+export function reachesOwnEtcd({ nodeId, members }: NodeFacts): boolean | undefined {
+  return members.find((member) => member.nodeId === nodeId)?.reachable;
 }
 
 export function findNodeWithLeader(facts: ClusterFacts): NodeFacts | undefined {
@@ -140,19 +167,19 @@ export function reachableMembers(facts: ClusterFacts): readonly ObservedMember[]
 
 /** Returns the voter IDs as reported by a responding node, or else from the config. */
 export function getVoters(facts: ClusterFacts): readonly string[] {
-  const [best] = [...respondingNodes(facts)].sort((left, right) => right.members.length - left.members.length);
-  if (best !== undefined && best.members.length > 0) {
-    return best.members.filter(({ voter }) => voter).map(({ nodeId }) => nodeId);
-  }
-  return facts.nodes.filter(({ gateway }) => !gateway).map(({ nodeId }) => nodeId);
+  const [best] = respondingNodes(facts).toSorted((left, right) => right.members.length - left.members.length);
+  if (best === undefined || best.members.length === 0) return getConfiguredMembers(facts);
+  return getNodeIds(best.members.filter(({ voter }) => voter));
+}
+
+export function getConfiguredMembers(facts: ClusterFacts): readonly string[] {
+  return getNodeIds(facts.nodes.filter(({ gateway }) => !gateway));
 }
 
 /** Returns the voters that respond, are ready and know the leader. */
 export function healthyVoters(facts: ClusterFacts): readonly string[] {
-  const voters = new Set(getVoters(facts));
-  return respondingNodes(facts)
-    .filter(({ nodeId, leader, ready }) => voters.has(nodeId) && leader !== null && ready === true)
-    .map(({ nodeId }) => nodeId);
+  const healthy = respondingNodes(facts).filter(({ leader, ready }) => leader !== null && ready === true);
+  return getNodeIds(healthy).filter((id) => getVoters(facts).includes(id));
 }
 
 /** Prefers the member's own report to what other nodes know of it. */
@@ -164,8 +191,7 @@ export function getMemberRedundancy(facts: ClusterFacts, id: string): Redundancy
 /** Returns the input of the stop rule. A configured member that has not joined lacks its copies too. */
 export function getMemberViews(facts: ClusterFacts): MemberView[] {
   const [voters, healthy, reachable] = [getVoters(facts), healthyVoters(facts), reachableMembers(facts)];
-  const configured = facts.nodes.filter(({ gateway }) => !gateway).map(({ nodeId }) => nodeId);
-  return [...new Set([...voters, ...configured])].map((id) => ({
+  return [...new Set([...voters, ...getConfiguredMembers(facts)])].map((id) => ({
     id,
     voter: voters.includes(id),
     state: healthy.includes(id) ? "ready" : "unready",

@@ -9,8 +9,7 @@ export function observedMember(nodeId: string, changes: Partial<ObservedMember> 
     reachable: true,
     voter: true,
     stopping: false,
-    leaderSeen: "node-1",
-    term: 3,
+    hasLeader: true,
     raftIndex: 5_000,
     appliedIndex: 5_000,
     errors: [],
@@ -25,19 +24,17 @@ function nodeFacts(nodeId: string, all: readonly string[], changes: Partial<Node
     nodeId,
     url: `http://${nodeId}:8080`,
     gateway: false,
-    contact: { kind: "answers", milliseconds: 3 },
+    contact: { state: "up" },
     ready: true,
     waitingForMembers: false,
     reasons: [],
     phase: "ready",
-    version: "0.1.0",
     uptimeSeconds: 3_600,
     clusterId: "c1",
     role: nodeId === "node-1" ? "leader" : "follower",
     leader: "node-1",
     term: 3,
     raftIndex: 5_000,
-    appliedIndex: 5_000,
     revision: 4_000,
     members: all.map((id) => observedMember(id)),
     quorum: { ok: true, voters: all.length, healthy: all.length, needed, spare: all.length - needed },
@@ -50,8 +47,8 @@ function nodeFacts(nodeId: string, all: readonly string[], changes: Partial<Node
 }
 
 /** The facts of a node that does not respond. */
-export function silent(way: "nothing-listens" | "no-way" | "hangs"): Partial<NodeFacts> {
-  return { ...unknownFacts, contact: { kind: "silent", way, detail: way } };
+export function unresponsive(state: "down" | "unreachable" | "hung"): Partial<NodeFacts> {
+  return { ...unknownFacts, contact: { state, detail: state } };
 }
 
 /** A healthy cluster of `count` nodes, with per-node overrides in `changes`. */
