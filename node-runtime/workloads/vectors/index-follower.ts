@@ -1,13 +1,14 @@
 /** Runs the search index: starts its thread, makes it follow the store, and restarts or rebuilds it after a failure. */
 import { readdir, rm } from "node:fs/promises";
 import { join } from "node:path";
+import { Worker } from "node:worker_threads";
 import type { Logger } from "pino";
 import type { JsonParts } from "../../http/send-json.ts";
 import { Loop } from "../../common/loop.ts";
 import { countMemory } from "../../common/progress.ts";
 import { isCorruption } from "../../common/sqlite-errors.ts";
 import { workerUrl } from "../../common/worker-url.ts";
-import type { ApiProblem } from "../../http/problem.ts";
+import { ApiProblem } from "../../http/problem.ts";
 import { RevisionCompactedError, StoreError } from "../../store/errors.ts";
 import type { Store } from "../../store/store.ts";
 import { Watermark } from "../../common/watermark.ts";
@@ -212,11 +213,11 @@ export class IndexFollower implements VectorEngine {
       this.#corrupted = false;
     }
     const workerData = { directory, settings: indexSettings };
-    const index = new WorkerClient<LocalIndex>(
-      workerUrl("./local-index/worker", import.meta.url),
-      { workerData },
-      () => queriesPerThread * settings().index.searchThreads,
-    );
+    const worker = new Worker(workerUrl("./local-index/worker", import.meta.url), { workerData });
+    const index = new WorkerClient<LocalIndex>(worker, {
+      callsPerMessage: () => queriesPerThread * settings().index.searchThreads,
+      errorClasses: { ApiProblem },
+    });
     this.#replicator = new Replicator(store, index, onDropped);
     await this.#replicator.open();
     return this.#replicator;

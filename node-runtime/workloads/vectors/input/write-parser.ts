@@ -1,8 +1,10 @@
 /** Parses large write requests in a worker thread, because a full batch would block searches for a second. */
+import { Worker } from "node:worker_threads";
+import { ApiProblem } from "../../../http/problem.ts";
 import { maxErrors } from "../../../http/error-handlers.ts";
 import { Mutex } from "../../../common/mutex.ts";
 import { workerUrl } from "../../../common/worker-url.ts";
-import { WorkerClient } from "../worker-rpc.ts";
+import { OnDemandWorker, WorkerClient } from "../worker-rpc.ts";
 import { BatchSplitter } from "./batch-splitter.ts";
 import { smallBodyBytes } from "./fields.ts";
 import {
@@ -19,18 +21,20 @@ import type { ParseApi } from "./parse-worker.ts";
 /** Parsing this much takes about a millisecond. */
 const maxInlineBytes = 128 * 1024;
 
-/** Ending the idle thread returns its heap. */
+const workerFile = workerUrl("./parse-worker", import.meta.url);
 const idleMilliseconds = 5_000;
 
 export class WriteParser {
   /** One body at a time, which bounds the thread's memory. */
   readonly #mutex = new Mutex();
-  #worker: WorkerClient<ParseApi> | undefined;
-  #idle: NodeJS.Timeout | undefined;
+  readonly #worker = new OnDemandWorker<ParseApi>(
+    () => new WorkerClient(new Worker(workerFile), { errorClasses: { ApiProblem } }),
+    idleMilliseconds,
+  );
 
   async parse(body: Buffer, options: ParseOptions): Promise<ParsedWrite> {
     if (body.length <= maxInlineBytes) return parseWrite(body, options);
-    return this.#run((worker) => worker.call("parse", body, options));
+    return this.#mutex.runExclusive(() => this.#worker.call("parse", body, options));
   }
 
   /**
@@ -52,7 +56,7 @@ export class WriteParser {
       if (errors.length >= maxErrors && options.partial !== true) return;
       const parsed = isSmall
         ? parseBatchPart(part, first, options)
-        : await this.#run((worker) => worker.call("parseBatchPart", part, first, options));
+        : await this.#mutex.runExclusive(() => this.#worker.call("parseBatchPart", part, first, options));
       for (const document of parsed.documents) documents.push(document);
       for (const error of parsed.errors) errors.push(error);
     };
@@ -67,24 +71,7 @@ export class WriteParser {
     return { items: { count: splitter.count, documents, errors }, envelope: splitter.end() };
   }
 
-  #run<Result>(work: (worker: WorkerClient<ParseApi>) => Promise<Result>): Promise<Result> {
-    return this.#mutex.runExclusive(async () => {
-      clearTimeout(this.#idle);
-      if (this.#worker === undefined || this.#worker.exited.aborted) {
-        this.#worker = new WorkerClient(workerUrl("./parse-worker", import.meta.url));
-      }
-      try {
-        return await work(this.#worker);
-      } finally {
-        this.#idle = setTimeout(() => void this.close(), idleMilliseconds).unref();
-      }
-    });
-  }
-
-  async close(): Promise<void> {
-    clearTimeout(this.#idle);
-    const worker = this.#worker;
-    this.#worker = undefined;
-    await worker?.terminate();
+  close(): Promise<void> {
+    return this.#worker.close();
   }
 }

@@ -6,8 +6,10 @@ import { LocalIndex } from "./local-index.ts";
 import type { IndexSettings } from "./protocol.ts";
 
 const { directory, settings } = workerData as { directory: string; settings: IndexSettings };
-serve(new LocalIndex(directory, settings), (method, result) => {
+function listMoved(method: string, result: unknown): ArrayBuffer[] {
   if (method !== "search" && method !== "list") return [];
   const parts = method === "list" ? (result as { documents: JsonParts }).documents : (result as JsonParts);
   return parts.flatMap((part) => (typeof part === "string" ? [] : [part.buffer as ArrayBuffer]));
-});
+}
+
+serve(new LocalIndex(directory, settings), { repliesPerMessage: 4, listMoved });
