@@ -12,6 +12,7 @@ import { ApiProblem } from "../../http/problem.ts";
 import { RevisionCompactedError, StoreError } from "../../store/errors.ts";
 import type { Store } from "../../store/store.ts";
 import { Watermark } from "../../common/watermark.ts";
+import { WorkerClient } from "../../common/worker-rpc.ts";
 import type { IndexedCollection, VectorEngine } from "./engine.ts";
 import type { LocalIndex } from "./local-index/local-index.ts";
 import {
@@ -25,7 +26,6 @@ import { vectorProblem } from "./problems.ts";
 import { type ReconcileResult, Replicator } from "./replicator.ts";
 import type { VectorSettings } from "./settings.ts";
 import type { DocumentView } from "./types.ts";
-import { WorkerClient } from "./worker-rpc.ts";
 
 export interface FollowerDeps {
   readonly store: Pick<Store, "range" | "watch">;

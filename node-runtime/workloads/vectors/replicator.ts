@@ -2,6 +2,7 @@
 import { createProgressCounter } from "../../common/progress.ts";
 import { pagesWithPrefix } from "../../store/pages.ts";
 import type { Store, WatchEvent } from "../../store/store.ts";
+import type { WorkerClient } from "../../common/worker-rpc.ts";
 import type { IndexedCollection } from "./engine.ts";
 import {
   collectionsPrefix,
@@ -14,7 +15,6 @@ import {
 import type { LocalIndex } from "./local-index/local-index.ts";
 import type { DocumentChange, IndexTotals } from "./local-index/protocol.ts";
 import type { Collection } from "./types.ts";
-import type { WorkerClient } from "./worker-rpc.ts";
 
 export interface ReconcileResult {
   checked: number;

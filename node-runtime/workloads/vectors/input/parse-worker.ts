@@ -1,6 +1,6 @@
 /** The thread that parses large write requests. */
+import { serve } from "../../../common/worker-rpc.ts";
 import { toBytes } from "../layout.ts";
-import { serve } from "../worker-rpc.ts";
 import { type ParsedWrite, type ParseOptions, parseBatchPart, parseWrite } from "./documents.ts";
 
 const api = {

@@ -4,7 +4,7 @@ import { ApiProblem } from "../../../http/problem.ts";
 import { maxErrors } from "../../../http/error-handlers.ts";
 import { Mutex } from "../../../common/mutex.ts";
 import { workerUrl } from "../../../common/worker-url.ts";
-import { OnDemandWorker, WorkerClient } from "../worker-rpc.ts";
+import { OnDemandWorker, WorkerClient } from "../../../common/worker-rpc.ts";
 import { BatchSplitter } from "./batch-splitter.ts";
 import { smallBodyBytes } from "./fields.ts";
 import {

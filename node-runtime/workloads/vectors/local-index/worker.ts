@@ -1,7 +1,7 @@
 /** The thread of the search index. */
 import { workerData } from "node:worker_threads";
 import type { JsonParts } from "../../../http/send-json.ts";
-import { serve } from "../worker-rpc.ts";
+import { serve } from "../../../common/worker-rpc.ts";
 import { LocalIndex } from "./local-index.ts";
 import type { IndexSettings } from "./protocol.ts";
 
