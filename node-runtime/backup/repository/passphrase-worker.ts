@@ -1,7 +1,10 @@
 /** Worker thread for passphrase and key pair operations. Passphrase operations are CPU-intensive by design. */
-import { parentPort, workerData } from "node:worker_threads";
 import { Decrypter, Encrypter } from "age-encryption";
-import type { KeyResponse, KeyTask } from "./password.ts";
+import { serve } from "../../common/worker-rpc.ts";
+
+export type KeyTask =
+  | { kind: "encrypt"; to: { passphrase: string } | { recipient: string }; bytes: Uint8Array }
+  | { kind: "decrypt"; by: { passphrase: string } | { identities: readonly string[] }; bytes: Uint8Array };
 
 /** 2^16 takes 64 MiB and about 0.2 s. The age default, 2^18, takes 256 MiB, which small nodes cannot spare. */
 const workFactor = 16;
@@ -23,10 +26,7 @@ async function run(task: KeyTask): Promise<Uint8Array> {
   return decrypter.decrypt(task.bytes);
 }
 
-let response: KeyResponse;
-try {
-  response = { bytes: await run(workerData as KeyTask) };
-} catch (error) {
-  response = { error: error instanceof Error ? error.message : String(error) };
-}
-parentPort?.postMessage(response);
+const api = { run };
+export type KeyApi = typeof api;
+
+serve(api);

@@ -1,11 +1,12 @@
 /** Reads the backup password and recovery identities, and uses them to encrypt and decrypt the repository key. */
 import { scrypt } from "node:crypto";
-import { once } from "node:events";
 import { readFile } from "node:fs/promises";
 import { Worker } from "node:worker_threads";
+import { WorkerClient } from "../../common/worker-rpc.ts";
 import { Mutex } from "../../common/mutex.ts";
 import { workerUrl } from "../../common/worker-url.ts";
 import { BackupError } from "../errors.ts";
+import type { KeyApi, KeyTask } from "./passphrase-worker.ts";
 import type { BackupStorage, Identity } from "./location.ts";
 
 /**
@@ -69,12 +70,6 @@ export function parseIdentity(file: string, text: string, name = file): Identity
   );
 }
 
-export type KeyTask =
-  | { kind: "encrypt"; to: { passphrase: string } | { recipient: string }; bytes: Uint8Array }
-  | { kind: "decrypt"; by: { passphrase: string } | { identities: readonly string[] }; bytes: Uint8Array };
-
-export type KeyResponse = { bytes: Uint8Array } | { error: string };
-
 const workerFile = workerUrl("./passphrase-worker", import.meta.url);
 /** scrypt takes 64 MiB, and all copies are opened at the same time. */
 const scryptMutex = new Mutex();
@@ -104,18 +99,10 @@ export async function identifyPassword(password: string, cluster: string): Promi
  * @throws Error from age
  */
 export function runInWorker(task: KeyTask): Promise<Uint8Array> {
-  return scryptMutex.runExclusive(() => runTask(task));
-}
-
-async function runTask(task: KeyTask): Promise<Uint8Array> {
-  const worker = new Worker(workerFile, { name: "passphrase", workerData: task });
-  try {
-    const [response] = (await once(worker, "message")) as [KeyResponse];
-    if ("error" in response) throw new Error(response.error);
-    return response.bytes;
-  } finally {
-    await worker.terminate();
-  }
+  return scryptMutex.runExclusive(() => {
+    const worker = new WorkerClient<KeyApi>(new Worker(workerFile, { name: "passphrase" }));
+    return worker.call("run", task).finally(() => worker.terminate());
+  });
 }
 
 /** Whether age reports that no passphrase or private key matches. A modified salt causes the same error. */

@@ -2,87 +2,31 @@
 import { createHmac, randomBytes } from "node:crypto";
 import { Worker } from "node:worker_threads";
 import type { NodeConfig } from "@quorumkit/schema";
+import { OnDemandWorker, WorkerClient } from "../../common/worker-rpc.ts";
 import { workerUrl } from "../../common/worker-url.ts";
 import type { Store } from "../../store/store.ts";
 import { ApiProblem } from "../problem.ts";
+import type { PasswordApi } from "./password-worker.ts";
 import { KnownAddresses } from "./known-addresses.ts";
 import { LoginLimits, tooManyLogins } from "./login-limits.ts";
 import { toRateLimitKey } from "./rate-limits.ts";
 import { type LoginToken, signToken } from "./tokens/login-token.ts";
 
-export interface PasswordCheckRequest {
-  id: number;
-  password: string;
-  hash: string;
-}
-
-export interface PasswordCheckResponse {
-  id: number;
-  matches: boolean;
-}
-
 const workerFile = workerUrl("./password-worker", import.meta.url);
 
 const idleMilliseconds = 30_000;
 
-interface PendingCheck {
-  resolve: (matches: boolean) => void;
-  reject: (error: Error) => void;
+function startWorker(): WorkerClient<PasswordApi> {
+  const worker = new Worker(workerFile, { name: "passwords", resourceLimits: { maxYoungGenerationSizeMb: 4 } });
+  worker.unref();
+  return new WorkerClient(worker);
 }
 
 /** Checks passwords in a worker thread that runs only while there are logins. */
-class PasswordThread {
-  readonly #waiting = new Map<number, PendingCheck>();
-  #worker: Worker | undefined;
-  #idle: NodeJS.Timeout | undefined;
-  #lastId = 0;
-
-  get pending(): number {
-    return this.#waiting.size;
-  }
-
-  /**
-   * Whether a password matches a hash.
-   * @throws if the thread fails
-   */
+class PasswordThread extends OnDemandWorker<PasswordApi> {
+  /** @throws if the thread fails */
   check(password: string, hash: string): Promise<boolean> {
-    clearTimeout(this.#idle);
-    const worker = (this.#worker ??= this.#start());
-    this.#lastId += 1;
-    const id = this.#lastId;
-    return new Promise((resolve, reject) => {
-      this.#waiting.set(id, { resolve, reject });
-      worker.postMessage({ id, password, hash } satisfies PasswordCheckRequest);
-    });
-  }
-
-  /** Terminates the thread. Checks in progress fail. */
-  async close(): Promise<void> {
-    clearTimeout(this.#idle);
-    await this.#worker?.terminate();
-  }
-
-  #start(): Worker {
-    const worker = new Worker(workerFile, { name: "passwords", resourceLimits: { maxYoungGenerationSizeMb: 4 } });
-    worker.unref();
-    worker.on("message", ({ id, matches }: PasswordCheckResponse) => {
-      this.#waiting.get(id)?.resolve(matches);
-      this.#waiting.delete(id);
-      if (this.#waiting.size > 0) return;
-      this.#idle = setTimeout(() => void worker.terminate(), idleMilliseconds);
-      this.#idle.unref();
-    });
-    let cause: unknown;
-    worker.once("error", (error: unknown) => {
-      cause = error;
-    });
-    worker.once("exit", () => {
-      this.#worker = undefined;
-      for (const { reject } of this.#waiting.values())
-        reject(new Error("the password hashing thread exited", { cause }));
-      this.#waiting.clear();
-    });
-    return worker;
+    return this.call("checkPassword", password, hash);
   }
 }
 
@@ -112,7 +56,7 @@ export class Login {
 
   constructor(
     { security, store, nodes, now }: LoginDeps,
-    thread: Pick<PasswordThread, "check" | "pending" | "close"> = new PasswordThread(),
+    thread: Pick<PasswordThread, "check" | "pending" | "close"> = new PasswordThread(startWorker, idleMilliseconds),
   ) {
     this.#security = security;
     this.#now = now;
