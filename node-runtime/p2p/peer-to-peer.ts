@@ -1,9 +1,11 @@
 /** The node's side of peer-to-peer: manages the libp2p worker and the state that outlives it. */
 import type { Logger } from "pino";
+import { raceAbort } from "../common/race-abort.ts";
 import { workerUrl } from "../common/worker-url.ts";
 import type { HealingTracker } from "../metrics/healing-meter.ts";
 import { traceCall } from "../common/spans.ts";
-import { getErrorMessage } from "./errors.ts";
+import type { WorkerSettings } from "./settings.ts";
+import { getErrorMessage, P2pError } from "./errors.ts";
 import { gossipIntervalMilliseconds, LoadTable, type LoadRecord } from "./load-records.ts";
 import type { P2pMetrics } from "./phase.ts";
 import type {
@@ -16,11 +18,9 @@ import type {
   Member,
   TargetReport,
   WorkerReport,
-  WorkerSettings,
 } from "./protocol.ts";
 import { WorkerSupervisor, type MemoryLimits, type Spawn, type WorkerStatus } from "./supervisor.ts";
 import { createTotals, type P2pStatus, type P2pView } from "./view.ts";
-import { WorkerRpc } from "./worker-calls.ts";
 
 const workerFile = workerUrl("./worker/worker", import.meta.url);
 
@@ -36,12 +36,7 @@ const reportTimeoutMilliseconds = 2_000;
 /** A node's load record expires after this many gossip intervals. */
 const silentIntervals = 5;
 
-export type P2pEvent =
-  | Extract<
-      FromWorker,
-      { kind: "started" | "peer-connected" | "peer-trusted" | "peer-disconnected" | "peer-refused" | "load" }
-    >
-  | { kind: "worker"; status: WorkerStatus };
+export type P2pEvent = Exclude<FromWorker, { kind: "refused" | "counts" }> | { kind: "worker"; status: WorkerStatus };
 
 interface PeerToPeerOptions {
   /**
@@ -62,7 +57,6 @@ interface PeerToPeerOptions {
 export class PeerToPeer implements P2pView {
   readonly #options: PeerToPeerOptions;
   readonly #supervisor: WorkerSupervisor;
-  readonly #calls: WorkerRpc;
   readonly #load: LoadTable;
   readonly #listeners = new Set<(event: P2pEvent) => void>();
   readonly #connected = new Set<string>();
@@ -70,6 +64,7 @@ export class PeerToPeer implements P2pView {
   #members: readonly Member[] | undefined;
   #configured: { allowed: readonly string[]; peers: readonly KnownNode[] } | undefined;
   #peerId: string | null = null;
+  #lastFetchId = 0;
   #timer: NodeJS.Timeout | undefined;
 
   constructor(options: PeerToPeerOptions) {
@@ -86,10 +81,9 @@ export class PeerToPeer implements P2pView {
         this.#phaseChanged(status);
       },
       log: options.log,
-      ...(options.restartFirstPause === undefined ? {} : { firstPauseMilliseconds: options.restartFirstPause }),
-      ...(options.spawn === undefined ? {} : { spawn: options.spawn }),
+      firstPauseMilliseconds: options.restartFirstPause,
+      spawn: options.spawn,
     });
-    this.#calls = new WorkerRpc((message) => this.#supervisor.send(message));
   }
 
   /** Returns immediately, because the node never waits for peer-to-peer. */
@@ -107,25 +101,17 @@ export class PeerToPeer implements P2pView {
    * Terminates the worker and waits until its replacement is running.
    * @throws the signal's reason
    */
-  restart(signal: AbortSignal): Promise<void> {
-    return new Promise((resolve, reject) => {
-      let ended = false;
-      const onAbort = (): void => {
-        finish();
-        reject(signal.reason as Error);
-      };
-      const finish = this.subscribe((event) => {
-        if (event.kind !== "worker") return;
-        ended ||= event.status.phase !== "running";
-        if (!ended || event.status.phase !== "running") return;
-        finish();
-        signal.removeEventListener("abort", onAbort);
-        resolve();
-      });
-      signal.addEventListener("abort", onAbort, { once: true });
-      if (signal.aborted) onAbort();
-      else this.#supervisor.restart();
+  async restart(signal: AbortSignal): Promise<void> {
+    signal.throwIfAborted();
+    const restarted = Promise.withResolvers<undefined>();
+    let hasEnded = false;
+    const unsubscribe = this.subscribe((event) => {
+      if (event.kind !== "worker") return;
+      if (event.status.phase !== "running") hasEnded = true;
+      else if (hasEnded) restarted.resolve(undefined);
     });
+    this.#supervisor.restart();
+    await raceAbort(restarted.promise, signal).finally(unsubscribe);
   }
 
   get connectedPeers(): number {
@@ -149,7 +135,7 @@ export class PeerToPeer implements P2pView {
   setMembers(members: readonly Member[]): void {
     if (members.length === 0) return;
     this.#members = members;
-    this.#supervisor.send({ kind: "members", members });
+    this.#supervisor.notify("setMembers", members);
   }
 
   /** Applies changes to `p2p.allowed_peers` and `cluster.peers`. */
@@ -194,7 +180,7 @@ export class PeerToPeer implements P2pView {
   fetchBlock(request: FetchRequest, signal?: AbortSignal): Promise<FetchedBlock> {
     return traceCall(
       () => ({ name: "libp2p fetch block", attributes: { "quorumkit.block.size": request.size } }),
-      () => this.#calls.call("fetch", request, signal),
+      () => this.#fetch(request, signal),
     );
   }
 
@@ -204,47 +190,55 @@ export class PeerToPeer implements P2pView {
 
   #sendConfigured(): void {
     if (this.#configured === undefined) return;
-    this.#supervisor.send({ kind: "allowed", peers: this.#configured.allowed });
-    this.#supervisor.send({ kind: "peers", peers: this.#configured.peers });
+    this.#supervisor.notify("setConfigured", this.#configured.allowed, this.#configured.peers);
   }
 
   async #publish(): Promise<void> {
     try {
       const record = await this.#options.localLoad();
-      this.#supervisor.send({ kind: "publish", record });
+      this.#supervisor.worker?.call("publish", record).catch((error: unknown) => {
+        this.#options.log.debug({ reason: getErrorMessage(error) }, "a load record was not sent");
+      });
     } catch (error) {
       this.#options.log.debug({ reason: getErrorMessage(error) }, "cannot determine the load of this node");
     }
   }
 
   async #report(): Promise<WorkerReport | undefined> {
-    if (this.#supervisor.status.phase !== "running") return undefined;
+    const { worker, status } = this.#supervisor;
+    if (worker === undefined || status.phase !== "running") return undefined;
+    // The status already shows the worker's state. A busy or dead worker has nothing to add.
+    return raceAbort(worker.call("report"), AbortSignal.timeout(reportTimeoutMilliseconds)).catch(() => undefined);
+  }
+
+  async #fetch(request: FetchRequest, signal: AbortSignal | undefined): Promise<FetchedBlock> {
+    signal?.throwIfAborted();
+    const { worker } = this.#supervisor;
+    if (worker === undefined) throw new P2pError("p2p-unavailable", "the libp2p host is not running");
+    const id = (this.#lastFetchId += 1);
     try {
-      return await this.#calls.call("report", null, AbortSignal.timeout(reportTimeoutMilliseconds));
-    } catch {
-      // The status already shows the worker's state. A busy or dead worker has nothing to add.
-      return undefined;
+      return await raceAbort(worker.call("fetch", id, request), signal);
+    } catch (error) {
+      if (signal?.aborted === true) {
+        this.#supervisor.notify("cancelFetch", id);
+        throw error instanceof Error ? error : new P2pError("deadline-exceeded", "it was cancelled");
+      }
+      if (error instanceof P2pError) throw error;
+      throw new P2pError("p2p-unavailable", "the libp2p worker exited before it responded");
     }
   }
 
   #handle(message: FromWorker): void {
     switch (message.kind) {
-      case "answer":
-      case "failure":
-        this.#calls.settle(message);
-        return;
       case "counts":
         this.#count(message.counts);
-        return;
-      case "log":
-        this.#options.log[message.level](message.fields, message.message);
         return;
       case "refused":
         return;
       case "started":
         this.#peerId = message.peerId;
         // Both may have changed since the worker received its settings.
-        if (this.#members !== undefined) this.#supervisor.send({ kind: "members", members: this.#members });
+        if (this.#members !== undefined) this.#supervisor.notify("setMembers", this.#members);
         this.#sendConfigured();
         this.#options.log.info({ peer_id: message.peerId, listening: message.listening }, "the libp2p host is running");
         break;
@@ -271,10 +265,7 @@ export class PeerToPeer implements P2pView {
     if (status.phase === "waiting") healing?.recordFailure();
     if (status.phase === "starting") healing?.recordStart();
     if (status.phase === "running") healing?.recordServing();
-    if (status.phase !== "running") {
-      this.#calls.rejectAll();
-      this.#connected.clear();
-    }
+    else this.#connected.clear();
     this.#options.metrics?.restarted(status.restarts);
     this.#emit({ kind: "worker", status });
   }

@@ -16,40 +16,6 @@ export interface KnownNode {
   address: string;
 }
 
-/** Timeouts and delays, in milliseconds. */
-export interface WorkerTimings {
-  /** Timeout for a peer to prove that it has the join token. */
-  hello: number;
-  dial: number;
-  /** Initial and maximum backoff between attempts to dial a peer. */
-  redialFirst: number;
-  redialLongest: number;
-  /** A transfer that receives no data for this long is aborted. */
-  stall: number;
-}
-
-export interface WorkerSettings {
-  nodeId: string;
-  cluster: string;
-  identityFile: string;
-  /** Multiaddrs. */
-  listen: readonly string[];
-  /** Multiaddrs to announce instead of the listen addresses. If empty, the listen addresses are announced. */
-  announce: readonly string[];
-  joinToken: string | undefined;
-  bootstrap: readonly string[];
-  peers: readonly KnownNode[];
-  allowedPeers: readonly string[];
-  /** Undefined until the membership is known. */
-  members: readonly Member[] | undefined;
-  mdns: boolean;
-  dht: "off" | "server" | "client";
-  blockDirectory: string;
-  /** The workload's own blocks, for requests that name a folder. */
-  sharedBlockDirectory?: string | undefined;
-  timings: WorkerTimings;
-}
-
 export interface FetchRequest {
   /** SHA-256 as 64 lowercase hex digits. */
   digest: string;
@@ -69,26 +35,6 @@ export interface FetchedBlock {
   sources: readonly string[];
 }
 
-export interface WorkerCalls {
-  report: { argument: null; answer: WorkerReport };
-  fetch: { argument: FetchRequest; answer: FetchedBlock };
-}
-
-export type CallName = keyof WorkerCalls;
-
-export type CallMessage = {
-  [Name in CallName]: { kind: "call"; id: number; name: Name; argument: WorkerCalls[Name]["argument"] };
-}[CallName];
-
-export type ToWorker =
-  | { kind: "members"; members: readonly Member[] }
-  | { kind: "allowed"; peers: readonly string[] }
-  | { kind: "peers"; peers: readonly KnownNode[] }
-  | { kind: "publish"; record: LoadRecord }
-  | { kind: "cancel"; id: number }
-  | { kind: "stop" }
-  | CallMessage;
-
 /** Counter increments since the previous message. */
 export interface Counts {
   gossipSent: number;
@@ -106,10 +52,7 @@ export type FromWorker =
   | { kind: "peer-connected" | "peer-trusted" | "peer-disconnected"; peerId: string; nodeId: string | null }
   | { kind: "peer-refused"; peerId: string; reason: string }
   | { kind: "load"; record: LoadRecord }
-  | { kind: "counts"; counts: Counts }
-  | { kind: "answer"; id: number; answer: WorkerCalls[CallName]["answer"] }
-  | { kind: "failure"; id: number; code: P2pErrorCode; message: string }
-  | { kind: "log"; level: "debug" | "info" | "warn"; message: string; fields: Readonly<Record<string, unknown>> };
+  | { kind: "counts"; counts: Counts };
 
 export interface ConnectionReport {
   peerId: string;
@@ -143,6 +86,5 @@ export interface WorkerReport {
   announced: readonly string[];
   connections: readonly ConnectionReport[];
   targets: readonly TargetReport[];
-  membershipKnown: boolean;
   gossipPeers: number;
 }

@@ -1,13 +1,17 @@
 /** Derives the worker's settings from the config. Pure. */
 import { join } from "node:path";
 import type { NodeConfig } from "@quorumkit/schema";
-import type { KnownNode, WorkerSettings, WorkerTimings } from "./protocol.ts";
+import type { KnownNode, Member } from "./protocol.ts";
 
-export const defaultTimings: WorkerTimings = {
+/** Timeouts and delays, in milliseconds. */
+export const defaultTimings = {
+  /** Timeout for a peer to prove that it has the join token. */
   hello: 5_000,
   dial: 10_000,
+  /** Initial and maximum backoff between attempts to dial a peer. */
   redialFirst: 500,
   redialLongest: 30_000,
+  /** A transfer that receives no data for this long is aborted. */
   stall: 15_000,
 };
 
@@ -15,14 +19,17 @@ export const defaultTimings: WorkerTimings = {
 export interface SettingOverrides {
   /** Overrides the port in `p2p.listen_addr`. 0 selects a free port. */
   port?: number;
-  timings?: Partial<WorkerTimings>;
 }
 
-export function workerSettings(
-  config: NodeConfig,
-  joinToken: string | undefined,
-  overrides: SettingOverrides = {},
-): Omit<WorkerSettings, "members"> {
+export interface WorkerSettings extends ReturnType<typeof workerSettings> {
+  /** Undefined until the membership is known. */
+  members: readonly Member[] | undefined;
+  /** The workload's own blocks, for requests that name a folder. */
+  sharedBlockDirectory?: string | undefined;
+}
+
+/** Addresses are multiaddrs. */
+export function workerSettings(config: NodeConfig, joinToken: string | undefined, overrides: SettingOverrides = {}) {
   const { node, cluster, p2p, storage } = config;
   const listen = listenAddresses(p2p, overrides.port);
   return {
@@ -30,6 +37,7 @@ export function workerSettings(
     cluster: cluster.name,
     identityFile: p2p.identityFile ?? join(storage.dataDir, "p2p.key"),
     listen,
+    /** If empty, the listen addresses are announced. */
     announce: announcedAddresses(config),
     joinToken,
     bootstrap: p2p.bootstrapPeers,
@@ -39,8 +47,8 @@ export function workerSettings(
     mdns: p2p.discovery.mdns.enabled && !listen.every(isLoopbackMultiaddr),
     dht: p2p.discovery.dht.enabled ? (p2p.discovery.dht.mode ?? (node.role === "member" ? "server" : "client")) : "off",
     blockDirectory: getBlockDirectory(storage),
-    timings: { ...defaultTimings, ...overrides.timings },
-  };
+    timings: defaultTimings,
+  } as const;
 }
 
 export function knownNodes(peers: NodeConfig["cluster"]["peers"]): KnownNode[] {

@@ -2,8 +2,7 @@
 import assert from "node:assert/strict";
 import { test, type TestContext } from "node:test";
 import { recordingLog } from "../node/testing/in-process-node.ts";
-import type { WorkerSettings } from "./protocol.ts";
-import { defaultTimings } from "./settings.ts";
+import { defaultTimings, type WorkerSettings } from "./settings.ts";
 import { WorkerSupervisor, type WorkerStatus } from "./supervisor.ts";
 
 function createSettings(nodeId: string): WorkerSettings {

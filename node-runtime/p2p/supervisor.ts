@@ -2,8 +2,11 @@
 import { Worker, type WorkerOptions } from "node:worker_threads";
 import { ExponentialBackoff, type IBackoff } from "cockatiel";
 import type { Logger } from "pino";
-import { getErrorMessage, type P2pErrorCode } from "./errors.ts";
-import type { FromWorker, ToWorker, WorkerSettings } from "./protocol.ts";
+import { WorkerClient } from "../common/worker-rpc.ts";
+import type { P2pApi } from "./worker/worker.ts";
+import type { WorkerSettings } from "./settings.ts";
+import { getErrorMessage, P2pError, type P2pErrorCode } from "./errors.ts";
+import type { FromWorker } from "./protocol.ts";
 
 /** The thread's heap limits. Transfer buffers are off-heap and bounded by their own windows. */
 export interface MemoryLimits {
@@ -39,15 +42,15 @@ interface WorkerSupervisorOptions {
   /** Called on a phase change. Messages sent to the worker before it are lost. */
   onPhase: (status: WorkerStatus) => void;
   log: Logger;
-  firstPauseMilliseconds?: number;
-  spawn?: Spawn;
+  firstPauseMilliseconds?: number | undefined;
+  spawn?: Spawn | undefined;
 }
 
 export class WorkerSupervisor {
   readonly #options: WorkerSupervisorOptions;
   readonly #backoffs: ExponentialBackoff<unknown>;
   #backoff: IBackoff<unknown>;
-  #worker: Worker | undefined;
+  #worker: WorkerClient<P2pApi, FromWorker> | undefined;
   #timer: NodeJS.Timeout | undefined;
   #stableTimer: NodeJS.Timeout | undefined;
   #stopping = false;
@@ -72,11 +75,19 @@ export class WorkerSupervisor {
     void this.#spawn();
   }
 
-  /** @returns whether there is a worker to receive the message */
-  send(message: ToWorker): boolean {
-    if (this.#worker === undefined) return false;
-    this.#worker.postMessage(message);
-    return true;
+  /** Undefined between an exit and the restart. */
+  get worker(): WorkerClient<P2pApi, FromWorker> | undefined {
+    return this.#worker;
+  }
+
+  /** Calls the worker, if there is one, without waiting. A worker that fails to apply an update is restarted. */
+  notify<Name extends keyof P2pApi>(method: Name, ...args: Parameters<P2pApi[Name]>): void {
+    const worker = this.#worker;
+    worker?.call(method, ...args).catch((error: unknown) => {
+      if (worker.exited.aborted) return;
+      this.#options.log.warn(`the libp2p worker crashed: ${getErrorMessage(error)}`);
+      void worker.terminate();
+    });
   }
 
   /** Terminates the worker, which then restarts as after any other exit. */
@@ -91,13 +102,8 @@ export class WorkerSupervisor {
     const worker = this.#worker;
     if (worker !== undefined) {
       const timer = setTimeout(() => void worker.terminate(), stopTimeoutMilliseconds);
-      const ended = new Promise<void>((resolve) => {
-        worker.once("exit", () => {
-          resolve();
-        });
-      });
-      worker.postMessage({ kind: "stop" } satisfies ToWorker);
-      await ended;
+      // The thread exits instead of replying.
+      await worker.call("stop").catch(() => worker.terminate());
       clearTimeout(timer);
     }
     this.#setStatus({ phase: "stopped", nextStartAt: null });
@@ -108,7 +114,7 @@ export class WorkerSupervisor {
     try {
       const { file, memory, settings, spawn = newWorker } = this.#options;
       const workerData = await settings();
-      if (this.#isStopping()) return;
+      if (this.#stopping) return;
       this.#watch(spawn(file, { name: "p2p", workerData, resourceLimits: { ...memory } }));
     } catch (error) {
       this.#failed("p2p-start-failed", getErrorMessage(error));
@@ -116,25 +122,21 @@ export class WorkerSupervisor {
   }
 
   #watch(worker: Worker): void {
-    this.#worker = worker;
     let failure: { code: P2pErrorCode | "worker-died"; message: string } | undefined;
-    worker.on("message", (message: FromWorker) => {
+    const onEvent = (message: FromWorker): void => {
       if (message.kind === "refused") failure = { code: message.code, message: message.message };
       if (message.kind === "started") this.#started();
       this.#options.onMessage(message);
-    });
+    };
+    this.#worker = new WorkerClient(worker, { errorClasses: { P2pError }, onEvent });
     worker.on("error", (error: unknown) => {
       failure ??= { code: "worker-died", message: `the libp2p worker crashed: ${getErrorMessage(error)}` };
     });
     worker.once("exit", (code) => {
       this.#worker = undefined;
       clearTimeout(this.#stableTimer);
-      if (this.#stopping) return;
-      const { code: reason, message } = failure ?? {
-        code: "worker-died",
-        message: `the libp2p worker exited with code ${code}`,
-      };
-      this.#failed(reason, message);
+      failure ??= { code: "worker-died", message: `the libp2p worker exited with code ${code}` };
+      this.#failed(failure.code, failure.message);
     });
   }
 
@@ -157,10 +159,6 @@ export class WorkerSupervisor {
       void this.#spawn();
     }, pause);
     this.#setStatus({ phase: "waiting", lastFailure: { code, message, at: now }, nextStartAt: now + pause });
-  }
-
-  #isStopping(): boolean {
-    return this.#stopping;
   }
 
   #setStatus(change: Partial<WorkerStatus>): void {

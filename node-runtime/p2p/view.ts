@@ -4,14 +4,6 @@ import type { LoadRecord } from "./load-records.ts";
 import type { ConnectionReport, FetchedBlock, FetchRequest, Member, TargetReport } from "./protocol.ts";
 import type { WorkerStatus } from "./supervisor.ts";
 
-/** Totals since the process started. */
-interface P2pTotals {
-  gossip: { sent: number; received: number; dropped: number };
-  blockBytes: { sent: number; received: number };
-  dialFailures: number;
-  refusedPeers: number;
-}
-
 export interface P2pStatus {
   enabled: boolean;
   /** Null until the worker has started once. */
@@ -22,7 +14,8 @@ export interface P2pStatus {
   connections: { inbound: number; outbound: number; trusted: number };
   membershipKnown: boolean;
   gossipPeers: number;
-  totals: P2pTotals;
+  /** Since the process started. */
+  totals: ReturnType<typeof createTotals>;
   load: readonly LoadRecord[];
 }
 
@@ -39,15 +32,13 @@ export interface P2pView {
   fetchBlock(request: FetchRequest, signal?: AbortSignal): Promise<FetchedBlock>;
 }
 
-const zeroTotals: P2pTotals = {
-  gossip: { sent: 0, received: 0, dropped: 0 },
-  blockBytes: { sent: 0, received: 0 },
-  dialFailures: 0,
-  refusedPeers: 0,
-};
-
-export function createTotals(): P2pTotals {
-  return structuredClone(zeroTotals);
+export function createTotals() {
+  return {
+    gossip: { sent: 0, received: 0, dropped: 0 },
+    blockBytes: { sent: 0, received: 0 },
+    dialFailures: 0,
+    refusedPeers: 0,
+  };
 }
 
 /**

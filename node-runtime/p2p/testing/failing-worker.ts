@@ -1,6 +1,7 @@
 /** A worker for the supervisor tests. Its node ID selects a failure mode; any other ID runs normally. */
 import { parentPort, workerData } from "node:worker_threads";
-import type { FromWorker, WorkerSettings } from "../protocol.ts";
+import type { WorkerSettings } from "../settings.ts";
+import type { FromWorker } from "../protocol.ts";
 
 const { nodeId } = workerData as WorkerSettings;
 const started: FromWorker = { kind: "started", peerId: "peer", listening: [], announced: [] };

@@ -6,8 +6,8 @@ import { Worker } from "node:worker_threads";
 import { recordingLog, temporaryDirectory } from "../../node/testing/in-process-node.ts";
 import type { LoadRecord } from "../load-records.ts";
 import { PeerToPeer, type P2pEvent } from "../peer-to-peer.ts";
-import type { KnownNode, Member, WorkerSettings } from "../protocol.ts";
-import { defaultTimings } from "../settings.ts";
+import type { KnownNode, Member } from "../protocol.ts";
+import { defaultTimings, type WorkerSettings } from "../settings.ts";
 import type { MemoryLimits } from "../supervisor.ts";
 
 /** The schema requires at least 32 characters. */
@@ -17,9 +17,9 @@ export interface TestPeerOptions {
   joinToken?: string | undefined;
   cluster?: string;
   members?: readonly Member[];
-  bootstrap?: readonly string[];
-  peers?: readonly KnownNode[];
-  allowedPeers?: readonly string[];
+  bootstrap?: string[];
+  peers?: KnownNode[];
+  allowedPeers?: string[];
   listen?: string;
   gossipInterval?: number;
   dht?: WorkerSettings["dht"];

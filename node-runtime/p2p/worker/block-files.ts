@@ -3,20 +3,13 @@ import { createHash, type Hash } from "node:crypto";
 import { createReadStream } from "node:fs";
 import { type FileHandle, mkdir, open, rename, stat, unlink } from "node:fs/promises";
 import { join } from "node:path";
+import type { WorkerSettings } from "../settings.ts";
 
 interface OpenBlock {
   /** Total size of the block in bytes. */
   size: number;
   /** The block's data from the requested offset. */
-  chunks: AsyncIterable<Uint8Array>;
-}
-
-export interface BlockSource {
-  /**
-   * @param digest SHA-256 as 64 lowercase hex digits
-   * @returns null if the block is not available
-   */
-  open(digest: string, offset: number, folder?: string): Promise<OpenBlock | null>;
+  chunks: AsyncIterable<Uint8Array> | Iterable<Uint8Array>;
 }
 
 /** Digests are validated before they are used in a path. */
@@ -27,35 +20,21 @@ const folderPattern = /^[a-z0-9-]+(?:\/[a-z0-9-]+)*$/;
 
 const readBytes = 128 * 1024;
 
-/** Serves blocks from a directory, in files named by digest. */
-export class DirectoryBlockSource implements BlockSource {
-  readonly #directory: string;
-  readonly #sharedDirectory: string | undefined;
-
-  /** @param sharedDirectory contains the folders that a request may name */
-  constructor(directory: string, sharedDirectory?: string) {
-    this.#directory = directory;
-    this.#sharedDirectory = sharedDirectory;
-  }
-
-  async open(digest: string, offset: number, folder?: string): Promise<OpenBlock | null> {
-    const root = folder === undefined ? this.#directory : this.#sharedDirectory;
-    if (root === undefined || !digestPattern.test(digest)) return null;
-    if (folder !== undefined && !folderPattern.test(folder)) return null;
-    const path = join(root, folder ?? "", digest);
-    const stats = await stat(path).catch(() => undefined);
-    if (stats?.isFile() !== true || offset > stats.size) return null;
-    const chunks =
-      offset === stats.size
-        ? emptyStream()
-        : createReadStream(path, { start: offset, end: stats.size - 1, highWaterMark: readBytes });
-    return { size: stats.size, chunks: chunks as AsyncIterable<Uint8Array> };
-  }
-}
-
-// eslint-disable-next-line @typescript-eslint/require-await -- an empty stream has nothing to wait for
-async function* emptyStream(): AsyncGenerator<Uint8Array, void, undefined> {
-  yield* [];
+/** Opens the file that is named by the digest. Returns null if the block is not available. */
+export async function openBlock(
+  settings: WorkerSettings,
+  digest: string,
+  offset: number,
+  folder?: string,
+): Promise<OpenBlock | null> {
+  const root = folder === undefined ? settings.blockDirectory : settings.sharedBlockDirectory;
+  if (root === undefined || !digestPattern.test(digest)) return null;
+  if (folder !== undefined && !folderPattern.test(folder)) return null;
+  const path = join(root, folder ?? "", digest);
+  const stats = await stat(path).catch(() => undefined);
+  if (stats?.isFile() !== true || offset > stats.size) return null;
+  const range = { start: offset, end: stats.size - 1, highWaterMark: readBytes };
+  return { size: stats.size, chunks: offset === stats.size ? [] : createReadStream(path, range) };
 }
 
 // A block is stored as `<digest>.partial` until it is complete and verified.
@@ -131,12 +110,8 @@ export class PartialBlock {
     await this.#file.close();
     const path = join(this.#directory, this.#digest);
     await rename(partialPath(this.#directory, this.#digest), path);
-    const directory = await open(this.#directory, "r");
-    try {
-      await directory.sync();
-    } finally {
-      await directory.close();
-    }
+    await using directory = await open(this.#directory, "r");
+    await directory.sync();
     return path;
   }
 

@@ -1,14 +1,15 @@
 /** /quorumkit/blocks/1: serves blocks to peers, and fetches blocks and verifies their digests. */
 import { stat } from "node:fs/promises";
 import { join } from "node:path";
-import type { Connection, Libp2p, Stream } from "@libp2p/interface";
+import type { Connection, Stream } from "@libp2p/interface";
 import { peerIdFromString } from "@libp2p/peer-id";
 import { z } from "zod";
-import { type BlockSource, digestPattern, PartialBlock } from "./block-files.ts";
 import { getErrorMessage, P2pError } from "../errors.ts";
 import type { FetchedBlock, FetchRequest } from "../protocol.ts";
+import type { PeerContext } from "./context.ts";
+import { digestPattern, openBlock, PartialBlock } from "./block-files.ts";
 import { bodyFrameBytes, FrameError, readFrame, readJson, StreamReader, writeBody, writeJson } from "./streams.ts";
-import { handlerForTrusted, type Trust } from "./trust.ts";
+import { handlerForTrusted } from "./trust.ts";
 
 const blocksProtocol = "/quorumkit/blocks/1";
 
@@ -27,28 +28,17 @@ const responseSchema = z.discriminatedUnion("status", [
   z.strictObject({ status: z.literal("absent") }),
 ]);
 
-interface BlockExchangeOptions {
-  trust: Trust;
-  source: BlockSource;
-  directory: string;
-  stallMilliseconds: number;
-  onSent: (bytes: number) => void;
-  onReceived: (bytes: number) => void;
-}
-
 export class BlockExchange {
-  readonly #libp2p: Libp2p;
-  readonly #options: BlockExchangeOptions;
+  readonly #context: PeerContext;
   readonly #fetches = new Map<string, Promise<FetchedBlock>>();
 
-  constructor(libp2p: Libp2p, options: BlockExchangeOptions) {
-    this.#libp2p = libp2p;
-    this.#options = options;
+  constructor(context: PeerContext) {
+    this.#context = context;
   }
 
   async start(): Promise<void> {
-    const handler = handlerForTrusted(this.#options.trust, (stream) => this.#provide(stream));
-    await this.#libp2p.handle(blocksProtocol, handler, {
+    const handler = handlerForTrusted(this.#context.trust, (stream) => this.#provide(stream));
+    await this.#context.host.handle(blocksProtocol, handler, {
       maxInboundStreams: 8,
       maxOutboundStreams: 8,
     });
@@ -76,19 +66,20 @@ export class BlockExchange {
   }
 
   async #provide(stream: Stream): Promise<void> {
-    const { source, stallMilliseconds, onSent } = this.#options;
+    const { settings, counter } = this.#context;
+    const stallMilliseconds = settings.timings.stall;
     try {
       const { digest, offset, folder } = await readJson(
         new StreamReader(stream, stallMilliseconds),
         requestSchema,
         headLimitBytes,
       );
-      const block = await source.open(digest, offset, folder);
+      const block = await openBlock(settings, digest, offset, folder);
       if (block === null) {
         await writeJson(stream, { status: "absent" }, stallMilliseconds);
       } else {
         await writeJson(stream, { status: "found", size: block.size }, stallMilliseconds);
-        await writeBody(stream, counted(block.chunks, onSent), { limitBytes: block.size, stallMilliseconds });
+        await writeBody(stream, counted(block.chunks, counter), { limitBytes: block.size, stallMilliseconds });
       }
       await stream.close({ signal: AbortSignal.timeout(stallMilliseconds) });
     } catch (error) {
@@ -98,7 +89,7 @@ export class BlockExchange {
   }
 
   async #fetch({ digest, size, providers, folder }: FetchRequest, signal: AbortSignal): Promise<FetchedBlock> {
-    const { directory } = this.#options;
+    const directory = this.#context.settings.blockDirectory;
     const present = await stat(join(directory, digest)).catch(() => undefined);
     if (present?.size === size) return { path: join(directory, digest), resumedFrom: size, sources: [] };
     const block = await PartialBlock.open(directory, digest, size);
@@ -145,7 +136,8 @@ export class BlockExchange {
     block: PartialBlock,
     signal: AbortSignal,
   ): Promise<void> {
-    const { stallMilliseconds, onReceived } = this.#options;
+    const { settings, counter } = this.#context;
+    const stallMilliseconds = settings.timings.stall;
     const stream = await connection.newStream(blocksProtocol, {
       signal: AbortSignal.any([signal, AbortSignal.timeout(stallMilliseconds)]),
     });
@@ -164,7 +156,7 @@ export class BlockExchange {
         if (chunk.byteLength === 0) throw new Error("it sent an incomplete block");
         if (block.offset + chunk.byteLength > size) throw new FrameError("it sent more bytes than the block has");
         await block.append(chunk);
-        onReceived(chunk.byteLength);
+        counter.add("blockBytesReceived", chunk.byteLength);
       }
       await stream.close({ signal: AbortSignal.timeout(stallMilliseconds) });
     } catch (error) {
@@ -177,19 +169,19 @@ export class BlockExchange {
 
   /** Returns one connection per provider: the named ones in order, or else all trusted peers. */
   #candidates(providers: readonly string[] | undefined): Connection[] {
-    const { trust } = this.#options;
+    const { trust } = this.#context;
     const peers =
       providers === undefined
-        ? this.#libp2p.getPeers().map(String)
+        ? this.#context.host.getPeers().map(String)
         : [...new Set(providers.flatMap((nodeId) => trust.getPeerIds(nodeId)))];
     return peers.flatMap((peerId) =>
-      trust.trusts(peerId) ? this.#libp2p.getConnections(peerIdFromString(peerId)).slice(0, 1) : [],
+      trust.trusts(peerId) ? this.#context.host.getConnections(peerIdFromString(peerId)).slice(0, 1) : [],
     );
   }
 
   #getPeerName(connection: Connection): string {
     const peerId = connection.remotePeer.toString();
-    return this.#options.trust.getNodeId(peerId) ?? peerId;
+    return this.#context.trust.getNodeId(peerId) ?? peerId;
   }
 }
 
@@ -206,9 +198,9 @@ function toFetchError(
   return new P2pError("block-absent", `block ${digest} was not found: ${details}`);
 }
 
-async function* counted(chunks: AsyncIterable<Uint8Array>, count: (bytes: number) => void) {
+async function* counted(chunks: AsyncIterable<Uint8Array> | Iterable<Uint8Array>, counter: PeerContext["counter"]) {
   for await (const chunk of chunks) {
     yield chunk;
-    count(chunk.byteLength);
+    counter.add("blockBytesSent", chunk.byteLength);
   }
 }

@@ -1,57 +1,34 @@
 /** Keeps this node connected: dials every known peer, and redials with exponential backoff after a failure. */
-import type { Libp2p, PeerId } from "@libp2p/interface";
+import type { PeerId } from "@libp2p/interface";
 import { peerIdFromString } from "@libp2p/peer-id";
 import { multiaddr, type Multiaddr } from "@multiformats/multiaddr";
 import { ExponentialBackoff, type IBackoff } from "cockatiel";
 import { getErrorMessage } from "../errors.ts";
 import type { TargetReport, TargetSource } from "../protocol.ts";
-import type { Trust } from "./trust.ts";
+import type { PeerContext } from "./context.ts";
 
 /** Limits for discovered peers, as opposed to configured ones: their number, and the failures until one is dropped. */
 const discoveredLimit = 64;
 const discoveredAttempts = 3;
 
-interface DialTarget {
-  addresses: readonly string[];
-  nodeId: string | null;
-  peerId: string | null;
-}
+type DialTarget = Pick<TargetReport, "addresses" | "nodeId" | "peerId">;
 
-interface DialEntry extends DialTarget {
-  source: TargetSource;
-  peerId: string | null;
-  state: TargetReport["state"];
-  attempts: number;
-  lastError: string | null;
-  nextAttemptAt: number | null;
+interface DialEntry extends TargetReport {
   backoff: IBackoff<unknown>;
   timer: NodeJS.Timeout | undefined;
 }
 
-interface DialerOptions {
-  dialMilliseconds: number;
-  firstPauseMilliseconds: number;
-  longestPauseMilliseconds: number;
-  failed: () => void;
-}
-
 export class Dialer {
-  readonly #libp2p: Libp2p;
-  readonly #trust: Trust;
-  readonly #options: DialerOptions;
+  readonly #context: PeerContext;
   readonly #backoff: ExponentialBackoff<unknown>;
   readonly #entries = new Map<string, DialEntry>();
   #stopped = false;
 
-  constructor(libp2p: Libp2p, trust: Trust, options: DialerOptions) {
-    this.#libp2p = libp2p;
-    this.#trust = trust;
-    this.#options = options;
-    this.#backoff = new ExponentialBackoff({
-      initialDelay: options.firstPauseMilliseconds,
-      maxDelay: options.longestPauseMilliseconds,
-    });
-    libp2p.addEventListener("peer:disconnect", ({ detail }) => {
+  constructor(context: PeerContext) {
+    this.#context = context;
+    const { redialFirst, redialLongest } = context.settings.timings;
+    this.#backoff = new ExponentialBackoff({ initialDelay: redialFirst, maxDelay: redialLongest });
+    context.host.addEventListener("peer:disconnect", ({ detail }) => {
       this.#disconnected(detail);
     });
   }
@@ -68,7 +45,12 @@ export class Dialer {
   addDiscovered(target: DialTarget & { peerId: string }): void {
     const found = [...this.#entries.values()].filter(({ source }) => source === "discovery");
     const known = [...this.#entries.values()].some(({ peerId }) => peerId === target.peerId);
-    if (known || target.addresses.length === 0 || found.length >= discoveredLimit || !this.#trust.admits(target.peerId))
+    if (
+      known ||
+      target.addresses.length === 0 ||
+      found.length >= discoveredLimit ||
+      !this.#context.trust.admits(target.peerId)
+    )
       return;
     this.#add(getTargetKey("discovery", target), "discovery", target);
   }
@@ -79,18 +61,10 @@ export class Dialer {
   }
 
   report(): TargetReport[] {
-    return [...this.#entries.values()].map(
-      ({ source, addresses, nodeId, peerId, state, attempts, lastError, nextAttemptAt }) => ({
-        source,
-        addresses,
-        nodeId: nodeId ?? (peerId === null ? null : this.#trust.getNodeId(peerId)),
-        peerId,
-        state,
-        attempts,
-        lastError,
-        nextAttemptAt,
-      }),
-    );
+    return Array.from(this.#entries.values(), ({ backoff: _backoff, timer: _timer, ...target }) => ({
+      ...target,
+      nodeId: target.nodeId ?? (target.peerId === null ? null : this.#context.trust.getNodeId(target.peerId)),
+    }));
   }
 
   stop(): void {
@@ -132,7 +106,7 @@ export class Dialer {
   async #attempt(key: string, entry: DialEntry): Promise<void> {
     entry.nextAttemptAt = null;
     const peerId = this.#resolvePeerId(entry);
-    if (peerId === this.#libp2p.peerId.toString()) {
+    if (peerId === this.#context.host.peerId.toString()) {
       entry.state = "self";
       return;
     }
@@ -143,13 +117,14 @@ export class Dialer {
     entry.state = "connecting";
     entry.attempts += 1;
     try {
-      if (peerId !== null && !this.#trust.admits(peerId)) throw new Error(`${peerId} is not a node of the cluster`);
-      const connection = await this.#libp2p.dial(toDialAddress(entry.addresses, peerId), {
-        signal: AbortSignal.timeout(this.#options.dialMilliseconds),
+      if (peerId !== null && !this.#context.trust.admits(peerId))
+        throw new Error(`${peerId} is not a node of the cluster`);
+      const connection = await this.#context.host.dial(toDialAddress(entry.addresses, peerId), {
+        signal: AbortSignal.timeout(this.#context.settings.timings.dial),
       });
       const reached = connection.remotePeer.toString();
       this.#connected(entry, reached);
-      await this.#trust.whenTrusted(reached);
+      await this.#context.trust.whenTrusted(reached);
       // Reset the backoff only now, so that a peer that accepts and then disconnects is not dialled in a tight loop.
       entry.backoff = this.#backoff.next();
     } catch (error) {
@@ -158,7 +133,7 @@ export class Dialer {
   }
 
   #failed(key: string, entry: DialEntry, reason: string): void {
-    this.#options.failed();
+    this.#context.counter.add("dialFailures", 1);
     entry.lastError = reason;
     if (reason.includes("Can not dial self")) {
       entry.state = "self";
@@ -194,12 +169,12 @@ export class Dialer {
   /** A target without a peer ID may be a node whose peer ID is known from another source. */
   #resolvePeerId({ peerId, nodeId }: DialEntry): string | null {
     if (peerId !== null) return peerId;
-    const known = nodeId === null ? [] : this.#trust.getPeerIds(nodeId);
+    const known = nodeId === null ? [] : this.#context.trust.getPeerIds(nodeId);
     return known.find((candidate) => this.#isConnected(candidate)) ?? null;
   }
 
   #isConnected(peerId: string): boolean {
-    return this.#libp2p.getConnections(peerIdFromString(peerId)).length > 0;
+    return this.#context.host.getConnections(peerIdFromString(peerId)).length > 0;
   }
 }
 

@@ -1,9 +1,8 @@
 /** Exchanges load records with the other nodes over gossipsub. Only messages from trusted peers are accepted. */
-import { type GossipSub, type Message, TopicValidatorResult } from "@libp2p/gossipsub";
-import type { Libp2p } from "@libp2p/interface";
+import { type Message, TopicValidatorResult } from "@libp2p/gossipsub";
 import { type DropReason, type LoadRecord, readLoadRecord, recordLimitBytes } from "../load-records.ts";
 import type { Counts } from "../protocol.ts";
-import type { Trust } from "./trust.ts";
+import type { PeerContext } from "./context.ts";
 
 /** Maximum clock skew between nodes before their records are dropped. */
 const staleMilliseconds = 30_000;
@@ -12,34 +11,24 @@ export function loadTopic(cluster: string): string {
   return `quorumkit/${cluster}/load/1`;
 }
 
-export type GossipHost = Libp2p<{ gossip: GossipSub }>;
-
-interface GossipOptions {
-  cluster: string;
-  trust: Trust;
-  received: (record: LoadRecord) => void;
-  sent: () => void;
-  dropped: () => void;
-}
-
 export class Gossip {
-  readonly #libp2p: GossipHost;
-  readonly #options: GossipOptions;
+  readonly #context: PeerContext;
   readonly #topic: string;
 
-  constructor(libp2p: GossipHost, options: GossipOptions) {
-    this.#libp2p = libp2p;
-    this.#options = options;
-    this.#topic = loadTopic(options.cluster);
+  constructor(context: PeerContext) {
+    this.#context = context;
+    this.#topic = loadTopic(context.settings.cluster);
   }
 
   start(): void {
-    const { gossip } = this.#libp2p.services;
+    const { gossip } = this.#context.host.services;
     gossip.topicValidators.set(this.#topic, (_peer, message) => this.#validate(message));
     gossip.addEventListener("message", ({ detail }) => {
       if (detail.topic !== this.#topic) return;
       const record = this.#read(detail);
-      if (typeof record !== "string") this.#options.received(record);
+      if (typeof record === "string") return;
+      this.#context.counter.add("gossipReceived", 1);
+      this.#context.send({ kind: "load", record });
     });
     gossip.subscribe(this.#topic);
   }
@@ -48,18 +37,18 @@ export class Gossip {
   async publish(record: LoadRecord): Promise<void> {
     const data = new TextEncoder().encode(JSON.stringify(record));
     if (data.byteLength > recordLimitBytes) return;
-    const { recipients } = await this.#libp2p.services.gossip.publish(this.#topic, data);
-    if (recipients.length > 0) this.#options.sent();
+    const { recipients } = await this.#context.host.services.gossip.publish(this.#topic, data);
+    if (recipients.length > 0) this.#context.counter.add("gossipSent", 1);
   }
 
   get peers(): number {
-    return this.#libp2p.services.gossip.getSubscribers(this.#topic).length;
+    return this.#context.host.services.gossip.getSubscribers(this.#topic).length;
   }
 
   #validate(message: Message): TopicValidatorResult {
     const read = this.#read(message);
     if (typeof read !== "string") return TopicValidatorResult.Accept;
-    this.#options.dropped();
+    this.#context.counter.add("gossipDropped", 1);
     // An unknown peer or a skewed clock may be temporary, but a malformed message indicates a broken node.
     const broken = read === "size" || read === "form";
     return broken ? TopicValidatorResult.Reject : TopicValidatorResult.Ignore;
@@ -67,7 +56,7 @@ export class Gossip {
 
   /** Returns the record if it is valid and belongs to the node that signed it. */
   #read(message: Message): LoadRecord | DropReason {
-    const { trust } = this.#options;
+    const { trust } = this.#context;
     if (message.type !== "signed" || !trust.trusts(message.from.toString())) return "unknown-peer";
     const record = readLoadRecord(message.data, Date.now(), staleMilliseconds);
     if (typeof record === "string") return record;
@@ -90,12 +79,12 @@ const intervalMilliseconds = 500;
 
 /** Sends counter increments to the main thread, so that the totals survive a worker restart. */
 export class CountReporter {
-  readonly #send: (counts: Counts) => void;
+  readonly #send: PeerContext["send"];
   #counts: Counts = { ...zeroCounts };
   #changed = false;
   #timer: NodeJS.Timeout | undefined;
 
-  constructor(send: (counts: Counts) => void) {
+  constructor(send: PeerContext["send"]) {
     this.#send = send;
   }
 
@@ -112,7 +101,7 @@ export class CountReporter {
 
   flush(): void {
     if (!this.#changed) return;
-    this.#send(this.#counts);
+    this.#send({ kind: "counts", counts: this.#counts });
     this.#counts = { ...zeroCounts };
     this.#changed = false;
   }

@@ -3,12 +3,12 @@
  * never sent. A proof is valid only for these two peers and this cluster, for 30 seconds.
  */
 import { createSecretKey, randomUUID, type KeyObject } from "node:crypto";
-import type { Connection, Libp2p, Stream } from "@libp2p/interface";
+import type { Connection, Stream } from "@libp2p/interface";
 import { jwtVerify, SignJWT } from "jose";
 import { z } from "zod";
 import { getErrorMessage } from "../errors.ts";
+import type { PeerContext } from "./context.ts";
 import { readJson, StreamReader, writeJson } from "./streams.ts";
-import type { Trust } from "./trust.ts";
 
 const helloProtocol = "/quorumkit/hello/1";
 
@@ -63,44 +63,34 @@ export async function verifyHello(key: KeyObject, proof: string, { cluster, from
   return nodeIdClaim.parse(payload["node_id"]);
 }
 
-interface HelloOptions {
-  cluster: string;
-  nodeId: string;
-  joinToken: string | undefined;
-  trust: Trust;
-  limitMilliseconds: number;
-  refused: (peerId: string, reason: string) => void;
-  trusted: (peerId: string) => void;
-}
-
 /** Initiates the handshake on outbound connections, responds on inbound ones, and closes those that fail it. */
 export class Hello {
-  readonly #libp2p: Libp2p;
-  readonly #options: HelloOptions;
+  readonly #context: PeerContext;
   readonly #key: KeyObject | undefined;
 
-  constructor(libp2p: Libp2p, options: HelloOptions) {
-    this.#libp2p = libp2p;
-    this.#options = options;
-    this.#key = options.joinToken === undefined ? undefined : createHelloKey(options.joinToken);
+  constructor(context: PeerContext) {
+    this.#context = context;
+    const { joinToken } = context.settings;
+    this.#key = joinToken === undefined ? undefined : createHelloKey(joinToken);
   }
 
   async start(): Promise<void> {
-    await this.#libp2p.handle(helloProtocol, (stream, connection) => this.#respond(stream, connection), {
+    await this.#context.host.handle(helloProtocol, (stream, connection) => this.#respond(stream, connection), {
       maxInboundStreams: 2,
       maxOutboundStreams: 2,
     });
-    this.#libp2p.addEventListener("connection:open", ({ detail: connection }) => {
+    this.#context.host.addEventListener("connection:open", ({ detail: connection }) => {
       void this.#onOpen(connection);
     });
   }
 
   async #onOpen(connection: Connection): Promise<void> {
     const peerId = connection.remotePeer.toString();
-    const { trust, limitMilliseconds, trusted } = this.#options;
+    const { trust, settings, send } = this.#context;
+    const limitMilliseconds = settings.timings.hello;
     void trust.whenTrusted(peerId).then(
       () => {
-        trusted(peerId);
+        send({ kind: "peer-trusted", peerId, nodeId: trust.getNodeId(peerId) });
       },
       () => undefined,
     );
@@ -115,7 +105,7 @@ export class Hello {
   }
 
   async #initiate(connection: Connection, key: KeyObject): Promise<void> {
-    const stall = this.#options.limitMilliseconds;
+    const stall = this.#context.settings.timings.hello;
     let stream: Stream | undefined;
     try {
       stream = await connection.newStream(helloProtocol, { signal: AbortSignal.timeout(stall) });
@@ -130,7 +120,7 @@ export class Hello {
   }
 
   async #respond(stream: Stream, connection: Connection): Promise<void> {
-    const stall = this.#options.limitMilliseconds;
+    const stall = this.#context.settings.timings.hello;
     const key = this.#key;
     if (key === undefined) {
       stream.abort(new Error("this node has no join token"));
@@ -147,26 +137,29 @@ export class Hello {
   }
 
   #createProof(connection: Connection, key: KeyObject): Promise<string> {
-    const { cluster, nodeId } = this.#options;
+    const { cluster, nodeId } = this.#context.settings;
     return signHello(key, nodeId, {
       cluster,
-      from: this.#libp2p.peerId.toString(),
+      from: this.#context.host.peerId.toString(),
       to: connection.remotePeer.toString(),
     });
   }
 
   async #check(connection: Connection, key: KeyObject, reader: StreamReader): Promise<void> {
-    const { cluster, trust } = this.#options;
+    const { host, settings, trust } = this.#context;
     const from = connection.remotePeer.toString();
     const { proof } = await readJson(reader, helloFrame, frameLimitBytes);
-    trust.markProven(from, await verifyHello(key, proof, { cluster, from, to: this.#libp2p.peerId.toString() }));
+    trust.markProven(
+      from,
+      await verifyHello(key, proof, { cluster: settings.cluster, from, to: host.peerId.toString() }),
+    );
   }
 
   #closeIfUntrusted(connection: Connection, reason: string): void {
     const peerId = connection.remotePeer.toString();
-    if (connection.status !== "open" || this.#options.trust.trusts(peerId)) return;
-    this.#options.refused(peerId, reason);
-    this.#options.trust.forget(peerId, reason);
+    if (connection.status !== "open" || this.#context.trust.trusts(peerId)) return;
+    this.#context.onRefused(peerId, reason);
+    this.#context.trust.forget(peerId, reason);
     connection.abort(new Error(reason));
   }
 }

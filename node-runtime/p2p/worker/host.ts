@@ -8,9 +8,10 @@ import { ping } from "@libp2p/ping";
 import { tcp } from "@libp2p/tcp";
 import { yamux } from "@libp2p/yamux";
 import { createLibp2p, type Libp2pOptions } from "libp2p";
+import type { WorkerSettings } from "../settings.ts";
 import { getErrorMessage, P2pError } from "../errors.ts";
-import type { WorkerSettings } from "../protocol.ts";
-import { loadTopic, type GossipHost } from "./gossip.ts";
+import type { PeerContext } from "./context.ts";
+import { loadTopic } from "./gossip.ts";
 import { forTrusted, type Trust } from "./trust.ts";
 
 /** Clusters are small. This also caps the total connections that strangers can open. */
@@ -74,7 +75,7 @@ export async function startHost(
   privateKey: Ed25519PrivateKey,
   trust: Trust,
   onRejected: (peerId: string) => void,
-): Promise<GossipHost> {
+): Promise<PeerContext["host"]> {
   const dht = await loadDht(settings, trust);
   const host = await createLibp2p({
     start: false,

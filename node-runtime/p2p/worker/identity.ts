@@ -1,7 +1,7 @@
 /** The key behind the peer ID: Ed25519 in PKCS #8 PEM, generated at the first start. It never leaves this thread. */
 import { createPrivateKey, generateKeyPairSync, randomUUID, type KeyObject } from "node:crypto";
 import { constants } from "node:fs";
-import { link, mkdir, open, unlink, type FileHandle } from "node:fs/promises";
+import { link, mkdir, open, unlink, writeFile, type FileHandle } from "node:fs/promises";
 import { dirname } from "node:path";
 import { generateKeyPairFromSeed } from "@libp2p/crypto/keys";
 import type { Ed25519PrivateKey } from "@libp2p/interface";
@@ -74,13 +74,11 @@ async function generateKey(path: string): Promise<KeyObject> {
   const temporary = `${path}.${randomUUID()}.new`;
   try {
     await mkdir(dirname(path), { recursive: true });
-    const file = await open(temporary, "wx", 0o600);
-    try {
-      await file.writeFile(privateKey.export({ type: "pkcs8", format: "pem" }));
-      await file.sync();
-    } finally {
-      await file.close();
-    }
+    await writeFile(temporary, privateKey.export({ type: "pkcs8", format: "pem" }), {
+      flag: "wx",
+      mode: 0o600,
+      flush: true,
+    });
     await link(temporary, path);
   } catch (error) {
     throw new P2pError(

@@ -205,9 +205,5 @@ export async function writeBody(
       await writeFrame(stream, chunk.subarray(start, start + bodyFrameBytes), stallMilliseconds);
     }
   }
-  await endBody(stream, stallMilliseconds);
-}
-
-function endBody(stream: Stream, stallMilliseconds: number): Promise<void> {
-  return writeFrame(stream, noBytes, stallMilliseconds);
+  await writeFrame(stream, noBytes, stallMilliseconds);
 }

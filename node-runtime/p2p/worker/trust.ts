@@ -3,11 +3,6 @@ import type { GossipSubComponents } from "@libp2p/gossipsub";
 import type { Connection, Stream, StreamHandler, Topology } from "@libp2p/interface";
 import type { Member } from "../protocol.ts";
 
-interface Waiter {
-  resolve: () => void;
-  reject: (error: Error) => void;
-}
-
 export class Trust {
   readonly #hasToken: boolean;
   #allowed: ReadonlySet<string>;
@@ -15,16 +10,12 @@ export class Trust {
   #byPeer = new Map<string, string>();
   /** Node IDs of the peers that have proven the join token on a connection that is still open. */
   readonly #proven = new Map<string, string>();
-  readonly #waiting = new Map<string, Waiter[]>();
+  readonly #waiting = new Map<string, PromiseWithResolvers<undefined>>();
 
   constructor(initial: { allowed: readonly string[]; members: readonly Member[] | undefined; hasToken: boolean }) {
     this.#hasToken = initial.hasToken;
     this.#allowed = new Set(initial.allowed);
     if (initial.members !== undefined) this.setMembers(initial.members);
-  }
-
-  get membershipKnown(): boolean {
-    return this.#members !== undefined;
   }
 
   /** Ignores an empty list, because a cluster contains at least this node. */
@@ -60,23 +51,16 @@ export class Trust {
   /** Called when the peer's last connection closes or its proof fails. */
   forget(peerId: string, reason = "the connection was closed"): void {
     this.#proven.delete(peerId);
-    const waiting = this.#waiting.get(peerId) ?? [];
+    this.#waiting.get(peerId)?.reject(new Error(reason));
     this.#waiting.delete(peerId);
-    for (const { reject } of waiting) reject(new Error(reason));
   }
 
   /** Resolves once the peer is trusted. Rejects if `forget` is called first. */
   async whenTrusted(peerId: string): Promise<void> {
     if (this.trusts(peerId)) return;
-    const { promise, resolve, reject } = Promise.withResolvers<undefined>();
-    const waiter: Waiter = {
-      resolve: () => {
-        resolve(undefined);
-      },
-      reject,
-    };
-    this.#waiting.set(peerId, [...(this.#waiting.get(peerId) ?? []), waiter]);
-    await promise;
+    const waiting = this.#waiting.get(peerId) ?? Promise.withResolvers<undefined>();
+    this.#waiting.set(peerId, waiting);
+    await waiting.promise;
   }
 
   getNodeId(peerId: string): string | null {
@@ -93,7 +77,7 @@ export class Trust {
     for (const [peerId, waiting] of [...this.#waiting]) {
       if (!this.trusts(peerId)) continue;
       this.#waiting.delete(peerId);
-      for (const { resolve } of waiting) resolve();
+      waiting.resolve(undefined);
     }
   }
 }

@@ -1,87 +1,56 @@
 /** The libp2p worker thread. If it dies, the node's API keeps serving and the worker is restarted. */
-import { parentPort, workerData, type MessagePort } from "node:worker_threads";
+import { parentPort, workerData } from "node:worker_threads";
+import { serve } from "../../common/worker-rpc.ts";
 import { getErrorMessage, P2pError } from "../errors.ts";
-import type { CallMessage, FromWorker, ToWorker, WorkerSettings } from "../protocol.ts";
+import type { LoadRecord } from "../load-records.ts";
+import type { FetchedBlock, FetchRequest, FromWorker, KnownNode, Member } from "../protocol.ts";
+import type { WorkerSettings } from "../settings.ts";
 import { Peer } from "./peer.ts";
 
-class WorkerThread {
-  readonly #port: MessagePort;
-  readonly #calls = new Map<number, AbortController>();
-  #peer: Peer | undefined;
+/** Undefined while the host starts. The main thread repeats its updates after the event `started`. */
+let peer: Peer | undefined;
+const fetches = new Map<number, AbortController>();
 
-  constructor(port: MessagePort) {
-    this.#port = port;
-  }
+const api = {
+  setMembers: (members: readonly Member[]) => peer?.setMembers(members),
+  setConfigured: (allowed: readonly string[], nodes: readonly KnownNode[]) => peer?.setConfigured(allowed, nodes),
+  publish: (record: LoadRecord) => peer?.gossip.publish(record),
+  report: () => peer?.report(),
+  cancelFetch: (id: number) => fetches.get(id)?.abort(),
 
-  async start(settings: WorkerSettings): Promise<void> {
-    this.#port.on("message", (message: ToWorker) => {
-      this.#handle(message);
-    });
-    try {
-      this.#peer = await Peer.start(settings, {
-        send: (message) => {
-          this.#send(message);
-        },
-      });
-    } catch (error) {
-      const code = error instanceof P2pError ? error.code : "p2p-start-failed";
-      this.#send({ kind: "refused", code, message: getErrorMessage(error) });
-      this.#port.close();
-    }
-  }
-
-  #send(message: FromWorker): void {
-    this.#port.postMessage(message);
-  }
-
-  #handle(message: ToWorker): void {
-    switch (message.kind) {
-      case "call":
-        void this.#call(message);
-        return;
-      case "cancel":
-        this.#calls.get(message.id)?.abort();
-        return;
-      case "members":
-        this.#peer?.setMembers(message.members);
-        return;
-      case "allowed":
-        this.#peer?.setAllowed(message.peers);
-        return;
-      case "peers":
-        this.#peer?.setPeers(message.peers);
-        return;
-      case "publish":
-        this.#peer?.publish(message.record);
-        return;
-      case "stop":
-        void this.#stop();
-    }
-  }
-
-  async #call(message: CallMessage): Promise<void> {
+  /** @throws P2pError, and no other error */
+  async fetch(id: number, request: FetchRequest): Promise<FetchedBlock> {
+    if (peer === undefined) throw new P2pError("p2p-unavailable", "the libp2p host is still starting");
     const controller = new AbortController();
-    this.#calls.set(message.id, controller);
+    fetches.set(id, controller);
     try {
-      if (this.#peer === undefined) throw new P2pError("p2p-unavailable", "the libp2p host is still starting");
-      const answer = await this.#peer.handleCall(message, controller.signal);
-      this.#send({ kind: "answer", id: message.id, answer });
+      return await peer.blocks.fetch(request, controller.signal);
     } catch (error) {
-      const code = error instanceof P2pError ? error.code : "internal-error";
-      this.#send({ kind: "failure", id: message.id, code, message: getErrorMessage(error) });
+      throw error instanceof P2pError ? error : new P2pError("internal-error", getErrorMessage(error));
     } finally {
-      this.#calls.delete(message.id);
+      fetches.delete(id);
     }
-  }
+  },
 
-  async #stop(): Promise<void> {
-    for (const controller of this.#calls.values()) controller.abort();
-    await this.#peer?.stop();
-    this.#port.close();
+  async stop(): Promise<void> {
+    for (const controller of fetches.values()) controller.abort();
+    await peer?.stop();
+    parentPort?.close();
     // libp2p modules may leave timers behind, which are not worth waiting for.
     process.exit(0);
-  }
+  },
+};
+export type P2pApi = typeof api;
+
+function send(message: FromWorker): void {
+  parentPort?.postMessage(message);
 }
 
-if (parentPort === null) throw new Error("p2p/worker/worker.ts must run in a worker thread");
-await new WorkerThread(parentPort).start(workerData as WorkerSettings);
+serve(api);
+try {
+  peer = await Peer.start(workerData as WorkerSettings, send);
+} catch (error) {
+  const code = error instanceof P2pError ? error.code : "p2p-start-failed";
+  send({ kind: "refused", code, message: getErrorMessage(error) });
+  parentPort?.close();
+}
