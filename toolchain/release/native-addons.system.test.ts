@@ -97,7 +97,7 @@ test("on an unsupported platform the error lists the supported ones", async () =
 
 test("the addon loads from the folder that is sent to systemd hosts", async (t) => {
   const sent = await createBundle(locateRuntime(bundle.directory));
-  t.after(sent.remove);
+  t.after(() => sent[Symbol.asyncDispose]());
   assert.equal(await loadAddon(dirname(join(sent.directory, sent.entry))), "42");
 });
 

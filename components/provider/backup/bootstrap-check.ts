@@ -4,40 +4,34 @@ import { backupConflict, canonicalJson, valueAt } from "@quorumkit/schema";
 import { z } from "zod";
 import { joinSecrets, type WireMap } from "../../plan/secrets.ts";
 import { bootstrapCheckInputs } from "../../resources/host/inputs/backup.ts";
-import type { CheckFailure, Context, DiffResult, Handler, Properties } from "../core/handler.ts";
-import { checkInputs, createHandlerBase } from "../core/inputs.ts";
+import type { CheckFailure, Context, Handler, Properties } from "../core/handler.ts";
+import { readInputs } from "../core/inputs.ts";
+import { createHandler } from "../core/create-handler.ts";
 import type { MembersState, MemberStorage } from "./member-storage.ts";
 import type { BackupsFinding, BackupsQuery } from "./read-backups.ts";
 
 type Inputs = z.output<typeof bootstrapCheckInputs>;
-
-const { standard, byState, parseInputs } = createHandlerBase(bootstrapCheckInputs, []);
 
 export interface BootstrapCheckDeps {
   inspectMembers: (storage: MemberStorage, signal: AbortSignal) => Promise<MembersState>;
   readBackups: (query: BackupsQuery, signal: AbortSignal) => Promise<BackupsFinding>;
 }
 
-/** The resource only runs the check, so changed inputs produce no diff. */
-const unchanged = (): Promise<DiffResult> => Promise.resolve({ changes: [], notes: [] });
-
 export function bootstrapCheck(deps: BootstrapCheckDeps): Handler {
-  return {
-    ...standard,
-    byState: { ...byState, diff: unchanged },
+  return createHandler(bootstrapCheckInputs, {
     secrets: ["secretConfig", "password"],
-    async check(context, olds, news) {
-      const failures = checkInputs(bootstrapCheckInputs, news);
+    // The resource only runs the check.
+    isCompared: () => false,
+    getId: () => randomUUID(),
+
+    async checkLive(context, olds, news) {
       const unknowns = [...(context.unknowns ?? [])];
-      if (failures.length > 0) return failures;
-      if (unknowns.every((name) => name === "password")) return check(deps, context, olds, parseInputs(news));
+      if (unknowns.every((name) => name === "password"))
+        return check(deps, context, olds, readInputs(bootstrapCheckInputs, news));
       await context.log("info", "the backups will be checked during the update, once the cluster's options are known");
       return [];
     },
-    diff: unchanged,
-    create: (_context, news) => Promise.resolve({ id: randomUUID(), state: news }),
-    update: (_context, _id, _old, news) => Promise.resolve(news),
-  };
+  });
 }
 
 async function check(
@@ -49,7 +43,7 @@ async function check(
   const { log, signal } = context;
   const config = getConfig(inputs);
   const restores = config["restore"] !== undefined;
-  const before = olds === undefined ? undefined : getConfig(parseInputs(olds))["restore"];
+  const before = olds === undefined ? undefined : getConfig(readInputs(bootstrapCheckInputs, olds))["restore"];
   // A warning is enough, because the node repeats the check when it starts.
   const members = await deps.inspectMembers(inputs.members, signal).catch(async (error: unknown) => {
     await log(

@@ -1,17 +1,15 @@
 /** `quorumkit:cloud:EndpointReady`: a cloud's load balancer has its name minutes before it routes, and DNS follows later. */
 import { send } from "@quorumkit/schema/internal/node-api/transport.ts";
 import { formatDuration } from "@quorumkit/schema";
+import type { z } from "zod";
 import { endpointReadyInputs } from "../../resources/host/inputs/cloud.ts";
 import type { Context, Handler, Properties } from "../core/handler.ts";
-import { createHandlerBase } from "../core/inputs.ts";
 import { nodeRequestOptions, poll } from "../core/requests.ts";
-
-const { standard, byState, parseInputs } = createHandlerBase(endpointReadyInputs, []);
+import { createHandler } from "../core/create-handler.ts";
 
 /** The default `dnsMs` covers a health check that turns healthy, and the TTLs in a zone that the global stack created. */
 export function endpointReady({ routingMs, dnsMs } = { routingMs: 600_000, dnsMs: 120_000 }): Handler {
-  const wait = async ({ log, signal }: Context, news: Properties): Promise<Properties> => {
-    const inputs = parseInputs(news);
+  const wait = async ({ log, signal }: Context, inputs: z.output<typeof endpointReadyInputs>): Promise<Properties> => {
     const waitFor = async (urls: readonly string[], timeoutMs: number): Promise<string> => {
       await log("info", `waiting until ${urls.join(" and ")} can be reached`);
       const probeAll = async () => (await Promise.all(urls.map((url) => probe(url, signal)))).flat().join("; ");
@@ -36,12 +34,7 @@ export function endpointReady({ routingMs, dnsMs } = { routingMs: 600_000, dnsMs
     }
     return inputs;
   };
-  return {
-    ...standard,
-    diff: byState.diff,
-    create: async (context, news) => ({ id: "endpoint", state: await wait(context, news) }),
-    update: (context, _id, _old, news) => wait(context, news),
-  };
+  return createHandler(endpointReadyInputs, { getId: () => "endpoint", update: wait });
 }
 
 /** Returns the error, if any. Every status counts as a response, because the members of one region may be waiting for the others. */

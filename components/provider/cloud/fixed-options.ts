@@ -1,12 +1,11 @@
 /** `quorumkit:cloud:FixedOptions`: records the values that a cloud resource was created with, and rejects changes. */
 import { randomUUID } from "node:crypto";
 import { fixedOptionsInputs } from "../../resources/host/inputs/cloud.ts";
-import type { CheckFailure, Handler, Properties } from "../core/handler.ts";
-import { checkInputs, createHandlerBase } from "../core/inputs.ts";
+import type { CheckFailure, Context, Properties } from "../core/handler.ts";
+import { checkInputs } from "../core/inputs.ts";
+import { createHandler } from "../core/create-handler.ts";
 
-const { standard, parseInputs, diffInputs } = createHandlerBase(fixedOptionsInputs, []);
-
-function rejectChangedValues(olds: Properties | undefined, news: Properties): CheckFailure[] {
+function rejectChangedValues(_context: Context, olds: Properties | undefined, news: Properties): CheckFailure[] {
   const [before, now] = [olds, news].map((inputs) => fixedOptionsInputs.safeParse(inputs).data);
   if (before === undefined || now === undefined) return checkInputs(fixedOptionsInputs, news);
   return Object.entries(now.values).flatMap(([option, value]) => {
@@ -16,10 +15,7 @@ function rejectChangedValues(olds: Properties | undefined, news: Properties): Ch
   });
 }
 
-export const fixedOptions: Handler = {
-  ...standard,
-  check: (_context, olds, news) => Promise.resolve(rejectChangedValues(olds, news)),
-  diff: (_context, _id, old, news) => Promise.resolve({ changes: diffInputs(old, parseInputs(news)), notes: [] }),
-  create: (_context, news) => Promise.resolve({ id: randomUUID(), state: parseInputs(news) }),
-  update: (_context, _id, _old, news) => Promise.resolve(parseInputs(news)),
-};
+export const fixedOptions = createHandler(fixedOptionsInputs, {
+  check: rejectChangedValues,
+  getId: () => randomUUID(),
+});

@@ -4,51 +4,30 @@
  * data and remain members of the stopped cluster.
  */
 import { parseDuration } from "@quorumkit/schema";
-import { z } from "zod";
 import { clusterMembersInputs } from "../../resources/host/inputs/cluster.ts";
-import type { Context, DiffResult, Handler, Properties } from "../core/handler.ts";
-import { createHandlerBase, readInputs } from "../core/inputs.ts";
+import type { Handler, Properties } from "../core/handler.ts";
+import { readInputs } from "../core/inputs.ts";
+import { createHandler } from "../core/create-handler.ts";
 import { listBacklogs, listPendingRotations, isView, probeMembers, waitForCluster } from "./formation.ts";
 import { type ClusterNode, type ConnectNodes, type NodeApi, getRecordedToken } from "./node-api.ts";
 import { prepareRemovals, removeMembers } from "./remove-members.ts";
-
-type Inputs = z.output<typeof clusterMembersInputs>;
-
-const { standard, byState, parseInputs, diffInputs } = createHandlerBase(clusterMembersInputs, ["cluster"]);
 
 const recordedNodesSchema = clusterMembersInputs.pick({ nodes: true });
 
 /** Creates the handler. `timeoutMs` is how long a removal waits for members to be ready. */
 export function clusterMembers(connect: ConnectNodes<NodeApi>, timeoutMs = 10_000): Handler {
-  const awaitFormation = async (
-    inputs: Inputs,
-    { log, signal }: Pick<Context, "log" | "signal">,
-  ): Promise<Properties> => {
-    const api = connect(inputs.cluster, inputs.joinToken);
-    const clusterId = await waitForCluster(
-      api,
-      inputs.nodes,
-      parseDuration(inputs.readyTimeout),
-      signal,
-      (line) => void log("info", line),
-    );
-    return { ...inputs, clusterId };
-  };
-
-  return {
-    ...standard,
-    byState,
+  return createHandler(clusterMembersInputs, {
+    replacing: ["cluster"],
     secrets: ["joinToken"],
     outputs: ["clusterId"],
+    getId: ({ cluster }) => cluster,
 
-    async diff({ signal }, _id, old, news): Promise<DiffResult> {
-      const inputs = parseInputs(news);
-      const changes = diffInputs(old, inputs);
+    async diffLive({ signal }, { old, inputs, changes }) {
       const before = getRecordedNodes(old);
       const has = (nodes: readonly ClusterNode[], id: string) => nodes.some((node) => node.id === id);
       const removed = before.filter(({ id }) => !has(inputs.nodes, id)).map(({ id }) => `removes member ${id}`);
       const added = inputs.nodes.filter(({ id }) => !has(before, id)).map(({ id }) => `waits for ${id}`);
-      if (changes.length > 0) return { changes, notes: [...removed, ...added] };
+      if (changes.length > 0) return { notes: [...removed, ...added] };
       // Killed members are restarted by their own resources, which do not wait for each other.
       const statuses = await probeMembers(connect(inputs.cluster, inputs.joinToken), inputs.nodes, signal);
       const down = statuses.filter(({ answer }) => answer?.ready !== true).map(({ node }) => node.id);
@@ -61,28 +40,29 @@ export function clusterMembers(connect: ConnectNodes<NodeApi>, timeoutMs = 10_00
       const ids = statuses.flatMap(({ view }) => (isView(view) ? [view.clusterId] : []));
       const newId = ids.find((id) => id !== old["clusterId"]);
       if (newId !== undefined) notes.push(`records the new cluster ID ${newId}`);
-      return { changes: notes.length === 0 ? [] : [{ path: "clusterId", kind: "update", input: false }], notes };
+      return notes.length === 0 ? {} : { notes, drift: "clusterId" };
     },
 
     predictOutputs: (old) => (typeof old["clusterId"] === "string" ? { clusterId: old["clusterId"] } : {}),
 
-    async create(context, news) {
-      const inputs = parseInputs(news);
-      return { id: inputs.cluster, state: await awaitFormation(inputs, context) };
-    },
-
-    async update({ signal, log }, _id, old, news) {
-      const inputs = parseInputs(news);
-      const api = connect(inputs.cluster, inputs.joinToken, getRecordedToken(old));
+    async update({ signal, log }, inputs, old) {
       const dropped = getRecordedNodes(old).filter(({ id }) => !inputs.nodes.some((node) => node.id === id));
       if (dropped.length > 0) {
+        const api = connect(inputs.cluster, inputs.joinToken, getRecordedToken(old));
         const probe = () => probeMembers(api, [...inputs.nodes, ...dropped], signal);
         const { removals } = await prepareRemovals(probe, dropped, { patience: timeoutMs, signal });
         await removeMembers(api, removals, { log, signal });
       }
-      return awaitFormation(inputs, { log, signal });
+      const clusterId = await waitForCluster(
+        connect(inputs.cluster, inputs.joinToken),
+        inputs.nodes,
+        parseDuration(inputs.readyTimeout),
+        signal,
+        (line) => void log("info", line),
+      );
+      return { ...inputs, clusterId };
     },
-  };
+  });
 }
 
 function getRecordedNodes(old: Properties): ClusterNode[] {

@@ -7,11 +7,11 @@ import { z } from "zod";
 import { apiAddress } from "../../plan/endpoints.ts";
 import { leaderLastInputs } from "../../resources/host/inputs/cluster.ts";
 import { inspectContainer } from "../docker/docker-cli.ts";
-import type { Context, DiffResult, Handler, Properties } from "../core/handler.ts";
+import type { Context, Handler, Properties } from "../core/handler.ts";
 import { readIfExists } from "../core/files.ts";
-import { checkInputs, createHandlerBase } from "../core/inputs.ts";
 import { parseConfig } from "../node/config-file.ts";
 import { findNodes } from "../process/process-table.ts";
+import { createHandler } from "../core/create-handler.ts";
 import {
   type ClusterNode,
   type ConnectNodes,
@@ -58,8 +58,6 @@ export const leaderApi: ConnectNodes<LeaderApi> = (cluster, joinToken, previousT
 };
 
 type Inputs = z.output<typeof leaderLastInputs>;
-
-const { standard, byState, parseInputs, diffInputs } = createHandlerBase(leaderLastInputs, ["cluster"]);
 
 interface RunningNode {
   /** The restart checksum that the node was created with. */
@@ -125,41 +123,28 @@ export function leaderLast({ connect, inspect, patience, gates }: LeaderLastDeps
     }
   };
 
-  return {
-    ...standard,
-    byState,
+  return createHandler(leaderLastInputs, {
+    replacing: ["cluster"],
     secrets: ["joinToken"],
+    getId: ({ cluster }) => cluster,
+    checkLive: (_context, olds, news) => rejectClusterRename(olds, news),
 
-    check(_context, olds, news) {
-      const failures = checkInputs(leaderLastInputs, news);
-      return Promise.resolve(failures.length > 0 ? failures : rejectClusterRename(olds, news));
-    },
-
-    async diff({ signal }, _id, old, news): Promise<DiffResult> {
-      const inputs = parseInputs(news);
-      const changes = diffInputs(old, inputs);
+    async diffLive({ signal }, { old, inputs }) {
       const rolling = await findPendingRestarts(inputs);
-      if (rolling.size === 0) return { changes, notes: [] };
-      if (changes.length === 0) changes.push({ path: "nodes", kind: "update", input: false });
+      if (rolling.size === 0) return {};
       const api = connect(inputs.cluster, inputs.joinToken, getRecordedToken(old));
       const { plan, statuses } = await planRollout(api, createRolloutRequest(inputs, old, rolling), signal);
       const memberCount = statuses.some(isStandalone) ? 1 : inputs.nodes.length;
-      return { changes, notes: [describeRollout([...rolling.keys()], memberCount), ...describeRolloutAction(plan)] };
+      const notes = [describeRollout([...rolling.keys()], memberCount), ...describeRolloutAction(plan)];
+      return { notes, drift: "nodes" };
     },
 
-    async create(context, news) {
-      const inputs = parseInputs(news);
-      // Members may already exist if this resource was lost or added later.
-      await prepare(inputs, {}, context);
-      return { id: inputs.cluster, state: { ...inputs } };
-    },
-
-    async update(context, _id, old, news): Promise<Properties> {
-      const inputs = parseInputs(news);
+    // It also runs on create: members may already exist if this resource was lost or added later.
+    async update(context, inputs, old) {
       await prepare(inputs, old, context);
-      return { ...inputs };
+      return inputs;
     },
-  };
+  });
 }
 
 /** Makes the readiness check of a replaced container also wait at its gate. */

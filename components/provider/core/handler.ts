@@ -43,11 +43,6 @@ export interface ReadResult {
   inputs: Properties;
 }
 
-/** The handler methods that a preview calls. */
-export interface PreviewHandler extends Pick<Handler, "completeInputs" | "diff"> {
-  check: NonNullable<Handler["check"]>;
-}
-
 /** Implements one resource type. Unknown inputs never reach it, except for `check`, where they are omitted. */
 export interface Handler {
   /** Properties that are always secret, regardless of the inputs. */
@@ -77,6 +72,6 @@ export interface Handler {
   read: (context: Context, id: string, old: Properties) => Promise<ReadResult | undefined>;
   update: (context: Context, id: string, old: Properties, news: Properties) => Promise<Properties>;
   delete: (context: Context, id: string, old: Properties) => Promise<void>;
-  /** Replacements for a state-only preview. Omitted if the handler never reads more than the state. */
-  byState?: PreviewHandler;
+  /** Replacements for a state-only preview. */
+  byState?: Required<Pick<Handler, "check" | "completeInputs" | "diff">>;
 }

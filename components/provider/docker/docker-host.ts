@@ -3,12 +3,14 @@
  * created, including in previews, and pulls the images.
  */
 import { accessSync, constants } from "node:fs";
+import { rm } from "node:fs/promises";
 import { z } from "zod";
 import { shellQuote } from "@quorumkit/schema";
 import { dockerHostInputs } from "../../resources/host/inputs/docker.ts";
 import { Claims } from "../core/ownership.ts";
-import type { CheckFailure, Context, DiffResult, Handler, Properties } from "../core/handler.ts";
-import { checkInputs, pickPreviousInputs, createHandlerBase, readInputs } from "../core/inputs.ts";
+import type { CheckFailure, Context, Handler, Properties } from "../core/handler.ts";
+import { pickPreviousInputs, readInputs } from "../core/inputs.ts";
+import { createHandler } from "../core/create-handler.ts";
 import { type Engine, type ExistingContainer, stackLabel } from "./engine.ts";
 import { getComponentUrn, describeMovedComponent, findCreatorComponent } from "./moved-component.ts";
 import { rejectMigrations } from "./migrations.ts";
@@ -25,16 +27,17 @@ const inputSchema = dockerHostInputs.extend({
 
 type Inputs = z.output<typeof inputSchema>;
 
-const { standard, byState, parseInputs, diffInputs } = createHandlerBase(inputSchema, ["dockerHost"]);
-
 /** Creates the handler for one provider run. `env` is the environment that Pulumi's Docker provider also has. */
 export function dockerHost(engine: Engine, env: NodeJS.ProcessEnv): Handler {
   const claims = new Claims();
   const runPreflightChecks = async (
     context: Context,
     olds: Properties | undefined,
-    inputs: Inputs,
+    news: Properties,
   ): Promise<CheckFailure[]> => {
+    const { data: inputs } = inputSchema.safeParse(news);
+    // Nothing can be checked while some inputs are unknown; the update checks again.
+    if (inputs === undefined) return [];
     for (const name of getContainerNames(inputs)) {
       const reason = claims.claimOrExplain(`${inputs.dockerHost} ${name}`, context.urn, `container ${name}`);
       if (reason !== undefined) return [{ property: "", reason }];
@@ -105,19 +108,13 @@ export function dockerHost(engine: Engine, env: NodeJS.ProcessEnv): Handler {
     return { ...inputs, imageIds: missing.length === 0 ? present : await getImageIds(inputs) };
   };
 
-  return {
-    ...standard,
-    byState: { ...byState, completeInputs: (_context, olds) => Promise.resolve(pickPreviousInputs(olds, "imageIds")) },
+  return createHandler(inputSchema, {
+    replacing: ["dockerHost"],
+    getId: (inputs) => inputs.dockerHost,
+    checkLive: runPreflightChecks,
+    completeInputs: (_context, olds) => pickPreviousInputs(olds, "imageIds"),
 
-    async check(context, olds, news) {
-      const failures = checkInputs(inputSchema, news);
-      const parsed = inputSchema.safeParse(news);
-      // Nothing can be checked while some inputs are unknown; the update checks again.
-      if (failures.length > 0 || !parsed.success) return failures;
-      return runPreflightChecks(context, olds, parsed.data);
-    },
-
-    async completeInputs({ log }, _olds, news) {
+    async completeInputsLive({ log }, _olds, news) {
       const parsed = inputSchema.safeParse(news);
       if (!parsed.success) return {};
       const imageIds = await getImageIds(parsed.data);
@@ -128,25 +125,16 @@ export function dockerHost(engine: Engine, env: NodeJS.ProcessEnv): Handler {
       return { imageIds };
     },
 
-    diff(_context, _id, old, news): Promise<DiffResult> {
-      const inputs = parseInputs(news);
-      const changes = diffInputs(old, inputs);
+    diffLive(_context, { old, inputs }) {
       const { imageIds: before = {} } = inputSchema.partial().parse(old);
       const notes = Object.entries(inputs.imageIds ?? {})
         .filter(([name, id]) => before[name] !== undefined && before[name] !== id)
         .map(([name]) => `${name} was rebuilt or pulled again: containers that use the old image will be replaced`);
-      return Promise.resolve({ changes, notes });
+      return { notes };
     },
 
-    async create(context, news) {
-      const inputs = parseInputs(news);
-      return { id: inputs.dockerHost, state: await pullMissingImages(context, inputs) };
-    },
-
-    update(context, _id, _old, news) {
-      return pullMissingImages(context, parseInputs(news));
-    },
-  };
+    update: pullMissingImages,
+  });
 }
 
 /**

@@ -4,15 +4,10 @@
  * restarts. A copy is therefore written in place. It is owned by the container's account, which may not have access to the
  * original.
  */
-import { open, readFile, rm } from "node:fs/promises";
+import { open, readFile } from "node:fs/promises";
 import { join } from "node:path";
 import { getCopiesDirectory } from "../../resources/containers.ts";
 import { type MountedDirectory, writeMountedFile } from "./mounted-files.ts";
-
-/** A mounted directory; the copies are stored next to it. */
-interface CopyLocation extends MountedDirectory {
-  copies?: Readonly<Record<string, string>> | undefined;
-}
 
 interface ChangedFile {
   file: Buffer;
@@ -21,7 +16,10 @@ interface ChangedFile {
 }
 
 /** Returns the files that have changed since they were copied, keyed by the name of the copy. */
-export async function findChangedFiles({ directory, copies = {} }: CopyLocation): Promise<Record<string, ChangedFile>> {
+export async function findChangedFiles({
+  directory,
+  copies = {},
+}: MountedDirectory): Promise<Record<string, ChangedFile>> {
   const found: Record<string, ChangedFile> = {};
   for (const [name, path] of Object.entries(copies)) {
     const file = await readFile(path);
@@ -34,14 +32,9 @@ export async function findChangedFiles({ directory, copies = {} }: CopyLocation)
   return found;
 }
 
-/** Returns whether a container may have read the old copies, and therefore needs a reload. */
-export function hadPreviousCopy(changed: Readonly<Record<string, ChangedFile>>): boolean {
-  return Object.values(changed).some(({ copy }) => copy !== undefined);
-}
-
 /** Writes the files' contents to their copies, or restores the previous contents if `which` is `copy`. */
 export async function writeCopies(
-  { directory, owner }: CopyLocation,
+  { directory, owner }: MountedDirectory,
   changed: Readonly<Record<string, ChangedFile>>,
   which: keyof ChangedFile = "file",
 ): Promise<void> {
@@ -59,8 +52,4 @@ export async function writeCopies(
       await file.close();
     }
   }
-}
-
-export function removeCopies(directory: string): Promise<void> {
-  return rm(getCopiesDirectory(directory), { recursive: true, force: true });
 }

@@ -11,6 +11,8 @@ import { writeFileAtomically, type Owner } from "../core/files.ts";
 export interface MountedDirectory {
   directory: string;
   owner?: Owner | undefined;
+  /** Paths of host files, by the names of their copies next to the directory. */
+  copies?: Readonly<Record<string, string>> | undefined;
 }
 
 /** Returns the path that records a mounted directory's owner. It is outside the mount, since containers read every file there. */

@@ -5,7 +5,9 @@ import { join } from "node:path";
 import { afterEach, beforeEach, describe, test } from "node:test";
 import type { Context, Properties } from "../core/handler.ts";
 import type { ExistingContainer } from "./engine.ts";
-import { nodeConfigFile, createNodeConfigFileHandler } from "./node-config-file.ts";
+import { createNodeConfigFileHandler } from "./node-config-file.ts";
+
+const nodeConfigFile = createNodeConfigFileHandler({ containers: () => Promise.resolve([]) });
 
 let home: string;
 let path: string;

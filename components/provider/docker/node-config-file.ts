@@ -1,6 +1,5 @@
 /** `quorumkit:host:NodeConfigFile`: a containerized node's config file and its sibling files, in a mounted directory. */
 import { existsSync } from "node:fs";
-import { rm } from "node:fs/promises";
 import { basename, dirname, join } from "node:path";
 import { configChecksum, listChanges, nodeConfigSchema, strongestApply, type Change } from "@quorumkit/schema";
 import { z } from "zod";
@@ -8,10 +7,10 @@ import { backupPasswordFile } from "../../plan/backups.ts";
 import { configDirectory } from "../../resources/containers.ts";
 import { admissionFile, nodeConfigFileInputs } from "../../resources/host/inputs/nodes.ts";
 import { migrationHint } from "../cluster/cluster-rename.ts";
-import type { CheckFailure, Context, DiffResult, Handler, PreviewHandler, Properties } from "../core/handler.ts";
+import type { CheckFailure, Handler, Properties } from "../core/handler.ts";
 import { readIfExists } from "../core/files.ts";
-import { createHandlerBase } from "../core/inputs.ts";
-import { claimDirectory, isClaimed, ensureClaim, ownsDirectory } from "../core/ownership.ts";
+import { readInputs } from "../core/inputs.ts";
+import { ensureClaim } from "../core/ownership.ts";
 import { checkNode, getComparableConfig, getNodeConfig, getRecordedConfig } from "../node/inputs.ts";
 import {
   compareFiles,
@@ -19,39 +18,35 @@ import {
   parseConfig,
   toConfigParts,
   getRecordedFileNames,
-  writeFiles,
 } from "../node/config-file.ts";
 import { describeChange } from "../node/reconcile-plan.ts";
-import { completeOnChange, listOnChange, withOnChange } from "../node/on-change.ts";
+import { completeOnChange, listChangesWithEffects } from "../node/on-change.ts";
 import { fetchReadiness, reloadAndWait } from "../node/ready.ts";
+import { createHandler, type ResourceDefinition } from "../core/create-handler.ts";
 import type { Engine } from "./engine.ts";
 import { getComponentUrn, describeMovedComponent, findCreatorComponent } from "./moved-component.ts";
-import { removeCopies, findChangedFiles, hadPreviousCopy, writeCopies } from "./file-copies.ts";
 import { containerState, reloadContainer } from "./docker-cli.ts";
+import { getOwnerDirectory, writeMountedFile } from "./mounted-files.ts";
 import {
-  removeMountedFiles,
-  getOwnerDirectory,
-  writeMountedFile,
-  releaseMountedDirectory,
-  type MountedDirectory,
-} from "./mounted-files.ts";
+  createDirectory,
+  deleteDirectory,
+  diffCopiesAndOwner,
+  type ManagedDirectory,
+  updateDirectory,
+} from "./managed-directory.ts";
 
 type Inputs = z.output<typeof nodeConfigFileInputs>;
-
-const { standard, byState, parseInputs, diffInputs } = createHandlerBase(nodeConfigFileInputs, ["path"]);
 
 /** Files whose contents are generated once per cluster and stored in its state. */
 const generatedFiles = ["join-token", backupPasswordFile];
 
 /** Creates the handler, with a check that a new config does not belong to an existing container. */
 export function createNodeConfigFileHandler(engine: Pick<Engine, "containers">): Handler {
-  return {
-    ...nodeConfigFile,
-
-    async check(context, olds, news) {
-      const failures = checkNode({ shape: nodeConfigFileInputs, identity: "path" }, olds, news);
-      const { path, container, dockerHost, files = {} } = nodeConfigFileInputs.partial().safeParse(news).data ?? {};
-      if (failures.length > 0 || context.recorded === true) return failures;
+  return createHandler(nodeConfigFileInputs, {
+    ...definition,
+    async checkLive(context, _olds, news) {
+      if (context.recorded === true) return [];
+      const { path, container, dockerHost, files = {} } = nodeConfigFileInputs.partial().parse(news);
       if (path !== undefined && existsSync(getProcessConfigPath(path))) return [rejectProcessNode(path)];
       if (container === undefined || dockerHost === undefined) return [];
       const found = (await engine.containers(dockerHost)).find(({ name }) => name === container);
@@ -64,7 +59,7 @@ export function createNodeConfigFileHandler(engine: Pick<Engine, "containers">):
         return [];
       return [{ property: "", reason: describeMovedComponent([container], component, creator) }];
     },
-  };
+  });
 }
 
 /** Returns the config path of a node that runs as a process, next to the directories mounted into containers. */
@@ -90,34 +85,30 @@ async function hasSameSecrets(directory: string, files: Readonly<Record<string, 
   return true;
 }
 
-const check: PreviewHandler["check"] = (_context, olds, news) =>
-  Promise.resolve(checkNode({ shape: nodeConfigFileInputs, identity: "path" }, olds, news));
-
-const complete: NonNullable<PreviewHandler["completeInputs"]> = (context, olds, news) =>
-  completeOnChange(context, olds, news, (change, hot) => `${change.apply}, ${describeEffect(change, hot)}`);
-
-export const nodeConfigFile: Handler = {
-  ...standard,
-  byState: { check, completeInputs: complete, diff: withOnChange(byState.diff) },
+const definition: ResourceDefinition<Inputs> = {
+  replacing: ["path"],
   secrets: ["secretConfig", "files"],
   outputs: ["configChecksum", "ownerToken"],
+  getId: ({ path }) => path,
+  check: (_context, olds, news) => checkNode({ shape: nodeConfigFileInputs, identity: "path" }, olds, news),
+  completeInputs: (context, olds, news) =>
+    completeOnChange(context, olds, news, (change, hot) => `${change.apply}, ${describeEffect(change, hot)}`),
+  diff: (_context, request) => ({ changes: listChangesWithEffects(request) }),
 
-  check,
-  completeInputs: complete,
-
-  async diff({ urn }, _id, old, news): Promise<DiffResult> {
-    const inputs = parseInputs(news);
+  async diffLive({ urn }, request) {
+    const { inputs, old } = request;
     const desired = getNodeConfig(inputs);
     const recorded = getRecordedConfig(old);
-    const changes = [...diffInputs(old, inputs), ...listOnChange(news)];
+    const changes = listChangesWithEffects(request);
     const options = recorded === undefined ? [] : listChanges(nodeConfigSchema, recorded, desired);
     const hot = isHot(options);
     const notes = options.map(
       (change) => `${change.path}: ${change.apply}, ${describeEffect(change, hot)} (${describeChange(change)})`,
     );
     const onDisk = parseConfig(await readIfExists(inputs.path));
+    const managed = toManagedDirectory(inputs);
     const differing = Object.keys(
-      await compareFiles(inputs.path, inputs.files ?? {}, getRecordedFileNames(old)),
+      await compareFiles(managed.directory, managed.files, getRecordedFileNames(old)),
     ).sort();
     const effect = hot ? "reloaded without a restart" : "applied by the new container";
     if (differing.length > 0) {
@@ -127,68 +118,47 @@ export const nodeConfigFile: Handler = {
       changes.push({ path: "configChecksum", kind: "update", input: false });
       notes.push("the config file was changed or deleted: it will be rewritten");
     }
-    if (changes.length === 0 && differing.length > 0) changes.push({ path: "files", kind: "update", input: false });
-    const renewed = Object.keys(await findChangedFiles(getMountedDirectory(inputs)));
-    notes.push(...renewed.map((name) => `${inputs.copies?.[name] ?? name}: has changed, ${effect}`));
-    if (changes.length === 0 && renewed.length > 0) changes.push({ path: "copies", kind: "update", input: false });
-    if (changes.length === 0 && !(await isClaimed(getOwnerPath(inputs.path), urn, old["ownerToken"]))) {
-      changes.push({ path: "ownerToken", kind: "update", input: false });
-    }
-    return { changes, notes };
+    const rest = await diffCopiesAndOwner(urn, managed, old, effect);
+    return { changes, notes: [...notes, ...rest.notes], drift: differing.length > 0 ? "files" : rest.drift };
   },
 
-  async create({ urn }, news) {
-    const inputs = parseInputs(news);
-    const ownerToken = await claimDirectory(getOwnerPath(inputs.path), urn);
+  async create({ urn }, inputs) {
     const admission = `${JSON.stringify({ admitted_at: new Date().toISOString() })}\n`;
-    await writeMountedFile(getMountedDirectory(inputs), admissionFile, admission);
-    for (const [name, text] of Object.entries(inputs.files ?? {}))
-      await writeMountedFile(getMountedDirectory(inputs), name, text);
-    await writeCopies(getMountedDirectory(inputs), await findChangedFiles(getMountedDirectory(inputs)));
+    const files = { [admissionFile]: admission, ...inputs.files };
+    const ownerToken = await createDirectory(urn, toManagedDirectory({ ...inputs, files }));
     await writeConfig(inputs, formatConfigFile(getNodeConfig(inputs)));
-    return { id: inputs.path, state: { ...toState(inputs), ownerToken } };
+    return toState(inputs, ownerToken);
   },
 
   async read(_context, id, old) {
     const text = await readIfExists(id);
     const config = parseConfig(text) ?? getRecordedConfig(old);
     if (text === undefined || config === undefined) return undefined;
-    const inputs = parseInputs({ ...old, path: id, ...toConfigParts(config) });
-    return { inputs, state: { ...toState(inputs), ownerToken: old["ownerToken"] } };
+    const inputs = readInputs(nodeConfigFileInputs, { ...old, path: id, ...toConfigParts(config) });
+    return { inputs, state: toState(inputs, old["ownerToken"]) };
   },
 
-  async update({ urn, signal }, _id, old, news) {
-    const inputs = parseInputs(news);
-    const state = await update(inputs, old, signal);
-    return { ...state, ownerToken: await ensureClaim(getOwnerPath(inputs.path), urn, old["ownerToken"]) };
+  async update({ urn, signal }, inputs, old) {
+    await writeAndReload(inputs, old, signal);
+    return toState(inputs, await ensureClaim(getOwnerDirectory(dirname(inputs.path)), urn, old["ownerToken"]));
   },
 
-  async delete(_context, id, old) {
-    // A newer resource may have adopted the files.
-    if (!(await ownsDirectory(getOwnerPath(id), old["ownerToken"]))) return;
-    await rm(id, { force: true });
-    await removeMountedFiles(dirname(id), [admissionFile, ...getRecordedFileNames(old)]);
-    await removeCopies(dirname(id));
-    await releaseMountedDirectory(dirname(id));
-  },
+  delete: (_context, id, old) =>
+    deleteDirectory(dirname(id), [basename(id), admissionFile, ...getRecordedFileNames(old)], old),
 };
 
-async function update(inputs: Inputs, old: Properties, signal: Context["signal"]): Promise<Properties> {
+async function writeAndReload(inputs: Inputs, old: Properties, signal: AbortSignal): Promise<void> {
   const desired = getNodeConfig(inputs);
   const before = await readIfExists(inputs.path);
   const running = await fetchReadiness(inputs.address, 5_000, signal);
-  const found = await compareFiles(inputs.path, inputs.files ?? {}, getRecordedFileNames(old));
-  const renewed = await findChangedFiles(getMountedDirectory(inputs));
-  await writeSiblingFiles(inputs, Object.keys(found), inputs.files ?? {});
-  await writeCopies(getMountedDirectory(inputs), renewed);
+  const { needsReload, rollBack } = await updateDirectory(toManagedDirectory(inputs), getRecordedFileNames(old));
   await writeConfig(inputs, formatConfigFile(desired));
   const onDisk = parseConfig(before);
-  if (onDisk === undefined || running?.checksum !== configChecksum(onDisk)) return toState(inputs);
+  if (onDisk === undefined || running?.checksum !== configChecksum(onDisk)) return;
   // Anything but a hot change is applied by the replacement container.
-  if (!isHot(listChanges(nodeConfigSchema, onDisk, desired))) return toState(inputs);
-  const isSame = configChecksum(onDisk) === configChecksum(desired) && Object.keys(found).length === 0;
-  if (isSame && !hadPreviousCopy(renewed)) return toState(inputs);
-  if ((await containerState(inputs)) !== "running") return toState(inputs);
+  if (!isHot(listChanges(nodeConfigSchema, onDisk, desired))) return;
+  if (configChecksum(onDisk) === configChecksum(desired) && !needsReload) return;
+  if ((await containerState(inputs)) !== "running") return;
   const rejection = await reloadAndWait({
     sendReload: () => reloadContainer(inputs),
     probe: () => fetchReadiness(inputs.address, 2_000),
@@ -196,9 +166,8 @@ async function update(inputs: Inputs, old: Properties, signal: Context["signal"]
     wanted: desired,
     signal,
   });
-  if (rejection === undefined) return toState(inputs);
-  await writeSiblingFiles(inputs, Object.keys(found), found);
-  await writeCopies(getMountedDirectory(inputs), renewed, "copy");
+  if (rejection === undefined) return;
+  await rollBack();
   if (before !== undefined) await writeConfig(inputs, before);
   throw new Error(`${rejection}\nThe previous files were restored.`);
 }
@@ -213,29 +182,14 @@ function describeEffect({ apply }: Change, hot: boolean): string {
   return apply === "hot" ? "applied by the new container" : "replaces the container";
 }
 
-function getOwnerPath(path: string): string {
-  return getOwnerDirectory(dirname(path));
-}
-
-function getMountedDirectory({ path, owner, copies }: Inputs): MountedDirectory & Pick<Inputs, "copies"> {
-  return { directory: dirname(path), owner, copies };
+function toManagedDirectory({ path, owner, copies, files = {} }: Inputs): ManagedDirectory {
+  return { directory: dirname(path), owner, copies, files };
 }
 
 function writeConfig(inputs: Inputs, text: string): Promise<void> {
-  return writeMountedFile(getMountedDirectory(inputs), basename(inputs.path), text);
+  return writeMountedFile(toManagedDirectory(inputs), basename(inputs.path), text);
 }
 
-/** Writes the named files next to the config, and removes those without content. */
-function writeSiblingFiles(
-  inputs: Inputs,
-  names: readonly string[],
-  contents: Readonly<Record<string, string | undefined>>,
-) {
-  return writeFiles(inputs.path, names, contents, (name, text) =>
-    writeMountedFile(getMountedDirectory(inputs), name, text),
-  );
-}
-
-function toState(inputs: Inputs): Properties {
-  return { ...inputs, configChecksum: configChecksum(getComparableConfig(inputs)) };
+function toState(inputs: Inputs, ownerToken: unknown): Properties {
+  return { ...inputs, configChecksum: configChecksum(getComparableConfig(inputs)), ownerToken };
 }

@@ -3,11 +3,11 @@ import { parseDuration } from "@quorumkit/schema";
 import { z } from "zod";
 import { nodeReadyInputs } from "../../resources/host/inputs/nodes.ts";
 import { listOwnRotations, waitForOwnRotations } from "../backup/password-rotation.ts";
-import type { Context, DiffResult, Handler, Properties } from "../core/handler.ts";
-import { createHandlerBase } from "../core/inputs.ts";
+import type { Context, Properties } from "../core/handler.ts";
 import { poll } from "../core/requests.ts";
 import { fetchReadiness, followStartup, type ReadyResponse } from "../node/ready.ts";
 import { containerLogs, containerState, createContainerRemovedError, startContainer } from "./docker-cli.ts";
+import { createReadinessHandler, waitNote } from "./readiness.ts";
 
 /**
  * How long the other members must be stalled before the cluster counts as not serving: briefly if they are down or waiting
@@ -50,61 +50,30 @@ export class StallDetector {
 
 type Inputs = z.output<typeof nodeReadyInputs>;
 
-/** The addresses of the other members do not affect a node that is ready. */
-const comparedInputs = Object.keys(nodeReadyInputs.shape).filter((name) => name !== "members");
+export const nodeReady = createReadinessHandler(nodeReadyInputs, {
+  // The addresses of the other members do not affect a node that is ready.
+  isCompared: (name) => name !== "members",
+  create: waitUntilReady,
 
-const { standard, byState, parseInputs, diffInputs } = createHandlerBase(
-  nodeReadyInputs,
-  ["container"],
-  comparedInputs,
-);
-
-export const nodeReady: Handler = {
-  ...standard,
-  byState,
-  outputs: ["status"],
-
-  async diff({ urn }, _id, old, news): Promise<DiffResult> {
-    const inputs = parseInputs(news);
-    const changes = diffInputs(old, inputs);
-    const response = await fetchReadiness(inputs.address, 2_000);
-    if (changes.length > 0) return { changes, notes: [] };
-    if (isReadyAsPlanned(inputs, response)) {
-      const notes = listOwnRotations(urn, response);
-      return { changes: notes.length === 0 ? [] : [{ path: "status", kind: "update", input: false }], notes };
-    }
-    const reason = describeResponse(inputs, response);
-    return {
-      changes: [{ path: "status", kind: "update", input: false }],
-      notes: [`the node is not ready (${reason}): the update will start it if it is stopped, and wait for it`],
-    };
-  },
-
-  async create(context, news) {
-    const inputs = parseInputs(news);
-    return { id: inputs.container, state: await waitUntilReady(inputs, context) };
-  },
-
-  async read(_context, _id, old) {
-    const parsed = nodeReadyInputs.safeParse(old);
-    if (!parsed.success) return undefined;
-    if ((await containerState(parsed.data)) === undefined) return undefined;
-    const response = await fetchReadiness(parsed.data.address, 10_000);
-    return {
-      inputs: parsed.data,
-      state: { ...parsed.data, status: isReadyAsPlanned(parsed.data, response) ? "ready" : "unready" },
-    };
-  },
-
-  async update(context, _id, _old, news) {
-    const inputs = parseInputs(news);
-    const state = await waitUntilReady(inputs, context);
+  async update(context, inputs) {
+    const state = await waitUntilReady(context, inputs);
     await waitForOwnRotations(context, () => fetchReadiness(inputs.address, 2_000), inputs.startTimeout);
     return state;
   },
-};
 
-async function waitUntilReady(inputs: Inputs, { log, signal }: Context): Promise<Properties> {
+  async listProblems({ urn }, inputs) {
+    const response = await fetchReadiness(inputs.address, 2_000);
+    if (isReadyAsPlanned(inputs, response)) return listOwnRotations(urn, response);
+    return [`the node is not ready (${describeResponse(inputs, response)}): ${waitNote}`];
+  },
+
+  async readStatus(inputs) {
+    if ((await containerState(inputs)) === undefined) return undefined;
+    return isReadyAsPlanned(inputs, await fetchReadiness(inputs.address, 10_000)) ? "ready" : "unready";
+  },
+});
+
+async function waitUntilReady({ log, signal }: Context, inputs: Inputs): Promise<Properties> {
   const state = await containerState(inputs);
   if (state === undefined) throw createContainerRemovedError(inputs);
   if (state === "stopped") await startContainer(inputs);

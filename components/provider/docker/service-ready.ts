@@ -2,8 +2,7 @@
 import { parseDuration } from "@quorumkit/schema";
 import { z } from "zod";
 import { serviceReadyInputs } from "../../resources/host/inputs/docker.ts";
-import type { DiffResult, Handler, Properties } from "../core/handler.ts";
-import { createHandlerBase } from "../core/inputs.ts";
+import type { Context, Handler, Properties } from "../core/handler.ts";
 import { poll } from "../core/requests.ts";
 import {
   containerHealth,
@@ -11,28 +10,16 @@ import {
   createContainerRemovedError,
   startContainer,
   type ContainerHealth,
-  type ContainerRef,
 } from "./docker-cli.ts";
+import { createReadinessHandler, waitNote } from "./readiness.ts";
 
 type Inputs = z.output<typeof serviceReadyInputs>;
 
 /** Tests replace these operations. */
-interface ContainerOperations {
-  health: (ref: ContainerRef) => Promise<ContainerHealth | undefined>;
-  start: (ref: ContainerRef) => Promise<void>;
-  logs: (ref: ContainerRef, lines: number) => Promise<string>;
-}
+export const containers = { health: containerHealth, start: startContainer, logs: containerLogs };
 
-export const containers: ContainerOperations = { health: containerHealth, start: startContainer, logs: containerLogs };
-
-const { standard, byState, parseInputs, diffInputs } = createHandlerBase(
-  serviceReadyInputs,
-  ["container"],
-  ["container", "containerId", "dockerHost"],
-);
-
-export function serviceReady({ health, start, logs }: ContainerOperations): Handler {
-  const waitUntilHealthy = async (inputs: Inputs, signal: AbortSignal): Promise<Properties> => {
+export function serviceReady({ health, start, logs }: typeof containers): Handler {
+  const waitUntilHealthy = async ({ signal }: Context, inputs: Inputs): Promise<Properties> => {
     const timeoutMs = parseDuration(inputs.startTimeout);
     let started = false;
     const checkHealth = async (): Promise<ContainerHealth> => {
@@ -54,42 +41,22 @@ export function serviceReady({ health, start, logs }: ContainerOperations): Hand
     throw new Error(lines.join("\n"));
   };
 
-  return {
-    ...standard,
-    byState,
-    outputs: ["status"],
+  return createReadinessHandler(serviceReadyInputs, {
+    isCompared: (name) => name !== "startTimeout",
+    update: waitUntilHealthy,
 
-    async diff(_context, _id, old, news): Promise<DiffResult> {
-      const inputs = parseInputs(news);
-      const changes = diffInputs(old, inputs);
-      if (changes.length > 0) return { changes, notes: [] };
+    async listProblems(_context, inputs) {
       const found = await health(inputs);
-      if (found !== undefined && isHealthy(found)) return { changes, notes: [] };
+      if (found !== undefined && isHealthy(found)) return [];
       const reason = found === undefined ? "it does not exist" : describeHealth(found);
-      return {
-        changes: [{ path: "status", kind: "update", input: false }],
-        notes: [`the container is not healthy (${reason}): the update will start it if it is stopped, and wait for it`],
-      };
+      return [`the container is not healthy (${reason}): ${waitNote}`];
     },
 
-    async create({ signal }, news) {
-      const inputs = parseInputs(news);
-      return { id: inputs.container, state: await waitUntilHealthy(inputs, signal) };
+    async readStatus(inputs) {
+      const found = await health(inputs);
+      return found && (isHealthy(found) ? "healthy" : "unhealthy");
     },
-
-    async read(_context, _id, old) {
-      const parsed = serviceReadyInputs.safeParse(old);
-      if (!parsed.success) return undefined;
-      const found = await health(parsed.data);
-      if (found === undefined) return undefined;
-      const status = isHealthy(found) ? "healthy" : "unhealthy";
-      return { inputs: parsed.data, state: { ...parsed.data, status } };
-    },
-
-    update({ signal }, _id, _old, news) {
-      return waitUntilHealthy(parseInputs(news), signal);
-    },
-  };
+  });
 }
 
 function isHealthy({ status, health }: ContainerHealth): boolean {

@@ -2,19 +2,13 @@
 import { z } from "zod";
 import { imagePreflightInputs, pushedImagesInputs } from "../../resources/host/inputs/images.ts";
 import type { CheckFailure, Context, Handler, Properties } from "../core/handler.ts";
-import { checkInputs, createHandlerBase } from "../core/inputs.ts";
+import { checkInputs } from "../core/inputs.ts";
+import { createHandler } from "../core/create-handler.ts";
 
 const inputSchema = pushedImagesInputs.extend({
   /** Identifies what the images are built from. Computed by the provider and recorded. */
   revision: z.string().optional(),
 });
-
-// The credentials are not diffed: they do not affect the images, and ECR issues a new password for every update.
-const { standard, parseInputs, diffInputs } = createHandlerBase(
-  inputSchema,
-  [],
-  ["registry", "architecture", "revision"],
-);
 
 /** The toolchain's functions. Replaceable in tests. */
 export interface ImageTools {
@@ -49,28 +43,18 @@ export function pushedImages(load: () => Promise<ImageTools>): Handler {
         })
       : [];
   };
-  const completeInputs = async () => ({ revision: await getRevision() });
-  const diff: Handler["diff"] = (_context, _id, old, news) => {
-    const changes = diffInputs(old, parseInputs(news));
-    return Promise.resolve({ changes, notes: changes.length > 0 ? ["pushes the images of this version"] : [] });
-  };
-  const push = async ({ log }: Context, news: Properties): Promise<Properties> => {
-    const inputs = parseInputs(news);
-    const references = await (await load()).publish(inputs, log);
-    return { registry: inputs.registry, architecture: inputs.architecture, revision: inputs.revision, ...references };
-  };
-
-  return {
-    ...standard,
-    byState: { check: checkArguments, completeInputs, diff },
+  return createHandler(inputSchema, {
     secrets: ["username", "password"],
     outputs: ["node", "loadBalancer"],
-    completeInputs,
-    diff,
+    // The credentials are not diffed: they do not affect the images, and ECR issues a new password for every update.
+    isCompared: (name) => name !== "username" && name !== "password",
+    getId: () => "images",
+    check: checkArguments,
+    completeInputs: async () => ({ revision: await getRevision() }),
+    diff: (_context, { changes }) => ({ notes: changes.length > 0 ? ["pushes the images of this version"] : [] }),
 
-    async check(context, olds, news) {
-      const failures = await checkArguments(context, olds, news);
-      if (failures.length > 0 || context.unknowns?.has("architecture")) return failures;
+    async checkLive({ unknowns }, olds, news) {
+      if (unknowns?.has("architecture")) return [];
       const architecture = inputSchema.shape.architecture.parse(news["architecture"]);
       // Any host may update a stack whose images are current. Otherwise, the preview already fails.
       const isCurrent =
@@ -81,12 +65,11 @@ export function pushedImages(load: () => Promise<ImageTools>): Handler {
       return isCurrent ? [] : toFailures(async () => (await load()).checkBuilder(architecture));
     },
 
-    async create(context, news) {
-      return { id: "images", state: await push(context, news) };
+    async update({ log }, inputs) {
+      const references = await (await load()).publish(inputs, log);
+      return { registry: inputs.registry, architecture: inputs.architecture, revision: inputs.revision, ...references };
     },
-
-    update: (context, _id, _old, news) => push(context, news),
-  };
+  });
 }
 
 /**
@@ -94,21 +77,13 @@ export function pushedImages(load: () => Promise<ImageTools>): Handler {
  * host in a stack's first update, before anything is created.
  */
 export function imagePreflight(load: () => Promise<ImageTools>): Handler {
-  const base = createHandlerBase(imagePreflightInputs, []);
-  return {
-    ...base.standard,
-    byState: base.byState,
-    async check(_context, olds, news) {
-      const failures = checkInputs(imagePreflightInputs, news);
-      if (failures.length > 0 || olds !== undefined) return failures;
-      return toFailures(async () =>
-        (await load()).checkBuilder(inputSchema.shape.architecture.parse(news["architecture"])),
-      );
+  return createHandler(imagePreflightInputs, {
+    getId: () => "preflight",
+    checkLive(_context, olds, news) {
+      const architecture = inputSchema.shape.architecture.parse(news["architecture"]);
+      return olds === undefined ? toFailures(async () => (await load()).checkBuilder(architecture)) : [];
     },
-    diff: base.byState.diff,
-    create: (_context, news) => Promise.resolve({ id: "preflight", state: news }),
-    update: (_context, _id, _old, news) => Promise.resolve(news),
-  };
+  });
 }
 
 async function toFailures(check: () => void | Promise<void>): Promise<CheckFailure[]> {

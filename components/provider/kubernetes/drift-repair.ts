@@ -10,8 +10,9 @@
 import { canonicalJson, mapAt, without } from "@quorumkit/schema";
 import { z } from "zod";
 import { kubernetesDriftRepairInputs } from "../../resources/host/inputs/kubernetes.ts";
-import type { Context, Handler, Properties } from "../core/handler.ts";
-import { checkInputs, diffValues, createHandlerBase } from "../core/inputs.ts";
+import type { Context, Handler, Properties, PropertyChange } from "../core/handler.ts";
+import { diffValues } from "../core/inputs.ts";
+import { createHandler, type DiffRequest } from "../core/create-handler.ts";
 import type { ConnectKubernetes, KubernetesClient } from "./connection.ts";
 import { objectPath } from "./discovery.ts";
 import { apiObject, type ApiObject, findPulumiEntry, isAutoscaled, selectFields } from "./managed-fields.ts";
@@ -21,11 +22,7 @@ import { isForbidden } from "./requests.ts";
 /** Part of the warning that makes `quorumkit preview --drift` report the stack as not checked. */
 export const uncheckedNote = "was not checked for drift";
 
-const { standard, byState, parseInputs, diffInputs } = createHandlerBase(
-  kubernetesDriftRepairInputs,
-  [],
-  ["connection"],
-);
+type Inputs = z.output<typeof kubernetesDriftRepairInputs>;
 
 /** `baselines` has the objects whose reference differs from `objects`: those that were repaired or refreshed since. */
 const stateSchema = z.object({ objects: z.array(z.string()).default([]), baselines: z.array(z.string()).default([]) });
@@ -40,8 +37,7 @@ interface TrackedObject {
 }
 
 export function driftRepair(connect: ConnectKubernetes): Handler {
-  const repair = async (context: Context, old: Properties, news: Properties): Promise<Properties> => {
-    const inputs = parseInputs(news);
+  const repair = async (context: Context, inputs: Inputs, old: Properties): Promise<Properties> => {
     const kubernetes = await connect(inputs.connection);
     const baselines = await Promise.all(
       track(old, inputs.objects).map(async ({ output, baseline }) => {
@@ -52,20 +48,16 @@ export function driftRepair(connect: ConnectKubernetes): Handler {
     return { ...inputs, baselines: baselines.flat() };
   };
 
-  return {
-    ...standard,
-    byState: {
-      ...byState,
-      diff: (_context, _id, old, news) => Promise.resolve({ changes: inputChanges(old, news), notes: [] }),
-    },
+  return createHandler(kubernetesDriftRepairInputs, {
     secrets: ["objects", "baselines"],
     outputs: ["baselines"],
+    getId: () => "drift",
+    isCompared: (name) => name === "connection",
 
-    async check(context, _olds, news) {
-      const failures = checkInputs(kubernetesDriftRepairInputs, news);
+    async checkLive(context, _olds, news) {
       // `objects` is unknown in a preview that creates one of them. The update checks again.
       const { data: inputs } = kubernetesDriftRepairInputs.safeParse(news);
-      if (inputs === undefined) return failures;
+      if (inputs === undefined) return [];
       const kubernetes = await connect(inputs.connection);
       const found = await Promise.all(inputs.objects.map((text) => describeLoss(kubernetes, parse(text), context)));
       const losses = found.filter((loss) => loss !== undefined);
@@ -73,26 +65,26 @@ export function driftRepair(connect: ConnectKubernetes): Handler {
       return [{ property: "", reason: `${losses.join("; ")}. Fix: run ${refreshCommand(context.urn)}` }];
     },
 
-    async diff({ signal }, _id, old, news) {
-      const inputs = parseInputs(news);
+    diff: (_context, request) => ({ changes: inputChanges(request) }),
+
+    async diffLive({ signal }, request) {
+      const { inputs, old } = request;
       const kubernetes = await connect(inputs.connection);
       const unchanged = track(old, inputs.objects).filter(({ applied }) => !applied);
       const drifts = await Promise.all(unchanged.map(({ baseline }) => findDrift(kubernetes, baseline, signal)));
       const notes = drifts.flatMap((drift) => (drift === undefined ? [] : `repairs ${drift.description}`));
       const drifted = notes.length === 0 ? [] : [{ path: "baselines", kind: "update" as const, input: false }];
-      return { changes: [...inputChanges(old, news), ...drifted], notes };
+      return { changes: [...inputChanges(request), ...drifted], notes };
     },
 
-    create: async (context, news) => ({ id: "drift", state: await repair(context, {}, news) }),
-    update: (context, _id, old, news) => repair(context, old, news),
-  };
+    update: repair,
+  });
 }
 
-function inputChanges(old: Properties, news: Properties): ReturnType<typeof diffInputs> {
-  const inputs = parseInputs(news);
+function inputChanges({ old, inputs, changes }: DiffRequest<Inputs>): PropertyChange[] {
   const sameCount = stateSchema.parse(old).objects.length === inputs.objects.length;
   const same = sameCount && !track(old, inputs.objects).some(({ applied }) => applied);
-  return [...diffInputs(old, inputs), ...(same ? [] : [{ path: "objects", kind: "update" as const, input: true }])];
+  return [...changes, ...(same ? [] : [{ path: "objects", kind: "update" as const, input: true }])];
 }
 
 /** A refresh copies drift into the outputs, so they replace the baseline only if Pulumi has applied the object since. */

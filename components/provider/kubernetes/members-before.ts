@@ -7,10 +7,11 @@ import { z } from "zod";
 import { kubernetesMembersBeforeInputs } from "../../resources/host/inputs/kubernetes.ts";
 import { probeMembers, type MemberStatus } from "../cluster/formation.ts";
 import { type ClusterNode, type ConnectNodes, type NodeApi, getRecordedToken } from "../cluster/node-api.ts";
-import type { Context, DiffResult, Handler, PreviewHandler, Properties } from "../core/handler.ts";
+import type { Context, Handler, Properties } from "../core/handler.ts";
 import { unknownValue } from "../core/values.ts";
-import { completeOnChange, listOnChange, withOnChange } from "../node/on-change.ts";
-import { checkInputs, createHandlerBase } from "../core/inputs.ts";
+import { completeOnChange, listChangesWithEffects } from "../node/on-change.ts";
+import { checkInputs, readInputs } from "../core/inputs.ts";
+import { createHandler } from "../core/create-handler.ts";
 import type { ConnectKubernetes } from "./connection.ts";
 import { rejectMoves } from "./immutable-inputs.ts";
 import {
@@ -23,15 +24,6 @@ import {
 import { type WithNodes, getRecordedNodes } from "./members.ts";
 import { readPod } from "./objects.ts";
 import { deleteOldFiles, waitForStatefulSetDeletion } from "./old-files.ts";
-
-/** The config is compared option by option. */
-const comparedInputs = Object.keys(kubernetesMembersBeforeInputs.shape).filter((name) => name !== "config");
-
-const { standard, byState, parseInputs, diffInputs } = createHandlerBase(
-  kubernetesMembersBeforeInputs,
-  ["namespace", "statefulSet", "cluster"],
-  comparedInputs,
-);
 
 type Inputs = z.output<typeof kubernetesMembersBeforeInputs>;
 
@@ -46,17 +38,6 @@ interface MembersBeforeDeps {
 }
 
 type StatusQuery = (api: NodeApi, nodes: ClusterNode[], plan: MemberChanges) => Promise<readonly MemberStatus[]>;
-
-const check: PreviewHandler["check"] = (_context, olds, news) => {
-  const failures = checkInputs(kubernetesMembersBeforeInputs, news);
-  return Promise.resolve(failures.length > 0 || olds === undefined ? failures : rejectMoves(olds, news));
-};
-
-const complete: NonNullable<PreviewHandler["completeInputs"]> = (context, olds, news) =>
-  completeOnChange(context, olds, news, ({ apply }, hot) => {
-    if (hot) return "hot, reloaded without a restart";
-    return `${apply}, ${apply === "hot" ? "applied by the new pods" : "replaces the pods one at a time, the leader last"}`;
-  });
 
 export function membersBefore({ connect, withNodes, api: createApi, now }: MembersBeforeDeps): Handler {
   /** Plans the changes from the live pods, and gets the statuses from `query`. There are none if no member has a pod. */
@@ -78,7 +59,7 @@ export function membersBefore({ connect, withNodes, api: createApi, now }: Membe
   };
 
   /** Returns the new state. */
-  const prepare = async ({ log, signal }: Context, old: Properties, inputs: Inputs): Promise<Properties> => {
+  const prepare = async ({ log, signal }: Context, inputs: Inputs, old: Properties): Promise<Properties> => {
     const options = { log, signal, patience: parseDuration(inputs.patience) };
     const query: StatusQuery = (api, nodes, plan) => prepareMemberChanges(api, nodes, plan, options);
     const { plan, statuses } = await queryMembers(inputs, old, signal, query);
@@ -86,44 +67,47 @@ export function membersBefore({ connect, withNodes, api: createApi, now }: Membe
     return { ...inputs, admissions: computeAdmissions(inputs, old, admitted, new Date(now()).toISOString()) };
   };
 
-  return {
-    ...standard,
-    byState: { check, completeInputs: complete, diff: withOnChange(byState.diff) },
+  return createHandler(kubernetesMembersBeforeInputs, {
+    replacing: ["namespace", "statefulSet", "cluster"],
     secrets: ["joinToken"],
     outputs: ["admissions"],
+    getId: ({ namespace, statefulSet }) => `${namespace}/${statefulSet}`,
+    // The config is compared option by option.
+    isCompared: (name) => name !== "config",
 
-    check,
+    check(_context, olds, news) {
+      const failures = checkInputs(kubernetesMembersBeforeInputs, news);
+      return failures.length > 0 || olds === undefined ? failures : rejectMoves(olds, news);
+    },
 
-    completeInputs: complete,
+    completeInputs: (context, olds, news) =>
+      completeOnChange(context, olds, news, ({ apply }, hot) => {
+        if (hot) return "hot, reloaded without a restart";
+        return `${apply}, ${apply === "hot" ? "applied by the new pods" : "replaces the pods one at a time, the leader last"}`;
+      }),
 
-    async diff({ signal }, _id, old, news): Promise<DiffResult> {
-      const inputs = parseInputs(news);
-      const changes = [...diffInputs(old, inputs), ...listOnChange(news)];
+    diff: (_context, request) => ({ changes: listChangesWithEffects(request) }),
+
+    async diffLive({ signal }, request) {
+      const { inputs, old } = request;
+      const changes = listChangesWithEffects(request);
       const { plan, statuses } = await queryMembers(inputs, old, signal, (api, nodes, { isCrossRegion }) =>
         probeMembers(api, nodes, signal, isCrossRegion || nodes.length > 1),
       );
-      if (plan.withPod.length === 0) return { changes, notes: [] };
+      if (plan.withPod.length === 0) return { changes };
       const readmitted = listNonMembers(statuses, plan).filter((id) => !listAddedNodes(old, inputs).includes(id));
-      if (changes.length === 0 && plan.toRestart.length > 0)
-        changes.push({ path: "rolls", kind: "update", input: false });
-      if (changes.length === 0 && readmitted.length > 0)
-        changes.push({ path: "admissions", kind: "update", input: false });
+      const drift = plan.toRestart.length > 0 ? "rolls" : readmitted.length > 0 ? "admissions" : undefined;
       const notes = readmitted.map((id) => `readmits ${id}, which is currently not a member`);
-      return { changes, notes: [...describeMemberChanges(statuses, plan), ...notes] };
+      return { changes, notes: [...describeMemberChanges(statuses, plan), ...notes], drift };
     },
 
     predictOutputs(old, news) {
-      const inputs = parseInputs(news);
+      const inputs = readInputs(kubernetesMembersBeforeInputs, news);
       return { admissions: computeAdmissions(inputs, old, listAddedNodes(old, inputs), unknownValue) };
     },
 
-    async create(context, news) {
-      const inputs = parseInputs(news);
-      // Members may already exist if this resource was lost or added later.
-      return { id: `${inputs.namespace}/${inputs.statefulSet}`, state: await prepare(context, {}, inputs) };
-    },
-
-    update: async (context, _id, old, news) => prepare(context, old, parseInputs(news)),
+    // It also runs on create: members may already exist if this resource was lost or added later.
+    update: prepare,
 
     /**
      * The StatefulSet is being deleted by now; resources deleted after this one wait for its pods. Pulumi retains the pods'
@@ -142,7 +126,7 @@ export function membersBefore({ connect, withNodes, api: createApi, now }: Membe
         await log("warning", `the members' ConfigMaps and Secrets could not be deleted: ${(error as Error).message}`);
       }
     },
-  };
+  });
 }
 
 /** Lists the nodes added since the last update. Empty on the first update, when all nodes bootstrap the cluster. */

@@ -12,8 +12,9 @@ import { objectName } from "../../plan/kubernetes-names.ts";
 import { kubernetesMembersReadyInputs } from "../../resources/host/inputs/kubernetes.ts";
 import { followMembers } from "../cluster/formation.ts";
 import type { NodeApi } from "../cluster/node-api.ts";
-import type { Context, DiffResult, Handler, Properties } from "../core/handler.ts";
-import { checkInputs, createHandlerBase, pickPreviousInputs } from "../core/inputs.ts";
+import type { Context, Handler, Properties } from "../core/handler.ts";
+import { pickPreviousInputs } from "../core/inputs.ts";
+import { createHandler } from "../core/create-handler.ts";
 import type { ConnectKubernetes, KubernetesClient } from "./connection.ts";
 import type { WithNodes } from "./members.ts";
 import { corePath, readStatefulSet } from "./objects.ts";
@@ -30,15 +31,6 @@ const inputSchema = kubernetesMembersReadyInputs.extend({
 });
 
 type Inputs = z.output<typeof inputSchema>;
-
-/** The timeout does not affect a healthy cluster. */
-const comparedInputs = Object.keys(inputSchema.shape).filter((name) => name !== "readyTimeout");
-
-const { standard, byState, parseInputs, diffInputs } = createHandlerBase(
-  inputSchema,
-  ["namespace", "statefulSet", "cluster"],
-  comparedInputs,
-);
 
 export interface MembersReadyDeps {
   connect: ConnectKubernetes;
@@ -143,21 +135,19 @@ export function membersReady({ connect, withNodes, api, pace }: MembersReadyDeps
       }
     });
 
-  return {
-    ...standard,
-    byState: {
-      ...byState,
-      completeInputs: (context, olds, news) => Promise.resolve(keepGrownSize(context, olds, news)),
-    },
+  return createHandler(inputSchema, {
+    replacing: ["namespace", "statefulSet", "cluster"],
     secrets: ["joinToken", "backupPassword"],
     outputs: ["clusterId"],
+    getId: ({ namespace, statefulSet }) => `${namespace}/${statefulSet}`,
+    // The timeout does not affect a healthy cluster.
+    isCompared: (name) => name !== "readyTimeout",
 
-    async check({ signal, log }, _olds, news) {
-      const failures = checkInputs(inputSchema, news);
+    async checkLive({ signal, log }, _olds, news) {
       const parsed = inputSchema
         .pick({ connection: true, namespace: true, nodes: true, volumes: true })
         .safeParse(news);
-      if (failures.length > 0 || !parsed.success) return failures;
+      if (!parsed.success) return [];
       // The preflight reports a missing kubeconfig.
       const kubernetes = await connect(parsed.data.connection).catch(() => undefined);
       if (kubernetes === undefined) return [];
@@ -169,7 +159,9 @@ export function membersReady({ connect, withNodes, api, pace }: MembersReadyDeps
       });
     },
 
-    async completeInputs(context, olds, news) {
+    completeInputs: keepGrownSize,
+
+    async completeInputsLive(context, olds, news) {
       const kept = keepGrownSize(context, olds, news);
       const parsed = inputSchema
         .pick({ connection: true, namespace: true, nodes: true, volumes: true, growth: true, grownSize: true })
@@ -187,15 +179,10 @@ export function membersReady({ connect, withNodes, api, pace }: MembersReadyDeps
       }
     },
 
-    async diff(context, _id, old, news): Promise<DiffResult> {
+    async diffLive(context, { old, inputs, changes }) {
       const { signal } = context;
-      const inputs = parseInputs(news);
-      const changes = diffInputs(old, inputs);
       if (changes.length > 0) {
-        return {
-          changes,
-          notes: await describeVolumes(await connect(inputs.connection), withGrownSize(inputs), signal),
-        };
+        return { notes: await describeVolumes(await connect(inputs.connection), withGrownSize(inputs), signal) };
       }
       const lines = await withMonitor(inputs, async (monitor) => {
         const { clusterId, lines, waiting } = await monitor.poll(signal, { nudge: false });
@@ -213,31 +200,22 @@ export function membersReady({ connect, withNodes, api, pace }: MembersReadyDeps
       });
       if (lines === undefined) {
         await warnAboutRegion(inputs, context, 0);
-        return { changes, notes: [] };
+        return {};
       }
-      return {
-        changes: [{ path: "clusterId", kind: "update", input: false }],
-        notes: lines.map((line) => `waits for the members to become healthy: ${line}`),
-      };
+      return { drift: "clusterId", notes: lines.map((line) => `waits for the members to become healthy: ${line}`) };
     },
 
     predictOutputs: ({ clusterId, elsewhere }) =>
       typeof clusterId === "string" && (clusterId !== "" || elsewhere === undefined) ? { clusterId } : {},
 
-    async create(context, news) {
-      const inputs = parseInputs(news);
-      return { id: `${inputs.namespace}/${inputs.statefulSet}`, state: await waitUntilReady(inputs, context) };
-    },
-
-    update(context, _id, old, news) {
-      const inputs = parseInputs(news);
+    update(context, inputs, old) {
       const { backupPassword: password, joinToken } = inputs;
       const isRotated = password !== undefined && (old["backupPassword"] ?? password) !== password;
       // A single member does not get the join token.
       const ids = isRotated ? [joinToken, undefined].map((token) => getPublicPasswordId(password, token)) : undefined;
       return waitUntilReady(inputs, context, ids);
     },
-  };
+  });
 }
 
 function keepGrownSize({ unknowns }: Context, olds: Properties | undefined, news: Properties): Properties {

@@ -7,8 +7,9 @@ import { z } from "zod";
 import { instanceLabel } from "../../plan/kubernetes-names.ts";
 import { kubernetesPreflightInputs } from "../../resources/host/inputs/kubernetes.ts";
 import { Claims } from "../core/ownership.ts";
-import type { CheckFailure, Context, DiffResult, Handler, Properties } from "../core/handler.ts";
-import { checkInputs, pickPreviousInputs, createHandlerBase } from "../core/inputs.ts";
+import type { CheckFailure, Context, Handler, Properties } from "../core/handler.ts";
+import { checkInputs, pickPreviousInputs } from "../core/inputs.ts";
+import { createHandler } from "../core/create-handler.ts";
 import type { ConnectKubernetes, KubernetesClient } from "./connection.ts";
 import {
   discover,
@@ -35,13 +36,6 @@ const inputSchema = kubernetesPreflightInputs.extend({
 
 type Inputs = z.output<typeof inputSchema>;
 
-// Every check looks up the required objects again, and they do not affect the outputs, so they are not diffed.
-const { standard, byState, parseInputs, diffInputs } = createHandlerBase(
-  inputSchema,
-  ["namespace"],
-  ["connection", "namespace"],
-);
-
 /** The oldest supported Kubernetes version. */
 const minVersion = [1, 31] as const;
 
@@ -63,20 +57,18 @@ export function preflight(connect: ConnectKubernetes, imageWaitMs = 50_000): Han
     return { kubernetesVersion: version, operator, certManager };
   };
 
-  return {
-    ...standard,
-    byState: {
-      ...byState,
-      check: (_context, olds, news) => Promise.resolve(checkRecordedInputs(olds, news)),
-      completeInputs: (_context, olds) => Promise.resolve(pickPreviousInputs(olds, "clusterUid")),
-    },
+  return createHandler(inputSchema, {
+    replacing: ["namespace"],
     outputs: ["kubernetesVersion", "operator", "certManager"],
+    getId: ({ namespace }) => namespace,
+    // Every check looks up the required objects again, and they do not affect the outputs, so they are not diffed.
+    isCompared: (name) => name === "connection" || name === "namespace",
+    check: (_context, olds, news) => checkRecordedInputs(olds, news),
 
-    async check({ urn, log, signal }, olds, news) {
-      const failures = checkRecordedInputs(olds, news);
+    async checkLive({ urn, log, signal }, olds, news) {
       const parsed = inputSchema.safeParse(news);
       // Nothing can be checked while some inputs are unknown; the update checks again.
-      if (failures.length > 0 || !parsed.success) return failures;
+      if (!parsed.success) return [];
       const { connection, namespace, statefulSet } = parsed.data;
       if (statefulSet !== undefined) {
         const cluster = canonicalJson([connection, namespace, statefulSet]);
@@ -98,7 +90,9 @@ export function preflight(connect: ConnectKubernetes, imageWaitMs = 50_000): Han
       }
     },
 
-    async completeInputs(_context, olds, news) {
+    completeInputs: (_context, olds) => pickPreviousInputs(olds, "clusterUid"),
+
+    async completeInputsLive(_context, olds, news) {
       const parsed = inputSchema.safeParse(news);
       if (!parsed.success) return {};
       const kubernetes = await connect(parsed.data.connection);
@@ -107,26 +101,16 @@ export function preflight(connect: ConnectKubernetes, imageWaitMs = 50_000): Han
       return clusterUid === undefined ? {} : { clusterUid };
     },
 
-    async diff(_context, _id, old, news): Promise<DiffResult> {
-      const inputs = parseInputs(news);
-      const changes = diffInputs(old, inputs);
-      if (changes.length > 0) return { changes, notes: [] };
+    async diffLive(_context, { old, inputs, changes }) {
+      if (changes.length > 0) return {};
       const found = await observe(inputs);
       // A Kubernetes upgrade is not a diff.
       const differing = ["operator", "certManager"].filter((name) => old[name] !== found[name]);
-      return { changes: differing.map((path) => ({ path, kind: "update", input: false })), notes: [] };
+      return { changes: differing.map((path) => ({ path, kind: "update", input: false })) };
     },
 
-    async create(_context, news) {
-      const inputs = parseInputs(news);
-      return { id: inputs.namespace, state: { ...inputs, ...(await observe(inputs)) } };
-    },
-
-    async update(_context, _id, _old, news) {
-      const inputs = parseInputs(news);
-      return { ...inputs, ...(await observe(inputs)) };
-    },
-  };
+    update: async (_context, inputs) => ({ ...inputs, ...(await observe(inputs)) }),
+  });
 }
 
 function checkRecordedInputs(olds: Properties | undefined, news: Properties): CheckFailure[] {

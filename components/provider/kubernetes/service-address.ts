@@ -3,8 +3,8 @@ import { parseDuration } from "@quorumkit/schema";
 import { z } from "zod";
 import { kubernetesAddressInputs } from "../../resources/host/inputs/kubernetes.ts";
 import type { Context, Handler } from "../core/handler.ts";
-import { createHandlerBase } from "../core/inputs.ts";
 import { poll } from "../core/requests.ts";
+import { createHandler } from "../core/create-handler.ts";
 import type { ConnectKubernetes } from "./connection.ts";
 import { findCloud } from "./infrastructure.ts";
 import { corePath, readLatestWarning } from "./objects.ts";
@@ -12,12 +12,6 @@ import { refreshCommand } from "./refresh-command.ts";
 import { type KubernetesRequests, unlessForbidden } from "./requests.ts";
 
 type Inputs = z.output<typeof kubernetesAddressInputs>;
-
-const { standard, byState, parseInputs, diffInputs } = createHandlerBase(
-  kubernetesAddressInputs,
-  ["namespace", "service"],
-  ["namespace", "service"],
-);
 
 const routingDelay =
   "A new load balancer can take 5 minutes to route, and resolvers can take 15 minutes to find a new DNS name";
@@ -84,33 +78,25 @@ export function serviceAddress(connect: ConnectKubernetes): Handler {
     return { ...inputs, host };
   };
 
-  return {
-    ...standard,
-    byState,
+  return createHandler(kubernetesAddressInputs, {
+    replacing: ["namespace", "service"],
     outputs: ["host"],
+    getId: ({ namespace, service }) => `${namespace}/${service}`,
+    isCompared: (name) => name === "namespace" || name === "service",
 
-    async diff({ log, signal }, _id, old, news) {
-      const inputs = parseInputs(news);
-      const changes = diffInputs(old, inputs);
-      if (changes.length > 0) return { changes, notes: [] };
+    async diffLive({ log, signal }, { old, inputs, changes }) {
+      if (changes.length > 0) return {};
       const host = await readAddress(inputs, signal);
-      if (host !== old["host"]) return { changes: [{ path: "host", kind: "update", input: false }], notes: [] };
+      if (host !== old["host"]) return { drift: "host" };
       if (host === "" && (await findCloud(await connect(inputs.connection))) !== undefined) {
         await log(
           "warning",
           `Service ${inputs.service} still has no external address. Fix: check the load balancer controller, or set load_balancer.service_type to ClusterIP`,
         );
       }
-      return { changes, notes: [] };
+      return {};
     },
 
-    async create(context, news) {
-      const inputs = parseInputs(news);
-      return { id: `${inputs.namespace}/${inputs.service}`, state: await waitForAddress(inputs, context, false) };
-    },
-
-    update(context, _id, old, news) {
-      return waitForAddress(parseInputs(news), context, old["host"] === "");
-    },
-  };
+    update: (context, inputs, old) => waitForAddress(inputs, context, old["host"] === ""),
+  });
 }

@@ -1,7 +1,7 @@
 import assert from "node:assert/strict";
 import { mkdtemp, readFile, readdir, rm, stat } from "node:fs/promises";
 import { tmpdir } from "node:os";
-import { join } from "node:path";
+import { dirname, join } from "node:path";
 import { after, before, test } from "node:test";
 import { filesInput } from "../../resources/host/inputs/nodes.ts";
 import { compareFiles, writeFiles } from "./config-file.ts";
@@ -18,20 +18,23 @@ after(() => rm(directory, { recursive: true }));
 
 test("finds differing files, writes them with owner-only access, and removes them", async () => {
   const first = { "join-token": "a", "node.key": "k" };
-  assert.deepEqual(await compareFiles(configFile, first, []), { "join-token": undefined, "node.key": undefined });
+  assert.deepEqual(await compareFiles(dirname(configFile), first, []), {
+    "join-token": undefined,
+    "node.key": undefined,
+  });
   await writeFiles(configFile, Object.keys(first), first);
-  assert.deepEqual(await compareFiles(configFile, first, []), {});
+  assert.deepEqual(await compareFiles(dirname(configFile), first, []), {});
   assert.equal((await stat(join(directory, "node.key"))).mode & 0o777, 0o600);
 
   const second = { "join-token": "b" };
-  const found = await compareFiles(configFile, second, Object.keys(first));
+  const found = await compareFiles(dirname(configFile), second, Object.keys(first));
   assert.deepEqual(found, { "join-token": "a", "node.key": "k" });
   await writeFiles(configFile, Object.keys(found), second);
   assert.deepEqual(await readdir(directory), ["join-token"]);
   assert.equal(await readFile(join(directory, "join-token"), "utf8"), "b");
 
   await writeFiles(configFile, Object.keys(found), found);
-  assert.deepEqual(await compareFiles(configFile, first, []), {});
+  assert.deepEqual(await compareFiles(dirname(configFile), first, []), {});
   await writeFiles(configFile, Object.keys(first), {});
   assert.deepEqual(await readdir(directory), []);
 });

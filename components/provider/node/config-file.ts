@@ -32,13 +32,13 @@ export function getRecordedFileNames({ files }: Properties): string[] {
 
 /** Returns the current contents of the files that differ, by name; undefined for a missing file. */
 export async function compareFiles(
-  configFile: string,
+  directory: string,
   desired: Readonly<Record<string, string>>,
   before: readonly string[],
 ): Promise<Record<string, string | undefined>> {
   const found: Record<string, string | undefined> = {};
   for (const name of new Set([...Object.keys(desired), ...before])) {
-    const text = await readIfExists(join(dirname(configFile), name));
+    const text = await readIfExists(join(directory, name));
     if (text !== desired[name]) found[name] = text;
   }
   return found;
@@ -49,11 +49,10 @@ export async function writeFiles(
   configFile: string,
   names: readonly string[],
   contents: Readonly<Record<string, string | undefined>>,
-  write = (name: string, text: string) => writeFileAtomically(join(dirname(configFile), name), text),
 ): Promise<void> {
   for (const name of names) {
     const text = contents[name];
     if (text === undefined) await rm(join(dirname(configFile), name), { force: true });
-    else await write(name, text);
+    else await writeFileAtomically(join(dirname(configFile), name), text);
   }
 }

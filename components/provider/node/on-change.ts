@@ -2,6 +2,7 @@
 import { type Change, listChanges, nodeConfigSchema, strongestApply } from "@quorumkit/schema";
 import { listDataDeletions } from "@quorumkit/schema/internal/data-deletions.ts";
 import type { Context, Handler, Properties, PropertyChange } from "../core/handler.ts";
+import type { Diff, DiffRequest } from "../core/create-handler.ts";
 import { describeChangeEffect } from "./reconcile-plan.ts";
 import { getComparableConfig, hasConfig, getRecordedConfig } from "./inputs.ts";
 
@@ -42,29 +43,16 @@ export async function completeOnChange(
 export const completeNodeInputs: NonNullable<Handler["completeInputs"]> = (context, olds, news) =>
   completeOnChange(context, olds, news, (change, hot) => describeChangeEffect(change, hot ? "reload" : "restart"));
 
-/**
- * Like `withOnChange`, for a node that its own resource starts, which a new runtime restarts. `getRuntimeOutputs` returns
- * the outputs that identify the runtime.
- */
-export function withRuntimeDiff(
-  diff: Handler["diff"],
-  getRuntimeOutputs: (news: Properties) => Promise<Properties>,
-): Handler["diff"] {
-  const compare = withOnChange(diff);
-  return async (context, id, old, news) => {
-    const { changes, notes } = await compare(context, id, old, news);
-    const differing = Object.entries(await getRuntimeOutputs(news)).filter(([name, value]) => old[name] !== value);
-    const runtimeChanges = differing.map(([path]): PropertyChange => ({ path, kind: "update", input: false }));
-    return { changes: [...changes, ...runtimeChanges], notes };
-  };
+/** The state-only diff of a node that its own resource starts, and restarts if the outputs that identify its runtime change. */
+export function diffWithRuntime(request: DiffRequest<unknown>, runtimeOutputs: Properties): Diff {
+  const differing = Object.keys(runtimeOutputs).filter((name) => request.old[name] !== runtimeOutputs[name]);
+  const runtimeChanges = differing.map((path): PropertyChange => ({ path, kind: "update", input: false }));
+  return { changes: [...listChangesWithEffects(request), ...runtimeChanges] };
 }
 
-/** Wraps a diff so that it includes the `onChange` entries. */
-export function withOnChange(diff: Handler["diff"]): Handler["diff"] {
-  return async (context, id, old, news) => {
-    const { changes, notes } = await diff(context, id, old, news);
-    return { changes: [...changes, ...listOnChange(news)], notes };
-  };
+/** Returns the changed inputs and the `onChange` entries. */
+export function listChangesWithEffects({ changes, news }: DiffRequest<unknown>): PropertyChange[] {
+  return [...changes, ...listOnChange(news)];
 }
 
 export function listOnChange(news: Properties): PropertyChange[] {

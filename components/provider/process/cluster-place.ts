@@ -9,10 +9,11 @@ import { z } from "zod";
 import { formatNodeId } from "../../plan/plan.ts";
 import { clusterPlaceInputs } from "../../resources/host/inputs/cluster.ts";
 import { rejectClusterRename } from "../cluster/cluster-rename.ts";
-import type { CheckFailure, Handler, Properties } from "../core/handler.ts";
+import type { CheckFailure, Handler } from "../core/handler.ts";
 import { Claims } from "../core/ownership.ts";
 import { readIfExists, writeFileAtomically } from "../core/files.ts";
-import { checkInputs, pickPreviousInputs, createHandlerBase } from "../core/inputs.ts";
+import { pickPreviousInputs, readInputs } from "../core/inputs.ts";
+import { createHandler } from "../core/create-handler.ts";
 
 /** Records which cluster owns a directory. It remains if the cluster is destroyed but its data is kept. */
 export const placementFile = "place.json";
@@ -124,37 +125,23 @@ async function listDirectories(directory: string): Promise<string[]> {
     .map(({ name }) => join(directory, name));
 }
 
-const { standard, byState, parseInputs, diffInputs } = createHandlerBase(clusterPlaceInputs, []);
-
 /** Creates the handler for one provider run. */
 export function clusterPlace(claims = new Claims()): Handler {
-  const writePlacement = async (news: Properties): Promise<Properties> => {
-    const inputs = parseInputs(news);
-    await mkdir(inputs.directory, { recursive: true });
-    const { cluster, stack, origin } = inputs;
-    const record: PlacementRecord = { cluster, stack, origin };
-    await writeFileAtomically(join(inputs.directory, placementFile), `${JSON.stringify(record)}\n`);
-    return inputs;
-  };
+  return createHandler(clusterPlaceInputs, {
+    getId: ({ directory }) => directory,
 
-  return {
-    ...standard,
-    byState: {
-      ...byState,
-      completeInputs: (_context, olds) => Promise.resolve(pickPreviousInputs(olds, "directory", "origin")),
-    },
-
-    async check(_context, olds, news): Promise<CheckFailure[]> {
-      const failures = checkInputs(clusterPlaceInputs, news);
+    async checkLive(_context, olds, news) {
       const directory = olds?.["directory"];
-      if (failures.length > 0 || typeof directory !== "string") return failures;
+      if (typeof directory !== "string") return [];
       // Rejects a rename before members get certificates for the new name. A single node reports its own, more detailed
       // errors. A rename that an update recorded but did not apply to the nodes can be reverted.
       const renamed = (await hasNode(directory, String(olds?.["cluster"]), [])) ? rejectClusterRename(olds, news) : [];
       return renamed.length > 0 ? renamed : checkAccess(directory);
     },
 
-    async completeInputs({ urn }, olds, news) {
+    completeInputs: (_context, olds) => pickPreviousInputs(olds, "directory", "origin"),
+
+    async completeInputsLive({ urn }, olds, news) {
       const parsed = clusterPlaceInputs.safeParse(news);
       // Local names and directories are never unknown.
       if (!parsed.success) return {};
@@ -165,29 +152,29 @@ export function clusterPlace(claims = new Claims()): Handler {
       return { directory: place.directory, origin: place.origin };
     },
 
-    diff(_context, _id, old, news) {
-      const changes = diffInputs(old, parseInputs(news));
-      const notes = changes.some(({ path }) => path === "stack")
-        ? ["the cluster's files and containers are not moved"]
-        : [];
-      return Promise.resolve({ changes, notes });
-    },
+    diffLive: (_context, { changes }) =>
+      changes.some(({ path }) => path === "stack")
+        ? { notes: ["the cluster's files and containers are not moved"] }
+        : {},
 
-    async create(_context, news) {
-      const state = await writePlacement(news);
-      return { id: String(state["directory"]), state };
+    async update(_context, inputs) {
+      const { directory, ...record } = inputs;
+      await mkdir(directory, { recursive: true });
+      await writeFileAtomically(
+        join(directory, placementFile),
+        `${JSON.stringify(record satisfies PlacementRecord)}\n`,
+      );
+      return inputs;
     },
-
-    update: (_context, _id, _old, news) => writePlacement(news),
 
     async delete(_context, _id, old) {
-      const { directory } = parseInputs(old);
+      const { directory } = readInputs(clusterPlaceInputs, old);
       const entries = (await readdir(directory).catch(ignoreMissing)) ?? [];
       // If data remains, keep the record so that the directory is found again by cluster name.
       if (entries.some((name) => name !== placementFile)) return;
       await rm(directory, { recursive: true, force: true });
     },
-  };
+  });
 }
 
 /**

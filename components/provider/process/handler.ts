@@ -6,16 +6,17 @@ import { configChecksum, parseDuration, type NodeConfig } from "@quorumkit/schem
 import { apiAddress } from "../../plan/endpoints.ts";
 import { nodeProcessInputs } from "../../resources/host/inputs/nodes.ts";
 import { waitForOwnRotations } from "../backup/password-rotation.ts";
-import type { Context, DiffResult, ReadResult, Handler, PreviewHandler, Properties } from "../core/handler.ts";
+import type { Context, ReadResult, Handler, Properties } from "../core/handler.ts";
 import { claimDirectory, ownerFile, ownsDirectory, readOwner, releaseDirectory } from "../core/ownership.ts";
 import { readIfExists, writeFileAtomically } from "../core/files.ts";
-import { createHandlerBase } from "../core/inputs.ts";
+import { readInputs } from "../core/inputs.ts";
 import { findPortProblems } from "../core/ports.ts";
 import { checkNode, getComparableConfig, getNodeConfig, getRecordedConfig } from "../node/inputs.ts";
 import { toConfigParts, getRecordedFileNames, writeFiles } from "../node/config-file.ts";
 import { planReconcile, describeReconcilePlan, getOutdatedOutput } from "../node/reconcile-plan.ts";
-import { completeNodeInputs, listOnChange, withRuntimeDiff } from "../node/on-change.ts";
+import { completeNodeInputs, diffWithRuntime, listChangesWithEffects } from "../node/on-change.ts";
 import { fetchReadiness } from "../node/ready.ts";
+import { createHandler } from "../core/create-handler.ts";
 import { applySteps } from "./apply.ts";
 import {
   claimNode,
@@ -33,61 +34,49 @@ import { portsToCheck, stopNode } from "./start.ts";
 /** How long to wait for a node's response, in milliseconds. Shorter in previews. */
 const probeTimeouts = { preview: 2_000, update: 10_000 };
 
-const { standard, byState, parseInputs, diffInputs } = createHandlerBase(nodeProcessInputs, ["configFile"]);
-
 /** Creates the handler for one provider run. */
 export function nodeProcess(): Handler {
   const wanted: NodeClaims = new Map();
-  const check: PreviewHandler["check"] = ({ urn }, olds, news) => {
-    const failures = checkNode({ shape: nodeProcessInputs, identity: "configFile" }, olds, news);
-    return Promise.resolve(failures.length > 0 ? failures : claimNode(wanted, urn, olds, news));
-  };
-  return {
-    ...standard,
-    byState: { check, completeInputs: completeNodeInputs, diff: withRuntimeDiff(byState.diff, getRuntimeVersion) },
+  return createHandler(nodeProcessInputs, {
+    replacing: ["configFile"],
     secrets: ["secretConfig", "files"],
     outputs: nodeProcessOutputs,
+    getId: ({ configFile }) => configFile,
 
-    async check(context, olds, news) {
-      const problems = await check(context, olds, news);
-      if (problems.length > 0 || olds !== undefined) return problems;
-      const conflicts = await rejectNodeRunningElsewhere(news, wanted.get(context.urn)?.before);
+    check({ urn }, olds, news) {
+      const failures = checkNode({ shape: nodeProcessInputs, identity: "configFile" }, olds, news);
+      return failures.length > 0 ? failures : claimNode(wanted, urn, olds, news);
+    },
+
+    async checkLive({ urn }, olds, news) {
+      if (olds !== undefined) return [];
+      const conflicts = await rejectNodeRunningElsewhere(news, wanted.get(urn)?.before);
       return conflicts.length > 0 ? conflicts : rejectDifferentData(news);
     },
 
     completeInputs: completeNodeInputs,
 
-    async diff(_context, id, old, news): Promise<DiffResult> {
-      const inputs = parseInputs(news);
-      const changes = diffInputs(old, inputs);
+    diff: (_context, request) =>
+      diffWithRuntime(request, { runtimeVersion: locateRuntime(request.inputs.runtime).version }),
+
+    async diffLive(_context, request) {
+      const { id, old, inputs } = request;
       if (inputs.configFile !== id) {
-        return {
-          changes,
-          notes: [`the config file moves from ${id} to ${inputs.configFile}, which replaces the node`],
-        };
+        return { notes: [`the config file moves from ${id} to ${inputs.configFile}, which replaces the node`] };
       }
-      changes.push(...listOnChange(news));
+      const changes = listChangesWithEffects(request);
       const observed = await observe(inputs, old, probeTimeouts.preview);
       const decision = planReconcile(getRecordedConfig(old), observed, getNodeConfig(inputs));
       const notes = describeReconcilePlan(decision, observed);
-      const drift = decision.steps.length > 0 ? undefined : await findDrift(id, old, observed);
+      if (decision.steps.length > 0) return { changes, notes, drift: getOutdatedOutput(decision) };
+      const drift = await findDrift(id, old, observed);
       if (drift !== undefined) notes.push(drift.note);
-      if (changes.length === 0 && (decision.steps.length > 0 || drift !== undefined)) {
-        changes.push({ path: drift?.path ?? getOutdatedOutput(decision), kind: "update", input: false });
-      }
-      return { changes, notes };
+      return { changes, notes, drift: drift?.path };
     },
 
     predictOutputs(old, news) {
-      const inputs = parseInputs(news);
-      const {
-        nodeId,
-        address,
-        dataDirectory,
-        configChecksum: checksum,
-        logFile,
-      } = deriveOutputs(inputs, getNodeConfig(inputs));
-      return { nodeId, address, dataDirectory, configChecksum: checksum, logFile, owner: old["owner"] };
+      const inputs = readInputs(nodeProcessInputs, news);
+      return { ...deriveOutputs(inputs, getNodeConfig(inputs)), owner: old["owner"] };
     },
 
     async findBlockers(news) {
@@ -96,15 +85,13 @@ export function nodeProcess(): Handler {
       return config === undefined ? [] : findPortProblems(portsToCheck(config));
     },
 
-    async create(context, news) {
-      const { urn } = context;
-      const inputs = parseInputs(news);
+    async create(context, inputs) {
       const directory = dirname(inputs.configFile);
       const before = await readIfExists(join(directory, ownerFile));
       await archiveRemovalRecord(getNodeConfig(inputs).storage.dataDir);
-      const owner = await claimDirectory(directory, urn);
+      const owner = await claimDirectory(directory, context.urn);
       try {
-        return { id: inputs.configFile, state: { ...(await reconcile(context, inputs, {})), owner } };
+        return { ...(await reconcile(context, inputs, {})), owner };
       } catch (error) {
         // The previous owner keeps the node.
         if (before === undefined) await releaseDirectory(directory);
@@ -115,14 +102,13 @@ export function nodeProcess(): Handler {
 
     read,
 
-    async update(context, id, old, news) {
-      const { urn } = context;
-      const inputs = parseInputs(news);
+    async update(context, inputs, old) {
+      const directory = dirname(inputs.configFile);
       const state = await reconcile(context, inputs, old);
       const address = apiAddress(getNodeConfig(inputs));
       await waitForOwnRotations(context, () => fetchReadiness(address, probeTimeouts.update), inputs.startTimeout);
-      const owned = old["owner"] !== undefined && (await ownsDirectory(dirname(id), old["owner"]));
-      return { ...state, owner: owned ? old["owner"] : await claimDirectory(dirname(id), urn) };
+      const owned = old["owner"] !== undefined && (await ownsDirectory(directory, old["owner"]));
+      return { ...state, owner: owned ? old["owner"] : await claimDirectory(directory, context.urn) };
     },
 
     async delete({ log, urn }, id, old) {
@@ -134,7 +120,7 @@ export function nodeProcess(): Handler {
         );
         return;
       }
-      const inputs = parseInputs(old);
+      const inputs = readInputs(nodeProcessInputs, old);
       const { processes } = await observeProcess({ configFile: id, patience: 0 });
       for (const identity of processes) await stopNode(identity, parseDuration(inputs.stopTimeout));
       if (!inputs.keepData) await removeData(getComparableConfig(inputs).storage.dataDir, id);
@@ -144,11 +130,7 @@ export function nodeProcess(): Handler {
       await writeFiles(id, getRecordedFileNames(old), {});
       await releaseDirectory(dirname(id));
     },
-  };
-}
-
-function getRuntimeVersion(news: Properties) {
-  return Promise.resolve({ runtimeVersion: locateRuntime(parseInputs(news).runtime).version });
+  });
 }
 
 /** Detects that the node runs as desired but its pid or owner differs from the state. */
@@ -176,7 +158,7 @@ async function read({ log }: Context, id: string, old: Properties): Promise<Read
       `${id} does not contain a valid config; the recorded config is kept until the next update rewrites the file`,
     );
   }
-  const inputs = parseInputs({ ...old, configFile: id, ...toConfigParts(config) });
+  const inputs = readInputs(nodeProcessInputs, { ...old, configFile: id, ...toConfigParts(config) });
   const version = old["runtimeVersion"];
   const state = toState(
     inputs,

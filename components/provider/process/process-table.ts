@@ -182,7 +182,7 @@ export async function observeProcess({
   const fileText = await readIfExists(configFile);
   const filed = parseConfig(fileText);
   const full = processes.length === 0 ? undefined : await fetchReadinessFromAny([recorded, filed], patience);
-  const found = await compareFiles(configFile, files.wanted, files.before);
+  const found = await compareFiles(dirname(configFile), files.wanted, files.before);
   return {
     changedFiles: Object.keys(found),
     filesFound: found,

@@ -4,8 +4,9 @@ import { canonicalJson, parseDuration } from "@quorumkit/schema";
 import { z } from "zod";
 import { clusterCertificatesInputs } from "../../resources/host/inputs/keys.ts";
 import { unknownValue } from "../core/values.ts";
-import type { DiffResult, Handler, Properties, PropertyChange } from "../core/handler.ts";
-import { createHandlerBase, readInputs } from "../core/inputs.ts";
+import type { Handler, Properties, PropertyChange } from "../core/handler.ts";
+import { readInputs } from "../core/inputs.ts";
+import { createHandler } from "../core/create-handler.ts";
 import { isNextGeneration } from "./random-token.ts";
 import type { KeyedCertificate } from "./ca.ts";
 
@@ -18,8 +19,6 @@ const caRenewalWindow = 30 * day;
 const caValidity = 3_650 * day;
 
 type Inputs = z.output<typeof clusterCertificatesInputs>;
-
-const { standard, parseInputs, diffInputs } = createHandlerBase(clusterCertificatesInputs, ["clusterName"]);
 
 const keyedCertificateSchema = z.object({ certificate: z.string(), key: z.string() });
 
@@ -43,32 +42,32 @@ interface IssuancePlan {
 
 /** `now` returns milliseconds since the epoch. */
 export function clusterCertificates(now: () => number): Handler {
-  return {
-    ...standard,
+  return createHandler(clusterCertificatesInputs, {
+    replacing: ["clusterName"],
     secrets: ["caKey", "certificates", "authorityKey"],
     outputs: Object.keys(outputSchema.shape),
+    getId: () => randomUUID(),
 
-    diff(_context, _id, old, news): Promise<DiffResult> {
-      const inputs = parseInputs(news);
-      const changes = diffInputs(old, inputs);
+    diff(_context, { old, inputs, changes }) {
       if (changes.some(({ kind }) => kind === "replace")) {
-        return Promise.resolve({ changes, notes: ["creates a new CA: every node needs a new certificate"] });
+        return { changes, notes: ["creates a new CA: every node needs a new certificate"] };
       }
       if (needsNewCa(old, inputs)) {
         const note =
           "rotates the CA: the nodes keep serving while they switch to the new CA, and then stop trusting the old one";
-        return Promise.resolve({ changes, notes: [note] });
+        return { changes, notes: [note] };
       }
       const outputs = readOutputs(old);
       const plan = planIssuance(outputs, inputs, now());
       if (changes.length === 0) changes.push(...listRenewalChanges(plan));
-      return Promise.resolve({ changes, notes: describePlan(plan, outputs) });
+      return { changes, notes: describePlan(plan, outputs) };
     },
 
     predictOutputs(old, news) {
-      if (needsNewCa(old, parseInputs(news))) return {};
+      const inputs = readInputs(clusterCertificatesInputs, news);
+      if (needsNewCa(old, inputs)) return {};
       const outputs = readOutputs(old);
-      const { renewAuthority, issue, drop } = planIssuance(outputs, parseInputs(news), now());
+      const { renewAuthority, issue, drop } = planIssuance(outputs, inputs, now());
       const unknownEntries = Object.fromEntries(issue.map(({ node }) => [node.id, unknownValue]));
       return {
         ...(renewAuthority ? {} : { caCertificate: outputs.caCertificate }),
@@ -78,19 +77,15 @@ export function clusterCertificates(now: () => number): Handler {
       };
     },
 
-    async create(_context, news) {
-      const inputs = parseInputs(news);
-      return { id: randomUUID(), state: { ...inputs, ...(await createCaAndCertificates(inputs, now())) } };
-    },
+    create: async (_context, inputs) => ({ ...inputs, ...(await createCaAndCertificates(inputs, now())) }),
 
-    async update(_context, _id, old, news) {
-      const inputs = parseInputs(news);
+    async update(_context, inputs, old) {
       const next = needsNewCa(old, inputs)
         ? createCaAndCertificates(inputs, now())
         : reconcileCertificates(readOutputs(old), inputs, now());
       return { ...inputs, ...(await next) };
     },
-  };
+  });
 }
 
 function needsNewCa(old: Properties, inputs: Inputs): boolean {

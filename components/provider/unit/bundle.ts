@@ -7,14 +7,13 @@ import { tmpdir } from "node:os";
 import { dirname, join, relative, sep } from "node:path";
 import type { Runtime } from "../process/programs.ts";
 
-/** A directory that is ready to be copied to a host. */
-export interface Bundle {
+/** A directory that is ready to be copied to a host. Disposing of it removes the directory. */
+export interface Bundle extends AsyncDisposable {
   directory: string;
   /** Entry file, relative to the directory. */
   entry: string;
   /** SHA-256 of paths and contents, so that equal bundles get the same name on the host. */
   checksum: string;
-  remove: () => Promise<void>;
 }
 
 interface PackageManifest {
@@ -39,7 +38,7 @@ export async function createBundle(runtime: Runtime): Promise<Bundle> {
     await mkdir(join(directory, "packages"));
     await copyTree(root, directory, new Map(), true);
     const entry = join("packages", "node-runtime", relative(root, realpathSync(runtime.entry)));
-    return { directory, entry, checksum: await checksumTree(directory), remove };
+    return { directory, entry, checksum: await checksumTree(directory), [Symbol.asyncDispose]: remove };
   } catch (error) {
     await remove();
     throw error;

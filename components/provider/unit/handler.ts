@@ -2,10 +2,11 @@
 import { basename } from "node:path";
 import { checksumOf, configChecksum, mapAt, parseDuration, type NodeConfig, shellQuote } from "@quorumkit/schema";
 import { nodeUnitInputs } from "../../resources/host/inputs/nodes.ts";
+import { unitName } from "../../plan/systemd-unit.ts";
 import { waitForOwnRotations } from "../backup/password-rotation.ts";
 import { Claims, isOwnedBy, createOwnerRecord, parseOwner } from "../core/ownership.ts";
-import type { CheckFailure, Context, DiffResult, Handler, PreviewHandler, Properties } from "../core/handler.ts";
-import { createHandlerBase, readInputs } from "../core/inputs.ts";
+import type { CheckFailure, Context, Handler, Properties } from "../core/handler.ts";
+import { readInputs } from "../core/inputs.ts";
 import { poll } from "../core/requests.ts";
 import {
   checkNode,
@@ -16,10 +17,11 @@ import {
   rejectUnsafeAdoption,
 } from "../node/inputs.ts";
 import { formatConfigFile, parseConfig, toConfigParts } from "../node/config-file.ts";
-import { completeNodeInputs, listOnChange, withRuntimeDiff } from "../node/on-change.ts";
+import { completeNodeInputs, diffWithRuntime, listChangesWithEffects } from "../node/on-change.ts";
 import { planReconcile, describeReconcilePlan, type ObservedNode, getOutdatedOutput } from "../node/reconcile-plan.ts";
 import { type ReadyResponse, followStartup, reloadAndWait } from "../node/ready.ts";
 import { locateRuntime } from "../process/programs.ts";
+import { createHandler } from "../core/create-handler.ts";
 import { createBundle, type Bundle } from "./bundle.ts";
 import {
   nodeUnitOutputs,
@@ -42,54 +44,48 @@ import {
 } from "./remote-node.ts";
 import { runRemoteOrThrow } from "./ssh.ts";
 
-const { standard, byState, parseInputs, diffInputs } = createHandlerBase(nodeUnitInputs, ["host"]);
-
 /** Creates the handler for one provider run. */
 export function nodeUnit(): Handler {
   const claims = new Claims();
-  const check: PreviewHandler["check"] = ({ urn }, olds, news) => {
-    const failures = checkNode({ shape: nodeUnitInputs, identity: "host" }, olds, news);
-    if (failures.length > 0) return Promise.resolve(failures);
-    return Promise.resolve([...rejectDuplicateNode(claims, urn, news), ...rejectHostChange(urn, olds, news)]);
-  };
-  return {
-    ...standard,
-    byState: { check, completeInputs: completeNodeInputs, diff: withRuntimeDiff(byState.diff, getRuntimeOutputs) },
+  return createHandler(nodeUnitInputs, {
+    replacing: ["host"],
     secrets: ["secretConfig", "files"],
     outputs: nodeUnitOutputs,
-    check,
+    getId: (inputs) => `${inputs.host}/${unitName(getNodeConfig(inputs).node.id)}`,
+
+    check({ urn }, olds, news) {
+      const failures = checkNode({ shape: nodeUnitInputs, identity: "host" }, olds, news);
+      if (failures.length > 0) return failures;
+      return [...rejectDuplicateNode(claims, urn, news), ...rejectHostChange(urn, olds, news)];
+    },
+
     completeInputs: completeNodeInputs,
 
-    async diff(_context, _id, old, news): Promise<DiffResult> {
-      const inputs = parseInputs(news);
-      const changes = diffInputs(old, inputs);
-      if (changes.some(({ kind }) => kind === "replace")) return { changes, notes: [] };
-      changes.push(...listOnChange(news));
-      const bundle = await createBundle(locateRuntime(inputs.runtime));
-      try {
-        const { decision, observed, remote } = await observeAndPlan(inputs, old, bundle);
-        const notes = describeReconcilePlan(decision, observed);
-        const owned = isOwnedBy(remote.ownerText, old["owner"]);
-        if (!owned) notes.push(`the node was adopted by ${getOwnerUrn(remote)}: this resource will adopt it again`);
-        if (changes.length === 0 && (decision.steps.length > 0 || !owned)) {
-          changes.push({ path: owned ? getOutdatedOutput(decision) : "owner", kind: "update", input: false });
-        }
-        return { changes, notes };
-      } finally {
-        await bundle.remove();
+    async diff(_context, request) {
+      await using bundle = await createBundle(locateRuntime(request.inputs.runtime));
+      return diffWithRuntime(request, { runtimeChecksum: bundle.checksum });
+    },
+
+    async diffLive(_context, request) {
+      const { inputs, old } = request;
+      if (request.changes.some(({ kind }) => kind === "replace")) return {};
+      const changes = listChangesWithEffects(request);
+      await using bundle = await createBundle(locateRuntime(inputs.runtime));
+      const { decision, observed, remote } = await observeAndPlan(inputs, old, bundle);
+      const notes = describeReconcilePlan(decision, observed);
+      if (!isOwnedBy(remote.ownerText, old["owner"])) {
+        notes.push(`the node was adopted by ${getOwnerUrn(remote)}: this resource will adopt it again`);
+        return { changes, notes, drift: "owner" };
       }
+      return { changes, notes, drift: decision.steps.length > 0 ? getOutdatedOutput(decision) : undefined };
     },
 
     predictOutputs(_old, news) {
-      const config = getNodeConfig(parseInputs(news));
+      const config = getNodeConfig(readInputs(nodeUnitInputs, news));
       return { nodeId: config.node.id, configChecksum: configChecksum(config) };
     },
 
-    async create(context, news) {
-      const inputs = parseInputs(news);
-      const state = await reconcileUnit(context, inputs, {});
-      return { id: `${inputs.host}/${String(state["unit"])}`, state };
-    },
+    create: (context, inputs) => reconcileUnit(context, inputs, {}),
 
     async read(_context, id, old) {
       const recorded = getRecordedConfig(old);
@@ -102,7 +98,7 @@ export function nodeUnit(): Handler {
       const remote = await inspectUnit(getSshTarget(base), places);
       const config = parseConfig(remote.configText) ?? recorded;
       if (remote.unitText === undefined || config === undefined) return undefined;
-      const inputs = parseInputs({ ...base, ...toConfigParts(config) });
+      const inputs = readInputs(nodeUnitInputs, { ...base, ...toConfigParts(config) });
       const state = toState(inputs, config, places, toText(old["runtimeChecksum"]), remote.unitText);
       // An import shares the unit with its current owner, as the import of a process does.
       const found = remote.ownerText === undefined ? undefined : parseOwner(remote.ownerText);
@@ -110,8 +106,7 @@ export function nodeUnit(): Handler {
       return { inputs, state: { ...state, owner, status: remote.active ? "running" : "stopped" } };
     },
 
-    async update(context, _id, old, news) {
-      const inputs = parseInputs(news);
+    async update(context, inputs, old) {
       const state = await reconcileUnit(context, inputs, old);
       const config = getNodeConfig(inputs);
       const places = getUnitPaths(inputs, config.node.id, toText(state["runtimeChecksum"]));
@@ -121,7 +116,7 @@ export function nodeUnit(): Handler {
     },
 
     async delete({ log }, _id, old) {
-      const inputs = parseInputs(old);
+      const inputs = readInputs(nodeUnitInputs, old);
       const config = getComparableConfig(inputs);
       const places = getUnitPaths(inputs, config.node.id, toText(old["runtimeChecksum"]));
       const remote = await inspectUnit(getSshTarget(inputs), places);
@@ -131,13 +126,7 @@ export function nodeUnit(): Handler {
       }
       await removeUnit(inputs, places, getSshTarget(inputs), inputs.keepData ? undefined : config.storage.dataDir);
     },
-  };
-}
-
-async function getRuntimeOutputs(news: Properties) {
-  const { checksum, remove } = await createBundle(locateRuntime(parseInputs(news).runtime));
-  await remove();
-  return { runtimeChecksum: checksum };
+  });
 }
 
 function getOwnerUrn({ ownerText }: RemoteState): string {
@@ -193,68 +182,64 @@ async function reconcileUnit(
   inputs: NodeUnitInputs,
   old: Properties,
 ): Promise<Properties> {
-  const bundle = await createBundle(locateRuntime(inputs.runtime));
-  try {
-    const wanted = getNodeConfig(inputs);
-    const target = getSshTarget(inputs);
-    const { decision, places, remote, wantedUnit, answer } = await observeAndPlan(inputs, old, bundle);
-    const failures = remote.active && !hasConfig(old) ? rejectUnsafeAdoption(remote.configText, wanted) : [];
-    if (failures.length > 0) throw new Error(failures.map(({ reason }) => reason).join("\n"));
-    await installNode(inputs, target, places, wanted, bundle);
-    const write = (content: string) =>
-      writeRemoteFile(target, places.configFile, content, "0600", `${inputs.serviceUser}:${inputs.serviceUser}`);
-    for (const path of listSiblingFilePaths(inputs, places)) {
-      const content = inputs.files?.[basename(path)] ?? "";
-      await writeRemoteFile(target, path, content, "0400", `${inputs.serviceUser}:${inputs.serviceUser}`);
-    }
-    if (decision.steps.includes("write-config")) {
-      await write(formatConfigFile(wanted));
-    }
-    try {
-      if (decision.steps.includes("reload")) {
-        const rejection = await reloadAndWait({
-          sendReload: () =>
-            runRemoteOrThrow(target, `reloading ${places.unit}`, `systemctl reload ${shellQuote(places.unit)}`),
-          probe: () => fetchUnitReadiness(target, places, wanted),
-          before: answer,
-          wanted,
-          signal,
-        });
-        if (rejection !== undefined) throw new Error(rejection);
-      } else if (decision.steps.some((step) => step === "start" || step === "restart")) {
-        await writeRemoteFile(target, places.unitFile, wantedUnit, "0644", "root:root");
-        await startUnit(inputs, places, wanted, { log, signal });
-      }
-    } catch (error) {
-      if (signal.aborted && remote.active) {
-        const reason = `cancelled while node ${wanted.node.id} on ${inputs.host} was applying its new config`;
-        throw new Error(`${reason}: the node continues, and the next pulumi up waits for it`, { cause: error });
-      }
-      if (remote.configText !== undefined && remote.unitText !== undefined) {
-        await write(remote.configText);
-        await writeRemoteFile(target, places.unitFile, remote.unitText, "0644", "root:root");
-        await runRemoteOrThrow(
-          target,
-          `restoring ${places.unit}`,
-          `systemctl daemon-reload\nsystemctl restart ${shellQuote(places.unit)}`,
-        );
-        throw new Error(`${(error as Error).message}\nThe previous config and unit were restored and started.`, {
-          cause: error,
-        });
-      }
-      await removeUnit(inputs, places, target, undefined);
-      throw error;
-    }
-    const state = toState(inputs, wanted, places, bundle.checksum, wantedUnit);
-    const owner = toText(old["owner"]);
-    if (owner !== "" && isOwnedBy(remote.ownerText, owner)) return { ...state, owner };
-    // Claim last, so that the previous owner keeps the node if anything fails.
-    const claim = createOwnerRecord(urn);
-    await writeRemoteFile(target, places.ownerFile, claim.text, "0600", "root:root");
-    return { ...state, owner: claim.token };
-  } finally {
-    await bundle.remove();
+  await using bundle = await createBundle(locateRuntime(inputs.runtime));
+  const wanted = getNodeConfig(inputs);
+  const target = getSshTarget(inputs);
+  const { decision, places, remote, wantedUnit, answer } = await observeAndPlan(inputs, old, bundle);
+  const failures = remote.active && !hasConfig(old) ? rejectUnsafeAdoption(remote.configText, wanted) : [];
+  if (failures.length > 0) throw new Error(failures.map(({ reason }) => reason).join("\n"));
+  await installNode(inputs, target, places, wanted, bundle);
+  const write = (content: string) =>
+    writeRemoteFile(target, places.configFile, content, "0600", `${inputs.serviceUser}:${inputs.serviceUser}`);
+  for (const path of listSiblingFilePaths(inputs, places)) {
+    const content = inputs.files?.[basename(path)] ?? "";
+    await writeRemoteFile(target, path, content, "0400", `${inputs.serviceUser}:${inputs.serviceUser}`);
   }
+  if (decision.steps.includes("write-config")) {
+    await write(formatConfigFile(wanted));
+  }
+  try {
+    if (decision.steps.includes("reload")) {
+      const rejection = await reloadAndWait({
+        sendReload: () =>
+          runRemoteOrThrow(target, `reloading ${places.unit}`, `systemctl reload ${shellQuote(places.unit)}`),
+        probe: () => fetchUnitReadiness(target, places, wanted),
+        before: answer,
+        wanted,
+        signal,
+      });
+      if (rejection !== undefined) throw new Error(rejection);
+    } else if (decision.steps.some((step) => step === "start" || step === "restart")) {
+      await writeRemoteFile(target, places.unitFile, wantedUnit, "0644", "root:root");
+      await startUnit(inputs, places, wanted, { log, signal });
+    }
+  } catch (error) {
+    if (signal.aborted && remote.active) {
+      const reason = `cancelled while node ${wanted.node.id} on ${inputs.host} was applying its new config`;
+      throw new Error(`${reason}: the node continues, and the next pulumi up waits for it`, { cause: error });
+    }
+    if (remote.configText !== undefined && remote.unitText !== undefined) {
+      await write(remote.configText);
+      await writeRemoteFile(target, places.unitFile, remote.unitText, "0644", "root:root");
+      await runRemoteOrThrow(
+        target,
+        `restoring ${places.unit}`,
+        `systemctl daemon-reload\nsystemctl restart ${shellQuote(places.unit)}`,
+      );
+      throw new Error(`${(error as Error).message}\nThe previous config and unit were restored and started.`, {
+        cause: error,
+      });
+    }
+    await removeUnit(inputs, places, target, undefined);
+    throw error;
+  }
+  const state = toState(inputs, wanted, places, bundle.checksum, wantedUnit);
+  const owner = toText(old["owner"]);
+  if (owner !== "" && isOwnedBy(remote.ownerText, owner)) return { ...state, owner };
+  // Claim last, so that the previous owner keeps the node if anything fails.
+  const claim = createOwnerRecord(urn);
+  await writeRemoteFile(target, places.ownerFile, claim.text, "0600", "root:root");
+  return { ...state, owner: claim.token };
 }
 
 async function startUnit(
