@@ -1,4 +1,4 @@
-/** Lint rules that enforce the import boundaries of docs/architecture.md. Tests and their helpers are exempt. */
+/** Lint rules for style, and for the import boundaries of docs/architecture.md, from which tests are exempt. */
 import { readFileSync } from "node:fs";
 import { isBuiltin } from "node:module";
 import { dirname, join, relative } from "node:path";
@@ -74,6 +74,24 @@ function importRule(check) {
 }
 
 const rules = {
+  "no-literal-spread": {
+    create: (context) => ({
+      "ObjectExpression > SpreadElement > ObjectExpression": (node) =>
+        context.report({ node, message: "Write these properties in the enclosing object." }),
+    }),
+  },
+
+  "no-inline-jsdoc-tag": {
+    create: (context) => ({
+      Program() {
+        for (const node of context.sourceCode.getAllComments()) {
+          if (node.type === "Block" && /[^\s*] +@(param|returns|throws)\b/.test(node.value))
+            context.report({ node, message: "Start each JSDoc tag on its own line." });
+        }
+      },
+    }),
+  },
+
   "no-upward-import": importRule(({ file, target }) => {
     const workspace = findWorkspace(file);
     const names = layers[workspace] ?? [];
@@ -110,4 +128,4 @@ const rules = {
   }),
 };
 
-export default { meta: { name: "boundaries" }, rules };
+export default { meta: { name: "quorumkit" }, rules };

@@ -13,7 +13,7 @@ function violations(file, specifier) {
   const found = [];
   for (const [name, rule] of Object.entries(plugin.rules)) {
     const visitor = rule.create({ filename: join(root, file), report: () => found.push(name) });
-    visitor.ImportDeclaration({ source: { value: specifier } });
+    visitor.ImportDeclaration?.({ source: { value: specifier } });
   }
   return found;
 }
