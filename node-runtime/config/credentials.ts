@@ -1,6 +1,6 @@
 /** Loads API credentials from the config and from the files that it references. */
 import { createPublicKey, type KeyObject } from "node:crypto";
-import { type NodeConfig, readNodeConfig } from "@quorumkit/schema";
+import { type NodeConfig, readNodeConfig, systemNames } from "@quorumkit/schema";
 import { readConfigFile, readText } from "./file.ts";
 import { ConfigError, createFileProblem, type LocatedProblem } from "./problems.ts";
 
@@ -72,7 +72,7 @@ async function readApiKeys(path: string, rbac: NodeConfig["security"]["rbac"]): 
   const list = nested ? (file.value as { api_keys: unknown }).api_keys : file.value;
   // Wrap the keys in a minimal config, so that they are validated like inline keys.
   const read = (security: object) =>
-    readNodeConfig({ system: "coordinator", node: { id: "node" }, security: { api_keys: list, ...security } });
+    readNodeConfig({ system: systemNames[0], node: { id: "node" }, security: { api_keys: list, ...security } });
   const { value, errors } = read({ rbac });
   // For backward compatibility, accept the default roles even if the config replaces them.
   const keys = (value ?? read({}).value)?.security.apiKeys;
@@ -100,15 +100,15 @@ export async function readJoinToken({
 }
 
 const tokenFiles = {
-  admin: { path: "security.admin_token_file", least: 16 },
-  join: { path: "cluster.join_token_file", least: 32 },
+  admin: { path: "security.admin_token_file", minLength: 16 },
+  join: { path: "cluster.join_token_file", minLength: 32 },
 } as const;
 
 async function readToken(file: string, name: keyof typeof tokenFiles): Promise<string> {
-  const { path, least } = tokenFiles[name];
+  const { path, minLength } = tokenFiles[name];
   const token = (await readText(file, 4096)).trim();
-  if (/^[\x21-\x7e]{1,512}$/.test(token) && token.length >= least) return token;
-  const want = `${least} to 512 printable ASCII characters without spaces, and nothing else in the file`;
+  if (/^[\x21-\x7e]{1,512}$/.test(token) && token.length >= minLength) return token;
+  const want = `${minLength} to 512 printable ASCII characters without spaces, and nothing else in the file`;
   throw new ConfigError([
     {
       ...createFileProblem(file, `does not contain a valid ${name} token`, want),

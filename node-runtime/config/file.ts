@@ -1,7 +1,7 @@
 /** Reads a config file in YAML or JSON (a subset of YAML). */
 import { constants } from "node:fs";
 import { open } from "node:fs/promises";
-import { decodeText, dialectOf, readLocated, type LocatedDocument } from "@quorumkit/schema";
+import { decodeText, dialectOf, readLocated, type LocatedDocument, systemNames } from "@quorumkit/schema";
 import { ConfigError, createFileProblem } from "./problems.ts";
 
 /** Larger files are rejected before parsing. */
@@ -74,7 +74,11 @@ function parse(path: string, text: string): LocatedDocument {
     );
   }
   if (located.value === null || located.value === undefined) {
-    const problem = createFileProblem(path, "the file is empty", "a map of options, for example `system: coordinator`");
+    const problem = createFileProblem(
+      path,
+      "the file is empty",
+      `a map of options, for example \`system: ${systemNames[0]}\``,
+    );
     throw new ConfigError([{ ...problem, passing: true }]);
   }
   return located;

@@ -1,4 +1,4 @@
-/** The subset of the Protocol Buffers encoding that the messages of etcd and Weaviate use. The per-message codecs are generated. */
+/** The subset of the Protocol Buffers encoding that the messages of etcd and of the workloads' engines use. The per-message codecs are generated. */
 
 export const noBytes: Buffer = Buffer.alloc(0);
 

@@ -182,7 +182,8 @@ test("a gateway loads neither those modules nor other workloads", async (t) => {
   const inference = { backends: [{ name: "local", url: `http://127.0.0.1:${backendPort}` }] };
   const modules = await listLoadedModules(t, { system: "ollamamax", p2p: { enabled: false }, inference });
   assert.ok(modules.some((url) => url.endsWith("/workloads/inference/index.ts")));
-  const otherWorkloads = /node-runtime\/workloads\/(tasks|vectors|artifacts)\/(?!module\.ts)/;
+  // Every system has the shard routes, which respond with 501.
+  const otherWorkloads = /node-runtime\/workloads\/(tasks|vectors|artifacts)\/(?!module\.ts|routes\/shards\.ts)/;
   assert.deepEqual(
     modules.filter((url) => heavyModules.test(url) || otherWorkloads.test(url)),
     [],

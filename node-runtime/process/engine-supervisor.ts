@@ -56,7 +56,7 @@ const inheritedVariables = ["PATH", "LD_LIBRARY_PATH", "TZ"];
 
 export class EngineSupervisor extends ProcessSupervisor {
   readonly #options: EngineOptions;
-  /** The subject of log messages, such as "the model server". */
+  /** The subject of log messages, with its article. */
   readonly #name: string;
   /** The engine's home and working directory. */
   readonly #home: string;

@@ -1,4 +1,4 @@
-/** Kills the processes that an engine leaves behind, such as the model processes of Ollama. */
+/** Kills the child processes that an engine leaves behind. */
 import { readdir, readFile } from "node:fs/promises";
 import { identifyProcess, signalAndWait } from "./process-identity.ts";
 

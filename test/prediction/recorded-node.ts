@@ -40,7 +40,8 @@ const stopPhases = await startPhases(createPhases(node), {
   stopped: noop,
   stopFailed: noop,
 });
-const { deps, engine } = node;
+const { deps } = node;
+const { engine } = node.started;
 const { config } = deps;
 
 // Like the node's own monitors, but with one-second instead of five-second windows.
