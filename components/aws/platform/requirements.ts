@@ -1,9 +1,8 @@
 /** What a region with `platform: eks` needs from the account and from the host that runs Pulumi. */
-import { existsSync } from "node:fs";
-import { delimiter, join } from "node:path";
 import { type ClusterSpec, coresOf, parseSize, type Problem, type Region } from "@quorumkit/schema";
 import { getAwsCliInstallCommand } from "../../plan/regions/clouds.ts";
 import { getRegionParts } from "../../plan/regions/parts.ts";
+import { findOnPath } from "../../resources/find-on-path.ts";
 import { createProblem } from "../args.ts";
 import type { Quantities } from "../costs.ts";
 import { checkEks } from "../eks/preflight.ts";
@@ -66,8 +65,7 @@ export function checkRegionAccount(
 }
 
 export function checkAwsCli(spec: ClusterSpec, region: Region, { env }: StackOptions): Problem[] {
-  const folders = (env?.["PATH"] ?? process.env["PATH"] ?? "").split(delimiter).filter((folder) => folder !== "");
-  if (folders.some((folder) => ["aws", "aws.exe"].some((name) => existsSync(join(folder, name))))) return [];
+  if (findOnPath("aws", env?.["PATH"]) !== undefined) return [];
   const message = "the AWS CLI is not on PATH, and the Kubernetes API of EKS needs its tokens";
   return [createProblem(getRegionPath(spec, region, "platform"), message, `the AWS CLI: ${getAwsCliInstallCommand()}`)];
 }

@@ -2,21 +2,14 @@
  * Checks that Pulumi's Docker provider, which creates the containers, uses the engine that the spec names and the kit
  * queries. A context, even one from the environment, overrides the provider's host, and no argument disables that.
  */
-import { existsSync, realpathSync } from "node:fs";
-import { delimiter, join } from "node:path";
+import { realpathSync } from "node:fs";
+import { findOnPath } from "../../resources/find-on-path.ts";
+import type { DockerHostInputs } from "../../resources/host/inputs/docker.ts";
 import type { Engine } from "./engine.ts";
 
 export const defaultEndpoint = "unix:///var/run/docker.sock";
 
-export interface EndpointInputs {
-  dockerHost: string;
-  /** The option that sets it, by its config-file name. */
-  option: string;
-  /** Undefined if the kit creates the provider for `dockerHost`. */
-  provider?: { host?: string | undefined } | undefined;
-  /** The context of a provider that the program supplies. */
-  providerContext?: string | undefined;
-}
+export type EndpointInputs = Pick<DockerHostInputs, "dockerHost" | "option" | "provider" | "providerContext">;
 
 /** Explains why the provider would use a different engine, with the fix. Returns undefined if it uses the same one. */
 export async function findEndpointMismatch(
@@ -58,8 +51,7 @@ export async function findOutdatedPlugin(
   { PATH: path = "" }: NodeJS.ProcessEnv,
 ): Promise<string | undefined> {
   // A plugin that Pulumi downloaded is not on PATH.
-  const plugin = path.split(delimiter).map((folder) => join(folder, "pulumi-resource-docker"));
-  const built = plugin.find((file) => existsSync(file));
+  const built = findOnPath("pulumi-resource-docker", path);
   if (built === undefined) return undefined;
   const oldest = await getMinApiVersion(dockerHost);
   if (Number(oldest.split(".")[1]) <= builtPluginApiMinor) return undefined;

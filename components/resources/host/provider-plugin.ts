@@ -2,11 +2,12 @@
 import { spawnSync } from "node:child_process";
 import { chmodSync, existsSync, mkdirSync, readdirSync, readFileSync, renameSync, writeFileSync } from "node:fs";
 import { userInfo } from "node:os";
-import { delimiter, dirname, join, relative } from "node:path";
+import { dirname, join, relative } from "node:path";
 import * as pulumi from "@pulumi/pulumi";
 import { shellQuote } from "@quorumkit/schema";
-import { findProject, type Project } from "../../plan/stack-file/project.ts";
 import { version } from "@quorumkit/schema/internal/version.ts";
+import { findProject, type Project } from "../../plan/stack-file/project.ts";
+import { findOnPath } from "../find-on-path.ts";
 
 // Pulumi searches its plugin directory for providers, and this one is not published. A small shell script is therefore
 // installed there, which starts the provider of the package that installed it.
@@ -75,8 +76,7 @@ export function readIfExists(file: string): string | undefined {
 /** Whether Pulumi finds the provider through the project file, the PATH or PULUMI_DEBUG_PROVIDERS. */
 function isProviderAvailable(project: Project | undefined): boolean {
   if (/\bquorumkit:/.test(process.env["PULUMI_DEBUG_PROVIDERS"] ?? "")) return true;
-  const folders = (process.env["PATH"] ?? "").split(delimiter);
-  return project?.providers.includes("quorumkit") === true || folders.some((path) => existsSync(join(path, program)));
+  return project?.providers.includes("quorumkit") === true || findOnPath(program) !== undefined;
 }
 
 function describeInstallFailure(home: string, reason: string, project: Project | undefined): string {

@@ -31,6 +31,8 @@ export const dockerHostInputs = z.object({
   loneNode: z.string().optional(),
 });
 
+export type DockerHostInputs = z.output<typeof dockerHostInputs>;
+
 const fileName = z
   .string()
   .regex(
