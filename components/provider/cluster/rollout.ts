@@ -163,20 +163,6 @@ function toDecision(plan: RolloutAction): StopDecision {
   return kind === "force" ? { allowed: true, risk: reason } : { allowed: false, reason, catchingUp: kind === "wait" };
 }
 
-/** Carries out a plan by transferring leadership to a member that restarts last or not at all. */
-async function applyRolloutPlan(
-  api: LeaderApi,
-  { plan, statuses }: RolloutPlan,
-  request: RolloutRequest,
-  options: WaitOptions,
-): Promise<void> {
-  await warnIfRepair(plan, options);
-  if (plan.kind !== "transfer") return;
-  await transferLeadership(api, { to: plan.to, statuses }, options);
-  const others = request.rolling.filter((id) => id !== plan.to).join(", ");
-  await options.log("info", `${plan.to} is the leader during the restart of ${others}`);
-}
-
 /** Logs why the update proceeds although no member is ready. */
 export async function warnIfRepair({ kind }: RolloutAction, { log }: Pick<WaitOptions, "log">): Promise<void> {
   if (kind !== "repair") return;
@@ -186,14 +172,19 @@ export async function warnIfRepair({ kind }: RolloutAction, { log }: Pick<WaitOp
   );
 }
 
+/** Waits until the rollout is safe, and transfers leadership to a member that restarts last or not at all. */
 export async function prepareRollout(
   api: LeaderApi,
   request: RolloutRequest,
   options: WaitOptions,
 ): Promise<RolloutAction> {
-  const rolloutPlan = await requireSafeRollout(api, request, options);
-  await applyRolloutPlan(api, rolloutPlan, request, options);
-  return rolloutPlan.plan;
+  const { plan, statuses } = await requireSafeRollout(api, request, options);
+  await warnIfRepair(plan, options);
+  if (plan.kind !== "transfer") return plan;
+  await transferLeadership(api, { to: plan.to, statuses }, options);
+  const others = request.rolling.filter((id) => id !== plan.to).join(", ");
+  await options.log("info", `${plan.to} is the leader during the restart of ${others}`);
+  return plan;
 }
 
 /** Returns preview lines for an action that has not been applied yet. */
@@ -214,13 +205,9 @@ async function transferLeadership(
   if (via === undefined) throw new Error("no member is ready to transfer the leadership");
   await api.transfer(via, to, signal);
   const nodes = statuses.map(({ node }) => node);
-  const { seen: after } = await poll(
-    () => probeMembers(api, nodes, signal),
-    (seen) => findAgreedLeader(seen) === to,
-    patience,
-    signal,
-  );
-  if (findAgreedLeader(after) === to) return;
+  const findLeader = async () => findAgreedLeader(await probeMembers(api, nodes, signal));
+  const { done } = await poll(findLeader, (id) => id === to, patience, signal);
+  if (done) return;
   throw new Error(
     `${to} did not become the leader after ${via.id} transferred the leadership to it. Nothing was changed`,
   );

@@ -1,4 +1,4 @@
-/** The interface that each resource type of the provider implements. The gRPC side is in server.ts. */
+/** The interface that each resource type of the provider implements, through create-handler.ts. The gRPC side is in server.ts. */
 
 /** The prefix of a preview line that announces that the update would be rejected. */
 export const rejectionNotePrefix = "the update would currently be rejected: ";

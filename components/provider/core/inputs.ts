@@ -1,9 +1,9 @@
 /** Parses and validates resource inputs, and compares them with the recorded ones. */
 import { canonicalJson, isMap } from "@quorumkit/schema";
-import { z } from "zod";
+import type { z } from "zod";
 import type { CheckFailure, Properties, PropertyChange } from "./handler.ts";
 
-/** Returns the inputs that {@link Handler.completeInputs} computed for the last update, for a state-only preview. */
+/** Returns the inputs that `completeInputsLive` computed for the last update, for a state-only preview. */
 export function pickPreviousInputs(olds: Properties | undefined, ...names: readonly string[]): Properties {
   return Object.fromEntries(names.filter((name) => olds?.[name] !== undefined).map((name) => [name, olds?.[name]]));
 }

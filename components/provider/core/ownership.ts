@@ -73,12 +73,11 @@ export async function releaseDirectory(directory: string): Promise<void> {
 
 /** Returns undefined if there is no readable record. */
 export async function readOwner(directory: string): Promise<OwnerRecord | undefined> {
-  const text = await readIfExists(join(directory, ownerFile));
-  return text === undefined ? undefined : parseOwner(text);
+  return parseOwner(await readIfExists(join(directory, ownerFile)));
 }
 
-/** Returns undefined if the record is invalid. */
-export function parseOwner(text: string): OwnerRecord | undefined {
+/** Returns undefined if the record is missing or invalid. */
+export function parseOwner(text = ""): OwnerRecord | undefined {
   return ownerSchema.safeParse(parseJson(text)).data;
 }
 

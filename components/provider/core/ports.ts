@@ -17,11 +17,6 @@ export function tryToBind(host: string, port: number): Promise<string | undefine
   });
 }
 
-export async function requireFreePorts(endpoints: readonly Endpoint[]): Promise<void> {
-  const problems = await findPortProblems(endpoints);
-  if (problems.length > 0) throw new Error(problems.join("\n"));
-}
-
 /** Lists every port that cannot be bound, with the option that sets it and the fix. */
 export async function findPortProblems(endpoints: readonly Endpoint[]): Promise<string[]> {
   const problems: string[] = [];

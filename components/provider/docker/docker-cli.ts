@@ -41,16 +41,13 @@ export async function containerHealth(ref: ContainerRef): Promise<ContainerHealt
 }
 
 export function parseHealth(text: string): ContainerHealth {
-  const {
-    Status: status,
-    ExitCode: exitCode,
-    Health: health,
-  } = JSON.parse(text) as {
+  const state = JSON.parse(text) as {
     Status: string;
     ExitCode: number;
     Health?: { Status: string; Log?: { Output: string }[] | null } | null;
   };
-  return { status, exitCode, health: health?.Status ?? "none", said: health?.Log?.at(-1)?.Output.trim() ?? "" };
+  const output = state.Health?.Log?.at(-1)?.Output.trim() ?? "";
+  return { status: state.Status, exitCode: state.ExitCode, health: state.Health?.Status ?? "none", said: output };
 }
 
 export function createContainerRemovedError({ dockerHost, container }: ContainerRef): Error {

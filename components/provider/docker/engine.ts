@@ -32,14 +32,7 @@ export interface Engine {
 const pullTimeout = 20 * 60_000;
 
 export const engine: Engine = {
-  async checkConnection(dockerHost) {
-    try {
-      const { code, stderr } = await runDocker(dockerHost, ["version", "--format", "{{.Server.Version}}"], 15_000);
-      return code === 0 ? undefined : lastLine(stderr);
-    } catch (error) {
-      return (error as Error).message;
-    }
-  },
+  checkConnection: (dockerHost) => tryDocker(dockerHost, ["version", "--format", "{{.Server.Version}}"], 15_000),
 
   getMinApiVersion: async (dockerHost) =>
     (await runDockerOrThrow(dockerHost, ["version", "--format", "{{.Server.MinAPIVersion}}"])).trim(),
@@ -71,14 +64,7 @@ export const engine: Engine = {
     throw new Error(`docker image inspect ${image} on ${dockerHost}: ${lastLine(stderr)}`);
   },
 
-  async pull(dockerHost, image) {
-    try {
-      const { code, stderr } = await runDocker(dockerHost, ["pull", "--quiet", image], pullTimeout);
-      return code === 0 ? undefined : lastLine(stderr);
-    } catch (error) {
-      return (error as Error).message;
-    }
-  },
+  pull: (dockerHost, image) => tryDocker(dockerHost, ["pull", "--quiet", image], pullTimeout),
 
   endpoint: dockerEndpoint,
 };
@@ -117,6 +103,14 @@ async function runDockerOrThrow(dockerHost: string, args: string[]): Promise<str
   const { code, stdout, stderr } = await runDocker(dockerHost, args);
   if (code !== 0) throw new Error(`docker ${args.join(" ")} on ${dockerHost}: ${lastLine(stderr)}`);
   return stdout;
+}
+
+/** Returns the error message if the command fails. */
+function tryDocker(dockerHost: string, args: string[], timeout: number): Promise<string | undefined> {
+  return runDocker(dockerHost, args, timeout).then(
+    ({ code, stderr }) => (code === 0 ? undefined : lastLine(stderr)),
+    (error: unknown) => (error as Error).message,
+  );
 }
 
 function lastLine(text: string): string {

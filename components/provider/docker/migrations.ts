@@ -4,27 +4,17 @@
  */
 import { BlockList, isIPv6 } from "node:net";
 import { dockerName } from "../../plan/docker-host.ts";
+import type { DockerHostInputs } from "../../resources/host/inputs/docker.ts";
 import { migrationHint } from "../cluster/cluster-rename.ts";
 import type { CheckFailure } from "../core/handler.ts";
 import type { Engine, ExistingContainer } from "./engine.ts";
 import { isSameEndpoint } from "./provider-endpoint.ts";
 
-interface FixedInputs {
-  dockerHost: string;
-  /** The option that sets it, by its config-file name. */
-  option: string;
-  stack: string;
-  containers: readonly { name: string }[];
-  loneNode?: string | undefined;
-  cluster?: string | undefined;
-  subnet?: string | undefined;
-}
-
 /** Compares with both the last update and the live containers, since a state from an earlier release is incomplete. */
 export async function rejectMigrations(
   { subnets }: Pick<Engine, "subnets">,
-  olds: { [Name in keyof FixedInputs]?: FixedInputs[Name] | undefined },
-  news: FixedInputs,
+  olds: { [Name in keyof DockerHostInputs]?: DockerHostInputs[Name] | undefined },
+  news: DockerHostInputs,
   existing: readonly ExistingContainer[],
 ): Promise<CheckFailure[]> {
   const names = [olds.loneNode, ...(olds.containers ?? []).map(({ name }) => name)];

@@ -5,7 +5,7 @@ import { nodeReadyInputs } from "../../resources/host/inputs/nodes.ts";
 import { listOwnRotations, waitForOwnRotations } from "../backup/password-rotation.ts";
 import type { Context, Properties } from "../core/handler.ts";
 import { poll } from "../core/requests.ts";
-import { fetchReadiness, followStartup, type ReadyResponse } from "../node/ready.ts";
+import { explainUnready, fetchReadiness, followStartup, type ReadyResponse, runsConfig } from "../node/ready.ts";
 import { containerLogs, containerState, createContainerRemovedError, startContainer } from "./docker-cli.ts";
 import { createReadinessHandler, waitNote } from "./readiness.ts";
 
@@ -85,7 +85,7 @@ async function waitUntilReady({ log, signal }: Context, inputs: Inputs): Promise
   const { done, seen: response } = await poll(
     async () => {
       const own = await fetchReadiness(inputs.address, 2_000, signal);
-      const mayWait = runsPlannedConfig(inputs, own) && own.waitingForMembers;
+      const mayWait = runsConfig(own, inputs.nodeId, inputs.configChecksum) && own.waitingForMembers;
       // The node may be waiting for the work of another member.
       const addresses = own?.ready === false ? inputs.members : [];
       others = await Promise.all(addresses.map((address) => fetchReadiness(address, 3_000, signal)));
@@ -104,17 +104,10 @@ async function waitUntilReady({ log, signal }: Context, inputs: Inputs): Promise
   );
 }
 
-/** Returns whether the response is from the expected node with the planned config. */
-function runsPlannedConfig(inputs: Inputs, response: ReadyResponse | undefined): response is ReadyResponse {
-  return response?.nodeId === inputs.nodeId && response.checksum === inputs.configChecksum;
-}
-
 function isReadyAsPlanned(inputs: Inputs, response: ReadyResponse | undefined): boolean {
-  return runsPlannedConfig(inputs, response) && response.ready;
+  return runsConfig(response, inputs.nodeId, inputs.configChecksum) && response.ready;
 }
 
 function describeResponse(inputs: Inputs, response: ReadyResponse | undefined): string {
-  if (response === undefined) return `${inputs.address} does not respond`;
-  if (response.nodeId !== inputs.nodeId) return `${inputs.address} is node ${response.nodeId}`;
-  return response.ready ? "it is running a different config" : response.reasons.join("; ");
+  return explainUnready(response, inputs.nodeId, inputs.address) ?? "it is running a different config";
 }

@@ -1,5 +1,6 @@
 /** Checks whether a host port can be published for a container. */
 import { readdir, readFile, readlink } from "node:fs/promises";
+import type { DockerHostInputs } from "../../resources/host/inputs/docker.ts";
 import { tryToBind } from "../core/ports.ts";
 import { type ExistingContainer, stackLabel } from "./engine.ts";
 
@@ -36,24 +37,13 @@ function readIfAllowed(path: string): Promise<string> {
   return readFile(path, "utf8").catch(() => "");
 }
 
-export interface RequestedPort {
-  address: string;
-  port: number;
-  /** The option that sets it, by its config-file name. */
-  option: string;
-  container: string;
-}
-
-interface HostAndStack {
-  dockerHost: string;
-  stack: string;
-}
+export type RequestedPort = DockerHostInputs["ports"][number];
 
 /** Explains why a port is unavailable, with the fix. Returns undefined if it is free or the container already has it. */
 export async function findPortProblem(
   requested: RequestedPort,
   existing: readonly ExistingContainer[],
-  { dockerHost, stack }: HostAndStack,
+  { dockerHost, stack }: Pick<DockerHostInputs, "dockerHost" | "stack">,
 ): Promise<string | undefined> {
   const { address, port, option } = requested;
   const holder = existing.find(

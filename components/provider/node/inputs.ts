@@ -17,12 +17,9 @@ import type { CheckFailure, Properties } from "../core/handler.ts";
 import { checkInputs, readInputs } from "../core/inputs.ts";
 import { rejectMigrations } from "./reconcile-plan.ts";
 
-interface ConfigProperties {
-  config: Record<string, unknown>;
-  secretConfig?: Record<string, unknown> | undefined;
-}
-
 const configPropertiesSchema = z.object(configInputs);
+
+type ConfigProperties = z.output<typeof configPropertiesSchema>;
 
 export function hasConfig(properties: Properties): properties is Properties & ConfigProperties {
   return configPropertiesSchema.safeParse(properties).success;

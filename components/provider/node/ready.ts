@@ -1,5 +1,5 @@
 /** Queries a node's readiness and reloads its config. */
-import { send } from "@quorumkit/schema/internal/node-api/transport.ts";
+import { requestJson } from "@quorumkit/schema/internal/node-api/transport.ts";
 import {
   createProgressPrinter,
   parseProgress,
@@ -40,13 +40,9 @@ export async function fetchReadiness(
   timeout: number,
   signal?: AbortSignal,
 ): Promise<ReadyResponse | undefined> {
-  const timeoutSignal = AbortSignal.timeout(timeout);
-  const bounded = signal === undefined ? timeoutSignal : AbortSignal.any([timeoutSignal, signal]);
+  const options = { ...nodeRequestOptions, timeoutMilliseconds: timeout, signal };
   try {
-    return await fetchReadinessWith(
-      async (path) =>
-        JSON.parse((await send(`${address}${path}`, { ...nodeRequestOptions, signal: bounded })).text) as unknown,
-    );
+    return await fetchReadinessWith(async (path) => (await requestJson(address, { ...options, path })).body);
   } catch {
     signal?.throwIfAborted();
     return undefined;
@@ -94,6 +90,26 @@ function parseReadyResponse(body: unknown): ReadyResponse | undefined {
       : undefined,
     version: toText(body["version"]),
   };
+}
+
+/** Whether the response is from the expected node, and that node runs the expected config. */
+export function runsConfig(
+  response: ReadyResponse | undefined,
+  nodeId: string,
+  checksum: string,
+): response is ReadyResponse {
+  return response?.nodeId === nodeId && response.checksum === checksum;
+}
+
+/** Returns undefined if the expected node is ready. */
+export function explainUnready(
+  response: ReadyResponse | undefined,
+  nodeId: string,
+  address: string,
+): string | undefined {
+  if (response === undefined) return `${address} does not respond`;
+  if (response.nodeId !== nodeId) return `${address} is node ${response.nodeId}`;
+  return response.ready ? undefined : response.reasons.join("; ");
 }
 
 /** Returns a function for `poll` that measures and prints the progress of starting nodes. */

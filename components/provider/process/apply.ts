@@ -28,7 +28,8 @@ export async function applySteps(job: ApplyContext, steps: readonly ReconcileSte
   const { inputs, wanted, observed } = job;
   const [current] = observed.processes;
   let result = current;
-  if (steps.includes("write-files")) await putFiles(job, inputs.files ?? {});
+  if (steps.includes("write-files"))
+    await writeFiles(inputs.configFile, Object.keys(observed.filesFound), inputs.files ?? {});
   if (steps.includes("write-config")) {
     await writeFileAtomically(inputs.configFile, formatConfigFile(wanted));
   }
@@ -58,26 +59,18 @@ function start(
     config,
     programs,
     timeout: parseDuration(inputs.startTimeout),
-    enough: observed.full?.ready === true && !grows ? "ready" : "waiting-for-members",
+    enough: observed.answer?.ready === true && !grows ? "ready" : "waiting-for-members",
     goesOn: observed.processes.length > 0,
     log,
     signal,
   });
 }
 
-/** Writes the files that differ from the desired state. A file without content is removed. */
-function putFiles(
-  { inputs, observed }: ApplyContext,
-  contents: Readonly<Record<string, string | undefined>>,
-): Promise<void> {
-  return writeFiles(inputs.configFile, Object.keys(observed.filesFound), contents);
-}
-
 async function reload({ wanted, observed, signal }: ApplyContext, identity: ProcessIdentity): Promise<void> {
   const waiting = reloadAndWait({
     sendReload: () => signalProcess(identity, "SIGHUP"),
     probe: () => fetchReadiness(apiAddress(wanted), 2_000),
-    before: observed.full,
+    before: observed.answer,
     wanted,
     signal,
   });
@@ -93,7 +86,7 @@ async function reload({ wanted, observed, signal }: ApplyContext, identity: Proc
 /** Restores the old config file, and restarts the old node if it was stopped. Returns a message about the result. */
 async function restore(job: ApplyContext, steps: readonly ReconcileStep[]): Promise<string> {
   const { inputs, observed } = job;
-  await putFiles(job, observed.filesFound);
+  await writeFiles(inputs.configFile, Object.keys(observed.filesFound), observed.filesFound);
   if (observed.fileText === undefined) {
     await rm(inputs.configFile, { force: true });
     await rm(getProcessFiles(inputs.configFile).programsFile, { force: true });

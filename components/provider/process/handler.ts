@@ -4,7 +4,7 @@ import { homedir } from "node:os";
 import { dirname, isAbsolute, join, relative } from "node:path";
 import { configChecksum, parseDuration, type NodeConfig } from "@quorumkit/schema";
 import { apiAddress } from "../../plan/endpoints.ts";
-import { nodeProcessInputs } from "../../resources/host/inputs/nodes.ts";
+import { nodeProcessInputs, nodeProcessOutputs } from "../../resources/host/inputs/nodes.ts";
 import { waitForOwnRotations } from "../backup/password-rotation.ts";
 import type { Context, ReadResult, Handler, Properties } from "../core/handler.ts";
 import { claimDirectory, ownerFile, ownsDirectory, readOwner, releaseDirectory } from "../core/ownership.ts";
@@ -25,7 +25,7 @@ import {
   rejectDifferentData,
   type NodeClaims,
 } from "./claims.ts";
-import { getProcessFiles, type NodeProcessInputs, nodeProcessOutputs } from "./inputs.ts";
+import { getProcessFiles, type NodeProcessInputs } from "./inputs.ts";
 import { findNodes, observeProcess, type ProcessIdentity, type ProcessObservation } from "./process-table.ts";
 import { archiveRemovalRecord, requireQuorumWithout } from "./quorum.ts";
 import { locateRuntime, providePrograms, type Runtime } from "./programs.ts";
@@ -121,8 +121,7 @@ export function nodeProcess(): Handler {
         return;
       }
       const inputs = readInputs(nodeProcessInputs, old);
-      const { processes } = await observeProcess({ configFile: id, patience: 0 });
-      for (const identity of processes) await stopNode(identity, parseDuration(inputs.stopTimeout));
+      for (const identity of await findNodes(id)) await stopNode(identity, parseDuration(inputs.stopTimeout));
       if (!inputs.keepData) await removeData(getComparableConfig(inputs).storage.dataDir, id);
       await rm(id, { force: true });
       await rm(getProcessFiles(id).errorFile, { force: true });
@@ -164,7 +163,7 @@ async function read({ log }: Context, id: string, old: Properties): Promise<Read
     inputs,
     config,
     observed.processes[0],
-    typeof version === "string" ? version : (observed.full?.version ?? ""),
+    typeof version === "string" ? version : (observed.answer?.version ?? ""),
   );
   // An import shares the node with its current owner, whose state is either lost or about to drop the node.
   const owner = recorded === undefined ? (await readOwner(dirname(id)))?.token : old["owner"];
@@ -184,12 +183,12 @@ async function reconcile(context: Context, inputs: NodeProcessInputs, old: Prope
     context,
     startsWith.filter((config) => config !== undefined),
   );
-  if (steps.includes("restart") && observed.full?.ready !== false && running !== undefined) {
+  if (steps.includes("restart") && observed.answer?.ready !== false && running !== undefined) {
     await requireQuorumWithout(
       running,
       wanted,
       { ...context, patience: probeTimeouts.update },
-      observed.full !== undefined,
+      observed.answer !== undefined,
     );
   }
   const identity = await applySteps({ inputs, wanted, runtime, observed, programs, log: context.log, signal }, steps);
@@ -219,13 +218,14 @@ function toState(
   identity: ProcessIdentity | undefined,
   runtimeVersion: string,
 ): Properties {
-  const process = {
+  return {
+    ...inputs,
+    ...deriveOutputs(inputs, config),
     status: identity === undefined ? "stopped" : "running",
     pid: identity?.pid ?? 0,
     processStartTime: identity?.startedAt ?? "",
     runtimeVersion,
-  } as const;
-  return { ...inputs, ...deriveOutputs(inputs, config), ...process };
+  };
 }
 
 function deriveOutputs({ configFile }: NodeProcessInputs, config: NodeConfig) {

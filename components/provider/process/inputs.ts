@@ -6,21 +6,6 @@ import type { ProcessFiles } from "./start.ts";
 
 export type NodeProcessInputs = z.output<typeof nodeProcessInputs>;
 
-/** The outputs that are recorded in addition to the inputs. */
-export const nodeProcessOutputs = [
-  "nodeId",
-  "status",
-  "pid",
-  "processStartTime",
-  "runtimeVersion",
-  "address",
-  "dataDirectory",
-  "configChecksum",
-  "logFile",
-  // The ownership token, see core/ownership.ts. Older states do not have one.
-  "owner",
-];
-
 export function getProcessFiles(configFile: string): ProcessFiles {
   const directory = dirname(configFile);
   return {

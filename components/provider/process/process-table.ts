@@ -155,7 +155,7 @@ export interface ProcessObservation extends ObservedNode {
   /** Processes that use the config file. There are several only if a second one was started by hand. */
   processes: ProcessIdentity[];
   fileText: string | undefined;
-  full: ReadyResponse | undefined;
+  answer: ReadyResponse | undefined;
   /** Current contents of the files that differ from the desired state. Undefined for a missing file. */
   filesFound: Readonly<Record<string, string | undefined>>;
 }
@@ -181,7 +181,7 @@ export async function observeProcess({
   const processes = await findNodes(configFile);
   const fileText = await readIfExists(configFile);
   const filed = parseConfig(fileText);
-  const full = processes.length === 0 ? undefined : await fetchReadinessFromAny([recorded, filed], patience);
+  const answer = processes.length === 0 ? undefined : await fetchReadinessFromAny([recorded, filed], patience);
   const found = await compareFiles(dirname(configFile), files.wanted, files.before);
   return {
     changedFiles: Object.keys(found),
@@ -190,8 +190,7 @@ export async function observeProcess({
     processes,
     fileText,
     filed,
-    full,
-    answer: full,
+    answer,
     runtime: processes.some(isProgramMissing) ? "outdated" : runtime,
   };
 }

@@ -36,26 +36,20 @@ export function providePrograms(
   const result = queue.then(async () => {
     context.signal.throwIfAborted();
     if (configs.length === 0) return {};
-    const {
-      engineTools,
-      withRemedies,
-      ensureEngine: provideEngine,
-      ensureEtcd: provideEtcd,
-      sendProgressTo,
-    } = await import("@quorumkit/toolchain/installer/scripts.ts");
+    const scripts = await import("@quorumkit/toolchain/installer/scripts.ts");
     const resolved: Providers = providers ?? {
-      etcd: provideEtcd,
+      etcd: scripts.ensureEtcd,
       engine: (binary) => {
-        const tool = engineTools.find(({ name }) => name === binary);
-        return tool && provideEngine(tool);
+        const tool = scripts.engineTools.find(({ name }) => name === binary);
+        return tool && scripts.ensureEngine(tool);
       },
     };
-    sendProgressTo({ write: (text) => void context.log("info", text.trim()), interval: 60_000 });
+    scripts.sendProgressTo({ write: (text) => void context.log("info", text.trim()), interval: 60_000 });
     const found: Record<string, string> = {};
     try {
       for (const config of configs) Object.assign(found, await provide(config, resolved, env));
     } catch (error) {
-      throw withRemedies(error);
+      throw scripts.withRemedies(error);
     }
     return found;
   });

@@ -9,8 +9,8 @@ import { apiAddress, listEndpoints, peerApiAddress, type Endpoint } from "../../
 import { findManagedEngine } from "../../plan/sidecar.ts";
 import { readIfExists, writeFileAtomically } from "../core/files.ts";
 import type { Context } from "../core/handler.ts";
-import { fetchReadiness, followStartup, type ReadyResponse } from "../node/ready.ts";
-import { requireFreePorts } from "../core/ports.ts";
+import { explainUnready, fetchReadiness, followStartup, type ReadyResponse, runsConfig } from "../node/ready.ts";
+import { findPortProblems } from "../core/ports.ts";
 import { poll } from "../core/requests.ts";
 import { identify, isRunning, signalProcess, waitForExit, type ProcessIdentity } from "./process-table.ts";
 import type { Runtime } from "./programs.ts";
@@ -67,7 +67,8 @@ export class InterruptedError extends Error {}
  */
 export async function startNode(start: StartRequest): Promise<ProcessIdentity> {
   const { files, config, goesOn, signal } = start;
-  await requireFreePorts(portsToCheck(config));
+  const portProblems = await findPortProblems(portsToCheck(config));
+  if (portProblems.length > 0) throw new Error(portProblems.join("\n"));
   await mkdir(config.storage.dataDir, { recursive: true, mode: 0o700 });
   const child = await spawnDetached(start);
   const ended = new Promise<string>((resolve) => {
@@ -101,15 +102,14 @@ export async function startNode(start: StartRequest): Promise<ProcessIdentity> {
   );
 }
 
-/** Sends SIGTERM, then SIGKILL after the timeout. Returns how the process ended. */
-export async function stopNode(identity: ProcessIdentity, timeout: number): Promise<"gone" | "stopped" | "killed"> {
-  if (!(await signalProcess(identity, "SIGTERM"))) return "gone";
-  if (await waitForExit(identity, timeout)) return "stopped";
+/** Sends SIGTERM, then SIGKILL after the timeout. */
+export async function stopNode(identity: ProcessIdentity, timeout: number): Promise<void> {
+  if (!(await signalProcess(identity, "SIGTERM"))) return;
+  if (await waitForExit(identity, timeout)) return;
   await signalProcess(identity, "SIGKILL");
   if (!(await waitForExit(identity, 10_000))) {
     throw new Error(`process ${identity.pid} did not exit after SIGKILL; it may be blocked on disk I/O`);
   }
-  return "killed";
 }
 
 async function spawnDetached({ runtime, files, config, programs }: StartRequest): Promise<ChildProcess> {
@@ -166,8 +166,7 @@ async function waitForStart(
       return [own, ...(await Promise.all(others.map((peer) => fetchReadiness(peerApiAddress(config, peer), 2_000))))];
     },
     ([response]) =>
-      response?.nodeId === config.node.id &&
-      response.checksum === checksum &&
+      runsConfig(response, config.node.id, checksum) &&
       (response.ready || (enough === "waiting-for-members" && response.waitingForMembers)),
     timeout,
     AbortSignal.any([signal, finished.signal]),
@@ -183,9 +182,8 @@ async function waitForStart(
 }
 
 function describeWait(response: ReadyResponse | undefined, config: NodeConfig, timeout: number): string {
-  const limit = `was not ready within ${timeout / 1000} s of its last progress (the target's start_timeout)`;
-  if (response === undefined) return `${limit}: ${apiAddress(config)} does not respond`;
-  if (response.nodeId !== config.node.id) return `${limit}: ${apiAddress(config)} is node ${response.nodeId}`;
-  if (!response.ready) return `${limit}: ${response.reasons.join("; ")}`;
-  return `${limit}: its running config differs from its config file; check whether an environment variable overrides an option`;
+  const reason =
+    explainUnready(response, config.node.id, apiAddress(config)) ??
+    "its running config differs from its config file; check whether an environment variable overrides an option";
+  return `was not ready within ${timeout / 1000} s of its last progress (the target's start_timeout): ${reason}`;
 }

@@ -4,7 +4,7 @@ import { cp, mkdir, mkdtemp, readFile, readdir, rm, symlink } from "node:fs/prom
 import { realpathSync } from "node:fs";
 import { createRequire } from "node:module";
 import { tmpdir } from "node:os";
-import { dirname, join, relative, sep } from "node:path";
+import { basename, dirname, join, relative, sep } from "node:path";
 import type { Runtime } from "../process/programs.ts";
 
 /** A directory that is ready to be copied to a host. Disposing of it removes the directory. */
@@ -36,7 +36,7 @@ export async function createBundle(runtime: Runtime): Promise<Bundle> {
     const root = realpathSync(runtime.directory);
     await mkdir(join(directory, "node_modules", "@quorumkit"), { recursive: true });
     await mkdir(join(directory, "packages"));
-    await copyTree(root, directory, new Map(), true);
+    await copyTree(root, directory, new Map());
     const entry = join("packages", "node-runtime", relative(root, realpathSync(runtime.entry)));
     return { directory, entry, checksum: await checksumTree(directory), [Symbol.asyncDispose]: remove };
   } catch (error) {
@@ -45,54 +45,37 @@ export async function createBundle(runtime: Runtime): Promise<Bundle> {
   }
 }
 
-/** Copies a package and its dependencies. A second version of a package is nested under its dependent. */
+/**
+ * Copies a package and its dependencies.
+ *
+ * @param copied the sources of the top-level packages, by name
+ * @param nestedPath the destination of a second version of a package, which is below its dependent
+ */
 async function copyTree(
   source: string,
   directory: string,
   copied: Map<string, string>,
-  isKitPackage: boolean,
+  nestedPath?: string,
 ): Promise<void> {
   const manifest = JSON.parse(await readFile(join(source, "package.json"), "utf8")) as PackageManifest;
-  const destination = isKitPackage
-    ? join(directory, "packages", unscoped(manifest.name))
-    : join(directory, "node_modules", manifest.name);
-  copied.set(manifest.name, source);
-  await copyPackage(source, destination);
-  if (isKitPackage)
-    await symlink(
-      join("..", "..", "packages", unscoped(manifest.name)),
-      join(directory, "node_modules", manifest.name),
-    );
-  await copyDependencies(source, manifest, directory, copied, destination);
-}
-
-async function copyDependencies(
-  source: string,
-  manifest: PackageManifest,
-  directory: string,
-  copied: Map<string, string>,
-  destination: string,
-): Promise<void> {
-  for (const name of Object.keys(manifest.dependencies ?? {})) {
-    const dependency = locatePackage(source, name);
-    const known = copied.get(name);
-    if (known === dependency) continue;
-    if (known === undefined) await copyTree(dependency, directory, copied, name.startsWith("@quorumkit/"));
-    else {
-      const inner = JSON.parse(await readFile(join(dependency, "package.json"), "utf8")) as PackageManifest;
-      const innerDestination = join(destination, "node_modules", name);
-      await copyPackage(dependency, innerDestination);
-      await copyDependencies(dependency, inner, directory, copied, innerDestination);
-    }
-  }
-}
-
-async function copyPackage(source: string, destination: string): Promise<void> {
+  const isKitPackage = nestedPath === undefined && (copied.size === 0 || manifest.name.startsWith("@quorumkit/"));
+  const modulePath = nestedPath ?? join(directory, "node_modules", manifest.name);
+  const destination = isKitPackage ? join(directory, "packages", basename(manifest.name)) : modulePath;
+  if (nestedPath === undefined) copied.set(manifest.name, source);
   await cp(source, destination, {
     recursive: true,
     dereference: true,
     filter: (path) => path === source || !excludedPaths.test(relative(source, path).split(sep).join("/")),
   });
+  if (isKitPackage) await symlink(relative(dirname(modulePath), destination), modulePath);
+
+  for (const name of Object.keys(manifest.dependencies ?? {})) {
+    const dependency = locatePackage(source, name);
+    const known = copied.get(name);
+    if (known === undefined) await copyTree(dependency, directory, copied);
+    else if (known !== dependency)
+      await copyTree(dependency, directory, copied, join(destination, "node_modules", name));
+  }
 }
 
 function locatePackage(from: string, name: string): string {
@@ -105,10 +88,6 @@ function locatePackage(from: string, name: string): string {
     }
   }
   throw new Error(`cannot bundle the node runtime: its dependency ${name} is not installed. Fix: npm install`);
-}
-
-function unscoped(name: string): string {
-  return name.split("/").at(-1) ?? name;
 }
 
 async function checksumTree(directory: string): Promise<string> {

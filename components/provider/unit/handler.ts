@@ -1,7 +1,7 @@
 /** `quorumkit:host:NodeUnit`: a node that runs as a systemd unit on a host reached over SSH. Its ID is `host/unit`. */
 import { basename } from "node:path";
 import { checksumOf, configChecksum, mapAt, parseDuration, type NodeConfig, shellQuote } from "@quorumkit/schema";
-import { nodeUnitInputs } from "../../resources/host/inputs/nodes.ts";
+import { nodeUnitInputs, nodeUnitOutputs } from "../../resources/host/inputs/nodes.ts";
 import { unitName } from "../../plan/systemd-unit.ts";
 import { waitForOwnRotations } from "../backup/password-rotation.ts";
 import { Claims, isOwnedBy, createOwnerRecord, parseOwner } from "../core/ownership.ts";
@@ -19,18 +19,11 @@ import {
 import { formatConfigFile, parseConfig, toConfigParts } from "../node/config-file.ts";
 import { completeNodeInputs, diffWithRuntime, listChangesWithEffects } from "../node/on-change.ts";
 import { planReconcile, describeReconcilePlan, type ObservedNode, getOutdatedOutput } from "../node/reconcile-plan.ts";
-import { type ReadyResponse, followStartup, reloadAndWait } from "../node/ready.ts";
+import { followStartup, type ReadyResponse, reloadAndWait, runsConfig } from "../node/ready.ts";
 import { locateRuntime } from "../process/programs.ts";
 import { createHandler } from "../core/create-handler.ts";
 import { createBundle, type Bundle } from "./bundle.ts";
-import {
-  nodeUnitOutputs,
-  getUnitPaths,
-  getSshTarget,
-  renderUnitFile,
-  type NodeUnitInputs,
-  type UnitPaths,
-} from "./inputs.ts";
+import { getUnitPaths, renderUnitFile, type NodeUnitInputs, type UnitPaths } from "./inputs.ts";
 import {
   fetchUnitReadiness,
   listSiblingFilePaths,
@@ -95,14 +88,13 @@ export function nodeUnit(): Handler {
         throw new Error(`the import ID must be HOST/quorumkit-NODE.service, got ${JSON.stringify(id)}`);
       const base = readInputs(nodeUnitInputs.omit({ config: true, secretConfig: true }), { ...old, host });
       const places = getUnitPaths(base, nodeId, toText(old["runtimeChecksum"]));
-      const remote = await inspectUnit(getSshTarget(base), places);
+      const remote = await inspectUnit(base, places);
       const config = parseConfig(remote.configText) ?? recorded;
       if (remote.unitText === undefined || config === undefined) return undefined;
       const inputs = readInputs(nodeUnitInputs, { ...base, ...toConfigParts(config) });
       const state = toState(inputs, config, places, toText(old["runtimeChecksum"]), remote.unitText);
       // An import shares the unit with its current owner, as the import of a process does.
-      const found = remote.ownerText === undefined ? undefined : parseOwner(remote.ownerText);
-      const owner = recorded === undefined ? found?.token : old["owner"];
+      const owner = recorded === undefined ? parseOwner(remote.ownerText)?.token : old["owner"];
       return { inputs, state: { ...state, owner, status: remote.active ? "running" : "stopped" } };
     },
 
@@ -110,7 +102,7 @@ export function nodeUnit(): Handler {
       const state = await reconcileUnit(context, inputs, old);
       const config = getNodeConfig(inputs);
       const places = getUnitPaths(inputs, config.node.id, toText(state["runtimeChecksum"]));
-      const probe = () => fetchUnitReadiness(getSshTarget(inputs), places, config);
+      const probe = () => fetchUnitReadiness(inputs, places, config);
       await waitForOwnRotations(context, probe, inputs.startTimeout);
       return state;
     },
@@ -119,18 +111,18 @@ export function nodeUnit(): Handler {
       const inputs = readInputs(nodeUnitInputs, old);
       const config = getComparableConfig(inputs);
       const places = getUnitPaths(inputs, config.node.id, toText(old["runtimeChecksum"]));
-      const remote = await inspectUnit(getSshTarget(inputs), places);
+      const remote = await inspectUnit(inputs, places);
       if (!isOwnedBy(remote.ownerText, old["owner"])) {
         await log("info", `the node was not stopped: it now belongs to ${getOwnerUrn(remote)}`);
         return;
       }
-      await removeUnit(inputs, places, getSshTarget(inputs), inputs.keepData ? undefined : config.storage.dataDir);
+      await removeUnit(inputs, places, inputs.keepData ? undefined : config.storage.dataDir);
     },
   });
 }
 
 function getOwnerUrn({ ownerText }: RemoteState): string {
-  return (ownerText === undefined ? undefined : parseOwner(ownerText)?.urn) ?? "another resource";
+  return parseOwner(ownerText)?.urn ?? "another resource";
 }
 
 /** Rejects a node that another component of the program has claimed. */
@@ -158,13 +150,12 @@ function rejectHostChange(urn: string, olds: Properties | undefined, news: Prope
 async function observeAndPlan(inputs: NodeUnitInputs, old: Properties, bundle: Bundle) {
   const wanted = getNodeConfig(inputs);
   const places = getUnitPaths(inputs, wanted.node.id, bundle.checksum);
-  const target = getSshTarget(inputs);
-  const remote = await inspectUnit(target, places);
+  const remote = await inspectUnit(inputs, places);
   const wantedUnit = renderUnitFile(inputs, wanted, places, bundle.entry);
   const recorded = getRecordedConfig(old);
   const filed = parseConfig(remote.configText);
   const running = recorded ?? filed;
-  const answer = remote.active && running !== undefined ? await fetchUnitReadiness(target, places, running) : undefined;
+  const answer = remote.active && running !== undefined ? await fetchUnitReadiness(inputs, places, running) : undefined;
   const observed: ObservedNode = {
     process: remote.active ? "running" : "gone",
     filed,
@@ -184,16 +175,15 @@ async function reconcileUnit(
 ): Promise<Properties> {
   await using bundle = await createBundle(locateRuntime(inputs.runtime));
   const wanted = getNodeConfig(inputs);
-  const target = getSshTarget(inputs);
   const { decision, places, remote, wantedUnit, answer } = await observeAndPlan(inputs, old, bundle);
   const failures = remote.active && !hasConfig(old) ? rejectUnsafeAdoption(remote.configText, wanted) : [];
   if (failures.length > 0) throw new Error(failures.map(({ reason }) => reason).join("\n"));
-  await installNode(inputs, target, places, wanted, bundle);
+  await installNode(inputs, places, wanted, bundle);
   const write = (content: string) =>
-    writeRemoteFile(target, places.configFile, content, "0600", `${inputs.serviceUser}:${inputs.serviceUser}`);
+    writeRemoteFile(inputs, places.configFile, content, "0600", `${inputs.serviceUser}:${inputs.serviceUser}`);
   for (const path of listSiblingFilePaths(inputs, places)) {
     const content = inputs.files?.[basename(path)] ?? "";
-    await writeRemoteFile(target, path, content, "0400", `${inputs.serviceUser}:${inputs.serviceUser}`);
+    await writeRemoteFile(inputs, path, content, "0400", `${inputs.serviceUser}:${inputs.serviceUser}`);
   }
   if (decision.steps.includes("write-config")) {
     await write(formatConfigFile(wanted));
@@ -202,15 +192,15 @@ async function reconcileUnit(
     if (decision.steps.includes("reload")) {
       const rejection = await reloadAndWait({
         sendReload: () =>
-          runRemoteOrThrow(target, `reloading ${places.unit}`, `systemctl reload ${shellQuote(places.unit)}`),
-        probe: () => fetchUnitReadiness(target, places, wanted),
+          runRemoteOrThrow(inputs, `reloading ${places.unit}`, `systemctl reload ${shellQuote(places.unit)}`),
+        probe: () => fetchUnitReadiness(inputs, places, wanted),
         before: answer,
         wanted,
         signal,
       });
       if (rejection !== undefined) throw new Error(rejection);
     } else if (decision.steps.some((step) => step === "start" || step === "restart")) {
-      await writeRemoteFile(target, places.unitFile, wantedUnit, "0644", "root:root");
+      await writeRemoteFile(inputs, places.unitFile, wantedUnit, "0644", "root:root");
       await startUnit(inputs, places, wanted, { log, signal });
     }
   } catch (error) {
@@ -220,9 +210,9 @@ async function reconcileUnit(
     }
     if (remote.configText !== undefined && remote.unitText !== undefined) {
       await write(remote.configText);
-      await writeRemoteFile(target, places.unitFile, remote.unitText, "0644", "root:root");
+      await writeRemoteFile(inputs, places.unitFile, remote.unitText, "0644", "root:root");
       await runRemoteOrThrow(
-        target,
+        inputs,
         `restoring ${places.unit}`,
         `systemctl daemon-reload\nsystemctl restart ${shellQuote(places.unit)}`,
       );
@@ -230,7 +220,7 @@ async function reconcileUnit(
         cause: error,
       });
     }
-    await removeUnit(inputs, places, target, undefined);
+    await removeUnit(inputs, places, undefined);
     throw error;
   }
   const state = toState(inputs, wanted, places, bundle.checksum, wantedUnit);
@@ -238,7 +228,7 @@ async function reconcileUnit(
   if (owner !== "" && isOwnedBy(remote.ownerText, owner)) return { ...state, owner };
   // Claim last, so that the previous owner keeps the node if anything fails.
   const claim = createOwnerRecord(urn);
-  await writeRemoteFile(target, places.ownerFile, claim.text, "0600", "root:root");
+  await writeRemoteFile(inputs, places.ownerFile, claim.text, "0600", "root:root");
   return { ...state, owner: claim.token };
 }
 
@@ -248,10 +238,9 @@ async function startUnit(
   wanted: NodeConfig,
   { log, signal }: Pick<Context, "log" | "signal">,
 ): Promise<void> {
-  const target = getSshTarget(inputs);
   const unit = shellQuote(places.unit);
   await runRemoteOrThrow(
-    target,
+    inputs,
     `starting ${places.unit}`,
     // Reset the failed state so that earlier starts do not count.
     `systemctl daemon-reload\nsystemctl enable ${unit} 2>&1\nsystemctl reset-failed ${unit} 2>/dev/null || true\nsystemctl restart ${unit}`,
@@ -261,8 +250,8 @@ async function startUnit(
   const unitState = { failed: false };
   const { seen: answer } = await poll(
     async () => {
-      unitState.failed = await hasFailed(target, places.unit);
-      return fetchUnitReadiness(target, places, wanted);
+      unitState.failed = await hasFailed(inputs, places.unit);
+      return fetchUnitReadiness(inputs, places, wanted);
     },
     (current) => unitState.failed || isReady(current, wanted),
     limit,
@@ -276,12 +265,12 @@ async function startUnit(
     : `was not ready within ${limit / 1000} s of its last progress (target.single_node.start_timeout): ${reasons}`;
   throw new Error(
     `node ${wanted.node.id} on ${inputs.host} ${reason}\n` +
-      `Last log lines:\n${await readJournal(target, places.unit)}`,
+      `Last log lines:\n${await readJournal(inputs, places.unit)}`,
   );
 }
 
 function isReady(answer: ReadyResponse | undefined, wanted: NodeConfig): boolean {
-  return answer?.ready === true && answer.nodeId === wanted.node.id && answer.checksum === configChecksum(wanted);
+  return runsConfig(answer, wanted.node.id, configChecksum(wanted)) && answer.ready;
 }
 
 function toState(

@@ -6,20 +6,8 @@ import { backupFolder, copyDirectories } from "../../plan/backups.ts";
 import { renderUnit, unitConfigDirectory, unitName } from "../../plan/systemd-unit.ts";
 import { nodeUnitInputs } from "../../resources/host/inputs/nodes.ts";
 import { ownerFile } from "../core/ownership.ts";
-import type { SshTarget } from "./ssh.ts";
 
 export type NodeUnitInputs = z.output<typeof nodeUnitInputs>;
-
-export const nodeUnitOutputs = [
-  "nodeId",
-  "unit",
-  "configFile",
-  "status",
-  "runtimeChecksum",
-  "unitChecksum",
-  "configChecksum",
-  "owner",
-] as const;
 
 /** Paths on the host. */
 export interface UnitPaths {
@@ -90,16 +78,6 @@ export function listWritablePaths(config: NodeConfig): { directories: string[]; 
 export function listWritableDirectories(config: NodeConfig): string[] {
   const { directories, files } = listWritablePaths(config);
   return [...new Set([...directories, ...files.map((file) => join(file, ".."))])];
-}
-
-export function getSshTarget({
-  host,
-  sshPort,
-  sshUser,
-  identityFile,
-  knownHostsFile,
-}: Omit<NodeUnitInputs, "config">): SshTarget {
-  return { host, sshPort, sshUser, identityFile, knownHostsFile };
 }
 
 function toSeconds(duration: string): number {

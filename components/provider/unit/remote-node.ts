@@ -3,6 +3,7 @@ import { spawn } from "node:child_process";
 import { createHash } from "node:crypto";
 import { createReadStream } from "node:fs";
 import { machine, type } from "node:os";
+import { dirname } from "node:path";
 import { type NodeConfig, shellQuote } from "@quorumkit/schema";
 import { backupFolder, copyDirectories } from "../../plan/backups.ts";
 import { apiAddress } from "../../plan/endpoints.ts";
@@ -68,7 +69,6 @@ export async function fetchRemoteReadiness(
 /** Installs the account, directories, Node.js and runtime. Skips uploads that are already present. */
 export async function installNode(
   inputs: NodeUnitInputs,
-  target: SshTarget,
   unitPaths: UnitPaths,
   config: NodeConfig,
   bundle: Bundle,
@@ -78,22 +78,22 @@ export async function installNode(
   const { directories, files } = listWritablePaths(config);
   const own = directories.filter((path) => !backups.includes(path));
   // An existing directory keeps its permissions: it may be a mount, or /var/log.
-  const shared = [...backups, ...files.map(getDirname)];
+  const shared = [...backups, ...files.map((file) => dirname(file))];
   const ownerFlags = `-o ${user} -g ${user}`;
   await runRemoteOrThrow(
-    target,
+    inputs,
     "preparing the host",
     [
       `id -u ${user} >/dev/null 2>&1 || useradd --system --user-group --no-create-home --home-dir /nonexistent --shell /usr/sbin/nologin ${user}`,
       `install -d -m 0755 ${shellQuote(inputs.installDirectory)} ${shellQuote(`${inputs.installDirectory}/bin`)} /etc/quorumkit`,
-      `install -d -m 0750 -o root -g ${user} ${shellQuote(getDirname(unitPaths.configFile))}`,
+      `install -d -m 0750 -o root -g ${user} ${shellQuote(dirname(unitPaths.configFile))}`,
       ...own.map(shellQuote).map((path) => `install -d -m 0700 ${ownerFlags} ${path}`),
       ...shared.map(shellQuote).map((path) => `[ -d ${path} ] || install -d -m 0700 ${ownerFlags} ${path}`),
       ...files.map(shellQuote).map((path) => `[ -e ${path} ] || install -m 0600 ${ownerFlags} /dev/null ${path}`),
     ].join("\n"),
   );
-  if (inputs.nodeBinary === undefined) await sendFile(target, process.execPath, unitPaths.nodeBinary);
-  await sendBundle(target, bundle, unitPaths.runtimeDirectory);
+  if (inputs.nodeBinary === undefined) await sendFile(inputs, process.execPath, unitPaths.nodeBinary);
+  await sendBundle(inputs, bundle, unitPaths.runtimeDirectory);
 }
 
 /** Writes a file on the host atomically. */
@@ -117,18 +117,17 @@ export async function writeRemoteFile(
 export async function removeUnit(
   inputs: NodeUnitInputs,
   unitPaths: UnitPaths,
-  target: SshTarget,
   data: string | undefined,
 ): Promise<void> {
   const unit = shellQuote(unitPaths.unit);
   await runRemoteOrThrow(
-    target,
+    inputs,
     `removing ${unitPaths.unit}`,
     [
       `systemctl disable --now ${unit} 2>/dev/null || systemctl stop ${unit} 2>/dev/null || true`,
       `if systemctl is-active --quiet ${unit}; then echo "${unitPaths.unit} is still running" >&2; exit 1; fi`,
       `rm -f ${[unitPaths.unitFile, unitPaths.configFile, unitPaths.ownerFile, ...listSiblingFilePaths(inputs, unitPaths)].map(shellQuote).join(" ")}`,
-      `rmdir ${shellQuote(getDirname(unitPaths.configFile))} 2>/dev/null || true`,
+      `rmdir ${shellQuote(dirname(unitPaths.configFile))} 2>/dev/null || true`,
       "systemctl daemon-reload",
       `systemctl reset-failed ${unit} 2>/dev/null || true`,
       data === undefined ? "" : `rm -rf --one-file-system -- ${shellQuote(data)}`,
@@ -144,7 +143,7 @@ export function listSiblingFilePaths(
   { files = {} }: Pick<NodeUnitInputs, "files">,
   { configFile }: UnitPaths,
 ): string[] {
-  return Object.keys(files).map((name) => `${getDirname(configFile)}/${name}`);
+  return Object.keys(files).map((name) => `${dirname(configFile)}/${name}`);
 }
 
 /** systemd retries forever, so stop waiting for a new config after this many restarts. */
@@ -193,8 +192,4 @@ async function checksumFile(path: string): Promise<string> {
   const hash = createHash("sha256");
   for await (const chunk of createReadStream(path)) hash.update(chunk as Buffer);
   return hash.digest("hex");
-}
-
-function getDirname(path: string): string {
-  return path.slice(0, path.lastIndexOf("/"));
 }

@@ -3,14 +3,9 @@ import { spawn } from "node:child_process";
 import { pipeline } from "node:stream/promises";
 import { Readable } from "node:stream";
 import { shellQuote } from "@quorumkit/schema";
+import type { NodeUnitInputs } from "./inputs.ts";
 
-export interface SshTarget {
-  host: string;
-  sshPort: number;
-  sshUser: string;
-  identityFile?: string | undefined;
-  knownHostsFile?: string | undefined;
-}
+export type SshTarget = Pick<NodeUnitInputs, "host" | "sshPort" | "sshUser" | "identityFile" | "knownHostsFile">;
 
 interface CommandResult {
   code: number;

@@ -1,7 +1,14 @@
 /** Node resources: a local process, a systemd unit on a remote host, and a container's config file and readiness. */
 import type * as pulumi from "@pulumi/pulumi";
 import { createGetter, createInstanceCheck, type Get, KitResource, type ResourceArgs } from "./resource-class.ts";
-import type { nodeConfigFileInputs, nodeProcessInputs, nodeReadyInputs, nodeUnitInputs } from "./inputs/nodes.ts";
+import {
+  type nodeConfigFileInputs,
+  type nodeProcessInputs,
+  nodeProcessOutputs,
+  type nodeReadyInputs,
+  type nodeUnitInputs,
+  nodeUnitOutputs,
+} from "./inputs/nodes.ts";
 
 /** Arguments of {@link NodeProcess}. */
 export interface NodeProcessArgs extends Omit<
@@ -46,18 +53,7 @@ export class NodeProcess extends KitResource {
   declare readonly owner: pulumi.Output<string>;
 
   constructor(name: string, args: NodeProcessArgs, opts?: pulumi.CustomResourceOptions) {
-    const outputs = {
-      nodeId: undefined,
-      status: undefined,
-      pid: undefined,
-      processStartTime: undefined,
-      address: undefined,
-      dataDirectory: undefined,
-      configChecksum: undefined,
-      logFile: undefined,
-      runtimeVersion: undefined,
-      owner: undefined,
-    };
+    const outputs = Object.fromEntries(nodeProcessOutputs.map((output) => [output, undefined]));
     super(NodeProcess.__pulumiType, name, { ...outputs, ...args }, opts, ["secretConfig", "files"]);
   }
 }
@@ -96,16 +92,7 @@ export class NodeUnit extends KitResource {
   declare readonly owner: pulumi.Output<string>;
 
   constructor(name: string, args: NodeUnitArgs, opts?: pulumi.CustomResourceOptions) {
-    const outputs = {
-      nodeId: undefined,
-      unit: undefined,
-      configFile: undefined,
-      status: undefined,
-      runtimeChecksum: undefined,
-      unitChecksum: undefined,
-      configChecksum: undefined,
-      owner: undefined,
-    };
+    const outputs = Object.fromEntries(nodeUnitOutputs.map((output) => [output, undefined]));
     super(NodeUnit.__pulumiType, name, { ...outputs, ...args }, opts, ["secretConfig", "files"]);
   }
 }

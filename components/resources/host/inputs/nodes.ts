@@ -38,6 +38,21 @@ export const nodeProcessInputs = z.object({
   runtime: absolutePathInput.optional(),
 });
 
+/** The outputs that are recorded in addition to the inputs. */
+export const nodeProcessOutputs = [
+  "nodeId",
+  "status",
+  "pid",
+  "processStartTime",
+  "runtimeVersion",
+  "address",
+  "dataDirectory",
+  "configChecksum",
+  "logFile",
+  // The ownership token, see provider/core/ownership.ts. Older states do not have one.
+  "owner",
+];
+
 export const nodeUnitInputs = z.object({
   /** The host. Together with the node id it identifies the unit. */
   host: z.string().min(1),
@@ -74,6 +89,17 @@ export const nodeUnitInputs = z.object({
   /** Local directory of the package @quorumkit/node-runtime. Default: the one that the project has installed. */
   runtime: absolutePathInput.optional(),
 });
+
+export const nodeUnitOutputs = [
+  "nodeId",
+  "unit",
+  "configFile",
+  "status",
+  "runtimeChecksum",
+  "unitChecksum",
+  "configChecksum",
+  "owner",
+] as const;
 
 /** Records when the node was created. A node that was removed from its cluster before that time may rejoin. */
 export const admissionFile = "admission";
