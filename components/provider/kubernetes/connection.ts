@@ -82,9 +82,9 @@ export interface KubernetesClient extends KubernetesRequests {
 /** Creates a client without contacting the cluster. Errors name the option and the fix. */
 export type ConnectKubernetes = (connection: Connection) => Promise<KubernetesClient>;
 
-export const connectKubernetes: ConnectKubernetes = async ({ kubeconfig, context }) => {
-  const config = await loadConfig(kubeconfig);
-  const chosen = chooseContext(config, context);
+export const connectKubernetes: ConnectKubernetes = async (connection) => {
+  const config = await loadKubeConfig(connection);
+  const chosen = config.getCurrentContext();
   const cluster = config.getCurrentCluster();
   if (cluster === null) {
     throw new Error(
@@ -102,7 +102,7 @@ export const connectKubernetes: ConnectKubernetes = async ({ kubeconfig, context
 /** Returns the kubeconfig with the connection's context selected. */
 export async function loadKubeConfig({ kubeconfig, context }: Connection): Promise<KubeConfig> {
   const config = await loadConfig(kubeconfig);
-  chooseContext(config, context);
+  config.setCurrentContext(chooseContext(config, context));
   return config;
 }
 
@@ -183,7 +183,6 @@ function chooseContext(config: KubeConfig, requested: string | undefined): strin
         `${describeContexts(config)} Fix: set target.kubernetes.context to one of them, or target.kubernetes.kubeconfig to a different file`,
     );
   }
-  config.setCurrentContext(context);
   return context;
 }
 

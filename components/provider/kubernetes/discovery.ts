@@ -1,15 +1,7 @@
 /** Discovers a Kubernetes cluster's version, capabilities and objects. */
 import { z } from "zod";
+import { corePath } from "./objects.ts";
 import { KubernetesError, type KubernetesRequests } from "./requests.ts";
-
-interface ClusterCapabilities {
-  /** The Kubernetes version, for example `1.33.3`. */
-  version: string;
-  /** Whether the Prometheus operator's CRDs are installed. */
-  operator: boolean;
-  /** Whether cert-manager's CRDs are installed. */
-  certManager: boolean;
-}
 
 const versionSchema = z.object({ gitVersion: z.string() });
 const resourcesSchema = z.object({ resources: z.array(z.object({ name: z.string() })) });
@@ -25,7 +17,7 @@ const knownDefinitions = {
 } as const;
 
 /** Queries API discovery, which every user may do. */
-export async function discover(kubernetes: KubernetesRequests, signal?: AbortSignal): Promise<ClusterCapabilities> {
+export async function discover(kubernetes: KubernetesRequests, signal?: AbortSignal) {
   const all = (definitions: readonly { name: string; version: string }[]) =>
     Promise.all(definitions.map((definition) => isServed(kubernetes, definition, signal)));
   const [version, operator, certManager] = await Promise.all([
@@ -210,7 +202,7 @@ export async function dryRunPod(
     spec: { ...(spec as object | undefined), serviceAccountName: "default" },
   };
   try {
-    await post(`/api/v1/namespaces/${encodeURIComponent(namespace)}/pods?dryRun=All`, pod);
+    await post(`${corePath(namespace, "pods")}?dryRun=All`, pod);
     return undefined;
   } catch (error) {
     if (!(error instanceof KubernetesError)) throw error;

@@ -48,11 +48,11 @@ interface MonitorOptions {
   namespace: string;
   statefulSet: string;
   /** The StatefulSet's UID; undefined to accept any. */
-  uid: string | undefined;
+  statefulSetUid?: string | undefined;
   /** Node IDs are also the pod names. */
   nodes: readonly ClusterNode[];
   elsewhere?: RemoteMembers | undefined;
-  rolls: string | undefined;
+  rolls?: string | undefined;
   pace: MonitorTimings;
 }
 
@@ -168,7 +168,7 @@ export class MembersMonitor {
       elsewhere !== undefined && running && statuses.every(isWaitingForMembers)
         ? statuses.map((memberStatus) => describeWaiting(memberStatus, elsewhere))
         : [];
-    const next = this.#findReplaceablePods(set, { pods, statuses, wanted: desired });
+    const next = this.#findReplaceablePods(set, pods, statuses, desired);
     const quorumBlockers = next.flatMap((pod) => this.#findStopBlocker(pod, statuses, pods) ?? []);
     const isHealthy = podsHealthy && unmetConditions.length === 0 && waiting.length === 0;
     return {
@@ -217,11 +217,9 @@ export class MembersMonitor {
   /** Returns the pods that can be deleted now, if the StatefulSet uses the OnDelete strategy. */
   #findReplaceablePods(
     { metadata, spec, status }: StatefulSet,
-    {
-      pods,
-      statuses,
-      wanted: desired,
-    }: { pods: readonly (Pod | undefined)[]; statuses: readonly MemberStatus[]; wanted: DesiredPod },
+    pods: readonly (Pod | undefined)[],
+    statuses: readonly MemberStatus[],
+    desired: DesiredPod,
   ): Pod[] {
     if (spec.updateStrategy.type !== "OnDelete" || status.observedGeneration < metadata.generation) return [];
     const views = statuses.flatMap(({ view }) => (isView(view) ? view.members : []));
@@ -280,7 +278,7 @@ export class MembersMonitor {
   }
 
   async #requireStatefulSet(signal: AbortSignal) {
-    const { kubernetes, namespace, statefulSet, uid } = this.#options;
+    const { kubernetes, namespace, statefulSet, statefulSetUid: uid } = this.#options;
     const found = await readStatefulSet(kubernetes, namespace, statefulSet, signal);
     if (found !== undefined && (uid === undefined || uid === found.metadata.uid)) return found;
     const other =

@@ -47,22 +47,10 @@ export function membersReady({ connect, withNodes, api, pace }: MembersReadyDeps
     work: (monitor: MembersMonitor, kubernetes: KubernetesClient) => Promise<Result>,
   ): Promise<Result> => {
     const kubernetes = await connect(inputs.connection);
-    return withNodes(kubernetes, inputs.namespace, inputs.nodes, (nodes) =>
-      work(
-        new MembersMonitor({
-          kubernetes,
-          api: api(inputs.cluster, inputs.joinToken),
-          namespace: inputs.namespace,
-          statefulSet: inputs.statefulSet,
-          uid: inputs.statefulSetUid,
-          nodes,
-          elsewhere: inputs.elsewhere,
-          rolls: inputs.rolls,
-          pace,
-        }),
-        kubernetes,
-      ),
-    );
+    return withNodes(kubernetes, inputs.namespace, inputs.nodes, (nodes) => {
+      const options = { ...inputs, kubernetes, api: api(inputs.cluster, inputs.joinToken), nodes, pace };
+      return work(new MembersMonitor(options), kubernetes);
+    });
   };
 
   /** Logs a warning if a region in standby mode does not serve, or has no regional failover. */

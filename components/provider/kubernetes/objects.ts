@@ -2,21 +2,19 @@
 import { z } from "zod";
 import { KubernetesError, type KubernetesRequests } from "./requests.ts";
 
-const terminated = z.object({
-  exitCode: z.number(),
-  reason: z.string().default(""),
-  message: z.string().default(""),
-});
+/** The API omits empty strings. */
+const text = z.string().default("");
+const condition = z.object({ type: z.string(), status: z.string(), reason: text, message: text });
 
 const containerState = z.object({
-  waiting: z.object({ reason: z.string().default(""), message: z.string().default("") }).optional(),
+  waiting: z.object({ reason: text, message: text }).optional(),
   running: z.object({}).optional(),
-  terminated: terminated.optional(),
+  terminated: z.object({ exitCode: z.number(), reason: text, message: text }).optional(),
 });
 
 const containerStatus = z.object({
   name: z.string(),
-  image: z.string().default(""),
+  image: text,
   restartCount: z.number().default(0),
   ready: z.boolean().default(false),
   state: containerState.default({}),
@@ -34,25 +32,16 @@ const pod = z.object({
   spec: z
     .object({
       nodeName: z.string().optional(),
-      containers: z.array(z.object({ name: z.string(), image: z.string().default("") })).default([]),
+      containers: z.array(z.object({ name: z.string(), image: text })).default([]),
       volumes: z.array(z.object({ persistentVolumeClaim: z.object({ claimName: z.string() }).optional() })).default([]),
     })
     .prefault({}),
   status: z
     .object({
       phase: z.string().default("Pending"),
-      reason: z.string().default(""),
-      message: z.string().default(""),
-      conditions: z
-        .array(
-          z.object({
-            type: z.string(),
-            status: z.string(),
-            reason: z.string().default(""),
-            message: z.string().default(""),
-          }),
-        )
-        .default([]),
+      reason: text,
+      message: text,
+      conditions: z.array(condition).default([]),
       initContainerStatuses: z.array(containerStatus).default([]),
       containerStatuses: z.array(containerStatus).default([]),
     })
@@ -85,7 +74,7 @@ const statefulSet = z.object({
       readyReplicas: z.number().default(0),
       availableReplicas: z.number().default(0),
       updatedReplicas: z.number().default(0),
-      updateRevision: z.string().default(""),
+      updateRevision: text,
     })
     .prefault({}),
 });
@@ -94,18 +83,16 @@ export type StatefulSet = z.output<typeof statefulSet>;
 
 const kubernetesNode = z.object({
   status: z.object({
-    conditions: z
-      .array(z.object({ type: z.string(), status: z.string(), lastTransitionTime: z.string().default("") }))
-      .default([]),
+    conditions: z.array(z.object({ type: z.string(), status: z.string(), lastTransitionTime: text })).default([]),
   }),
 });
 
 const events = z.object({
   items: z.array(
     z.object({
-      type: z.string().default(""),
-      reason: z.string().default(""),
-      message: z.string().default(""),
+      type: text,
+      reason: text,
+      message: text,
       lastTimestamp: z.string().nullish(),
       eventTime: z.string().nullish(),
     }),
@@ -118,8 +105,10 @@ export const nudgeAnnotation = "quorumkit.io/config-nudge";
 /** The pod label with the StatefulSet revision that the pod was created from. */
 const revisionLabel = "controller-revision-hash";
 
-export function corePath(namespace: string, kind: string, name: string): string {
-  return `/api/v1/namespaces/${encodeURIComponent(namespace)}/${kind}/${encodeURIComponent(name)}`;
+/** Returns the API path of a core object, or of its collection if there is no name. */
+export function corePath(namespace: string, kind: string, name?: string): string {
+  const collection = `/api/v1/namespaces/${encodeURIComponent(namespace)}/${kind}`;
+  return name === undefined ? collection : `${collection}/${encodeURIComponent(name)}`;
 }
 
 /** Returns undefined if the pod does not exist. */
@@ -129,8 +118,7 @@ export async function readPod(
   name: string,
   signal: AbortSignal,
 ): Promise<Pod | undefined> {
-  const found = await get(corePath(namespace, "pods", name), signal);
-  return found === undefined ? undefined : pod.parse(found);
+  return pod.optional().parse(await get(corePath(namespace, "pods", name), signal));
 }
 
 /** Returns undefined if the StatefulSet does not exist. */
@@ -141,8 +129,7 @@ export async function readStatefulSet(
   signal: AbortSignal,
 ): Promise<StatefulSet | undefined> {
   const path = `/apis/apps/v1/namespaces/${encodeURIComponent(namespace)}/statefulsets/${encodeURIComponent(name)}`;
-  const found = await get(path, signal);
-  return found === undefined ? undefined : statefulSet.parse(found);
+  return statefulSet.optional().parse(await get(path, signal));
 }
 
 /** Returns when a Kubernetes node stopped being Ready. Undefined if it is ready or this user may not read it. */
@@ -167,7 +154,7 @@ export async function readLatestWarning(
   signal: AbortSignal,
 ): Promise<string | undefined> {
   const selector = `involvedObject.kind=${kind},involvedObject.name=${name},type=Warning`;
-  const path = `/api/v1/namespaces/${encodeURIComponent(namespace)}/events?fieldSelector=${encodeURIComponent(selector)}`;
+  const path = `${corePath(namespace, "events")}?fieldSelector=${encodeURIComponent(selector)}`;
   const { items } = events.parse((await get(path, signal)) ?? { items: [] });
   const time = (event: (typeof items)[number]) => event.lastTimestamp ?? event.eventTime ?? "";
   const last = items.toSorted((a, b) => time(a).localeCompare(time(b))).at(-1);
@@ -182,7 +169,7 @@ export async function isScalingUpFor(
   signal: AbortSignal,
 ): Promise<boolean> {
   const selector = `involvedObject.kind=Pod,involvedObject.name=${pod},type=Normal`;
-  const path = `/api/v1/namespaces/${encodeURIComponent(namespace)}/events?fieldSelector=${encodeURIComponent(selector)}`;
+  const path = `${corePath(namespace, "events")}?fieldSelector=${encodeURIComponent(selector)}`;
   const { items } = events.parse((await get(path, signal)) ?? { items: [] });
   return items.some(({ reason }) => reason === "Nominated" || reason === "TriggeredScaleUp");
 }
@@ -190,7 +177,7 @@ export async function isScalingUpFor(
 export function isPodReady({ metadata, status }: Pod): boolean {
   return (
     metadata.deletionTimestamp === undefined &&
-    status.conditions.some((condition) => condition.type === "Ready" && condition.status === "True")
+    status.conditions.some((each) => each.type === "Ready" && each.status === "True")
   );
 }
 

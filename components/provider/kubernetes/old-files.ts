@@ -17,9 +17,8 @@ export async function deleteOldFiles(
   { namespace, cluster, all = false }: { namespace: string; cluster: string; all?: boolean },
   signal: AbortSignal,
 ): Promise<void> {
-  const namespacePath = `/api/v1/namespaces/${encodeURIComponent(namespace)}`;
   const selector = encodeURIComponent(`${instanceLabel}=${cluster}`);
-  const path = (kind: string) => `${namespacePath}/${kind}?labelSelector=${selector}`;
+  const path = (kind: string) => `${corePath(namespace, kind)}?labelSelector=${selector}`;
   // Volumes reference them in several ways, so search the JSON; a name with a checksum is unambiguous.
   const pods = all ? "" : JSON.stringify(await kubernetes.get(path("pods"), signal));
   const pattern = new RegExp(`^${cluster}-(?:(?:config|secret)-[0-9a-f]{10}${all ? "|certificate" : ""})$`);

@@ -1,4 +1,6 @@
 /** Diagnoses why a pod is not ready. Pure. */
+import { mapAt } from "@quorumkit/schema";
+import { parseJson } from "@quorumkit/schema/internal/kit/json.ts";
 import { rolloutAnnotation } from "../../plan/kubernetes-names.ts";
 import { isPodReady, getPodRevision, type ContainerStatus, type Pod } from "./objects.ts";
 
@@ -140,22 +142,11 @@ export function extractErrorLines(log: string): string {
   return log
     .split("\n")
     .flatMap((line) => {
-      const { level, msg } = parseRecord(line);
-      return level === "error" || level === "fatal" ? [msg ?? line] : level === undefined ? [line] : [];
+      const { level, msg } = mapAt(parseJson(line));
+      if (typeof level !== "string") return [line];
+      return level === "error" || level === "fatal" ? [typeof msg === "string" ? msg : line] : [];
     })
     .join("\n");
-}
-
-function parseRecord(line: string): { level?: string; msg?: string } {
-  try {
-    const record = JSON.parse(line) as { level?: unknown; msg?: unknown } | null;
-    return {
-      ...(typeof record?.level === "string" ? { level: record.level } : {}),
-      ...(typeof record?.msg === "string" ? { msg: record.msg } : {}),
-    };
-  } catch {
-    return {};
-  }
 }
 
 function getImage({ spec }: Pod, { name, image }: ContainerStatus): string {

@@ -10,7 +10,7 @@ import type { CheckFailure, Context } from "../core/handler.ts";
 import { poll } from "../core/requests.ts";
 import { type FoundObject, isServed } from "./discovery.ts";
 import { findCloud, formatSelector, listNodes } from "./infrastructure.ts";
-import { readStatefulSet } from "./objects.ts";
+import { readStatefulSet, corePath } from "./objects.ts";
 import { type KubernetesRequests, unlessForbidden } from "./requests.ts";
 import { readServiceAddress } from "./service-address.ts";
 
@@ -120,7 +120,7 @@ async function listRunningImages({ kubernetes, inputs: { namespace, statefulSet 
     labelSelector: `${instanceLabel}=${statefulSet ?? namespace}`,
     fieldSelector: "status.phase=Running",
   });
-  const path = `/api/v1/namespaces/${encodeURIComponent(namespace)}/pods?${query.toString()}`;
+  const path = `${corePath(namespace, "pods")}?${query.toString()}`;
   const { items } = podList.parse((await unlessForbidden(() => kubernetes.get(path))) ?? { items: [] });
   return items.flatMap(({ spec }) => spec.containers.map(({ image }) => image));
 }

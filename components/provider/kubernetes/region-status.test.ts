@@ -2,7 +2,13 @@ import assert from "node:assert/strict";
 import { test } from "node:test";
 import { describeRegion, waitForRegion } from "./region-status.ts";
 
-const armed = { region: "east", reason: null, witnessed: true, primary: { region: "west" }, failover_armed: true };
+const armed = {
+  region: "east",
+  reason: null,
+  witnessed: true,
+  primary: { region: "west", epoch: 1 },
+  failover_armed: true,
+};
 const alone = { ...armed, witnessed: false, failover_armed: false };
 
 test("only a region with a primary and an armed failover has no warning", () => {

@@ -1,28 +1,27 @@
 /** Reports whether a region in standby mode has a primary and regional failover. Ready members imply neither. */
-import { z } from "zod";
+import { regionStatusSchema } from "@quorumkit/schema/internal/node-api/regions.ts";
+import type { z } from "zod";
 import { type ClusterNode, createSignedSender, getErrorDetail } from "../cluster/node-api.ts";
 import { poll } from "../core/requests.ts";
 
-const statusSchema = z.object({
-  region: z.string(),
-  reason: z.string().nullable(),
-  witnessed: z.boolean(),
-  primary: z.object({ region: z.string() }).nullable(),
-  failover_armed: z.boolean(),
+const statusSchema = regionStatusSchema.pick({
+  region: true,
+  reason: true,
+  witnessed: true,
+  primary: true,
+  failover_armed: true,
 });
 
 /** The status, or the reason why no member reported it. */
 type RegionStatus = z.output<typeof statusSchema> | string;
 
-type ReadRegion = (
-  credentials: { cluster: string; joinToken: string },
-  nodes: readonly ClusterNode[],
-  signal: AbortSignal,
-) => Promise<RegionStatus>;
-
 const requestTimeoutMs = 5_000;
 
-export const readRegion: ReadRegion = async ({ cluster, joinToken }, nodes, signal) => {
+export async function readRegion(
+  { cluster, joinToken }: { cluster: string; joinToken: string },
+  nodes: readonly ClusterNode[],
+  signal: AbortSignal,
+): Promise<RegionStatus> {
   const send = createSignedSender(cluster, joinToken);
   const request = { method: "GET", path: "/api/v1/regions/status" } as const;
   let reason = "";
@@ -38,7 +37,7 @@ export const readRegion: ReadRegion = async ({ cluster, joinToken }, nodes, sign
     }
   }
   return reason;
-};
+}
 
 /** Waits for a primary. If the witnesses respond, it also waits for the failover, which is then about to be armed. */
 export async function waitForRegion(

@@ -71,9 +71,9 @@ function getCauseCode(error: unknown): string {
 }
 
 /** An empty PartialObjectMetadataList has `items: null`. */
-const metadataListSchema = z.object({
-  items: z.array(z.object({ metadata: z.object({ name: z.string() }) })).nullable(),
-});
+const metadataListSchema = z
+  .object({ items: z.array(z.object({ metadata: z.object({ name: z.string() }) })).nullable() })
+  .optional();
 
 const timeoutMs = 10_000;
 
@@ -83,7 +83,7 @@ const retryPausesMs = [100, 300, 900];
 interface ApiRequest {
   method: string;
   path: string;
-  body?: string;
+  body?: unknown;
   type?: string;
   /** Default: JSON, and plain text for logs. */
   accept?: string;
@@ -109,7 +109,7 @@ export function createRequests(
       response = await send(
         `${server.replace(/\/$/, "")}${path}`,
         { ...options, method, headers, signal: bounded },
-        body,
+        body === undefined ? undefined : JSON.stringify(body),
       );
     } catch (error) {
       signal?.throwIfAborted();
@@ -138,53 +138,36 @@ export function createRequests(
     }
     return sendOnce(request, signal);
   };
-  const requireSuccess = (response: HttpResponse, { method, path }: ApiRequest): HttpResponse => {
-    if (response.status < 300) return response;
-    throw new KubernetesError(response.status, `${method} ${path}: ${getApiMessage(response)}`);
-  };
-  const getText = async (path: string, signal: AbortSignal | undefined): Promise<string | undefined> => {
-    const request = { method: "GET", path };
+  /** Returns the body, or undefined if the status is one of `absent`. Throws for any other failure. */
+  const call = async (request: ApiRequest, signal: AbortSignal | undefined, absent: readonly number[] = []) => {
     const response = await sendRequest(request, signal);
-    return response.status === 404 ? undefined : requireSuccess(response, request).text;
+    if (absent.includes(response.status)) return undefined;
+    if (response.status < 300) return response.text;
+    throw new KubernetesError(response.status, `${request.method} ${request.path}: ${getApiMessage(response)}`);
   };
+  const parse = (text: string | undefined): unknown => (text === undefined ? undefined : JSON.parse(text));
   return {
-    get: async (path, signal) => {
-      const text = await getText(path, signal);
-      return text === undefined ? undefined : (JSON.parse(text) as unknown);
-    },
+    get: async (path, signal) => parse(await call({ method: "GET", path }, signal, [404])),
     names: async (path, signal) => {
       const accept = "application/json;as=PartialObjectMetadataList;g=meta.k8s.io;v=v1";
-      const request = { method: "GET", path, accept };
-      const response = await sendRequest(request, signal);
-      if (response.status === 404) return [];
-      const { items } = metadataListSchema.parse(JSON.parse(requireSuccess(response, request).text));
-      return items?.map(({ metadata }) => metadata.name) ?? [];
+      const list = parse(await call({ method: "GET", path, accept }, signal, [404]));
+      return metadataListSchema.parse(list)?.items?.map(({ metadata }) => metadata.name) ?? [];
     },
-    text: getText,
-    patch: async (path, mergePatch, signal) => {
-      const type = "application/merge-patch+json";
-      const request = { method: "PATCH", path, body: JSON.stringify(mergePatch), type };
-      requireSuccess(await sendRequest(request, signal), request);
+    text: (path, signal) => call({ method: "GET", path }, signal, [404]),
+    patch: async (path, body, signal) => {
+      await call({ method: "PATCH", path, body, type: "application/merge-patch+json" }, signal);
     },
-    apply: async (path, manifest, fieldManager, signal) => {
-      const request = {
-        method: "PATCH",
-        path: `${path}?force=true&fieldManager=${encodeURIComponent(fieldManager)}`,
-        body: JSON.stringify(manifest),
-        type: "application/apply-patch+yaml",
-      };
-      return JSON.parse(requireSuccess(await sendRequest(request, signal), request).text) as unknown;
+    apply: async (objectPath, body, fieldManager, signal) => {
+      const path = `${objectPath}?force=true&fieldManager=${encodeURIComponent(fieldManager)}`;
+      return parse(await call({ method: "PATCH", path, body, type: "application/apply-patch+yaml" }, signal));
     },
     post: async (path, body, signal) => {
-      const request = { method: "POST", path, body: JSON.stringify(body), type: "application/json" };
-      requireSuccess(await sendRequest(request, signal), request);
+      await call({ method: "POST", path, body, type: "application/json" }, signal);
     },
     remove: async (path, uid, signal) => {
-      const body = JSON.stringify(uid === undefined ? {} : { preconditions: { uid } });
-      const request = { method: "DELETE", path, body, type: "application/json" };
-      const response = await sendRequest(request, signal);
+      const body = uid === undefined ? {} : { preconditions: { uid } };
       // 409: a different object has that name by now.
-      if (response.status !== 404 && response.status !== 409) requireSuccess(response, request);
+      await call({ method: "DELETE", path, body, type: "application/json" }, signal, [404, 409]);
     },
   };
 }
