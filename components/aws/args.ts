@@ -1,6 +1,6 @@
 /** Validates the args of the AWS components. */
 import * as pulumi from "@pulumi/pulumi";
-import { describeProblem, type Problem, validate } from "@quorumkit/schema";
+import { describeProblem, type Problem, validate, type ClusterSpec, type Region } from "@quorumkit/schema";
 import { z } from "zod";
 import { anyArg, requirePlain } from "../plan/args/plain.ts";
 import { isOutput, mustBePlain, problemsError } from "../plan/args/problems.ts";
@@ -65,4 +65,8 @@ export function requireComponentArgs<Args extends { overrides?: object | undefin
   requireOverrides(subject, overrides, childNames);
   requireArgs(subject, model, given);
   return { overrides, given };
+}
+
+export function getRegionPath({ regions }: ClusterSpec, region: Region, option: string): string {
+  return `regions.list[${regions.list.indexOf(region)}].${option}`;
 }

@@ -5,10 +5,12 @@ import { override, type Parent } from "../resources/children.ts";
 /** Arguments that determine a child's location and identity, or that allow its data to be deleted. */
 const nonOverridableArgs = ["region", "bucket", "name", "clusterName", "forceDestroy"];
 
+export type ResourceClass<Type, Args> = new (name: string, args: Args, opts?: pulumi.CustomResourceOptions) => Type;
+
 /** Creates a child with the overrides for its kind. `which` distinguishes children of the same kind. */
 export function createChild<Resource, Args extends object, ChildName extends string>(
   parent: Parent<ChildName>,
-  type: new (name: string, args: Args, opts?: pulumi.CustomResourceOptions) => Resource,
+  type: ResourceClass<Resource, Args>,
   [kind, which]: readonly [kind: NoInfer<ChildName>, which?: string | undefined],
   args: NoInfer<Args>,
   options: pulumi.CustomResourceOptions = {},

@@ -12,7 +12,7 @@ import { BucketVersioning } from "@pulumi/aws/s3/bucketVersioning.js";
 import type * as pulumi from "@pulumi/pulumi";
 import type { Parent } from "../../resources/children.ts";
 import { FixedOptions } from "../../resources/host/cloud.ts";
-import { createChild } from "../children.ts";
+import { createChild, type ResourceClass } from "../children.ts";
 import { toPolicyDocument, formatRolePrefix, createServiceTrustPolicy } from "../iam.ts";
 import { tags } from "../tags.ts";
 import { getBucketArn, replicationStatements, type BucketLocation, tlsOnlyStatements } from "./permissions.ts";
@@ -46,24 +46,16 @@ export function createBucket(
   );
   const location = { bucket: bucket.bucket, region };
   // The bucket outlives `pulumi destroy`, and must stay locked and private. Creating a setting again overwrites it.
-  const retained = { retainOnDelete: true };
-  const versioning = createChild(
-    parent,
-    BucketVersioning,
-    ["versioning", which],
-    {
-      ...location,
-      versioningConfiguration: { status: "Enabled" },
-    },
-    retained,
-  );
-  const lock = createChild(
-    parent,
-    BucketObjectLockConfiguration,
-    ["lock", which],
-    { ...location, rule: { defaultRetention: { mode: "GOVERNANCE", days: lockDays } } },
-    { ...retained, dependsOn: [versioning] },
-  );
+  const createSetting = <Args extends object>(
+    type: ResourceClass<pulumi.Resource, Args>,
+    kind: ChildName,
+    args: NoInfer<Args>,
+    dependsOn: pulumi.Resource[] = [],
+  ) => createChild(parent, type, [kind, which], args, { retainOnDelete: true, dependsOn });
+  const versioningConfiguration = { status: "Enabled" };
+  const versioning = createSetting(BucketVersioning, "versioning", { ...location, versioningConfiguration });
+  const rule = { defaultRetention: { mode: "GOVERNANCE", days: lockDays } };
+  const lock = createSetting(BucketObjectLockConfiguration, "lock", { ...location, rule }, [versioning]);
   // Current versions never expire: the nodes track dependencies between backups and always keep the newest.
   const lifecycleRule = {
     id: "hidden-versions",
@@ -73,46 +65,22 @@ export function createBucket(
     expiration: { expiredObjectDeleteMarker: true },
     abortIncompleteMultipartUpload: { daysAfterInitiation: 7 },
   };
-  createChild(
-    parent,
-    BucketLifecycleConfiguration,
-    ["lifecycle", which],
-    { ...location, rules: [lifecycleRule] },
-    { ...retained, dependsOn: [lock] },
-  );
+  createSetting(BucketLifecycleConfiguration, "lifecycle", { ...location, rules: [lifecycleRule] }, [lock]);
   const defaultEncryption =
     kmsKeyArn === undefined ? { sseAlgorithm: "AES256" } : { sseAlgorithm: "aws:kms", kmsMasterKeyId: kmsKeyArn };
-  const encryption = createChild(
-    parent,
-    BucketServerSideEncryptionConfiguration,
-    ["encryption", which],
-    {
-      ...location,
-      rules: [{ applyServerSideEncryptionByDefault: defaultEncryption }],
-    },
-    retained,
-  );
-  const publicAccessBlock = createChild(
-    parent,
-    BucketPublicAccessBlock,
-    ["private", which],
-    {
-      ...location,
-      blockPublicAcls: true,
-      blockPublicPolicy: true,
-      ignorePublicAcls: true,
-      restrictPublicBuckets: true,
-    },
-    retained,
-  );
+  const encryption = createSetting(BucketServerSideEncryptionConfiguration, "encryption", {
+    ...location,
+    rules: [{ applyServerSideEncryptionByDefault: defaultEncryption }],
+  });
+  const publicAccessBlock = createSetting(BucketPublicAccessBlock, "private", {
+    ...location,
+    blockPublicAcls: true,
+    blockPublicPolicy: true,
+    ignorePublicAcls: true,
+    restrictPublicBuckets: true,
+  });
   const policy = toPolicyDocument(tlsOnlyStatements(store));
-  createChild(
-    parent,
-    BucketPolicy,
-    ["bucket-policy", which],
-    { ...location, policy },
-    { ...retained, dependsOn: [publicAccessBlock] },
-  );
+  createSetting(BucketPolicy, "bucket-policy", { ...location, policy }, [publicAccessBlock]);
   return [versioning, lock, encryption];
 }
 

@@ -102,33 +102,28 @@ export const model: ArgsModel<z.output<typeof schema>> = {
     "writer.serviceAccount": "a",
     "writer.clusterName": "a",
   },
-  crossValidate: ({ copy, ...source }) => [
-    ...validateBucketName("bucket", source.bucket),
-    ...(copy === undefined ? [] : validateBucketName("copy.bucket", copy.bucket)),
-    ...validateKmsKey("kms_key_arn", source.kmsKeyArn, source.region),
-    ...(copy === undefined ? [] : validateKmsKey("copy.kms_key_arn", copy.kmsKeyArn, copy.region)),
-    ...(copy?.bucket === source.bucket
-      ? [createProblem("copy.bucket", "the replica bucket has the same name as the source bucket", "a different name")]
-      : []),
-    ...(copy?.region === source.region
-      ? [
-          createProblem(
-            "copy.region",
-            `a replica in ${source.region} would be lost together with the source bucket`,
-            "a different region",
-          ),
-        ]
-      : []),
-    ...(copy !== undefined && (copy.kmsKeyArn === undefined) !== (source.kmsKeyArn === undefined)
-      ? [
-          createProblem(
-            "copy.kms_key_arn",
-            "only one of the two buckets has a KMS key",
-            "a KMS key for both buckets or for neither",
-          ),
-        ]
-      : []),
-  ],
+  crossValidate: ({ copy, ...source }) => {
+    const problems = [
+      ...validateBucketName("bucket", source.bucket),
+      ...(copy === undefined ? [] : validateBucketName("copy.bucket", copy.bucket)),
+      ...validateKmsKey("kms_key_arn", source.kmsKeyArn, source.region),
+    ];
+    if (copy === undefined) return problems;
+    problems.push(...validateKmsKey("copy.kms_key_arn", copy.kmsKeyArn, copy.region));
+    if (copy.bucket === source.bucket) {
+      const message = "the replica bucket has the same name as the source bucket";
+      problems.push(createProblem("copy.bucket", message, "a different name"));
+    }
+    if (copy.region === source.region) {
+      const message = `a replica in ${source.region} would be lost together with the source bucket`;
+      problems.push(createProblem("copy.region", message, "a different region"));
+    }
+    if ((copy.kmsKeyArn === undefined) !== (source.kmsKeyArn === undefined)) {
+      const message = "only one of the two buckets has a KMS key";
+      problems.push(createProblem("copy.kms_key_arn", message, "a KMS key for both buckets or for neither"));
+    }
+    return problems;
+  },
 };
 
 /** S3 accepts any string as a key and then replicates nothing. */

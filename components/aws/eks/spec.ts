@@ -1,6 +1,6 @@
 /** The args of {@link EksCluster}. */
 import type * as pulumi from "@pulumi/pulumi";
-import { clusterSpecSchema, snakeCase } from "@quorumkit/schema";
+import { clusterSpecSchema, snakeCase, type Problem } from "@quorumkit/schema";
 import { z } from "zod";
 import type { Override } from "../../plan/args/overrides.ts";
 import { type ArgsModel, awsRegion, createProblem } from "../args.ts";
@@ -126,47 +126,27 @@ export const model: ArgsModel<z.output<typeof schema>> = {
     const { region, zones, network, access, autoMode = false, machineType = "" } = args;
     const { first, length } = parseCidr(network);
     const ownZones = new Set(zones.filter((zone) => new RegExp(`^${region}[a-z]$`).test(zone)));
-    return [
-      ...(ownZones.size === zones.length
-        ? []
-        : [
-            createProblem(
-              "zones",
-              `got ${zones.join(", ")}`,
-              `three different availability zones in the region, such as ${region}a`,
-            ),
-          ]),
-      ...(length >= 16 && length <= 20 && first % 2 ** (32 - length) === 0
-        ? []
-        : [
-            createProblem(
-              "network",
-              `got ${network}`,
-              "a /16 to /20 CIDR block that starts at its network address, such as 10.1.0.0/16",
-            ),
-          ]),
-      ...(access !== undefined && access.deployRoleArn === access.emergencyRoleArn
-        ? [
-            createProblem(
-              "access.emergency_role_arn",
-              "the emergency role is the role that runs Pulumi, so it cannot help if that role is unavailable",
-              "a different role",
-            ),
-          ]
-        : []),
-      ...(armMachineType.test(machineType)
-        ? [
-            createProblem(
-              "machine_type",
-              `${machineType} has an Arm CPU, but the machine image is for x86`,
-              "an x86 type, such as m6i.large",
-            ),
-          ]
-        : []),
-      ...nodeGroupArgs
-        .filter((arg) => autoMode && args[arg] !== undefined)
-        .map((arg) => createProblem(snakeCase(arg), "in Auto Mode, AWS chooses the instances and add-ons", "no value")),
-    ];
+    const problems: Problem[] = [];
+    if (ownZones.size !== zones.length) {
+      const want = `three different availability zones in the region, such as ${region}a`;
+      problems.push(createProblem("zones", `got ${zones.join(", ")}`, want));
+    }
+    if (length < 16 || length > 20 || first % 2 ** (32 - length) !== 0) {
+      const want = "a /16 to /20 CIDR block that starts at its network address, such as 10.1.0.0/16";
+      problems.push(createProblem("network", `got ${network}`, want));
+    }
+    if (access !== undefined && access.deployRoleArn === access.emergencyRoleArn) {
+      const message = "the emergency role is the role that runs Pulumi, so it cannot help if that role is unavailable";
+      problems.push(createProblem("access.emergency_role_arn", message, "a different role"));
+    }
+    if (armMachineType.test(machineType)) {
+      const message = `${machineType} has an Arm CPU, but the machine image is for x86`;
+      problems.push(createProblem("machine_type", message, "an x86 type, such as m6i.large"));
+    }
+    for (const arg of nodeGroupArgs.filter((each) => autoMode && args[each] !== undefined)) {
+      problems.push(createProblem(snakeCase(arg), "in Auto Mode, AWS chooses the instances and add-ons", "no value"));
+    }
+    return problems;
   },
 };
 

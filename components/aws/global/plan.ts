@@ -10,7 +10,7 @@ import {
 import { getWorkload } from "@quorumkit/schema/internal/workloads.ts";
 import { getNamespace } from "../../plan/kubernetes-names.ts";
 import { accountName } from "../../targets/kubernetes/nodes/objects.ts";
-import { awsRegion, createProblem, createWarning } from "../args.ts";
+import { awsRegion, createProblem, createWarning, getRegionPath } from "../args.ts";
 import { type BackupBucketArgs, prefixSchema, validateBucketName } from "../backups/spec.ts";
 import { validateGeoproximity, validateRecords, type RegionRecordsArgs } from "../records/spec.ts";
 
@@ -25,13 +25,18 @@ export interface GlobalPlan {
 interface PlanContext {
   spec: ClusterSpec;
   problems: Problem[];
+  reject: (path: string, message: string, want: string) => void;
 }
 
 const copySuffix = "-copy";
 const maxBucketNameLength = 63;
 
 export function planGlobal(spec: ClusterSpec): Validation<GlobalPlan> {
-  const context: PlanContext = { spec, problems: [] };
+  const context: PlanContext = {
+    spec,
+    problems: [],
+    reject: (...args) => context.problems.push(createProblem(...args)),
+  };
   const { list } = spec.regions;
   // If an endpoint is set, the buckets are not on AWS.
   const buckets = spec.backup.storage.endpoint === undefined ? list.flatMap((one) => planBucket(context, one)) : [];
@@ -49,29 +54,22 @@ export function planGlobal(spec: ClusterSpec): Validation<GlobalPlan> {
   return { value: errors.length === 0 ? { buckets, records, places } : undefined, errors, warnings };
 }
 
-function getOptionPath({ spec }: PlanContext, region: Region, option: string): string {
-  return `regions.list[${spec.regions.list.indexOf(region)}].${option}`;
-}
-
-function validateAwsRegion({ problems }: PlanContext, path: string, awsRegionName: string): string {
+function validateAwsRegion({ reject }: PlanContext, path: string, awsRegionName: string): string {
   if (!awsRegion.safeParse(awsRegionName).success) {
-    problems.push(createProblem(path, `${awsRegionName} is not a commercial AWS region`, "a region such as us-west-2"));
+    reject(path, `${awsRegionName} is not a commercial AWS region`, "a region such as us-west-2");
   }
   return awsRegionName;
 }
 
 function getAwsRegion(context: PlanContext, region: Region): string {
-  return validateAwsRegion(
-    context,
-    getOptionPath(context, region, "machines.region"),
-    region.machines.region ?? region.name,
-  );
+  const path = getRegionPath(context.spec, region, "machines.region");
+  return validateAwsRegion(context, path, region.machines.region ?? region.name);
 }
 
 function planBucket(context: PlanContext, region: Region): GlobalPlan["buckets"] {
-  const { spec, problems } = context;
+  const { spec, problems, reject } = context;
   const { bucket, copyTo } = region.backups;
-  const path = (option: string) => getOptionPath(context, region, `backups.${option}`);
+  const path = (option: string) => getRegionPath(spec, region, `backups.${option}`);
   const target = spec.regions.list.find(({ name }) => name === copyTo);
   const copies = region.provider === "aws" && target?.provider === "aws";
   if (copyTo !== undefined && !copies) {
@@ -82,46 +80,33 @@ function planBucket(context: PlanContext, region: Region): GlobalPlan["buckets"]
   }
   if (region.provider !== "aws") return [];
   if (bucket === undefined) {
-    if (copies)
-      problems.push(
-        createProblem(path("bucket"), "copy_to requires the region to have its own bucket", "a bucket name"),
-      );
+    if (copies) reject(path("bucket"), "copy_to requires the region to have its own bucket", "a bucket name");
     return [];
   }
   problems.push(...validateBucketName(path("bucket"), bucket));
   const prefix = spec.backup.storage.prefix ?? spec.name;
   if (!prefixSchema.safeParse(prefix).success) {
-    problems.push(
-      createProblem(
-        "backup.storage.prefix",
-        "IAM would interpret the prefix as a pattern",
-        "a prefix without *, ? and $",
-      ),
-    );
+    reject("backup.storage.prefix", "IAM would interpret the prefix as a pattern", "a prefix without *, ? and $");
   }
   const awsRegionName = getAwsRegion(context, region);
   // A separate bucket: in the other region's bucket, both clusters would write under the same prefix.
   const copy = copies ? { bucket: bucket + copySuffix, region: getAwsRegion(context, target) } : undefined;
   if (copy !== undefined && copy.bucket.length > maxBucketNameLength) {
     const want = `at most ${maxBucketNameLength - copySuffix.length} characters`;
-    problems.push(
-      createProblem(path("bucket"), `the replica bucket would be named ${copy.bucket}, which is too long for S3`, want),
-    );
+    reject(path("bucket"), `the replica bucket would be named ${copy.bucket}, which is too long for S3`, want);
   }
   if (copy?.region === awsRegionName) {
-    problems.push(
-      createProblem(
-        path("copy_to"),
-        `a replica in ${awsRegionName} would be lost together with the source bucket`,
-        "a region in a different AWS region",
-      ),
+    reject(
+      path("copy_to"),
+      `a replica in ${awsRegionName} would be lost together with the source bucket`,
+      "a region in a different AWS region",
     );
   }
   const others = spec.regions.list.filter((other) => other !== region && other.provider === "aws");
   const sharing = others.find(({ backups }) => [bucket, copy?.bucket ?? bucket].includes(backups.bucket ?? ""));
   if (sharing !== undefined) {
     const message = `the bucket or its replica has the same name as the bucket of ${sharing.name}`;
-    problems.push(createProblem(path("bucket"), message, "a unique name"));
+    reject(path("bucket"), message, "a unique name");
   }
   const writer = { namespace: getNamespace(spec), serviceAccount: accountName({ spec }) };
   const args = { bucket, region: awsRegionName, prefix, writer, ...(copy && { copy }), ...planStandby(spec, region) };
@@ -137,41 +122,29 @@ function planStandby({ name, regions }: ClusterSpec, region: Region): Pick<Backu
 }
 
 function planRecords(context: PlanContext): RegionRecordsArgs | undefined {
-  const { spec, problems } = context;
+  const { spec, problems, reject } = context;
   const { dns, mode } = spec.regions;
   if (dns === undefined || mode === undefined) return undefined;
   const { nearest, ...options } = without(dns, ["certificate"]) as typeof dns;
   const served = regionsWithData(spec.regions);
   for (const name of Object.keys(nearest).filter((key) => !served.some((region) => region.name === key))) {
-    problems.push(
-      createProblem(
-        `regions.dns.nearest.${name}`,
-        `no region that stores data is named ${name}`,
-        "a name from regions.list",
-      ),
-    );
+    reject(`regions.dns.nearest.${name}`, `no region that stores data is named ${name}`, "a name from regions.list");
   }
   const recorded = served.flatMap((one) => {
     const { name, endpoint, provider, exposure } = one;
     const near = nearest[name];
     const paths = {
-      name: getOptionPath(context, one, "name"),
-      endpoint: getOptionPath(context, one, "endpoint"),
+      name: getRegionPath(spec, one, "name"),
+      endpoint: getRegionPath(spec, one, "endpoint"),
       region: `regions.dns.nearest.${name}`,
     };
     if (endpoint === undefined) {
-      problems.push(
-        createProblem(
-          paths.endpoint,
-          "regions.dns requires an endpoint for this region",
-          "the region's public address",
-        ),
-      );
+      reject(paths.endpoint, "regions.dns requires an endpoint for this region", "the region's public address");
       return [];
     }
     if (near === undefined && provider !== "aws") {
       const message = `Route 53 latency routing requires an AWS region, but ${name} is not on AWS`;
-      problems.push(createProblem(paths.region, message, "the nearest AWS region, such as us-east-1"));
+      reject(paths.region, message, "the nearest AWS region, such as us-east-1");
       return [];
     }
     if (exposure === "private") {
@@ -179,7 +152,7 @@ function planRecords(context: PlanContext): RegionRecordsArgs | undefined {
         "Route 53 health checks come from the internet; if all of them fail, clients may be routed to any region";
       problems.push(
         createWarning(
-          getOptionPath(context, one, "exposure"),
+          getRegionPath(spec, one, "exposure"),
           message,
           "public, with an endpoint that the health checks can reach",
         ),
@@ -194,7 +167,7 @@ function planRecords(context: PlanContext): RegionRecordsArgs | undefined {
 }
 
 function planGeoproximity(context: PlanContext, args: RegionRecordsArgs): Pick<RegionRecordsArgs, "geoproximity"> {
-  const { spec, problems } = context;
+  const { spec, problems, reject } = context;
   const { enabled, dataLocality } = spec.loadBalancer.geographic;
   if (!enabled || args.readHost === undefined) return {};
   const { storesAllData } = getWorkload(spec.system);
@@ -203,7 +176,7 @@ function planGeoproximity(context: PlanContext, args: RegionRecordsArgs): Pick<R
   );
   if (served.length === 0) {
     const message = "no region may store all of the data, so regions.dns.read_host would have no records";
-    problems.push(createProblem("load_balancer.geographic.data_locality", message, "false"));
+    reject("load_balancer.geographic.data_locality", message, "false");
     return {};
   }
   // The rule geographic-balancing-needs-locations guarantees the locations.

@@ -15,7 +15,7 @@ import {
   type KubernetesClusterArgs,
   prepareArgs,
 } from "../../targets/kubernetes/kubernetes-cluster.ts";
-import { createProblem, reportProblems } from "../args.ts";
+import { createProblem, reportProblems, getRegionPath } from "../args.ts";
 import { describeCosts } from "../costs.ts";
 import type { EksCluster, EksClusterArgs } from "../eks/eks-cluster.ts";
 import { checkAwsAccount, completeOptions, type StackOptions, withProvider } from "../global/account.ts";
@@ -24,7 +24,7 @@ import { EksPlatform } from "./eks-platform.ts";
 import { createRecord, listHosts, type ServiceHost, waitForEndpoint } from "./endpoints.ts";
 import { getPlatformSettings, type Handoff, readHandoff } from "./handoff.ts";
 import { findPublicAddress } from "./public-address.ts";
-import { checkAwsCli, checkRegionAccount, estimateRegion, getRegionPath } from "./requirements.ts";
+import { checkAwsCli, checkRegionAccount, estimateRegion } from "./requirements.ts";
 
 /** A region that runs on its own EKS cluster. */
 export interface EksRegion {

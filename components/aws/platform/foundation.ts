@@ -14,7 +14,7 @@ import { findPlaceholderHosts } from "../../plan/placeholder-hosts.ts";
 import type { Parent } from "../../resources/children.ts";
 import { FixedOptions } from "../../resources/host/cloud.ts";
 import { RandomToken } from "../../resources/host/keys.ts";
-import { createProblem } from "../args.ts";
+import { createProblem, getRegionPath } from "../args.ts";
 import type { BackupBucket } from "../backups/backup-bucket.ts";
 import { afterCreated, createChild, withoutOverrides } from "../children.ts";
 import { createVpc } from "../eks/network.ts";
@@ -24,7 +24,7 @@ import { checkZones } from "../eks/zones.ts";
 import { type Providers, type StackOptions, withProvider } from "../global/account.ts";
 import { tags } from "../tags.ts";
 import { getHandoffName, getPlatformSettings, type PlatformSettings } from "./handoff.ts";
-import { checkAwsCli, checkRegionAccount, getRegionPath } from "./requirements.ts";
+import { checkAwsCli, checkRegionAccount } from "./requirements.ts";
 
 interface GlobalResources {
   zoneId: pulumi.Output<string>;

@@ -6,6 +6,7 @@ import { isDeepStrictEqual } from "node:util";
 import { getSecretVersion } from "@pulumi/aws/secretsmanager/getSecretVersion.js";
 import * as pulumi from "@pulumi/pulumi";
 import type { ClusterSpec, Region } from "@quorumkit/schema";
+import { parseJson } from "@quorumkit/schema/internal/kit/json.ts";
 import { z } from "zod";
 import { getNamespace } from "../../plan/kubernetes-names.ts";
 import { accountName } from "../../targets/kubernetes/nodes/objects.ts";
@@ -54,7 +55,8 @@ export async function readHandoff(settings: PlatformSettings, opts: pulumi.Invok
       `cannot read the secret ${secretId} in ${region}, which the global stack creates. ${fix}. The cause: ${(error as Error).message}`,
     );
   });
-  const handoff = parseHandoff(secretString);
+  // A parser's message would quote the secret.
+  const { data: handoff } = handoffSchema.safeParse(parseJson(secretString));
   if (handoff === undefined)
     throw new pulumi.RunError(`the secret ${secretId} in ${region} has an unknown format. ${fix}`);
   const changes = Object.entries(settings)
@@ -64,13 +66,4 @@ export async function readHandoff(settings: PlatformSettings, opts: pulumi.Invok
     );
   if (changes.length === 0) return handoff;
   throw new pulumi.RunError(`the global stack was deployed with different settings: ${changes.join("; ")}. ${fix}`);
-}
-
-function parseHandoff(text: string): Handoff | undefined {
-  try {
-    return handoffSchema.parse(JSON.parse(text));
-  } catch {
-    // The parser's message would quote the secret.
-    return undefined;
-  }
 }

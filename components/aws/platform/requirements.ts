@@ -3,7 +3,7 @@ import { type ClusterSpec, coresOf, parseSize, type Problem, type Region } from 
 import { getAwsCliInstallCommand } from "../../plan/regions/clouds.ts";
 import { getRegionParts } from "../../plan/regions/parts.ts";
 import { findOnPath } from "../../resources/find-on-path.ts";
-import { createProblem } from "../args.ts";
+import { createProblem, getRegionPath } from "../args.ts";
 import type { Quantities } from "../costs.ts";
 import { checkEks } from "../eks/preflight.ts";
 import { type StackOptions, withProvider } from "../global/account.ts";
@@ -13,10 +13,6 @@ const gibibyte = 2 ** 30;
 
 /** The smallest instance that Auto Mode launches, with its default disks. */
 const instance = { vcpus: 2, memory: 4 * gibibyte, disk: 84 * gibibyte };
-
-export function getRegionPath({ regions }: ClusterSpec, region: Region, option: string): string {
-  return `regions.list[${regions.list.indexOf(region)}].${option}`;
-}
 
 /** A lower bound from the nodes' requests. Model servers, workload volumes and autoscaling add to it. */
 export function estimateRegion(spec: ClusterSpec, region: Region): { vcpus: number; quantities: Quantities } {
