@@ -1,10 +1,17 @@
 /** Plans a standalone Alertmanager: its routing and inhibition config, and the service. Pure. */
-import { inhibitions, promDuration } from "@quorumkit/alerts";
+import { inhibitions } from "@quorumkit/alerts";
+import { toPromDuration } from "@quorumkit/alerts/internal/promql.ts";
 import { type ClusterSpec, parseDuration, writeYaml } from "@quorumkit/schema";
 import { escapeGoTemplate } from "../plan/go-template.ts";
 import type { PlannedService } from "../plan/service.ts";
 import { metricsPorts, publishedAt, type WatcherPlace } from "./prometheus/service.ts";
-import { externalUrlFlags, httpHealthCheck, type Published, publishedUrl, monitoringService } from "./monitoring.ts";
+import {
+  externalUrlFlags,
+  httpHealthCheck,
+  publishedUrl,
+  monitoringService,
+  type WebServiceOptions,
+} from "./monitoring.ts";
 
 interface AlertmanagerSpec {
   observability: Pick<ClusterSpec["observability"], "alertmanager">;
@@ -59,11 +66,6 @@ export function alertmanagerConfig({ observability }: AlertmanagerSpec): { text:
     text: writeYaml(config, { lineWidth: 0 }),
     secret: watchdogUrl !== undefined || receivers.some(({ url, key }) => url !== undefined || key !== undefined),
   };
-}
-
-/** Alertmanager accepts no fractions (`1.5h`), and each unit only once. */
-function toPromDuration(duration: string): string {
-  return promDuration(parseDuration(duration));
 }
 
 /** Routes the Watchdog alert only to the dead man's switch, or discards it if there is none. */
@@ -137,19 +139,10 @@ interface AlertmanagerConfig {
 }
 
 /** Options for an Alertmanager service. */
-export interface AlertmanagerOptions {
-  /** Name of the service. Default `alertmanager`. */
-  name?: string;
-  image: PlannedService["image"];
+export interface AlertmanagerOptions extends WebServiceOptions {
   config: AlertmanagerConfig;
-  publish?: Published;
-  /** URL of the web UI, for links in notifications. Defaults to the published address. */
-  externalUrl?: string;
   /** The longest `repeat_interval` in the config, such as `7d`. The notification log must be kept that long. Default `4h`. */
   repeatInterval?: string;
-  /** Keeps silences and the notification log when the service is destroyed. */
-  keepData: boolean;
-  limits?: PlannedService["limits"];
 }
 
 /** Plans an Alertmanager. */

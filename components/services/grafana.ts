@@ -2,9 +2,9 @@
 import { runbookBase } from "@quorumkit/alerts";
 import { type Dashboard, dashboardsFor, datasourceUid } from "@quorumkit/dashboards";
 import { type ClusterSpec, usesP2p, writeYaml } from "@quorumkit/schema";
-import { computeServiceChecksum, type PlannedService, type ServiceFile } from "../plan/service.ts";
+import type { PlannedService, ServiceFile } from "../plan/service.ts";
 import { publishedAt, type WatcherPlace } from "./prometheus/service.ts";
-import { httpHealthCheck, type Published, publishedUrl } from "./monitoring.ts";
+import { httpHealthCheck, publishedUrl, type WebServiceOptions, monitoringService } from "./monitoring.ts";
 
 /**
  * Grafana reads the password from its config only when it creates its database, so this script resets it. The command reads
@@ -120,10 +120,7 @@ const secretDirectory = "/etc/quorumkit/grafana/secrets";
 const passwordFile = "admin-password";
 
 /** Options for a Grafana service with dashboards. */
-export interface GrafanaOptions extends GrafanaSources {
-  /** Name of the service. Default `grafana`. */
-  name?: string;
-  image: PlannedService["image"];
+export interface GrafanaOptions extends WebServiceOptions, GrafanaSources {
   /** The admin user name. Default `admin`. */
   adminUser?: string;
   /** The admin password, or a reference that the target resolves. It is reset at every start, even on a kept volume. */
@@ -132,14 +129,8 @@ export interface GrafanaOptions extends GrafanaSources {
   dashboards: readonly Dashboard[];
   /** Folder of the dashboards in Grafana. Default `quorumkit`. */
   folder?: string;
-  publish?: Published;
-  /** URL of the web UI, for links. Defaults to the published address. */
-  externalUrl?: string;
-  /** Keeps accounts and preferences when the service is destroyed. */
-  keepData: boolean;
   /** Services that must start first. */
   after?: readonly string[];
-  limits?: PlannedService["limits"];
 }
 
 /**
@@ -158,7 +149,7 @@ export function grafanaService(options: GrafanaOptions): PlannedService {
   assertNoVariables("observability.grafana.admin_user", options.adminUser);
   assertNoVariables("observability.grafana.admin_password", "text" in password ? password.text : undefined);
   const dashboards = dashboardFiles(options.dashboards);
-  const service: Omit<PlannedService, "checksum"> = {
+  return monitoringService({
     name,
     kind: "grafana",
     image,
@@ -174,19 +165,14 @@ export function grafanaService(options: GrafanaOptions): PlannedService {
       { directory: dashboardDirectory, files: dashboards, reload: { kind: "watches" } },
       { directory: secretDirectory, files: [{ name: passwordFile, content: password }] },
     ],
-    hostPaths: [],
     volumes: [{ name: `${name}-data`, path: "/var/lib/grafana", keep: keepData }],
     temporary: [{ path: "/tmp", size: "64m" }],
     ports: [{ name: "ui", port: grafanaPort, ...(publish === undefined ? {} : { publish }) }],
     // The first start creates the database.
     healthCheck: httpHealthCheck(grafanaPort, "/api/health", "60s"),
     limits: options.limits ?? { cpu: "500m", memory: "512Mi" },
-    stopTimeout: "30s",
     after: [...after],
-    aliases: [],
-    labels: {},
-  };
-  return { ...service, checksum: computeServiceChecksum(service) };
+  });
 }
 
 /** Returns the password from the spec, or a reference to the one that the target generates. */

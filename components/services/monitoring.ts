@@ -6,9 +6,22 @@ import { computeServiceChecksum, type PlannedService, type ServicePort } from ".
 /** The host address and port at which a service's web UI is published. */
 export type Published = NonNullable<ServicePort["publish"]>;
 
+/** The options of every service that has a web UI and data. */
+export interface WebServiceOptions {
+  /** Name of the service. Default: `prometheus`, `alertmanager` or `grafana`. */
+  name?: string;
+  image: PlannedService["image"];
+  publish?: Published;
+  /** URL of the web UI, for links such as those in notifications. Defaults to the published address. */
+  externalUrl?: string;
+  /** Keeps the data when the service is destroyed: series, silences and the notification log, or accounts and preferences. */
+  keepData: boolean;
+  limits?: PlannedService["limits"];
+}
+
 /** The service-specific fields. The others have shared defaults. */
 type MonitoringServiceOptions = Pick<PlannedService, "name" | "kind" | "image" | "command" | "ports" | "limits"> &
-  Partial<Pick<PlannedService, "files" | "hostPaths" | "volumes" | "healthCheck" | "after" | "stopTimeout" | "labels">>;
+  Partial<Omit<PlannedService, "checksum">>;
 
 /** The user `nobody` of the Prometheus images. */
 const account = { uid: 65_534, gid: 65_534 };

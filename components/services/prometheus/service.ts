@@ -11,6 +11,7 @@ import {
   type Published,
   publishedUrl,
   monitoringService,
+  type WebServiceOptions,
 } from "../monitoring.ts";
 import { prometheusConfig, type PrometheusConfig, prometheusDuration, type ScrapeJob } from "./config.ts";
 
@@ -103,22 +104,13 @@ export interface WatcherPlace {
 }
 
 /** Options for a Prometheus service: its config, except for the rule file paths. */
-export interface PrometheusOptions extends Omit<PrometheusConfig, "ruleFiles"> {
-  /** Name of the service. Default `prometheus`. */
-  name?: string;
-  image: PlannedService["image"];
+export interface PrometheusOptions extends WebServiceOptions, Omit<PrometheusConfig, "ruleFiles"> {
   /** How long series are kept, such as `30d`. */
   retention: string;
   /** Rule files, named `rules/….yaml`. */
   rules?: readonly ServiceFile[];
-  publish?: Published;
-  /** URL of the web UI, for links in alerts. Defaults to the published address. */
-  externalUrl?: string;
-  /** Keeps the data when the service is destroyed. */
-  keepData: boolean;
   /** Host files that jobs refer to, such as CA bundles. They are mounted at the same path. */
   hostFiles?: readonly string[];
-  limits?: PlannedService["limits"];
 }
 
 /**
@@ -171,23 +163,28 @@ export function planPrometheus(
   rules: readonly ServiceFile[],
   placement: WatcherPlace,
 ): PlannedService {
-  const { monitoring, observability, name: cluster } = spec;
-  const { image, port } = observability.prometheus;
-  const caFile = getMetricsCa(spec)?.path;
   const { alertmanager } = targets.around;
   return prometheusService({
     ...placement,
-    image: { name: image, option: "observability.prometheus.image" },
-    scrapeInterval: monitoring.scrapeInterval,
-    retention: monitoring.metricsRetention,
-    jobs: clusterJobs(spec, targets, caFile),
+    ...getPrometheusOptions(spec),
+    jobs: clusterJobs(spec, targets, getMetricsCa(spec)?.path),
     rules,
     alertmanagers: alertmanager === undefined ? [] : [alertmanager],
-    // Adds the cluster to alerts that are based on no series, such as the Watchdog and absent targets.
-    externalLabels: { cluster },
-    hostFiles: caFile === undefined ? [] : [caFile],
-    ...publishedAt(placement, port, "observability.prometheus.port"),
+    ...publishedAt(placement, spec.observability.prometheus.port, "observability.prometheus.port"),
   });
+}
+
+/** Returns the options that are the same on every target. */
+export function getPrometheusOptions(spec: ClusterSpec) {
+  const caFile = getMetricsCa(spec)?.path;
+  return {
+    image: { name: spec.observability.prometheus.image, option: "observability.prometheus.image" },
+    scrapeInterval: spec.monitoring.scrapeInterval,
+    retention: spec.monitoring.metricsRetention,
+    // Adds the cluster to alerts that are based on no series, such as the Watchdog and absent targets.
+    externalLabels: { cluster: spec.name },
+    hostFiles: caFile === undefined ? [] : [caFile],
+  } satisfies Partial<PrometheusOptions>;
 }
 
 /**

@@ -14,6 +14,7 @@ import {
   planAlertRules,
   prometheusService,
   targetsByName,
+  getPrometheusOptions,
 } from "../../../services/prometheus/service.ts";
 import { getEnabledServices } from "../../../services/monitoring.ts";
 import type { Layout, PlannedObject } from "../object.ts";
@@ -106,21 +107,14 @@ export function planBundled(layout: Layout): PlannedObject[] {
 
 function planBundledPrometheus(layout: Layout): PlannedService {
   const spec = getMonitoredSpec(layout);
-  const { monitoring, observability, name: cluster } = spec;
-  const authority = getMetricsCa(spec)?.path;
+  const { monitoring, observability } = spec;
+  const hasAlertmanager = getEnabledServices(spec).alertmanager === true;
   const service = prometheusService({
     ...getMonitoringPlacement(spec, "prometheus"),
-    image: { name: observability.prometheus.image, option: "observability.prometheus.image" },
-    scrapeInterval: monitoring.scrapeInterval,
-    retention: monitoring.metricsRetention,
-    jobs: scrapeJobs(layout, authority),
+    ...getPrometheusOptions(spec),
+    jobs: scrapeJobs(layout, getMetricsCa(spec)?.path),
     rules: [...(monitoring.alertingEnabled ? planAlertRules(spec) : []), ...signalRuleFiles(layout)],
-    alertmanagers:
-      getEnabledServices(spec).alertmanager === true
-        ? [`${objectName(spec, "alertmanager")}:${observability.alertmanager.port}`]
-        : [],
-    externalLabels: { cluster },
-    hostFiles: authority === undefined ? [] : [authority],
+    alertmanagers: hasAlertmanager ? [`${objectName(spec, "alertmanager")}:${observability.alertmanager.port}`] : [],
   });
   return {
     ...service,
