@@ -46,19 +46,11 @@ function networkProblems({ regions, target }: ClusterSpec): Problem[] {
   if (!target.kubernetes.networkPolicies.enabled) return [];
   const because =
     "network policies allow traffic from a region by these CIDRs; alternatively, set target.kubernetes.network_policies.enabled to false";
-  return regions.list.flatMap(({ name, networks }, index) =>
-    networks.length > 0
-      ? []
-      : [
-          mustBe(
-            "policies-know-regions",
-            `regions.list.${index}.networks`,
-            networks,
-            `the networks of ${name}`,
-            because,
-          ),
-        ],
-  );
+  return regions.list.flatMap(({ name, networks }, index) => {
+    if (networks.length > 0) return [];
+    const path = `regions.list.${index}.networks`;
+    return mustBe("policies-know-regions", path, networks, `the networks of ${name}`, because);
+  });
 }
 
 function standbyProblems({ loadBalancer }: ClusterSpec): Problem[] {

@@ -1,6 +1,6 @@
 /** The inputs and output files of the Compose and Swarm renderers. */
 import { documentText } from "@quorumkit/schema";
-import { Document, isMap, isScalar, isSeq, type Node, Scalar } from "yaml";
+import { Document, Scalar, visit } from "yaml";
 import type { PlannedService, ServiceFile } from "../../../plan/service.ts";
 
 export interface OutputFile {
@@ -69,7 +69,14 @@ export function octal(mode: number): Scalar {
 /** Renders a YAML file with a header comment. Doubles every `$` in values to prevent interpolation. */
 export function renderYaml(comment: readonly string[], value: YamlValue): string {
   const document = new Document(value, { aliasDuplicateObjects: false });
-  quote(document.contents);
+  visit(document, {
+    Scalar(position, scalar) {
+      if (typeof scalar.value !== "string") return;
+      const text = position === "key" ? scalar.value : scalar.value.replaceAll("$", "$$$$");
+      scalar.value = text;
+      scalar.type = isPlain(text) ? "PLAIN" : "QUOTE_DOUBLE";
+    },
+  });
   const lines = comment.map((line) => (line === "" ? "#" : `# ${line}`));
   return `${lines.join("\n")}\n${documentText(document, { lineWidth: 0 })}`;
 }
@@ -80,23 +87,4 @@ const reservedWords = new Set(["no", "yes", "on", "off", "true", "false", "null"
 
 function isPlain(text: string): boolean {
   return plain.test(text) && !reservedWords.has(text.toLowerCase());
-}
-
-function quote(node: Node | null): void {
-  if (isMap(node)) {
-    for (const { key, value } of node.items) {
-      if (isScalar(key)) quoteScalar(key);
-      quote(value as Node | null);
-    }
-  } else if (isSeq(node)) {
-    for (const item of node.items) quote(item as Node | null);
-  } else if (isScalar(node) && typeof node.value === "string") {
-    node.value = node.value.replaceAll("$", "$$$$");
-    quoteScalar(node);
-  }
-}
-
-function quoteScalar(scalar: Scalar): void {
-  if (typeof scalar.value !== "string") return;
-  scalar.type = isPlain(scalar.value) ? "PLAIN" : "QUOTE_DOUBLE";
 }

@@ -65,23 +65,12 @@ function healthCheckProblems({ spec, part }: Layout): Problem[] {
   const [path, want] = spec.loadBalancer.enabled
     ? ["target.kubernetes.annotations", "remove the annotations for the health check and the target type"]
     : ["load_balancer.enabled", "set load_balancer.enabled to true"];
-  const common = { path, want, rule: "nlb-health-checks-pass" };
   const blocked = `the network policies block the NLB's health checks, because ${filter} is set`;
-  return spec.target.kubernetes.networkPolicies.clientNetworks.some(isPrivate)
-    ? [
-        {
-          ...common,
-          severity: "warning",
-          message: `unless client_networks contains the NLB's subnets, ${blocked}. Fix: ${want}`,
-        },
-      ]
-    : [
-        {
-          ...common,
-          severity: "error",
-          message: `${blocked}. Fix: ${want}, or add the NLB's subnets to client_networks`,
-        },
-      ];
+  const mayPass = spec.target.kubernetes.networkPolicies.clientNetworks.some(isPrivate);
+  const message = mayPass
+    ? `unless client_networks contains the NLB's subnets, ${blocked}. Fix: ${want}`
+    : `${blocked}. Fix: ${want}, or add the NLB's subnets to client_networks`;
+  return [{ severity: mayPass ? "warning" : "error", path, message, want, rule: "nlb-health-checks-pass" }];
 }
 
 /** In standby mode, the other regions are clients of this region's endpoint. */

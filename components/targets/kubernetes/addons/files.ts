@@ -6,18 +6,10 @@ import { checksumOf, type ClusterSpec, type Problem, show } from "@quorumkit/sch
 import type { PodComponent } from "../../../plan/kubernetes-names.ts";
 import type { PlannedService, ServiceFile, ServiceFiles } from "../../../plan/service.ts";
 import { deferred, type DeferredName, type Layout, type PlannedObject } from "../object.ts";
-import { fileMode, type ObjectOptions, planObject } from "../common.ts";
+import { fileMode, planObject } from "../common.ts";
 
 type Volume = types.input.core.v1.Volume;
 type VolumeMount = types.input.core.v1.VolumeMount;
-
-interface PlannedFiles {
-  objects: PlannedObject[];
-  volumes: Volume[];
-  mounts: VolumeMount[];
-  /** Changes if the pod must restart to pick up new files. Undefined if it never has to. */
-  checksum?: string;
-}
 
 /**
  * `elsewhere` maps file names to the ConfigMaps that already contain them. Kubernetes cannot signal a container, so changed
@@ -28,20 +20,21 @@ export function planFiles(
   key: PodComponent,
   { files }: Pick<PlannedService, "files">,
   elsewhere: Readonly<Record<string, string>> = {},
-): PlannedFiles {
+) {
   const counts = { config: 0, secret: 0 };
-  const nextHead = (kind: "config" | "secret"): Head => {
+  const planData = (kind: "config" | "secret", contents: readonly ServiceFile[]): PlannedObject[] => {
+    if (contents.length === 0) return [];
     counts[kind] += 1;
-    return { key: `${key}-${kind}${numbered(counts[kind])}`, component: key };
+    const head = { key: `${key}-${kind}${numbered(counts[kind])}`, component: key };
+    const data = toData(contents);
+    if (kind === "config") return [planObject(layout, { ...head, kind: "ConfigMap" }, { data })];
+    return [planObject(layout, { ...head, kind: "Secret", secret: true }, { type: "Opaque", stringData: data })];
   };
   const planned = files.map((directory, position) => {
     const name = `files${numbered(position + 1)}`;
     const own = directory.files.filter(({ name }) => elsewhere[name] === undefined);
     const [shown, hidden] = [own.filter((file) => !isSecret(file)), own.filter(isSecret)];
-    const objects = [
-      ...(shown.length === 0 ? [] : [configMap(layout, nextHead("config"), shown)]),
-      ...(hidden.length === 0 ? [] : [planSecret(layout, nextHead("secret"), hidden)]),
-    ];
+    const objects = [...planData("config", shown), ...planData("secret", hidden)];
     const volume: Volume = {
       name,
       projected: {
@@ -52,10 +45,7 @@ export function planFiles(
               ? { secret: { name: metadata.name, items: toItems(hidden) } }
               : { configMap: { name: metadata.name, items: toItems(shown) } },
           ),
-          ...directory.files.flatMap((file) => {
-            const configMapName = elsewhere[file.name];
-            return configMapName === undefined ? [] : [{ configMap: { name: configMapName } }];
-          }),
+          ...directory.files.flatMap((file) => elsewhere[file.name] ?? []).map((name) => ({ configMap: { name } })),
         ],
       },
     };
@@ -67,26 +57,14 @@ export function planFiles(
     objects: planned.flatMap(({ objects }) => objects),
     volumes: planned.map(({ volume }) => volume),
     mounts: planned.map(({ mount }) => mount),
-    ...(unwatched.length === 0
-      ? {}
-      : { checksum: checksumOf(unwatched.map((directory) => fingerprint(layout, directory))) }),
+    /** Changes if the pod must restart to pick up new files. Undefined if it never has to. */
+    checksum: unwatched.length === 0 ? undefined : checksumOf(unwatched.map((each) => fingerprint(layout, each))),
   };
 }
 
 /** The first item has no suffix. */
 function numbered(position: number): string {
   return position === 1 ? "" : `-${position}`;
-}
-
-type Head = Pick<ObjectOptions, "key" | "component">;
-
-function configMap(layout: Layout, head: Head, files: readonly ServiceFile[]): PlannedObject {
-  return planObject(layout, { ...head, kind: "ConfigMap" }, { data: toData(files) });
-}
-
-function planSecret(layout: Layout, head: Head, files: readonly ServiceFile[]): PlannedObject {
-  const fields = { type: "Opaque", stringData: toData(files) };
-  return planObject(layout, { ...head, kind: "Secret", secret: true }, fields);
 }
 
 function isSecret({ content }: ServiceFile): boolean {

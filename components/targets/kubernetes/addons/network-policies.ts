@@ -1,11 +1,11 @@
 /** Turns a cluster's flows into network policies: a default deny, and an allow for each side of a flow. Pure. */
 import { isDeepStrictEqual } from "node:util";
 import type { types } from "@pulumi/kubernetes";
-import type { Layout, PlannedObject } from "../object.ts";
 import { selectorLabels, type PodComponent } from "../../../plan/kubernetes-names.ts";
+import type { Layout, PlannedObject } from "../object.ts";
 import { nodeSelector } from "../nodes/index.ts";
-import { listFlows, type Destination, type Flow, type FlowPeer } from "./flows.ts";
 import { planObject } from "../common.ts";
+import { listFlows, type Destination, type Flow, type FlowPeer } from "./flows.ts";
 
 type Peer = types.input.networking.v1.NetworkPolicyPeer;
 type Spec = types.input.networking.v1.NetworkPolicySpec;
@@ -74,14 +74,8 @@ function toPeers(layout: Layout, party: FlowPeer): Peer[] {
   if ("everybody" in party) return [];
   const [first, ...others] = party.namespaces;
   const label = "kubernetes.io/metadata.name";
-  return [
-    {
-      namespaceSelector:
-        others.length === 0
-          ? { matchLabels: { [label]: first ?? "" } }
-          : { matchExpressions: [{ key: label, operator: "In", values: [...party.namespaces] }] },
-    },
-  ];
+  if (others.length === 0) return [{ namespaceSelector: { matchLabels: { [label]: first ?? "" } } }];
+  return [{ namespaceSelector: { matchExpressions: [{ key: label, operator: "In", values: [...party.namespaces] }] } }];
 }
 
 /** Selects the pods of these components, or all the cluster's pods if the list is empty. */

@@ -277,27 +277,14 @@ interface PodTemplate {
 
 /** Takes pod labels from each component's workload, because overrides may have changed them. */
 function createPodLookup({ spec, objects }: Layout & { objects: readonly PlannedObject[] }): PodLookup {
-  const templates = new Map<string, Record<string, string>>();
-  const workloads: Readonly<Record<string, PodComponent>> = {
-    nodes: "node",
-    gateways: "gateway",
-    "load-balancer": "load-balancer",
-    prometheus: "prometheus",
-    alertmanager: "alertmanager",
-    grafana: "grafana",
-  };
-  for (const { key, manifest } of objects) {
-    const component = workloads[key];
-    const { template } = (manifest["spec"] ?? {}) as { template?: PodTemplate };
-    if (component !== undefined && template?.metadata?.labels !== undefined) {
-      templates.set(component, template.metadata.labels);
-    }
-  }
-  return (component, name) => ({
-    namespace: getNamespace(spec),
-    labels: {
-      ...(templates.get(component) ?? commonLabels(spec, component)),
+  return (component, name) => {
+    const workloadKey = component === "node" || component === "gateway" ? `${component}s` : component;
+    const workload = objects.find(({ key }) => key === workloadKey)?.manifest;
+    const { template } = (workload?.["spec"] ?? {}) as { template?: PodTemplate };
+    const labels = {
+      ...(template?.metadata?.labels ?? commonLabels(spec, component)),
       ...(component === "load-balancer" ? {} : { "statefulset.kubernetes.io/pod-name": name }),
-    },
-  });
+    };
+    return { namespace: getNamespace(spec), labels };
+  };
 }

@@ -77,39 +77,38 @@ function oneOf(values: readonly string[]): Omit<OptionCheck, "path"> {
   return { accepts: `v in [${values.map((value) => `'${value}'`).join(", ")}]`, want: `one of ${values.join(", ")}` };
 }
 
-/**
- * Joins conditions with `&&`. The format check comes first, so that a malformed string is rejected and causes no evaluation
- * error.
- */
-function all(form: string, conditions: readonly (string | undefined)[]): string {
-  return [`v.matches(r'${form}')`, ...conditions.filter((condition) => condition !== undefined)].join(" && ");
+/** The format check comes first, so that a malformed string is rejected and causes no evaluation error. */
+function all(form: string, conditions: readonly string[]): string {
+  return [`v.matches(r'${form}')`, ...conditions].join(" && ");
 }
 
-function integer({ min, max }: Range): string {
-  return all("^-?[0-9]{1,15}$", [bound("int(v) >=", min), bound("int(v) <=", max)]);
+/** Returns the conditions that keep `value` in a range. `literal` converts a bound to CEL. */
+function bounds(value: string, { min, max }: Range, literal: (bound: string) => string): string[] {
+  return [
+    ...(min === undefined ? [] : [`${value} >= ${literal(min)}`]),
+    ...(max === undefined ? [] : [`${value} <= ${literal(max)}`]),
+  ];
 }
 
-function decimal({ min, max }: Range): string {
-  const literal = (text: string | undefined) => (text?.includes(".") === false ? `${text}.0` : text);
-  return all("^-?[0-9]{1,15}([.][0-9]{1,15})?$", [
-    bound("double(v) >=", literal(min)),
-    bound("double(v) <=", literal(max)),
-  ]);
+function integer(range: Range): string {
+  return all("^-?[0-9]{1,15}$", bounds("int(v)", range, String));
+}
+
+function decimal(range: Range): string {
+  const literal = (bound: string) => (bound.includes(".") ? bound : `${bound}.0`);
+  return all("^-?[0-9]{1,15}([.][0-9]{1,15})?$", bounds("double(v)", range, literal));
 }
 
 const day = 86_400_000;
 
 /** CEL has no day or week units. Whole days are range-checked; other values with those units get only the format check. */
-function duration({ min, max }: Range): string {
-  const literal = (text: string | undefined) =>
-    text === undefined ? undefined : `duration('${parseDuration(text)}ms')`;
+function duration(range: Range): string {
+  const { min, max } = range;
   const days = [
     `int(v.replace('d', '')) >= ${min === undefined ? 0 : Math.ceil(parseDuration(min) / day)}`,
     ...(max === undefined ? [] : [`int(v.replace('d', '')) <= ${Math.floor(parseDuration(max) / day)}`]),
   ];
-  const exact = [bound("duration(v) >=", literal(min)), bound("duration(v) <=", literal(max))]
-    .filter((condition) => condition !== undefined)
-    .join(" && ");
+  const exact = bounds("duration(v)", range, (bound) => `duration('${parseDuration(bound)}ms')`).join(" && ");
   const inDays = `(!v.matches('^[0-9]{1,6}d$') || ${days.join(" && ")})`;
   return all("^([0-9]{1,9}([.][0-9]{1,9})?(ms|s|m|h|d|w))+$", [`(v.matches('[dw]') ? ${inDays} : ${exact})`]);
 }
@@ -119,17 +118,10 @@ const unitsExpression = `{${["B", "KB", "MB", "GB", "TB", "Ki", "Mi", "Gi", "Ti"
   .map((unit) => `'${unit}': ${parseSize(`1${unit}`)}.0`)
   .join(", ")}}`;
 
-function size({ min, max }: Range): string {
+function size(range: Range): string {
   const bytes = "double(v.find('^[0-9.]+')) * variables.units[v.find('[A-Za-z]+$')]";
-  const literal = (text: string | undefined) => (text === undefined ? undefined : `${parseSize(text)}.0`);
-  return all("^[0-9]{1,15}([.][0-9]{1,9})?([KMGT]?B|[KMGT]iB?)$", [
-    bound(`${bytes} >=`, literal(min)),
-    bound(`${bytes} <=`, literal(max)),
-  ]);
-}
-
-function bound(comparison: string, literal: string | undefined): string | undefined {
-  return literal === undefined ? undefined : `${comparison} ${literal}`;
+  const literal = (bound: string) => `${parseSize(bound)}.0`;
+  return all("^[0-9]{1,15}([.][0-9]{1,9})?([KMGT]?B|[KMGT]iB?)$", bounds(bytes, range, literal));
 }
 
 /** Plans the policy and its binding. Both are cluster-scoped, so their name includes the cluster and namespace. */

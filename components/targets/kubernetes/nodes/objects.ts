@@ -16,14 +16,11 @@ import { containerName } from "./container.ts";
 export function planNamespace({ spec }: Layout): PlannedObject[] {
   const { createNamespace, keepData } = spec.target.kubernetes;
   if (!createNamespace) return [];
-  const security = ["enforce", "audit", "warn"].map((check) => ({
-    [`pod-security.kubernetes.io/${check}`]: "restricted",
-    [`pod-security.kubernetes.io/${check}-version`]: "latest",
-  }));
-  const labels = Object.assign({ ...getNamespaceLabels(spec), ...commonLabels(spec) }, ...security) as Record<
-    string,
-    string
-  >;
+  const labels = { ...getNamespaceLabels(spec), ...commonLabels(spec) };
+  for (const mode of ["enforce", "audit", "warn"]) {
+    labels[`pod-security.kubernetes.io/${mode}`] = "restricted";
+    labels[`pod-security.kubernetes.io/${mode}-version`] = "latest";
+  }
   const manifest = {
     apiVersion: "v1",
     kind: "Namespace",

@@ -7,7 +7,7 @@ import { backsUpToFolder } from "../../../plan/backups.ts";
 import { mustBe } from "../../../plan/invalid-option.ts";
 import { isWithin } from "../../../plan/paths.ts";
 import { restoreDirectory } from "../../../plan/restore.ts";
-import { objectName } from "../../../plan/kubernetes-names.ts";
+import { objectName, getNamespace } from "../../../plan/kubernetes-names.ts";
 import { directories, kubernetesPlacement, splitConfigs } from "../placement.ts";
 import { hotText } from "./config.ts";
 import { hasBackupsVolume } from "./volumes.ts";
@@ -40,38 +40,25 @@ function nameProblems(spec: ClusterSpec): Problem[] {
 
 /** Checks the length of names that Kubernetes extends. */
 function lengthProblems(spec: ClusterSpec): Problem[] {
-  const { backup, name, target } = spec;
+  const { backup, name } = spec;
   // StatefulSet pods have a label with the set's name and a ten-character hash, limited to 63 characters.
-  const names: { made: string; limit: number; why: string }[] = [
-    { made: objectName(spec), limit: 52, why: "a pod label contains the StatefulSet's name and a hash" },
-    ...(getMaxGateways(spec) > 0
-      ? [
-          {
-            made: objectName(spec, "gateway"),
-            limit: 52,
-            why: "a pod label contains the name of the gateways' StatefulSet and a hash",
-          },
-        ]
-      : []),
-    ...(backup.enabled
-      ? [
-          {
-            made: objectName(spec, "backup"),
-            limit: 52,
-            why: "a Job's name contains the CronJob's name and a timestamp",
-          },
-        ]
-      : []),
-    { made: target.kubernetes.namespace ?? name, limit: 63, why: "it is used as the namespace name" },
+  const names = [
+    { derived: objectName(spec), limit: 52, why: "a pod label contains the StatefulSet's name and a hash" },
   ];
-  const tooLong = names.filter(({ made, limit }) => made.length > limit);
-  const [worst] = tooLong.sort((a, b) => b.made.length - b.limit - (a.made.length - a.limit));
+  if (getMaxGateways(spec) > 0) {
+    const why = "a pod label contains the name of the gateways' StatefulSet and a hash";
+    names.push({ derived: objectName(spec, "gateway"), limit: 52, why });
+  }
+  if (backup.enabled) {
+    const why = "a Job's name contains the CronJob's name and a timestamp";
+    names.push({ derived: objectName(spec, "backup"), limit: 52, why });
+  }
+  names.push({ derived: getNamespace(spec), limit: 63, why: "it is used as the namespace name" });
+  const excess = ({ derived, limit }: (typeof names)[number]) => derived.length - limit;
+  const [worst] = names.filter((each) => excess(each) > 0).sort((a, b) => excess(b) - excess(a));
   if (worst === undefined) return [];
-  const { made, limit, why } = worst;
-  const characters = name.length - (made.length - limit);
-  const want = `at most ${characters} characters`;
-  const because = `${made} has ${made.length} characters, but the limit is ${limit}; ${why}`;
-  return [mustBe("kubernetes-names-fit", "name", name, want, because)];
+  const because = `${worst.derived} has ${worst.derived.length} characters, but the limit is ${worst.limit}; ${worst.why}`;
+  return [mustBe("kubernetes-names-fit", "name", name, `at most ${name.length - excess(worst)} characters`, because)];
 }
 
 /** On Kubernetes, only the kubelet assigns cores and memory pages. */
@@ -188,19 +175,10 @@ function backupProblems(spec: ClusterSpec): Problem[] {
 
 function copyProblems({ backup }: ClusterSpec): Problem[] {
   const because = "a pod has no volume for a copy";
-  return (backup.enabled ? (backup.copies ?? []) : []).flatMap(({ type }, index) =>
-    type === "s3"
-      ? []
-      : [
-          mustBe(
-            "kubernetes-backups-go-to-a-bucket",
-            `backup.copies[${index}].type`,
-            type,
-            "s3 on Kubernetes",
-            because,
-          ),
-        ],
-  );
+  return (backup.enabled ? (backup.copies ?? []) : []).flatMap(({ type }, index) => {
+    const path = `backup.copies[${index}].type`;
+    return type === "s3" ? [] : mustBe("kubernetes-backups-go-to-a-bucket", path, type, "s3 on Kubernetes", because);
+  });
 }
 
 /** A pod can restore from a directory only if that is on its own backup volume. */
