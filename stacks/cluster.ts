@@ -42,30 +42,14 @@ async function createNodes(name: string, args: StackArgs): Promise<Record<string
   }
   if (args.target?.kind === "kubernetes") return getKubernetesOutputs(await createOnKubernetes(name, args));
   if (args.target?.kind === "local-cluster") {
-    const cluster = new LocalCluster(name, args);
-    const { addresses, address, metricsAddresses, statusPages, nodeIds, clusterId, configChecksums } = cluster;
-    const endpoints = { addresses, address, metricsAddresses, statusPages };
-    return { ...endpoints, ...getAccessOutputs(cluster), nodeIds, clusterId, configChecksums };
+    return getOutputs(new LocalCluster(name, args), ["addresses", "metricsAddresses", "statusPages", ...memberOutputs]);
   }
   if (args.target?.kind === "compose") {
-    const cluster = new ComposeCluster(name, args);
-    const { address, addresses, prometheusAddress, alertmanagerAddress, grafanaAddress, grafanaPassword } = cluster;
-    const { statusPages, nodeIds, clusterId, configChecksums } = cluster;
-    const monitoring = { prometheusAddress, alertmanagerAddress, grafanaAddress, grafanaPassword };
-    return {
-      address,
-      addresses,
-      ...monitoring,
-      statusPages,
-      ...getAccessOutputs(cluster),
-      nodeIds,
-      clusterId,
-      configChecksums,
-    };
+    const monitoring = ["prometheusAddress", "alertmanagerAddress", "grafanaAddress", "grafanaPassword"] as const;
+    return getOutputs(new ComposeCluster(name, args), ["addresses", ...monitoring, "statusPages", ...memberOutputs]);
   }
-  const cluster = new SingleNode(name, args);
-  const { address, metricsAddress, statusPage, nodeId, dataDirectory, configChecksum } = cluster;
-  return { address, metricsAddress, statusPage, ...getAccessOutputs(cluster), nodeId, dataDirectory, configChecksum };
+  const node = new SingleNode(name, args);
+  return getOutputs(node, ["metricsAddress", "statusPage", "nodeId", "dataDirectory", "configChecksum"]);
 }
 
 async function createOnKubernetes(name: string, args: StackArgs): Promise<KubernetesCluster> {
@@ -84,30 +68,17 @@ async function createOnKubernetes(name: string, args: StackArgs): Promise<Kubern
 }
 
 function getKubernetesOutputs(cluster: KubernetesCluster): Record<string, unknown> {
-  const { address, clusterAddress, namespace, grafanaPassword, nodeIds, clusterId, configChecksums } = cluster;
-  return {
-    address,
-    clusterAddress,
-    namespace,
-    grafanaPassword,
-    ...getAccessOutputs(cluster),
-    nodeIds,
-    clusterId,
-    configChecksums,
-  };
+  return getOutputs(cluster, ["clusterAddress", "namespace", "grafanaPassword", ...memberOutputs]);
 }
 
 type Cluster = SingleNode | LocalCluster | ComposeCluster | KubernetesCluster;
 
-/** Returns the outputs that users need to access the cluster. */
-function getAccessOutputs({
-  tryIt,
-  access,
-  adminToken,
-  caCertificate,
-  backupPassword,
-}: Cluster): Record<string, unknown> {
-  return { tryIt, access, adminToken, caCertificate, backupPassword };
+const accessOutputs = ["address", "tryIt", "access", "adminToken", "caCertificate", "backupPassword"] as const;
+const memberOutputs = ["nodeIds", "clusterId", "configChecksums"] as const;
+
+/** Returns the outputs that users need to access any cluster, and the named ones. */
+function getOutputs<Target extends Cluster>(cluster: Target, names: (keyof Target)[]): Record<string, unknown> {
+  return Object.fromEntries([...accessOutputs, ...names].map((name) => [name, cluster[name]]));
 }
 
 /** A different target or platform is a different component, which would start without the data and delete the old one. */

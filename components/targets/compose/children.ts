@@ -1,9 +1,9 @@
 /** Creates the child resources of a ComposeCluster. */
 import type * as docker from "@pulumi/docker";
 import * as pulumi from "@pulumi/pulumi";
-import { type BackupsParent, checkBootstrap } from "../../resources/bootstrap-check.ts";
+import { checkBootstrap } from "../../resources/bootstrap-check.ts";
 import { dataDirectory } from "../../resources/containers.ts";
-import { createToken, issueCertificates, joinMembers, type Parent } from "../../resources/children.ts";
+import { createToken, issueCertificates, joinMembers } from "../../resources/children.ts";
 import {
   createHost,
   createNetwork,
@@ -25,21 +25,18 @@ import { adminToken as adminTokenKey, balancerSubject, clientNames } from "../..
 import type { PlannedNode } from "../../plan/plan.ts";
 import { balancerName, type PlannedService } from "../../plan/service.ts";
 import { findSidecarService, isEngineKind } from "../../plan/sidecar.ts";
-import { type ChildName, type ComposePlan, publishedAddress } from "./spec.ts";
 import { webUiUsers, formatWebUiUsers } from "../../services/load-balancer/web-uis.ts";
+import type { TargetContext, CommonChildren } from "../context.ts";
+import { type ChildName, type ComposePlan, publishedAddress } from "./spec.ts";
 import type { OrderedShape } from "./compose-cluster.ts";
 
 /** The resources of a cluster on a Docker host. */
-export interface Children extends NodesChildren {
+export interface Children extends CommonChildren, NodesChildren {
   place: ClusterPlace;
   host: Host;
   network: docker.Network;
   /** The join token that the nodes share. */
   token: RandomToken;
-  /** The API's admin token, used if the spec sets none. Always generated. */
-  adminToken: RandomToken;
-  /** Password for encrypted backups, used if the spec sets no file. Always generated, and kept if backups are disabled. */
-  backupPassword: RandomToken;
   /** Certificates for the load balancer, and for the nodes unless the spec provides them (`p2p.tls`). */
   certificates: ClusterCertificates;
   /** Password for the monitoring UIs, including Grafana. Undefined if monitoring is not deployed. */
@@ -49,12 +46,9 @@ export interface Children extends NodesChildren {
   services: Record<string, ServiceChildren>;
 }
 
-interface ComposeContext extends Parent<ChildName>, Pick<BackupsParent, "usesBackups"> {
+interface ComposeContext extends TargetContext<ChildName, ComposePlan> {
   /** Location of the files that containers read. */
   place: ClusterPlace;
-  /** The plan, if all args are plain. */
-  known: ComposePlan | undefined;
-  plan: pulumi.Output<ComposePlan>;
   /** The services to create, nodes first. */
   shapes: readonly OrderedShape[];
   /** Whether the spec provides its own certificates. */

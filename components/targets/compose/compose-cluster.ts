@@ -1,6 +1,6 @@
 /** A cluster and its supporting services as containers on one Docker host. */
 import * as pulumi from "@pulumi/pulumi";
-import { defaultsOf, mapAt } from "@quorumkit/schema";
+import { defaultsOf, mapAt, layer } from "@quorumkit/schema";
 import { getServiceListeners } from "../../plan/access.ts";
 import { accessOutputs } from "../../resources/access.ts";
 import { ClusterComponent } from "../../resources/cluster-component.ts";
@@ -45,27 +45,27 @@ export class ComposeCluster extends ClusterComponent {
   static override readonly isInstance = createInstanceCheck<ComposeCluster>(type);
 
   /** The URL for clients: the load balancer, or the first node if the load balancer is disabled. */
-  readonly address: pulumi.Output<string>;
+  declare readonly address: pulumi.Output<string>;
   /** The URLs of the nodes' APIs as published on the Docker host, in node order. */
-  readonly addresses: pulumi.Output<string[]>;
+  declare readonly addresses: pulumi.Output<string[]>;
   /** URL of the Prometheus UI, if deployed. */
-  readonly prometheusAddress: pulumi.Output<string | undefined>;
+  declare readonly prometheusAddress: pulumi.Output<string | undefined>;
   /** URL of the Alertmanager UI, if deployed. */
-  readonly alertmanagerAddress: pulumi.Output<string | undefined>;
+  declare readonly alertmanagerAddress: pulumi.Output<string | undefined>;
   /** URL of Grafana, if deployed. */
-  readonly grafanaAddress: pulumi.Output<string | undefined>;
+  declare readonly grafanaAddress: pulumi.Output<string | undefined>;
   /** The generated password of Grafana's admin user. Secret. Undefined if the spec sets one or Grafana is not deployed. */
-  readonly grafanaPassword: pulumi.Output<string | undefined>;
+  declare readonly grafanaPassword: pulumi.Output<string | undefined>;
   /** URLs of the status pages. Empty if they are disabled. */
-  readonly statusPages: pulumi.Output<string[]>;
+  declare readonly statusPages: pulumi.Output<string[]>;
   /** A ready-to-run shell command that checks the cluster's health. */
-  readonly tryIt: pulumi.Output<string>;
+  declare readonly tryIt: pulumi.Output<string>;
   /** The node IDs, for example `orders-1`. Known in the first preview. */
-  readonly nodeIds: pulumi.Output<string[]>;
+  declare readonly nodeIds: pulumi.Output<string[]>;
   /** The cluster ID, known once the cluster has formed. Empty for a single member. */
-  readonly clusterId: pulumi.Output<string>;
+  declare readonly clusterId: pulumi.Output<string>;
   /** Checksums of the running configs, as reported by the nodes. */
-  readonly configChecksums: pulumi.Output<string[]>;
+  declare readonly configChecksums: pulumi.Output<string[]>;
   /** The child resources. */
   readonly nodes: Children;
 
@@ -110,47 +110,35 @@ export class ComposeCluster extends ClusterComponent {
       const ready = service === undefined ? undefined : services[service.name]?.ready;
       return ready === undefined ? address : afterReady(ready, address);
     };
-    this.addresses = readyNodes.apply((list) => list.map(({ address }) => address));
-    this.address = pulumi
-      .all([published("load-balancer", ["https", "http"]), this.addresses])
+    const addresses = readyNodes.apply((list) => list.map(({ address }) => address));
+    const clientAddress = pulumi
+      .all([published("load-balancer", ["https", "http"]), addresses])
       .apply(([balancer, [first = ""]]) => balancer ?? first);
-    const page = (name: WebUi["name"]) =>
+    const webUiAddress = (name: WebUi["name"]) =>
       pulumi
         .all([published(name, ["ui"]), published("load-balancer", [name])])
         .apply(([own, proxied]) => own ?? proxied);
-    this.prometheusAddress = page("prometheus");
-    this.alertmanagerAddress = page("alertmanager");
-    this.grafanaAddress = page("grafana");
-    this.statusPages = readyNodes.apply((list) =>
-      list.filter(({ node }) => node.config.api.statusPage).map(({ address }) => `${address}/`),
-    );
-    this.tryIt = pulumi
-      .all([plan, this.address])
-      .apply(([{ spec, plan: planned }, address]) => getTryItCommand(spec, planned.nodes[0], address));
-    this.nodeIds = nodes.apply((list) => list.map(({ node }) => node.id));
-    // ClusterMembers completes only after every member has reported the planned config.
-    this.configChecksums = readyNodes.apply((list) => list.map(({ node }) => node.checksum));
-    this.clusterId = members.clusterId;
-    this.grafanaPassword = generatedGrafanaPassword(plan, this.nodes.password);
-    const access = accessOutputs(this, plan, this.nodes, ({ spec, services }) =>
-      getServiceListeners(spec, services.services),
-    );
     fixOptions(this, name, cluster.system, plan);
-    tellLosses("compose", cluster, this);
     this.publishOutputs({
-      address: this.address,
-      addresses: this.addresses,
-      prometheusAddress: this.prometheusAddress,
-      alertmanagerAddress: this.alertmanagerAddress,
-      grafanaAddress: this.grafanaAddress,
-      grafanaPassword: this.grafanaPassword,
-      ...access,
-      statusPages: this.statusPages,
-      tryIt: this.tryIt,
-      nodeIds: this.nodeIds,
-      clusterId: this.clusterId,
-      configChecksums: this.configChecksums,
-    });
+      address: clientAddress,
+      addresses,
+      prometheusAddress: webUiAddress("prometheus"),
+      alertmanagerAddress: webUiAddress("alertmanager"),
+      grafanaAddress: webUiAddress("grafana"),
+      grafanaPassword: generatedGrafanaPassword(plan, this.nodes.password),
+      statusPages: readyNodes.apply((list) =>
+        list.filter(({ node }) => node.config.api.statusPage).map(({ address }) => `${address}/`),
+      ),
+      tryIt: pulumi
+        .all([plan, clientAddress])
+        .apply(([{ spec, plan: planned }, address]) => getTryItCommand(spec, planned.nodes[0], address)),
+      nodeIds: nodes.apply((list) => list.map(({ node }) => node.id)),
+      clusterId: members.clusterId,
+      // ClusterMembers completes only after every member has reported the planned config.
+      configChecksums: readyNodes.apply((list) => list.map(({ node }) => node.checksum)),
+      ...accessOutputs(this, plan, this.nodes, ({ spec, services }) => getServiceListeners(spec, services.services)),
+    } satisfies Partial<ComposeCluster>);
+    tellLosses("compose", cluster, this);
   }
 }
 
@@ -184,10 +172,11 @@ interface ClusterStructure {
 
 /** Derives the services from the structural args. Returns undefined if those are invalid; full validation reports why. */
 export function planStructure(args: Readonly<Record<string, unknown>>): ClusterStructure | undefined {
-  const picked: Record<string, unknown> = {};
+  let picked: Record<string, unknown> = {};
   for (const path of structuralArgs.compose) {
     const found = optionAt(args, path);
-    if (found !== undefined) setPath(picked, path.split("."), found);
+    const nested = path.split(".").reduceRight((value, key) => ({ [key]: value }), found);
+    if (found !== undefined) picked = layer(picked, mapAt(nested));
   }
   // Skip the rules, because they may require options that are omitted here, such as the bucket for s3 backups.
   const spec = defaultsOf(picked)?.spec;
@@ -198,15 +187,4 @@ export function planStructure(args: Readonly<Record<string, unknown>>): ClusterS
     shapes: services.map((service) => ({ ...getServiceShape(service), after: service.after })),
     ownCertificates,
   };
-}
-
-function setPath(map: Record<string, unknown>, path: readonly string[], value: unknown): void {
-  const [key = "", ...rest] = path;
-  if (rest.length === 0) {
-    map[key] = value;
-    return;
-  }
-  const inner = mapAt(map, key);
-  map[key] = inner;
-  setPath(inner, rest, value);
 }

@@ -1,17 +1,13 @@
 /** What the resources of a KubernetesCluster are created from. */
 import * as pulumi from "@pulumi/pulumi";
-import type { BackupsParent } from "../../resources/bootstrap-check.ts";
-import type { Parent } from "../../resources/children.ts";
 import type { KubernetesConnection } from "../../resources/host/kubernetes.ts";
+import type { TargetContext } from "../context.ts";
 import type { LateValues } from "./late-values.ts";
 import type { KubernetesPlan, OtherChild } from "./plan.ts";
 
-export interface KubernetesContext extends Parent<OtherChild>, Pick<BackupsParent, "usesBackups"> {
+export interface KubernetesContext extends TargetContext<OtherChild, KubernetesPlan> {
   /** The plan that determines which resources exist. */
   shape: KubernetesPlan;
-  /** The plan, if all args are plain. */
-  known: KubernetesPlan | undefined;
-  plan: pulumi.Output<KubernetesPlan>;
   /** Override values that are substituted when objects are created, by placeholder name. */
   lateValues: LateValues["values"];
   /** The images that are Outputs, by placeholder name. */

@@ -6,17 +6,14 @@ import { deriveCaKey, type SharedToken, deriveSharedToken, type KeySource } from
 import { createToken, issueCertificates } from "../../resources/children.ts";
 import type { ClusterCertificates, RandomToken } from "../../resources/host/keys.ts";
 import { KubernetesPreflight } from "../../resources/host/kubernetes.ts";
+import type { CommonChildren } from "../context.ts";
 import { type KubernetesContext, required } from "./context.ts";
 import { getRequiredMaterials } from "./plan.ts";
 import { certificateSubjects } from "./preflight.ts";
 
-export interface Credentials {
+export interface Credentials extends CommonChildren {
   /** The shared join token. Undefined if the spec refers to an existing Secret. */
   token?: RandomToken;
-  /** The API's admin token, used if the spec sets none. Always generated. */
-  adminToken: RandomToken;
-  /** Password for encrypted backups, used if the spec sets no file. Always generated, and kept if backups are disabled. */
-  backupPassword: RandomToken;
   /** Undefined for a single node, and if the kit does not issue the certificates. */
   certificates?: ClusterCertificates;
   /** Grafana's password. Undefined if there is no Grafana or the spec sets one. */

@@ -2,7 +2,6 @@
 import * as kubernetes from "@pulumi/kubernetes";
 import * as pulumi from "@pulumi/pulumi";
 import { generatedGrafanaPassword, afterReady } from "../../resources/children.ts";
-import { getPublicListeners } from "./addons/index.ts";
 import { accessOutputs } from "../../resources/access.ts";
 import { ClusterComponent } from "../../resources/cluster-component.ts";
 import { fixOptions } from "../../resources/fixed-options.ts";
@@ -20,11 +19,12 @@ import { apiAddress } from "../../plan/endpoints.ts";
 import { mayUseBackups } from "../../plan/restore.ts";
 import type { ClusterArgs, TargetArgs, TargetKubernetesArgs } from "../../generated/args.ts";
 import type { Override } from "../../plan/args/overrides.ts";
+import { getNamespace, serviceFqdn } from "../../plan/kubernetes-names.ts";
+import { getPublicListeners } from "./addons/index.ts";
 import { createChildren, type Children } from "./children.ts";
-import { getConnection, publicName } from "./preflight.ts";
+import { getConnection, publicName, getMembers } from "./preflight.ts";
 import { extractLateOptions } from "./late-options.ts";
 import { outputPaths, planShape, requireSameShape, extractLateValues } from "./late-values.ts";
-import { getNamespace, serviceFqdn } from "../../plan/kubernetes-names.ts";
 import { type Discovered, planKubernetes, type KubernetesPlan } from "./plan.ts";
 
 /** The spec of a cluster on Kubernetes, and overrides for its resources. */
@@ -77,21 +77,21 @@ export class KubernetesCluster extends ClusterComponent {
   static override readonly isInstance = createInstanceCheck<KubernetesCluster>(type);
 
   /** The URL for external clients. Equal to `clusterAddress` if the Service has no external address (ClusterIP). */
-  readonly address: pulumi.Output<string>;
+  declare readonly address: pulumi.Output<string>;
   /** The URL for clients inside the Kubernetes cluster. */
-  readonly clusterAddress: pulumi.Output<string>;
+  declare readonly clusterAddress: pulumi.Output<string>;
   /** The namespace of the cluster's objects. Known in the first preview. */
-  readonly namespace: pulumi.Output<string>;
+  declare readonly namespace: pulumi.Output<string>;
   /** The generated password of Grafana's admin user. Secret. Undefined if the spec sets one or Grafana is not deployed. */
-  readonly grafanaPassword: pulumi.Output<string | undefined>;
+  declare readonly grafanaPassword: pulumi.Output<string | undefined>;
   /** A shell command that checks the cluster's health. */
-  readonly tryIt: pulumi.Output<string>;
+  declare readonly tryIt: pulumi.Output<string>;
   /** The node IDs, for example `orders-1`. Known in the first preview. */
-  readonly nodeIds: pulumi.Output<string[]>;
+  declare readonly nodeIds: pulumi.Output<string[]>;
   /** The cluster ID, known once the cluster has formed. Empty for a single member. */
-  readonly clusterId: pulumi.Output<string>;
+  declare readonly clusterId: pulumi.Output<string>;
   /** Checksums of the running configs, as reported by the members. */
-  readonly configChecksums: pulumi.Output<string[]>;
+  declare readonly configChecksums: pulumi.Output<string[]>;
   /** The child resources. Kubernetes objects are listed by key, for example `objects.nodes`. */
   readonly resources: Children;
 
@@ -133,42 +133,29 @@ export class KubernetesCluster extends ClusterComponent {
         usesBackups,
       }),
     );
-    const { objects, ready, password, address } = this.resources;
-    this.namespace = plan.apply(({ spec }) => getNamespace(spec));
-    this.clusterAddress = afterReady(ready, plan.apply(internalAddress));
-    this.address =
-      address === undefined
-        ? this.clusterAddress
-        : publicAddress(objects["public"] as kubernetes.core.v1.Service, address.host, this.clusterAddress);
-    this.tryIt = pulumi.all([plan, this.address]).apply(([planned, url]) =>
-      getTryItCommand(planned.spec, planned.plan.nodes[0], url, {
-        name: url.includes(".svc.") ? undefined : (clientNames(planned.spec)[0] ?? publicName(planned.spec)),
-      }),
-    );
-    this.nodeIds = plan.apply(({ plan: { nodes } }) => nodes.map(({ id }) => id));
-    // The `ready` resource completes only after every member has reported the planned config.
-    this.configChecksums = afterReady(
-      ready,
-      plan.apply(({ plan: { nodes } }) =>
-        nodes.filter(({ role }) => role === "member").map(({ checksum }) => checksum),
-      ),
-    );
-    this.clusterId = ready.clusterId;
-    this.grafanaPassword = generatedGrafanaPassword(plan, password);
-    const access = accessOutputs(this, plan, this.resources, getPublicListeners);
+    const { objects, ready, password, address: external } = this.resources;
+    const clusterAddress = afterReady(ready, plan.apply(internalAddress));
+    const service = objects["public"] as kubernetes.core.v1.Service;
+    const address = external === undefined ? clusterAddress : publicAddress(service, external.host, clusterAddress);
+    const checksums = plan.apply((planned) => getMembers(planned).map(({ checksum }) => checksum));
     fixOptions(this, name, cluster.system, plan);
-    tellLosses("kubernetes", cluster, this);
     this.publishOutputs({
-      address: this.address,
-      clusterAddress: this.clusterAddress,
-      namespace: this.namespace,
-      grafanaPassword: this.grafanaPassword,
-      ...access,
-      tryIt: this.tryIt,
-      nodeIds: this.nodeIds,
-      clusterId: this.clusterId,
-      configChecksums: this.configChecksums,
-    });
+      address,
+      clusterAddress,
+      namespace: plan.apply(({ spec }) => getNamespace(spec)),
+      grafanaPassword: generatedGrafanaPassword(plan, password),
+      tryIt: pulumi.all([plan, address]).apply(([planned, url]) =>
+        getTryItCommand(planned.spec, planned.plan.nodes[0], url, {
+          name: url.includes(".svc.") ? undefined : (clientNames(planned.spec)[0] ?? publicName(planned.spec)),
+        }),
+      ),
+      nodeIds: plan.apply(({ plan: { nodes } }) => nodes.map(({ id }) => id)),
+      clusterId: ready.clusterId,
+      // The `ready` resource completes only after every member has reported the planned config.
+      configChecksums: afterReady(ready, checksums),
+      ...accessOutputs(this, plan, this.resources, getPublicListeners),
+    } satisfies Partial<KubernetesCluster>);
+    tellLosses("kubernetes", cluster, this);
   }
 }
 

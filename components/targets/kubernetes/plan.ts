@@ -17,6 +17,7 @@ import { cloudProblems, withCloudDefaults } from "../../plan/regions/clouds.ts";
 import { getCurrentRegion } from "../../plan/regions/hosts.ts";
 import { type RegionPart, getRegionParts } from "../../plan/regions/parts.ts";
 import { regionProblems } from "../../plan/regions/problems.ts";
+import { objectName, rolloutAnnotation } from "../../plan/kubernetes-names.ts";
 import { addonProblems, clientProblems, planAddons, policyProblems } from "./addons/index.ts";
 import { ignoredReceiverWarnings } from "./addons/operator.ts";
 import {
@@ -27,7 +28,6 @@ import {
   type PlannedObject,
   resolveManifests,
 } from "./object.ts";
-import { objectName, rolloutAnnotation } from "../../plan/kubernetes-names.ts";
 import { nodeProblems, planAdmission, planNodes } from "./nodes/index.ts";
 import { certificateSubjects } from "./preflight.ts";
 import { kubernetesPlacement, type CertificateSource } from "./placement.ts";

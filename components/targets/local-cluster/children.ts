@@ -1,14 +1,7 @@
 /** Creates the child resources of a LocalCluster. */
 import * as pulumi from "@pulumi/pulumi";
-import {
-  configArgs,
-  createToken,
-  issueCertificates,
-  joinMembers,
-  override,
-  type Parent,
-} from "../../resources/children.ts";
-import { type BackupsParent, checkBootstrap } from "../../resources/bootstrap-check.ts";
+import { configArgs, createToken, issueCertificates, joinMembers, override } from "../../resources/children.ts";
+import { checkBootstrap } from "../../resources/bootstrap-check.ts";
 import { nodeFiles } from "../../resources/node-files.ts";
 import type { ClusterCertificates, ClusterCertificatesArgs, RandomToken } from "../../resources/host/keys.ts";
 import {
@@ -21,17 +14,14 @@ import { NodeProcess, type NodeProcessArgs } from "../../resources/host/nodes.ts
 import { apiAddress } from "../../plan/endpoints.ts";
 import { clientNames } from "../../plan/credentials.ts";
 import type { PlannedNode } from "../../plan/plan.ts";
+import type { TargetContext, CommonChildren } from "../context.ts";
 import { type ChildName, type LocalClusterPlan, nodeDirectory } from "./spec.ts";
 
 /** The resources of a cluster of processes. */
-export interface Children {
+export interface Children extends CommonChildren {
   place: ClusterPlace;
   /** The join token that the nodes share. */
   token: RandomToken;
-  /** The API's admin token, used if the spec sets none. Always generated. */
-  adminToken: RandomToken;
-  /** Password for encrypted backups, used if the spec sets no file. Always generated, and kept if backups are disabled. */
-  backupPassword: RandomToken;
   /** Undefined if the spec provides its own certificates (`p2p.tls`). */
   certificates?: ClusterCertificates;
   /** Transfers leadership before nodes are restarted. */
@@ -41,12 +31,9 @@ export interface Children {
   members: ClusterMembers;
 }
 
-interface LocalClusterContext extends Parent<ChildName>, Pick<BackupsParent, "usesBackups"> {
+interface LocalClusterContext extends TargetContext<ChildName, LocalClusterPlan> {
   /** Location of the nodes' files. */
   place: ClusterPlace;
-  /** The plan, if all args are plain. */
-  known: LocalClusterPlan | undefined;
-  plan: pulumi.Output<LocalClusterPlan>;
   /** The node ids determine which resources exist, so they are never Outputs. */
   ids: readonly string[];
   /** Whether the spec provides its own certificates. */

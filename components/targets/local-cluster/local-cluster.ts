@@ -40,21 +40,21 @@ export class LocalCluster extends ClusterComponent {
   static override readonly isInstance = createInstanceCheck<LocalCluster>(type);
 
   /** The URLs of the nodes' APIs, in node order. Known once the cluster has formed. */
-  readonly addresses: pulumi.Output<string[]>;
+  declare readonly addresses: pulumi.Output<string[]>;
   /** The URL of the first node's API, for example `http://127.0.0.1:8080`. */
-  readonly address: pulumi.Output<string>;
+  declare readonly address: pulumi.Output<string>;
   /** The metrics URLs for Prometheus. Empty if monitoring is disabled. */
-  readonly metricsAddresses: pulumi.Output<string[]>;
+  declare readonly metricsAddresses: pulumi.Output<string[]>;
   /** URLs of the status pages. Empty if they are disabled. */
-  readonly statusPages: pulumi.Output<string[]>;
+  declare readonly statusPages: pulumi.Output<string[]>;
   /** A ready-to-run shell command that checks the cluster's health. */
-  readonly tryIt: pulumi.Output<string>;
+  declare readonly tryIt: pulumi.Output<string>;
   /** The node IDs, for example `orders-1`. Known in the first preview. */
-  readonly nodeIds: pulumi.Output<string[]>;
+  declare readonly nodeIds: pulumi.Output<string[]>;
   /** The cluster ID, known once the cluster has formed. Empty for a single member. */
-  readonly clusterId: pulumi.Output<string>;
+  declare readonly clusterId: pulumi.Output<string>;
   /** Checksums of the running configs, as reported by the nodes. */
-  readonly configChecksums: pulumi.Output<string[]>;
+  declare readonly configChecksums: pulumi.Output<string[]>;
   /** The child resources. */
   readonly nodes: Children;
 
@@ -88,30 +88,23 @@ export class LocalCluster extends ClusterComponent {
     const each = (describe: (node: PlannedNode) => string | undefined) =>
       plan.apply((planned) => planned.plan.nodes.map(describe).filter((value) => value !== undefined));
     const eachAfterReady = (describe: (node: PlannedNode) => string | undefined) => afterReady(members, each(describe));
-    this.addresses = eachAfterReady(({ config }) => apiAddress(config));
-    this.address = this.addresses.apply(([first = ""]) => first);
-    this.metricsAddresses = eachAfterReady(({ config }) => metricsAddress(config));
-    this.statusPages = eachAfterReady(({ config }) => (config.api.statusPage ? `${apiAddress(config)}/` : undefined));
-    this.tryIt = pulumi
-      .all([plan, this.address])
-      .apply(([{ spec, plan: planned }, url]) => getTryItCommand(spec, planned.nodes[0], url));
-    this.nodeIds = each(({ id }) => id);
-    // ClusterMembers completes only after every member has reported the planned config.
-    this.configChecksums = eachAfterReady(({ checksum }) => checksum);
-    this.clusterId = members.clusterId;
-    const access = accessOutputs(this, plan, this.nodes, ({ plan: { nodes } }) => getNodeListeners(nodes));
+    const addresses = eachAfterReady(({ config }) => apiAddress(config));
+    const address = addresses.apply(([first = ""]) => first);
     fixOptions(this, name, cluster.system, plan);
-    tellLosses("local-cluster", cluster, this);
     this.publishOutputs({
-      addresses: this.addresses,
-      address: this.address,
-      metricsAddresses: this.metricsAddresses,
-      statusPages: this.statusPages,
-      tryIt: this.tryIt,
-      ...access,
-      nodeIds: this.nodeIds,
-      clusterId: this.clusterId,
-      configChecksums: this.configChecksums,
-    });
+      addresses,
+      address,
+      metricsAddresses: eachAfterReady(({ config }) => metricsAddress(config)),
+      statusPages: eachAfterReady(({ config }) => (config.api.statusPage ? `${apiAddress(config)}/` : undefined)),
+      tryIt: pulumi
+        .all([plan, address])
+        .apply(([{ spec, plan: planned }, url]) => getTryItCommand(spec, planned.nodes[0], url)),
+      nodeIds: each(({ id }) => id),
+      clusterId: members.clusterId,
+      // ClusterMembers completes only after every member has reported the planned config.
+      configChecksums: eachAfterReady(({ checksum }) => checksum),
+      ...accessOutputs(this, plan, this.nodes, ({ plan: { nodes } }) => getNodeListeners(nodes)),
+    } satisfies Partial<LocalCluster>);
+    tellLosses("local-cluster", cluster, this);
   }
 }

@@ -7,8 +7,8 @@ import { clientNames } from "../../plan/credentials.ts";
 import { apiAddress } from "../../plan/endpoints.ts";
 import type { PlannedNode } from "../../plan/plan.ts";
 import { restoreMounts } from "../../plan/restore.ts";
-import { type BackupsParent, checkBootstrap } from "../../resources/bootstrap-check.ts";
-import { configArgs, createToken, issueCertificates, override, type Parent } from "../../resources/children.ts";
+import { checkBootstrap } from "../../resources/bootstrap-check.ts";
+import { configArgs, createToken, issueCertificates, override } from "../../resources/children.ts";
 import { configDirectory, dataDirectory, nodeAccount, nodeHealthCheck, nodeTmpfs } from "../../resources/containers.ts";
 import { hardening, healthArgs, limitArgs, ownedKeys } from "../../resources/docker/container.ts";
 import { getCopiedFiles, hostMounts } from "../../resources/docker/files.ts";
@@ -17,7 +17,7 @@ import { getDockerName, type Host, getImageId, checkHost } from "../../resources
 import type { MemberStorage } from "../../resources/host/backup.ts";
 import type { ClusterPlace } from "../../resources/host/cluster.ts";
 import type { DockerHost } from "../../resources/host/docker.ts";
-import type { ClusterCertificates, ClusterCertificatesArgs, RandomToken } from "../../resources/host/keys.ts";
+import type { ClusterCertificates, ClusterCertificatesArgs } from "../../resources/host/keys.ts";
 import {
   NodeConfigFile,
   type NodeConfigFileArgs,
@@ -29,15 +29,13 @@ import {
   type NodeUnitArgs,
 } from "../../resources/host/nodes.ts";
 import { nodeFiles } from "../../resources/node-files.ts";
+import type { TargetContext, CommonChildren } from "../context.ts";
 import { type ChildName, getPublishHost, type SingleNodePlan } from "./spec.ts";
 
 /** The child resources, which depend on how the node runs. */
-export interface Children extends Partial<ContainerChildren> {
+export interface Children extends CommonChildren, Partial<ContainerChildren> {
   /** Location of the node's local files. */
   place?: ClusterPlace;
-  /** The API's admin token, used if the spec sets none. Always generated. */
-  adminToken: RandomToken;
-  backupPassword: RandomToken;
   /** For clients on other hosts, and for the node's own etcd. */
   certificates: ClusterCertificates;
   process?: NodeProcess;
@@ -57,10 +55,7 @@ interface ContainerChildren {
   ready: NodeReady;
 }
 
-interface SingleNodeContext extends Parent<ChildName>, Pick<BackupsParent, "usesBackups"> {
-  /** The plan, if all args are plain. */
-  known: SingleNodePlan | undefined;
-  plan: pulumi.Output<SingleNodePlan>;
+interface SingleNodeContext extends TargetContext<ChildName, SingleNodePlan> {
   /** Address of the node's API from this host. */
   address: pulumi.Output<string>;
   runtime: pulumi.Input<string> | undefined;

@@ -46,19 +46,19 @@ export class SingleNode extends ClusterComponent {
   static override readonly isInstance = createInstanceCheck<SingleNode>(type);
 
   /** The URL of the API, for example `http://127.0.0.1:8080`. Known once the node is ready. */
-  readonly address: pulumi.Output<string>;
+  declare readonly address: pulumi.Output<string>;
   /** The metrics URL for Prometheus. Undefined if monitoring is disabled. */
-  readonly metricsAddress: pulumi.Output<string | undefined>;
+  declare readonly metricsAddress: pulumi.Output<string | undefined>;
   /** URL of the status page. Undefined if it is disabled. */
-  readonly statusPage: pulumi.Output<string | undefined>;
+  declare readonly statusPage: pulumi.Output<string | undefined>;
   /** A ready-to-run shell command that checks the node's health. */
-  readonly tryIt: pulumi.Output<string>;
+  declare readonly tryIt: pulumi.Output<string>;
   /** The node ID, for example `orders-1`. Known in the first preview. */
-  readonly nodeId: pulumi.Output<string>;
+  declare readonly nodeId: pulumi.Output<string>;
   /** The node's data directory, as the node sees it: on its host, or inside its container. Known in the first preview. */
-  readonly dataDirectory: pulumi.Output<string>;
+  declare readonly dataDirectory: pulumi.Output<string>;
   /** Checksum of the running config, as reported by the node. */
-  readonly configChecksum: pulumi.Output<string>;
+  declare readonly configChecksum: pulumi.Output<string>;
   /** The child resources by name. `target.singleNode.runOn` determines which exist. */
   readonly nodes: Children;
 
@@ -99,40 +99,31 @@ export class SingleNode extends ClusterComponent {
     });
 
     const running = runningNode(this.nodes);
-    this.address = afterReady(running, address);
-    this.metricsAddress = afterReady(
-      running,
-      plan.apply(({ spec, node: { config } }) =>
-        metricsAddress(config, toConnectHost(getPublishHost(spec, "metrics"))),
-      ),
+    const readyAddress = afterReady(running, address);
+    const metrics = plan.apply(({ spec, node: { config } }) =>
+      metricsAddress(config, toConnectHost(getPublishHost(spec, "metrics"))),
     );
-    this.statusPage = pulumi
-      .all([node, this.address])
-      .apply(([{ config }, url]) => (config.api.statusPage ? `${url}/` : undefined));
-    this.tryIt = pulumi
-      .all([plan, this.address])
-      .apply(([planned, url]) => getTryItCommand(planned.spec, planned.node, url, { login: getSshCommand(planned) }));
-    this.nodeId = node.apply(({ id }) => id);
-    this.dataDirectory = node.apply(({ dataDirectory }) => dataDirectory);
-    // Overrides may have changed the planned config. Test mocks report no checksum.
-    this.configChecksum = pulumi
-      .all([running.configChecksum, afterReady(running, node)])
-      .apply(([reported, { checksum }]) => (reported as string | undefined) ?? checksum);
-    const access = accessOutputs(this, plan, this.nodes, getSingleNodeListeners);
     fixOptions(this, name, cluster.system, plan, {
       "target.single_node.run_on": typeof runOn === "string" ? runOn : "process",
     });
-    tellLosses("single-node", cluster, this);
     this.publishOutputs({
-      address: this.address,
-      metricsAddress: this.metricsAddress,
-      statusPage: this.statusPage,
-      tryIt: this.tryIt,
-      ...access,
-      nodeId: this.nodeId,
-      dataDirectory: this.dataDirectory,
-      configChecksum: this.configChecksum,
-    });
+      address: readyAddress,
+      metricsAddress: afterReady(running, metrics),
+      statusPage: pulumi
+        .all([node, readyAddress])
+        .apply(([{ config }, url]) => (config.api.statusPage ? `${url}/` : undefined)),
+      tryIt: pulumi
+        .all([plan, readyAddress])
+        .apply(([planned, url]) => getTryItCommand(planned.spec, planned.node, url, { login: getSshCommand(planned) })),
+      nodeId: node.apply(({ id }) => id),
+      dataDirectory: node.apply(({ dataDirectory }) => dataDirectory),
+      // Overrides may have changed the planned config. Test mocks report no checksum.
+      configChecksum: pulumi
+        .all([running.configChecksum, afterReady(running, node)])
+        .apply(([reported, { checksum }]) => (reported as string | undefined) ?? checksum),
+      ...accessOutputs(this, plan, this.nodes, getSingleNodeListeners),
+    } satisfies Partial<SingleNode>);
+    tellLosses("single-node", cluster, this);
   }
 }
 
