@@ -4,22 +4,7 @@
  */
 import { StoreClosedError, StoreUnavailableError } from "./errors.ts";
 import { storeLimits } from "./validate.ts";
-import type {
-  Checksum,
-  Entry,
-  Lease,
-  LeaseId,
-  RangeOptions,
-  RangeResult,
-  ReadOptions,
-  Store,
-  StoreLimits,
-  StoreStatus,
-  TxnRequest,
-  TxnResult,
-  WatchBatch,
-  WatchOptions,
-} from "./store.ts";
+import type { Store, StoreLimits, TxnRequest, TxnResult } from "./store.ts";
 
 export class DeferredStore implements Store {
   #store: Store | undefined;
@@ -45,47 +30,21 @@ export class DeferredStore implements Store {
     return this.#store?.limits ?? storeLimits;
   }
 
-  get(key: string, options?: ReadOptions): Promise<Entry | null> {
-    return this.#requireStore().get(key, options);
-  }
-
-  range(options: RangeOptions): Promise<RangeResult> {
-    return this.#requireStore().range(options);
-  }
+  get: Store["get"] = (key, options) => this.#requireStore().get(key, options);
+  range: Store["range"] = (options) => this.#requireStore().range(options);
+  watch: Store["watch"] = (options) => this.#requireStore().watch(options);
+  grantLease: Store["grantLease"] = (milliseconds) => this.#requireStore().grantLease(milliseconds);
+  keepAliveLease: Store["keepAliveLease"] = (id) => this.#requireStore().keepAliveLease(id);
+  revokeLease: Store["revokeLease"] = (id) => this.#requireStore().revokeLease(id);
+  compact: Store["compact"] = (revision) => this.#requireStore().compact(revision);
+  checksum: Store["checksum"] = async () => this.#requireStore().checksum();
+  status: Store["status"] = async () => this.#requireStore().status();
 
   async txn(request: TxnRequest): Promise<TxnResult> {
     const begin = performance.now();
     const result = await this.#requireStore().txn(request);
     this.#onWrite(performance.now() - begin);
     return result;
-  }
-
-  watch(options: WatchOptions): AsyncIterable<WatchBatch> {
-    return this.#requireStore().watch(options);
-  }
-
-  grantLease(ttlMilliseconds: number): Promise<Lease> {
-    return this.#requireStore().grantLease(ttlMilliseconds);
-  }
-
-  keepAliveLease(id: LeaseId): Promise<Lease> {
-    return this.#requireStore().keepAliveLease(id);
-  }
-
-  revokeLease(id: LeaseId): Promise<{ readonly revision: number }> {
-    return this.#requireStore().revokeLease(id);
-  }
-
-  compact(revision: number): Promise<void> {
-    return this.#requireStore().compact(revision);
-  }
-
-  async checksum(): Promise<Checksum> {
-    return this.#requireStore().checksum();
-  }
-
-  async status(): Promise<StoreStatus> {
-    return this.#requireStore().status();
   }
 
   async close(): Promise<void> {

@@ -77,20 +77,11 @@ export type CompareOperator = "=" | "!=" | "<" | ">";
  * A condition on one key. For a missing key, version and revisions are 0, the lease is null (numerically 0), and every value
  * comparison is false, including `!=`. Values are ordered by UTF-8 bytes.
  */
-export type Compare =
-  | { readonly key: string; readonly target: "value"; readonly operator: CompareOperator; readonly value: string }
-  | {
-      readonly key: string;
-      readonly target: "version" | "createRevision" | "modRevision";
-      readonly operator: CompareOperator;
-      readonly value: number;
-    }
-  | {
-      readonly key: string;
-      readonly target: "lease";
-      readonly operator: CompareOperator;
-      readonly value: LeaseId | null;
-    };
+export type Compare = { readonly key: string; readonly operator: CompareOperator } & (
+  | { readonly target: "value"; readonly value: string }
+  | { readonly target: "version" | "createRevision" | "modRevision"; readonly value: number }
+  | { readonly target: "lease"; readonly value: LeaseId | null }
+);
 
 export interface PutOperation {
   readonly operation: "put";
@@ -216,6 +207,8 @@ export interface StoreStatus {
   readonly lastError: { readonly code: string; readonly message: string; readonly at: Date } | null;
   readonly commitLatency: CommitLatency;
 }
+
+export type StoreFailure = NonNullable<StoreStatus["lastError"]>;
 
 /** Limits for one request. A request that exceeds a limit changes nothing and fails with an error that names the limit. */
 export interface StoreLimits {

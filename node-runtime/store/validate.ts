@@ -8,7 +8,7 @@ import {
   ValueTooLargeError,
 } from "./errors.ts";
 import { intervalContains, type KeyInterval, toKeyInterval } from "./keys.ts";
-import type { Compare, KeySelection, Operation, RangeShape, StoreLimits, TxnRequest } from "./store.ts";
+import type { Compare, KeySelection, Operation, RangeShape, StoreLimits, TxnRequest, WatchOptions } from "./store.ts";
 
 /** Ten years. A longer TTL indicates a unit mistake, and etcd limits TTLs to 63 bits of seconds anyway. */
 export const maximumLeaseMilliseconds = 10 * 365 * 24 * 3600 * 1000;
@@ -31,16 +31,16 @@ function checkString(field: string, text: unknown): number {
   return Buffer.byteLength(text);
 }
 
-function checkBound(field: string, key: unknown, limits: StoreLimits): number {
+function checkBound(field: string, key: unknown): number {
   const bytes = checkString(field, key);
-  if (bytes > limits.maximumKeyBytes) throw new KeyTooLargeError(bytes, limits.maximumKeyBytes);
+  if (bytes > storeLimits.maximumKeyBytes) throw new KeyTooLargeError(bytes, storeLimits.maximumKeyBytes);
   return bytes;
 }
 
 /** @returns the key's size in bytes */
-export function checkKey(field: string, key: unknown, limits: StoreLimits): number {
+export function checkKey(field: string, key: unknown): number {
   if (key === "") throw createInvalidRequestError(field, key, "at least one character long");
-  return checkBound(field, key, limits);
+  return checkBound(field, key);
 }
 
 export function checkPositiveInteger(field: string, value: unknown, maximum = Number.MAX_SAFE_INTEGER): void {
@@ -55,7 +55,7 @@ export function checkLeaseId(field: string, value: unknown): void {
   if (!wellFormed) throw createInvalidRequestError(field, value, "a lease ID (a positive decimal integer in a string)");
 }
 
-export function checkSelection(field: string, selection: KeySelection, limits: StoreLimits): number {
+export function checkSelection(field: string, selection: KeySelection): number {
   const given: Partial<Record<string, unknown>> = { ...selection };
   if (given["prefix"] !== undefined) {
     if (given["start"] !== undefined || given["end"] !== undefined) {
@@ -65,10 +65,10 @@ export function checkSelection(field: string, selection: KeySelection, limits: S
         "either a prefix or start and end, not both",
       );
     }
-    return checkBound(`${field}prefix`, given["prefix"], limits);
+    return checkBound(`${field}prefix`, given["prefix"]);
   }
-  const startBytes = checkBound(`${field}start`, given["start"], limits);
-  return startBytes + (given["end"] === undefined ? 0 : checkBound(`${field}end`, given["end"], limits));
+  const startBytes = checkBound(`${field}start`, given["start"]);
+  return startBytes + (given["end"] === undefined ? 0 : checkBound(`${field}end`, given["end"]));
 }
 
 export function checkRangeShape(field: string, shape: RangeShape): void {
@@ -79,8 +79,14 @@ export function checkRangeShape(field: string, shape: RangeShape): void {
   }
 }
 
-function checkCompare(field: string, compare: Compare, limits: StoreLimits): number {
-  const bytes = checkKey(`${field}.key`, compare.key, limits);
+export function checkWatchOptions(options: WatchOptions): void {
+  if ("key" in options) checkKey("key", options.key);
+  else checkSelection("", options);
+  if (options.fromRevision !== undefined) checkPositiveInteger("fromRevision", options.fromRevision);
+}
+
+function checkCompare(field: string, compare: Compare): number {
+  const bytes = checkKey(`${field}.key`, compare.key);
   if (!operators.has(compare.operator))
     throw createInvalidRequestError(`${field}.operator`, compare.operator, "one of = != < >");
   switch (compare.target) {
@@ -105,25 +111,25 @@ function checkCompare(field: string, compare: Compare, limits: StoreLimits): num
   }
 }
 
-function checkOperation(field: string, operation: Operation, limits: StoreLimits): number {
+function checkOperation(field: string, operation: Operation): number {
   switch (operation.operation) {
     case "put": {
-      const keyBytes = checkKey(`${field}.key`, operation.key, limits);
+      const keyBytes = checkKey(`${field}.key`, operation.key);
       const valueBytes = checkString(`${field}.value`, operation.value);
-      if (valueBytes > limits.maximumValueBytes) {
-        throw new ValueTooLargeError(operation.key, valueBytes, limits.maximumValueBytes);
+      if (valueBytes > storeLimits.maximumValueBytes) {
+        throw new ValueTooLargeError(operation.key, valueBytes, storeLimits.maximumValueBytes);
       }
       if (operation.lease !== undefined) checkLeaseId(`${field}.lease`, operation.lease);
       return keyBytes + valueBytes;
     }
     case "delete":
     case "get":
-      return checkKey(`${field}.key`, operation.key, limits);
+      return checkKey(`${field}.key`, operation.key);
     case "deleteRange":
-      return checkSelection(`${field}.`, operation, limits);
+      return checkSelection(`${field}.`, operation);
     case "range":
       checkRangeShape(`${field}.`, operation);
-      return checkSelection(`${field}.`, operation, limits);
+      return checkSelection(`${field}.`, operation);
     default:
       throw createInvalidRequestError(field, operation, "a put, delete, deleteRange, get or range");
   }
@@ -153,16 +159,15 @@ function checkDuplicates(list: string, operations: readonly Operation[]): void {
 function checkList<Item>(
   list: string,
   items: readonly Item[] | undefined,
-  limits: StoreLimits,
-  check: (field: string, item: Item, limits: StoreLimits) => number,
+  check: (field: string, item: Item) => number,
 ): number {
   if (items === undefined) return 0;
   const isList: boolean = Array.isArray(items);
   if (!isList) throw createInvalidRequestError(list, items, "a list");
-  if (items.length > limits.maximumOperations) {
-    throw new TooManyOperationsError(list, items.length, limits.maximumOperations);
+  if (items.length > storeLimits.maximumOperations) {
+    throw new TooManyOperationsError(list, items.length, storeLimits.maximumOperations);
   }
-  return items.reduce((bytes: number, item: Item, index) => bytes + check(`${list}[${index}]`, item, limits), 0);
+  return items.reduce((bytes: number, item: Item, index) => bytes + check(`${list}[${index}]`, item), 0);
 }
 
 /**
@@ -170,13 +175,13 @@ function checkList<Item>(
  * @returns the total bytes of its keys and values
  * @throws an error for the first problem found
  */
-export function checkTransaction(request: TxnRequest, limits: StoreLimits): number {
+export function checkTransaction(request: TxnRequest): number {
   const bytes =
-    checkList("compare", request.compare, limits, checkCompare) +
-    checkList("then", request.then, limits, checkOperation) +
-    checkList("else", request.else, limits, checkOperation);
-  if (bytes > limits.maximumTransactionBytes) {
-    throw new TransactionTooLargeError(bytes, limits.maximumTransactionBytes);
+    checkList("compare", request.compare, checkCompare) +
+    checkList("then", request.then, checkOperation) +
+    checkList("else", request.else, checkOperation);
+  if (bytes > storeLimits.maximumTransactionBytes) {
+    throw new TransactionTooLargeError(bytes, storeLimits.maximumTransactionBytes);
   }
   checkDuplicates("then", request.then ?? []);
   checkDuplicates("else", request.else ?? []);

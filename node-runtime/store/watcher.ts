@@ -28,17 +28,15 @@ export class Watcher<Output = WatchEvent> {
     return this.#pendingRevisions >= maximumPending;
   }
 
-  get hasPending(): boolean {
-    return this.#pending.length > 0;
-  }
-
   /** Ignores all revisions before `first`. */
   begin(first: number): void {
     this.cursor = first;
     this.reported = first - 1;
   }
 
-  pushProgress(revision: number): void {
+  /** Emits a progress notification, unless the watch is busy, has reported this revision, or starts after it. */
+  reportProgress(revision: number): void {
+    if (this.#pending.length > 0 || this.reported >= revision || this.cursor > revision + 1) return;
     this.#getBatch(revision);
     this.#markReported(revision);
   }

@@ -1,5 +1,6 @@
 /** Group commit: batches concurrent writes into one commit and responds to each write after that commit. */
 import { setTimeout as delay } from "node:timers/promises";
+import type { StoreFailure } from "../store.ts";
 import {
   LeaseNotFoundError,
   RevisionCompactedError,
@@ -45,12 +46,6 @@ interface CommitterEvents {
   /** Called when writes work again after a failure. Cached state may be outdated. */
   recovered(state: OpenedState): void;
   healthChanged(healthy: boolean, error: StoreFailure | null): void;
-}
-
-export interface StoreFailure {
-  readonly code: string;
-  readonly message: string;
-  readonly at: Date;
 }
 
 function toRejectionError(response: WriteRejection): StoreError {

@@ -13,6 +13,7 @@ import type {
   RangeResult,
   ReadOptions,
   Store,
+  StoreFailure,
   StoreStatus,
   TxnRequest,
   TxnResult,
@@ -26,14 +27,15 @@ import {
   checkRangeShape,
   checkSelection,
   checkTransaction,
+  checkWatchOptions,
   storeLimits,
 } from "../validate.ts";
-import { Committer, type StoreFailure } from "./committer.ts";
+import { Committer } from "./committer.ts";
 import type { StoredRevisions } from "./history.ts";
 import { LeaseClock } from "./lease.ts";
 import { placeDatabase } from "./location.ts";
 import { type DirectoryLock, lockDirectory, lockLinkedDatabase } from "./lock.ts";
-import { computeChecksum, Reader, type Snapshot, writeSnapshot } from "./reader.ts";
+import { computeChecksum, Reader } from "./reader.ts";
 import { defaultPragmas, openForReading, type Pragmas } from "./schema.ts";
 import { usedShare } from "./space.ts";
 import { WatchHub } from "./watch.ts";
@@ -73,7 +75,7 @@ class EmbeddedStore implements Store {
   /** Set from scheduling a cleanup step until that step completes. */
   #cleanupTimer: NodeJS.Timeout | undefined;
   #closing: Promise<void> | null = null;
-  /** Checksums and snapshots in progress. `close` waits for them. */
+  /** Checksums in progress. `close` waits for them. */
   readonly #activeScans = new Set<Promise<unknown>>();
 
   constructor(components: EmbeddedStoreComponents, opened: OpenedState) {
@@ -112,7 +114,7 @@ class EmbeddedStore implements Store {
    */
   get(key: string, { consistency }: ReadOptions = {}): Promise<Entry | null> {
     return this.#run(() => {
-      checkKey("key", key, this.limits);
+      checkKey("key", key);
       const { reader } = this.#components;
       return consistency === "stale" ? reader.get(key) : reader.getBatched(key);
     });
@@ -120,7 +122,7 @@ class EmbeddedStore implements Store {
 
   range(options: RangeOptions): Promise<RangeResult> {
     return this.#run(() => {
-      checkSelection("", options, this.limits);
+      checkSelection("", options);
       checkRangeShape("", options);
       return this.#components.reader.range(toKeyInterval(options), options);
     });
@@ -128,7 +130,7 @@ class EmbeddedStore implements Store {
 
   txn(request: TxnRequest): Promise<TxnResult> {
     return this.#run(async () => {
-      const bytes = checkTransaction(request, this.limits);
+      const bytes = checkTransaction(request);
       const { result } = await this.#components.committer.submit({ kind: "txn", request }, bytes);
       return result;
     });
@@ -136,9 +138,7 @@ class EmbeddedStore implements Store {
 
   watch(options: WatchOptions): AsyncIterable<WatchBatch> {
     this.#assertOpen();
-    if ("key" in options) checkKey("key", options.key, this.limits);
-    else checkSelection("", options, this.limits);
-    if (options.fromRevision !== undefined) checkPositiveInteger("fromRevision", options.fromRevision);
+    checkWatchOptions(options);
     return this.#components.hub.watch(options);
   }
 
@@ -179,15 +179,11 @@ class EmbeddedStore implements Store {
   }
 
   checksum(): Promise<Checksum> {
-    return this.#run(() => this.#trackScan(computeChecksum(this.#components.file)));
-  }
-
-  /**
-   * Copies the store at one revision to a new local file, for backups.
-   * @throws InvalidRequestError if the path exists
-   */
-  snapshotTo(path: string): Promise<Snapshot> {
-    return this.#run(() => this.#trackScan(writeSnapshot(this.#components.file, path)));
+    return this.#run(() => {
+      const scan = computeChecksum(this.#components.file);
+      this.#activeScans.add(scan);
+      return scan.finally(() => this.#activeScans.delete(scan));
+    });
   }
 
   status(): Promise<StoreStatus> {
@@ -236,15 +232,6 @@ class EmbeddedStore implements Store {
   async #run<Result>(work: () => Result | Promise<Result>): Promise<Result> {
     this.#assertOpen();
     return work();
-  }
-
-  async #trackScan<Result>(work: Promise<Result>): Promise<Result> {
-    this.#activeScans.add(work);
-    try {
-      return await work;
-    } finally {
-      this.#activeScans.delete(work);
-    }
   }
 
   #updateFullState(): void {

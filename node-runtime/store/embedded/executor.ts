@@ -43,10 +43,6 @@ function evaluateCompare(compare: Compare, entry: Entry | null): boolean {
   }
 }
 
-function evaluateCompares(compares: readonly Compare[], get: (key: string) => Entry | null): boolean {
-  return compares.every((compare) => evaluateCompare(compare, get(compare.key)));
-}
-
 /** A whole batch failed. The state is unchanged. */
 export class BatchFailure extends Error {
   readonly outcome: WriteOutcome;
@@ -191,7 +187,7 @@ export class Executor {
   }
 
   #transaction(request: TxnRequest): WriteResponse {
-    const succeeded = evaluateCompares(request.compare ?? [], (key) => this.#queries.get(key));
+    const succeeded = (request.compare ?? []).every((each) => evaluateCompare(each, this.#queries.get(each.key)));
     const operations = (succeeded ? request.then : request.else) ?? [];
     for (const operation of operations) {
       // Check before the first change, so that a rejected transaction needs no rollback.

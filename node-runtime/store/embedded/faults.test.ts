@@ -2,13 +2,13 @@ import assert from "node:assert/strict";
 import { spawn, spawnSync, type ChildProcess } from "node:child_process";
 import { once } from "node:events";
 import { existsSync } from "node:fs";
-import { mkdir, open, rm, stat, writeFile } from "node:fs/promises";
+import { open, rm, stat, writeFile } from "node:fs/promises";
 import { join } from "node:path";
 import { createInterface } from "node:readline";
 import { DatabaseSync } from "node:sqlite";
 import { describe, it } from "node:test";
 import type { Worker } from "node:worker_threads";
-import { put, rejectsWith, run, startWatch } from "../testing/contract/harness.ts";
+import { put, rejectsWith, startWatch } from "../testing/contract/harness.ts";
 import { StoreCorruptError, StoreFormatError, StoreLockedError, type StoreUnavailableError } from "../errors.ts";
 import { openEmbeddedStore } from "./embedded-store.ts";
 import { createMemoryDirectory } from "./testing/memory-directory.ts";
@@ -250,29 +250,5 @@ describe("embedded store under faults", () => {
     const rows = database.prepare("SELECT count(*) AS rows FROM history").get()?.["rows"];
     database.close();
     assert.ok(Number(rows) >= 100 && Number(rows) <= 110, `${String(rows)} revisions are left`);
-  });
-
-  inDirectory("a snapshot taken under load is a complete store of one revision", async (directory) => {
-    const store = await openEmbeddedStore({ directory: join(directory, "first") });
-    const paired = (value: number): Promise<unknown> =>
-      run(
-        store,
-        { operation: "put", key: "left", value: String(value) },
-        { operation: "put", key: "right", value: String(value) },
-      );
-    await paired(0);
-    const path = join(directory, "second", "store.sqlite");
-    await mkdir(join(directory, "second"));
-    const writing = Promise.all(Array.from({ length: 500 }, (_, value) => paired(value)));
-    const snapshot = await store.snapshotTo(path);
-    await writing;
-    await rejectsWith("invalid_request", store.snapshotTo(path));
-    await store.close();
-    const copy = await openEmbeddedStore({ directory: join(directory, "second") });
-    const { entries, revision } = await copy.range({ prefix: "" });
-    assert.equal(revision, snapshot.revision);
-    assert.equal(entries[0]?.value, entries[1]?.value);
-    assert.equal((await stat(path)).size, snapshot.sizeBytes);
-    await copy.close();
   });
 });

@@ -7,7 +7,7 @@ import { InvalidRequestError, StoreLockedError } from "../errors.ts";
 
 /** Held until `release` or until the process exits for any reason. */
 export interface DirectoryLock {
-  release(): void;
+  readonly release: () => void;
 }
 
 function syncDirectory(directory: string): void {

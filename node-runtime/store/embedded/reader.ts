@@ -1,11 +1,7 @@
-/** Reads of the store's file that run concurrently with the writer: queries, checksums and snapshots. */
+/** Reads of the store's file that run concurrently with the writer: queries and checksums. */
 import { createHash } from "node:crypto";
-import { existsSync } from "node:fs";
-import { open, rename, rm, stat } from "node:fs/promises";
-import { dirname } from "node:path";
-import { backup, type DatabaseSync, type StatementSync } from "node:sqlite";
+import type { DatabaseSync, StatementSync } from "node:sqlite";
 import { setImmediate as nextTurn } from "node:timers/promises";
-import { InvalidRequestError } from "../errors.ts";
 import type { KeyInterval } from "../keys.ts";
 import type { Checksum, Entry, RangeResult, RangeShape } from "../store.ts";
 import { StoredRevisions } from "./history.ts";
@@ -128,51 +124,6 @@ export async function computeChecksum(file: string): Promise<Checksum> {
       await nextTurn();
     }
     return { revision, checksum: hash.digest("hex") };
-  } finally {
-    database.close();
-  }
-}
-
-export interface Snapshot {
-  /** The revision that the snapshot contains in full. */
-  readonly revision: number;
-  readonly sizeBytes: number;
-}
-
-/** Pages copied per step, off the main thread. */
-const pagesPerStep = 1024;
-
-async function syncPath(path: string): Promise<void> {
-  const handle = await open(path, "r");
-  try {
-    await handle.sync();
-  } finally {
-    await handle.close();
-  }
-}
-
-/**
- * Copies the store at one revision to a new file while writes continue. The file gets its final name only when it is
- * complete and synced. To restore it, put it in an empty data directory as `store.sqlite`.
- * @throws InvalidRequestError if the path exists
- */
-export async function writeSnapshot(file: string, path: string): Promise<Snapshot> {
-  if (existsSync(path)) throw new InvalidRequestError(`snapshot path ${path} already exists; use a new path`);
-  const partial = `${path}.partial`;
-  await rm(partial, { force: true });
-  const database = openForReading(file);
-  try {
-    // An open read transaction pins the revision; without it the copy would start over at every commit.
-    database.exec("BEGIN");
-    const { revision } = new Queries(database).state();
-    await backup(database, partial, { rate: pagesPerStep });
-    await syncPath(partial);
-    await rename(partial, path);
-    await syncPath(dirname(path));
-    return { revision, sizeBytes: (await stat(path)).size };
-  } catch (error) {
-    await rm(partial, { force: true });
-    throw error;
   } finally {
     database.close();
   }

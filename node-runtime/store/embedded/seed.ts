@@ -1,5 +1,6 @@
 /** Creates a store file with initial data at a given revision, for restores. */
 import type { DatabaseSync, StatementSync } from "node:sqlite";
+import type { Entry } from "../store.ts";
 import { openForWriting } from "./schema.ts";
 
 /** A new file needs no integrity check. */
@@ -7,11 +8,6 @@ const quickCheckLimitBytes = 0;
 
 /** Characters of keys and values per commit. Each commit waits for the disk, and its WAL uses space until then. */
 const commitCharacters = 16 * 1024 * 1024;
-
-interface SeedEntry {
-  readonly key: string;
-  readonly value: string;
-}
 
 /**
  * Fills a new store file. All keys are created at one revision and the history up to it is compacted, so that clients that
@@ -35,7 +31,7 @@ export class EmbeddedSeed {
   }
 
   /** @throws if a key already exists or the disk is full */
-  add(entries: readonly SeedEntry[]): void {
+  add(entries: readonly Pick<Entry, "key" | "value">[]): void {
     if (!this.#database.isTransaction) this.#database.exec("BEGIN IMMEDIATE");
     for (const { key, value } of entries) {
       this.#insert.run(key, value, this.#revision, this.#revision);

@@ -69,7 +69,7 @@ export class WatchHub {
     this.#reader = reader;
     this.#tail = revision;
     this.#progressInterval = setInterval(() => {
-      this.#reportProgress();
+      for (const watcher of this.#synced) watcher.reportProgress(this.#tail);
     }, progressIntervalMilliseconds);
     this.#progressInterval.unref();
   }
@@ -186,12 +186,5 @@ export class WatchHub {
       }
     }
     this.#synced.add(watcher);
-  }
-
-  #reportProgress(): void {
-    for (const watcher of this.#synced) {
-      if (watcher.hasPending || watcher.reported >= this.#tail || watcher.cursor > this.#tail + 1) continue;
-      watcher.pushProgress(this.#tail);
-    }
   }
 }

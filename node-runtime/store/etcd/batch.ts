@@ -111,10 +111,10 @@ export function decodeBatch(requests: readonly TxnRequest[], response: WireRespo
 
 /** All keys that a transaction can touch, whichever branch it takes. */
 export interface Footprint {
-  readonly reads: readonly string[];
-  readonly writes: readonly string[];
-  readonly readIntervals: readonly KeyInterval[];
-  readonly writtenIntervals: readonly KeyInterval[];
+  readonly reads: string[];
+  readonly writes: string[];
+  readonly readIntervals: KeyInterval[];
+  readonly writtenIntervals: KeyInterval[];
 }
 
 export function computeFootprint(request: TxnRequest): Footprint {
@@ -126,14 +126,7 @@ export function computeFootprint(request: TxnRequest): Footprint {
   return footprint;
 }
 
-interface MutableFootprint {
-  reads: string[];
-  writes: string[];
-  readIntervals: KeyInterval[];
-  writtenIntervals: KeyInterval[];
-}
-
-function addOperation(footprint: MutableFootprint, operation: Operation): void {
+function addOperation(footprint: Footprint, operation: Operation): void {
   switch (operation.operation) {
     case "get":
       footprint.reads.push(operation.key);

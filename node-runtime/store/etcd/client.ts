@@ -1,4 +1,8 @@
 /** A thin gRPC client for etcd 3.6 with one method per RPC. Callers interpret the results. */
+import { callUnary, StreamingCall, type CallTarget } from "../../grpc/call.ts";
+import { Connection, type EtcdTls } from "../../grpc/connection.ts";
+import { GrpcError, status } from "../../grpc/status.ts";
+import type { Method } from "../../grpc/wire.ts";
 import * as methods from "./generated/methods.ts";
 import type {
   AlarmMember,
@@ -19,10 +23,6 @@ import type {
   WatchRequest,
   WatchResponse,
 } from "./generated/messages.ts";
-import { callUnary, StreamingCall, type CallTarget } from "../../grpc/call.ts";
-import { Connection, type EtcdTls } from "../../grpc/connection.ts";
-import { GrpcError, status } from "../../grpc/status.ts";
-import type { Method } from "../../grpc/wire.ts";
 
 export type { EtcdTls };
 
@@ -33,7 +33,7 @@ interface EtcdClientOptions {
    */
   endpoints: readonly string[];
   /** Required for https endpoints. */
-  tls?: EtcdTls;
+  tls?: EtcdTls | undefined;
   /** Default timeout of a call. */
   timeoutMilliseconds: number;
 }

@@ -16,10 +16,9 @@ import {
   computeFootprint,
   isConditional,
 } from "./batch.ts";
-import type { EtcdClient } from "./client.ts";
 import { classifyFailure, toStoreError, createUnavailableError } from "./failures.ts";
 import { BatchLinger } from "./batch-linger.ts";
-import type { Leadership } from "./health.ts";
+import type { EtcdContext } from "./health.ts";
 
 /** Concurrent etcd transactions. In measurements, fewer left the disks idle and more led to small batches. */
 const maxInFlightBatches = 3;
@@ -50,15 +49,10 @@ interface InFlightBatch {
   readonly abort: AbortController;
 }
 
-interface CommitterOptions {
-  readonly client: EtcdClient;
-  readonly leadership: Leadership;
+interface CommitterOptions extends EtcdContext {
   readonly maximumBatch: number;
-  readonly requestTimeoutMilliseconds: number;
   /** Called for each committed etcd transaction. */
   readonly committed: (revision: number, milliseconds: number) => void;
-  /** Called for each failure that was not caused by a single request. */
-  readonly failed: (error: unknown) => void;
 }
 
 export class Committer {

@@ -12,6 +12,7 @@ import type {
   RangeResult,
   ReadOptions,
   Store,
+  StoreFailure,
   StoreStatus,
   TxnRequest,
   TxnResult,
@@ -25,6 +26,7 @@ import {
   checkRangeShape,
   checkSelection,
   checkTransaction,
+  checkWatchOptions,
   maximumLeaseMilliseconds,
   storeLimits,
 } from "../validate.ts";
@@ -38,8 +40,8 @@ import {
   toReadError,
   toStoreError,
 } from "./failures.ts";
-import { ChangeFeed, type ChangeFeedOptions } from "./feed.ts";
-import { Leadership, type StoreFailure, StoreHealth } from "./health.ts";
+import { ChangeFeed } from "./feed.ts";
+import { type EtcdContext, Leadership, StoreHealth } from "./health.ts";
 import { Leases } from "./leases.ts";
 import type { MemberMonitor } from "./monitor.ts";
 import { ReadBarrier, Reader } from "./reader.ts";
@@ -50,20 +52,7 @@ import { WatchHub } from "./watch-hub.ts";
 /** Maximum time that `status` waits for the feed to catch up with the acknowledged writes. */
 const statusWaitMilliseconds = 1000;
 
-interface EtcdStoreComponents {
-  readonly client: EtcdClient;
-  readonly monitor: MemberMonitor;
-  readonly leadership: Leadership;
-  readonly health: StoreHealth;
-  readonly feed: ChangeFeed;
-  readonly hub: WatchHub;
-  readonly reader: Reader;
-  readonly committer: Committer;
-  readonly sizeLimit: SizeLimit;
-  readonly leases: Leases;
-  readonly probe: CompactionProbe;
-  readonly requestTimeoutMilliseconds: number;
-}
+type EtcdStoreComponents = Awaited<ReturnType<typeof openComponents>>;
 
 export class EtcdStore implements Store {
   readonly limits = storeLimits;
@@ -83,20 +72,20 @@ export class EtcdStore implements Store {
 
   async get(key: string, { consistency = "linearizable" }: ReadOptions = {}): Promise<Entry | null> {
     this.#assertOpen();
-    checkKey("key", key, this.limits);
+    checkKey("key", key);
     return this.#components.reader.get(key, consistency);
   }
 
   async range(options: RangeOptions): Promise<RangeResult> {
     this.#assertOpen();
-    checkSelection("", options, this.limits);
+    checkSelection("", options);
     checkRangeShape("", options);
     return this.#components.reader.range(options, options, options.consistency ?? "linearizable");
   }
 
   async txn(request: TxnRequest): Promise<TxnResult> {
     this.#assertOpen();
-    const bytes = checkTransaction(request, this.limits);
+    const bytes = checkTransaction(request);
     return this.#components.sizeLimit.submit(request, bytes);
   }
 
@@ -107,9 +96,7 @@ export class EtcdStore implements Store {
 
   watch(options: WatchOptions): AsyncIterable<WatchBatch> {
     this.#assertOpen();
-    if ("key" in options) checkKey("key", options.key, this.limits);
-    else checkSelection("", options, this.limits);
-    if (options.fromRevision !== undefined) checkPositiveInteger("fromRevision", options.fromRevision);
+    checkWatchOptions(options);
     return this.#components.hub.watch(options);
   }
 
@@ -153,7 +140,8 @@ export class EtcdStore implements Store {
   /** Returns this member's HashKV. It also covers the retained history, so it matches only if that matches too. */
   checksum(): Promise<Checksum> {
     return this.#run(async () => {
-      const { hash, header } = await this.#awaitRead(this.#components.client.hashKv(0, this.#timeout()));
+      const { client, requestTimeoutMilliseconds: timeoutMilliseconds } = this.#components;
+      const { hash, header } = await this.#awaitRead(client.hashKv(0, { timeoutMilliseconds }));
       return { revision: Number(header.revision), checksum: hash.toString(16).padStart(8, "0") };
     });
   }
@@ -186,18 +174,14 @@ export class EtcdStore implements Store {
   }
 
   async #close(): Promise<void> {
-    const { committer, hub, feed, leases, reader, health } = this.#components;
+    const { committer, hub, feed, leases, barrier, health } = this.#components;
     hub.close();
     await committer.close();
     await Promise.allSettled(this.#running.items);
     leases.close();
-    reader.close(new StoreClosedError());
+    barrier.close(new StoreClosedError());
     feed.close();
     health.close();
-  }
-
-  #timeout(): { timeoutMilliseconds: number } {
-    return { timeoutMilliseconds: this.#components.requestTimeoutMilliseconds };
   }
 
   async #awaitRead<Result>(call: Promise<Result>): Promise<Result> {
@@ -242,20 +226,15 @@ export interface EtcdStoreOptions {
   readonly onHealthChange?: (healthy: boolean, error: StoreFailure | null) => void;
 }
 
-async function openFeed(options: ChangeFeedOptions, health: StoreHealth): Promise<ChangeFeed> {
-  try {
-    return await ChangeFeed.open(options);
-  } catch (error) {
-    health.close();
-    throw toReadError(error);
-  }
-}
-
 /**
  * Opens the store on etcd. Needs a responsive endpoint but no leader; stale reads work until there is one.
  * @throws StoreUnavailableError if no endpoint can be read
  */
 export async function openEtcdStore(options: EtcdStoreOptions): Promise<EtcdStore> {
+  return new EtcdStore(await openComponents(options));
+}
+
+async function openComponents(options: EtcdStoreOptions) {
   const { client, monitor, cacheBytes, maximumBatch, requestTimeoutMilliseconds, onHealthChange } = options;
   const { progressIntervalMilliseconds = 5000, additions = { keys: [], values: [] } } = options;
   checkPositiveInteger("maximumBatch", maximumBatch, 128);
@@ -264,42 +243,28 @@ export async function openEtcdStore(options: EtcdStoreOptions): Promise<EtcdStor
   if (monitor.current === undefined) await monitor.poll();
   const leadership = new Leadership(monitor);
   const health = new StoreHealth({ monitor, leadership, onHealthChange });
-  const failed = (error: unknown): void => {
-    health.failed(error);
-  };
-  const feed = await openFeed({ client, leadership, cacheBytes, failed }, health);
-  const common = { client, leadership, requestTimeoutMilliseconds, failed };
+  const context: EtcdContext = { client, leadership, requestTimeoutMilliseconds, failed: health.failed };
+  const feed = await ChangeFeed.open({ ...context, cacheBytes }).catch((error: unknown) => {
+    health.close();
+    throw toReadError(error);
+  });
   const probe = new CompactionProbe(client, requestTimeoutMilliseconds);
-  const barrier = new ReadBarrier({ ...common, waitForRevision: (revision) => feed.waitForRevision(revision) });
+  const barrier = new ReadBarrier({ ...context, waitForRevision: (revision) => feed.waitForRevision(revision) });
   const currentRevision = (): Promise<number> =>
     leadership.getError() === undefined ? barrier.wait() : Promise.resolve(Math.max(feed.tail, health.acknowledged));
   const { recent, tail } = feed;
   const hub = new WatchHub({ client, probe, recent, tail, progressIntervalMilliseconds, currentRevision });
   // No event can have arrived since the feed was opened, because this is the same event loop iteration.
   feed.setListener(hub);
-  const committed = (revision: number, milliseconds: number): void => {
-    health.committed(revision, milliseconds);
-  };
-  const reader = new Reader({ ...common, feed, barrier });
-  const committer = new Committer({ ...common, maximumBatch, committed });
-  return new EtcdStore({
-    client,
+  const reader = new Reader({ ...context, feed, barrier });
+  const committer = new Committer({ ...context, maximumBatch, committed: health.committed });
+  const sizeLimit = new SizeLimit({
+    additions,
     monitor,
-    leadership,
-    health,
-    feed,
-    hub,
-    reader,
-    committer,
-    sizeLimit: new SizeLimit({
-      additions,
-      monitor,
-      requestTimeoutMilliseconds,
-      get: (key) => reader.get(key, "linearizable"),
-      commit: (request, bytes) => committer.submit(request, bytes),
-    }),
-    leases: new Leases(common),
-    probe,
     requestTimeoutMilliseconds,
+    get: (key) => reader.get(key, "linearizable"),
+    commit: (request, bytes) => committer.submit(request, bytes),
   });
+  const leases = new Leases(context);
+  return { ...context, monitor, health, feed, hub, barrier, reader, committer, sizeLimit, leases, probe };
 }

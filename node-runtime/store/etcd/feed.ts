@@ -4,7 +4,7 @@ import type { Entry, WatchEvent } from "../store.ts";
 import { Cache, entryBytes } from "./cache.ts";
 import type { EtcdClient } from "./client.ts";
 import { allKeys, toEntry } from "./convert.ts";
-import type { Leadership } from "./health.ts";
+import type { EtcdContext } from "./health.ts";
 import { RecentRevisions, type RevisionEvents } from "./revisions.ts";
 import { Backoff, WatchCall } from "./watch-call.ts";
 
@@ -64,11 +64,8 @@ const cacheRestoreMilliseconds = 300_000;
 /** Buffer size for recent revisions. Restoring the cache needs all revisions that arrived while it was loading. */
 const recentBytes = { withCache: 1024 * 1024, withoutCache: 4 * 1024 * 1024 };
 
-export interface ChangeFeedOptions {
-  readonly client: EtcdClient;
-  readonly leadership: Leadership;
+interface ChangeFeedOptions extends EtcdContext {
   readonly cacheBytes: number;
-  readonly failed: (error: unknown) => void;
 }
 
 interface ChangeFeedListener {

@@ -1,7 +1,8 @@
 /** Tracks whether the store is writable and readable, based on the member monitor and on failed calls. */
 import type { StoreError } from "../errors.ts";
 import { LatencyRecorder } from "../latency.ts";
-import type { StoreStatus } from "../store.ts";
+import type { StoreFailure } from "../store.ts";
+import type { EtcdClient } from "./client.ts";
 import { hasAlarm } from "./alarms.ts";
 import {
   createCorruptAlarmError,
@@ -83,7 +84,14 @@ export class Leadership {
   }
 }
 
-export type StoreFailure = NonNullable<StoreStatus["lastError"]>;
+/** What the components of the store need to call etcd. */
+export interface EtcdContext {
+  readonly client: EtcdClient;
+  readonly leadership: Leadership;
+  readonly requestTimeoutMilliseconds: number;
+  /** Called for each failure that was not caused by a single request. */
+  readonly failed: (error: unknown) => void;
+}
 
 interface StoreHealthOptions {
   readonly monitor: MemberMonitor;
@@ -118,19 +126,19 @@ export class StoreHealth {
     return this.#lastError;
   }
 
-  committed(revision: number, milliseconds: number): void {
+  readonly committed = (revision: number, milliseconds: number): void => {
     this.acknowledged = Math.max(this.acknowledged, revision);
     this.latency.record(milliseconds);
-  }
+  };
 
   /** Records a failed call and polls the member. */
-  failed(error: unknown): void {
+  readonly failed = (error: unknown): void => {
     // Readiness depends on the code, so an unrelated failure must not hide why the store is unhealthy.
     const problem = this.#findProblem();
     if (problem?.code === undefined) this.#recordError(toStoreError(error));
     else this.#recordError(problem.error, problem.code);
     void this.#options.leadership.refresh();
-  }
+  };
 
   close(): void {
     this.#unsubscribe();

@@ -3,15 +3,8 @@ import { LeaseNotFoundError, StoreClosedError } from "../errors.ts";
 import type { Lease, LeaseId } from "../store.ts";
 import type { EtcdClient } from "./client.ts";
 import { classifyFailure, toStoreError, createUnavailableError } from "./failures.ts";
-import type { Leadership } from "./health.ts";
+import type { EtcdContext } from "./health.ts";
 import type { LeaseKeepAliveResponse } from "./generated/messages.ts";
-
-interface LeasesOptions {
-  readonly client: EtcdClient;
-  readonly leadership: Leadership;
-  readonly requestTimeoutMilliseconds: number;
-  readonly failed: (error: unknown) => void;
-}
 
 interface PendingKeepAlive {
   readonly answer: PromiseWithResolvers<Lease>;
@@ -21,12 +14,12 @@ interface PendingKeepAlive {
 type KeepAliveStream = ReturnType<EtcdClient["leaseKeepAlive"]>;
 
 export class Leases {
-  readonly #options: LeasesOptions;
+  readonly #options: EtcdContext;
   #stream: KeepAliveStream | undefined;
   /** By lease, in request order, which is also the response order. */
   readonly #waiting = new Map<LeaseId, PendingKeepAlive[]>();
 
-  constructor(options: LeasesOptions) {
+  constructor(options: EtcdContext) {
     this.#options = options;
   }
 

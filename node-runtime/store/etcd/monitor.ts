@@ -28,25 +28,6 @@ export interface MemberView {
   errors: readonly string[];
 }
 
-/** Polls the local member periodically, and immediately after a failed call. */
-export interface MemberMonitor {
-  /** Undefined while the member is unresponsive. */
-  readonly current: MemberView | undefined;
-  /** The error of the latest TLS handshake that failed since the member last responded. Listeners are called when it is set. */
-  readonly tlsFailure?: string | undefined;
-  /**
-   * Polls now.
-   * @returns the member's status, or undefined if it does not respond
-   */
-  poll(): Promise<MemberView | undefined>;
-  /**
-   * Calls the listener whenever leader, term, learner, errors or reachability change, or the size crosses its limit.
-   * @returns a function that unsubscribes
-   */
-  subscribe(listener: (view: MemberView | undefined, before: MemberView | undefined) => void): () => void;
-  close(): void;
-}
-
 interface MemberMonitorOptions {
   /** Delay between polls. Default 250. */
   readonly intervalMilliseconds?: number;
@@ -61,7 +42,7 @@ type Listener = (view: MemberView | undefined, before: MemberView | undefined) =
 
 /** Polls immediately and then until closed. Does not keep the process alive. */
 export function startMemberMonitor(client: EtcdClient, options: MemberMonitorOptions = {}): MemberMonitor {
-  const monitor = new PollingMonitor(client, options);
+  const monitor = new MemberMonitor(client, options);
   void monitor.poll();
   return monitor;
 }
@@ -91,8 +72,10 @@ function getSignificantFields(view: MemberView | undefined): unknown {
   return { memberId, leaderId, term, learner, errors, isFull: isAtSizeLimit(view) };
 }
 
-class PollingMonitor implements MemberMonitor {
-  tlsFailure: string | undefined;
+/** Polls the local member periodically, and immediately after a failed call. */
+export class MemberMonitor {
+  /** The error of the latest TLS handshake that failed since the member last responded. Listeners are called when it is set. */
+  tlsFailure?: string | undefined;
   readonly #client: EtcdClient;
   readonly #intervalMilliseconds: number;
   readonly #timeoutMilliseconds: number;
@@ -109,10 +92,12 @@ class PollingMonitor implements MemberMonitor {
     this.#timeoutMilliseconds = timeoutMilliseconds;
   }
 
+  /** Undefined while the member is unresponsive. */
   get current(): MemberView | undefined {
     return this.#current;
   }
 
+  /** Polls now. The result is undefined if the member does not respond. */
   poll(): Promise<MemberView | undefined> {
     if (this.#closed) return Promise.resolve(this.#current);
     clearTimeout(this.#timer);
@@ -125,6 +110,10 @@ class PollingMonitor implements MemberMonitor {
     return this.#polling;
   }
 
+  /**
+   * Calls the listener whenever leader, term, learner, errors or reachability change, or the size crosses its limit.
+   * @returns a function that unsubscribes
+   */
   subscribe(listener: Listener): () => void {
     this.#listeners.add(listener);
     return () => {

@@ -3,12 +3,11 @@ import { setTimeout as pause } from "node:timers/promises";
 import { InFlightList, type InFlightEntry } from "../../common/in-flight.ts";
 import { toKeyInterval } from "../keys.ts";
 import type { Consistency, Entry, KeySelection, RangeResult, RangeShape } from "../store.ts";
-import type { EtcdClient } from "./client.ts";
 import { absentKey, toEntry, toRangeEntries, toRangeRequest } from "./convert.ts";
 import { toReadError, createUnavailableError } from "./failures.ts";
 import type { ChangeFeed } from "./feed.ts";
 import { BatchLinger } from "./batch-linger.ts";
-import type { Leadership } from "./health.ts";
+import type { EtcdContext } from "./health.ts";
 import { RangePager } from "./range-pager.ts";
 import type { RangeRequest, RangeResponse } from "./generated/messages.ts";
 
@@ -26,12 +25,8 @@ interface ReadGroup {
   place: InFlightEntry<ReadGroup> | undefined;
 }
 
-interface ReadBarrierOptions {
-  readonly client: EtcdClient;
-  readonly leadership: Leadership;
-  readonly requestTimeoutMilliseconds: number;
+interface ReadBarrierOptions extends EtcdContext {
   readonly waitForRevision: (revision: number) => Promise<void>;
-  readonly failed: (error: unknown) => void;
 }
 
 /**
@@ -158,13 +153,9 @@ export class ReadBarrier {
   }
 }
 
-interface ReaderOptions {
-  readonly client: EtcdClient;
-  readonly leadership: Leadership;
+interface ReaderOptions extends EtcdContext {
   readonly feed: ChangeFeed;
   readonly barrier: ReadBarrier;
-  readonly requestTimeoutMilliseconds: number;
-  readonly failed: (error: unknown) => void;
 }
 
 /** Reads from the cache if there is one, otherwise from etcd. */
@@ -199,10 +190,6 @@ export class Reader {
       const page = { ...toRangeEntries(response), revision: Number(response.header.revision) };
       return { page, count: Number(response.count) };
     });
-  }
-
-  close(error: Error): void {
-    this.#options.barrier.close(error);
   }
 
   /** Keeps reads monotonic, whether they come from the cache or from etcd. */

@@ -15,7 +15,7 @@ const progressRequestMilliseconds = 50;
 interface CatchUpEvents {
   /** The watcher's cursor has advanced. */
   advanced(): void;
-  compacted(compactRevision: number): void;
+  compacted: (compactRevision: number) => void;
 }
 
 function getWatchedKeyBytes({ options }: Watcher): { key: Buffer } | KeyBytes {
@@ -75,9 +75,7 @@ class CatchUp {
         this.#watcher.cursor = Math.max(this.#watcher.cursor, revision + 1);
         this.#events.advanced();
       },
-      compacted: (compactRevision) => {
-        this.#events.compacted(compactRevision);
-      },
+      compacted: this.#events.compacted,
       lost: () => {
         clearTimeout(this.#timer);
         this.#timer = setTimeout(() => {
@@ -140,7 +138,7 @@ export class WatchHub {
     this.#options = options;
     this.#tail = options.tail;
     this.#progress = setInterval(() => {
-      this.#reportProgress();
+      for (const watcher of this.#synced) watcher.reportProgress(this.#tail);
     }, options.progressIntervalMilliseconds);
     this.#progress.unref();
   }
@@ -263,13 +261,6 @@ export class WatchHub {
         watcher.wake();
       },
     });
-  }
-
-  #reportProgress(): void {
-    for (const watcher of this.#synced) {
-      if (watcher.hasPending || watcher.reported >= this.#tail || watcher.cursor > this.#tail + 1) continue;
-      watcher.pushProgress(this.#tail);
-    }
   }
 }
 
