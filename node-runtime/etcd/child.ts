@@ -1,6 +1,7 @@
 /** Spawns an etcd process and waits until it serves clients. */
 import { connect } from "node:net";
 import { setTimeout as delay } from "node:timers/promises";
+import { once } from "node:events";
 import type { Logger } from "pino";
 import { type ChildProcess, startProcess } from "../process/child-process.ts";
 import { EtcdClient, type EtcdTls } from "../store/etcd/client.ts";
@@ -38,16 +39,13 @@ export async function waitUntilInRaft(plan: EtcdPlan, pid: number, signal: Abort
 }
 
 function canConnect(path: string): Promise<boolean> {
-  return new Promise((resolve) => {
-    const socket = connect({ path });
-    socket.once("connect", () => {
-      socket.destroy();
-      resolve(true);
-    });
-    socket.once("error", () => {
-      resolve(false);
-    });
-  });
+  const socket = connect({ path });
+  return once(socket, "connect")
+    .then(
+      () => true,
+      () => false,
+    )
+    .finally(() => socket.destroy());
 }
 
 const probeTimeoutMilliseconds = 1_000;
@@ -91,11 +89,7 @@ export async function waitUntilServing(plan: EtcdPlan, log: Logger, signal: Abor
 async function probeStatus(plan: EtcdPlan, signal: AbortSignal): Promise<string | undefined> {
   try {
     const tls = await readEtcdTls(plan);
-    const client = new EtcdClient({
-      endpoints: [plan.localUrl],
-      timeoutMilliseconds: probeTimeoutMilliseconds,
-      ...(tls === undefined ? {} : { tls }),
-    });
+    const client = new EtcdClient({ endpoints: [plan.localUrl], timeoutMilliseconds: probeTimeoutMilliseconds, tls });
     try {
       await client.status({ signal });
       return undefined;

@@ -27,7 +27,7 @@ export interface ManagedEtcdOptions {
   /** Delay between restarts. Default 100 ms to 10 s, with jitter. */
   backoff?: BackoffLimits;
   /** Aborts a startup that is still waiting for other members. */
-  signal?: AbortSignal;
+  signal?: AbortSignal | undefined;
 }
 
 const defaultStopLimit = 15_000;
@@ -48,10 +48,7 @@ export async function startManagedEtcd(options: ManagedEtcdOptions): Promise<Man
   try {
     const hostInfo = await prepareHost(plan, log, stopLimitMilliseconds);
     await writeConfig(plan, etcdConfigYaml(plan, hostInfo));
-    const release = (): void => {
-      lock.release();
-    };
-    const supervisor = new EtcdSupervisor({ plan, log, binary, stopLimitMilliseconds, backoff, release });
+    const supervisor = new EtcdSupervisor({ plan, log, binary, stopLimitMilliseconds, backoff, release: lock.release });
     await supervisor.start(signal);
     return supervisor;
   } catch (error) {

@@ -1,8 +1,7 @@
 /** Supervises the node's own etcd. */
-import type { Logger } from "pino";
-import type { ChildProcess, BackoffLimits, ProcessExit } from "../process/child-process.ts";
+import type { ChildProcess, ProcessExit } from "../process/child-process.ts";
 import { type ProcessState, ProcessSupervisor, RestartRequested } from "../process/supervisor.ts";
-import type { EtcdBinary } from "./binary.ts";
+import type { ManagedEtcdOptions } from "./managed-etcd.ts";
 import { spawnEtcd, waitUntilServing, waitUntilInRaft } from "./child.ts";
 import { diagnose, describeForeignMember, foreignMemberPattern, LogRelay } from "./diagnose.ts";
 import { EtcdError } from "./errors.ts";
@@ -17,12 +16,7 @@ export type EtcdState = ProcessState<EtcdError>;
 /** The caller of `stop` must transfer leadership first. */
 export type ManagedEtcd = Omit<EtcdSupervisor, "start">;
 
-interface EtcdSupervisorOptions {
-  plan: EtcdPlan;
-  log: Logger;
-  binary: EtcdBinary;
-  stopLimitMilliseconds: number;
-  backoff: BackoffLimits;
+interface EtcdSupervisorOptions extends Required<Omit<ManagedEtcdOptions, "signal">> {
   /** Called once, at the end of `stop`. */
   release: () => void;
 }

@@ -1,9 +1,9 @@
 /** An object store in a directory. */
 import { randomBytes } from "node:crypto";
 import type { Stats } from "node:fs";
-import { constants, link, mkdir, open, readdir, rename, rm, stat } from "node:fs/promises";
+import { link, mkdir, open, readdir, rename, rm, stat } from "node:fs/promises";
 import { basename, dirname, join } from "node:path";
-import { ignoreMissing } from "../common/files.ts";
+import { ignoreMissing, syncDirectories } from "../common/files.ts";
 import type { FailureKind, ObjectStore, StoredObject, StoreOwner } from "./object-store.ts";
 
 function knownErrors({ options, freeSpaceAdvice }: StoreOwner): Record<string, readonly [FailureKind, string]> {
@@ -83,11 +83,7 @@ export class FilesystemObjectStore implements ObjectStore {
   }
 
   async put(name: string, content: AsyncIterable<Uint8Array>): Promise<void> {
-    await this.#try(`writing ${name}`, () =>
-      this.#write(name, content, async (temporary, path) => {
-        await rename(temporary, path);
-      }),
-    );
+    await this.#try(`writing ${name}`, () => this.#write(name, content, rename));
   }
 
   async putIfAbsent(name: string, content: Uint8Array): Promise<boolean> {
@@ -177,7 +173,10 @@ export class FilesystemObjectStore implements ObjectStore {
     } finally {
       await rm(temporary, { force: true });
     }
-    await syncFolder(folder);
+    await syncDirectories([folder]).catch((error: unknown) => {
+      // Some network file systems cannot sync directories.
+      if (errorCode(error) !== "EINVAL") throw error;
+    });
   }
 
   async *#read(name: string): AsyncGenerator<Uint8Array> {
@@ -223,36 +222,18 @@ export async function* readBlocks(path: string): AsyncGenerator<Uint8Array> {
 
 /** A recursive `mkdir` would report ENOENT instead of EROFS on a read-only file system. */
 async function createDirectories(path: string): Promise<void> {
-  const parent = dirname(path);
-  if ((await createDirectory(path)) || parent === path) return;
-  await createDirectories(parent);
+  try {
+    await createDirectory(path);
+  } catch (error) {
+    if (errorCode(error) !== "ENOENT" || dirname(path) === path) throw error;
+    await createDirectories(dirname(path));
+    await createDirectory(path);
+  }
+}
+
+/** Succeeds if the directory exists, because another node may have just created it. */
+async function createDirectory(path: string): Promise<void> {
   await mkdir(path, { mode: folderMode }).catch(async (error: unknown) => {
-    // Another node has just created it.
     if (errorCode(error) !== "EEXIST" || !(await stat(path)).isDirectory()) throw error;
   });
-}
-
-/** @returns false if its parent is missing */
-async function createDirectory(path: string): Promise<boolean> {
-  try {
-    await mkdir(path, { mode: folderMode });
-    return true;
-  } catch (error) {
-    const code = errorCode(error);
-    if (code === "ENOENT") return false;
-    if (code === "EEXIST" && (await stat(path)).isDirectory()) return true;
-    throw error;
-  }
-}
-
-async function syncFolder(path: string): Promise<void> {
-  const folder = await open(path, constants.O_RDONLY);
-  try {
-    await folder.sync();
-  } catch (error) {
-    // Some network file systems cannot sync directories.
-    if (errorCode(error) !== "EINVAL") throw error;
-  } finally {
-    await folder.close();
-  }
 }

@@ -74,6 +74,10 @@ export class TimeoutObjectStore implements ObjectStore {
     return this.#store.close();
   }
 
+  [Symbol.asyncDispose](): Promise<void> {
+    return this.close();
+  }
+
   async *#read(name: string, content: AsyncIterable<Uint8Array>): AsyncGenerator<Uint8Array> {
     const blocks = content[Symbol.asyncIterator]();
     try {

@@ -101,14 +101,10 @@ async function checkFiles(directory: string, names: readonly string[]): Promise<
   let crc: number | undefined;
   for (const [index, name] of names.entries()) {
     const path = join(directory, name);
-    const file = await LogFile.open(path);
-    try {
-      const { crc: end, problem } = await checkFile(file, crc, index === names.length - 1);
-      if (problem !== undefined) return `${path} is corrupted at byte ${problem.at}: ${problem.what}`;
-      crc = end;
-    } finally {
-      await file.close();
-    }
+    await using file = await LogFile.open(path);
+    const { crc: end, problem } = await checkFile(file, crc, index === names.length - 1);
+    if (problem !== undefined) return `${path} is corrupted at byte ${problem.at}: ${problem.what}`;
+    crc = end;
   }
   return null;
 }

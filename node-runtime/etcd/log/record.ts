@@ -179,7 +179,7 @@ export class LogFile {
     }
   }
 
-  close(): Promise<void> {
+  [Symbol.asyncDispose](): Promise<void> {
     return this.#file.close();
   }
 
@@ -211,17 +211,13 @@ export class LogFile {
 
 /** Yields a file's records, each with the offset of the next one. A torn write ends them. */
 export async function* readRecords(path: string): AsyncGenerator<LogRecord & { end: number }> {
-  const file = await LogFile.open(path);
-  try {
-    for (let offset = 0, checksum = 0; ;) {
-      const framed = await file.readFrame(offset);
-      if (framed === undefined || "beyond" in framed || framed.record === undefined) return;
-      const { record, end } = framed;
-      if (record.type !== recordTypes.checksum && crc32c(record.data, checksum) !== record.crc) return;
-      yield { ...record, end };
-      [offset, checksum] = [end, record.crc];
-    }
-  } finally {
-    await file.close();
+  await using file = await LogFile.open(path);
+  for (let offset = 0, checksum = 0; ;) {
+    const framed = await file.readFrame(offset);
+    if (framed === undefined || "beyond" in framed || framed.record === undefined) return;
+    const { record, end } = framed;
+    if (record.type !== recordTypes.checksum && crc32c(record.data, checksum) !== record.crc) return;
+    yield { ...record, end };
+    [offset, checksum] = [end, record.crc];
   }
 }

@@ -9,12 +9,12 @@ import {
   PutObjectCommand,
   UploadPartCommand,
 } from "@aws-sdk/client-s3";
-import { bodyWithMd5, BucketClient, type BucketStorage, concurrentTransfers } from "./client.ts";
+import type { ObjectVersion, ObjectStore, StoredObject, StoreOwner } from "../object-store.ts";
+import { bodyWithMd5, BucketClient, type BucketStorage, concurrentTransfers, type ObjectAddress } from "./client.ts";
 import { createConditionally, createWithLock, supportsConditionalWrites } from "./create.ts";
 import { download } from "./download.ts";
 import { describeError } from "./errors.ts";
 import { S3SnapshotStore, listVersions, storedObject } from "./versions.ts";
-import type { ObjectVersion, ObjectStore, StoredObject, StoreOwner } from "../object-store.ts";
 
 /** S3 allows 10,000 parts; segmented-store.ts splits larger objects. At most two parts are in memory. */
 export const partBytes = 8 * 1024 * 1024;
@@ -39,9 +39,7 @@ export function openS3Store(
   return versionsAt === undefined ? new S3ObjectStore(client, followRedirect) : new S3SnapshotStore(client, versionsAt);
 }
 
-interface MultipartUpload {
-  readonly Bucket: string;
-  readonly Key: string;
+interface MultipartUpload extends ObjectAddress {
   readonly UploadId: string | undefined;
 }
 

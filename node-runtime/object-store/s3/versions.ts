@@ -1,8 +1,8 @@
 /** The version history of a versioned bucket, and a read-only view of the bucket at an earlier time. */
 import { ListObjectVersionsCommand, type ListObjectVersionsCommandOutput } from "@aws-sdk/client-s3";
+import type { ObjectVersion, ObjectStore, StoredObject, StoreOwner } from "../object-store.ts";
 import { type BucketClient, concurrentTransfers } from "./client.ts";
 import { download } from "./download.ts";
-import type { ObjectVersion, ObjectStore, StoredObject, StoreOwner } from "../object-store.ts";
 
 const archiveClasses: ReadonlySet<string | undefined> = new Set(["GLACIER", "DEEP_ARCHIVE"]);
 
@@ -108,21 +108,14 @@ export class S3SnapshotStore implements ObjectStore {
     return listVersions(this.#client, start, onProgress);
   }
 
-  put(): Promise<never> {
-    return this.#rejectWrite();
-  }
-
-  putIfAbsent(): Promise<never> {
-    return this.#rejectWrite();
-  }
-
-  remove(): Promise<never> {
-    return this.#rejectWrite();
-  }
-
-  abortUploads(): Promise<never> {
-    return this.#rejectWrite();
-  }
+  readonly #rejectWrite = (): Promise<never> => {
+    const message = `the view of ${this.description} as of ${this.#at.toISOString()} is read-only`;
+    return Promise.reject(this.owner.createError("config", message));
+  };
+  readonly put = this.#rejectWrite;
+  readonly putIfAbsent = this.#rejectWrite;
+  readonly remove = this.#rejectWrite;
+  readonly abortUploads = this.#rejectWrite;
 
   close(): Promise<void> {
     this.#client.close();
@@ -134,10 +127,5 @@ export class S3SnapshotStore implements ObjectStore {
       this.#listings.get(start) ?? objectsAt(await this.listVersions(start, onProgress), Number(this.#at));
     this.#listings.set(start, objects);
     return objects;
-  }
-
-  #rejectWrite(): Promise<never> {
-    const message = `the view of ${this.description} as of ${this.#at.toISOString()} is read-only`;
-    return Promise.reject(this.owner.createError("config", message));
   }
 }
