@@ -1,6 +1,5 @@
 /** Assembles standby mode. Only nodes in that mode load this module. */
 import { nodeMetrics } from "@quorumkit/schema";
-import type { Logger } from "pino";
 import { Loop } from "../common/loop.ts";
 import { isDue } from "../common/schedule.ts";
 import type { LiveConfig } from "../config/live-config.ts";
@@ -32,21 +31,17 @@ export interface Regions {
   close(): Promise<void>;
 }
 
-interface RegionsDeps {
+interface RegionsDeps extends Required<Pick<RegionDeps, "store" | "log" | "isLeader" | "beforeReplication">> {
   config: LiveConfig;
-  store: Store;
   metrics: Metrics;
-  log: Logger;
-  isLeader: () => boolean;
   now: () => number;
-  beforeReplication: NonNullable<RegionDeps["beforeReplication"]>;
 }
 
 const drillPollMilliseconds = 10_000;
 const markerMilliseconds = 3_600_000;
 
 export async function createRegions(deps: RegionsDeps): Promise<Regions> {
-  const { config, store, metrics, log, isLeader, now, beforeReplication } = deps;
+  const { config, store, metrics, now } = deps;
   const settings = liveSettings(() => config.current, getRegionSettings);
   const { caFile } = settings();
   const calls = new RegionHttpClient(
@@ -54,18 +49,12 @@ export async function createRegions(deps: RegionsDeps): Promise<Regions> {
     config.current.network,
   );
   const region = new Region({
-    store,
+    ...deps,
     settings,
-    isLeader,
-    log,
-    beforeReplication,
     clock: () => ({ steady: performance.now(), wall: now() }),
     markers: createMarkers(() => config.current),
     others: createRemoteRegions(calls, settings, () => config.credentials.adminToken),
-    witnesses: createWitnesses(calls, () => {
-      const { cluster, witnesses: urls, witnessToken: token, timeout: timeoutMilliseconds } = settings();
-      return { cluster, urls, token, timeoutMilliseconds };
-    }),
+    witnesses: createWitnesses(calls, settings),
   });
   registerGauges(metrics, region);
   let drills: Loop | undefined;

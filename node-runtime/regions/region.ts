@@ -64,7 +64,7 @@ export class Region {
 
   constructor(parts: RegionDeps) {
     this.parts = parts;
-    this.standing = new RoleTracker({ ...parts, record: parts.witnesses.primary });
+    this.standing = new RoleTracker(parts);
     this.bootstrap = new Bootstrap(parts, this.standing);
   }
 

@@ -3,14 +3,12 @@ import { takeOverMilliseconds } from "@quorumkit/schema";
 import { Mutex } from "../common/mutex.ts";
 import { ApiProblem } from "../http/problem.ts";
 import type { WriteOutcome } from "../store/errors.ts";
-import type { Store } from "../store/store.ts";
+import type { RegionDeps } from "./region.ts";
 import type { Fence } from "./fenced-store.ts";
 import type { PrimaryRecord } from "./schemas.ts";
 import { elapsed, type Instant, Lease } from "./lease.ts";
-import type { RegionSettings } from "./settings.ts";
 import { readSolo } from "./solo.ts";
 import { type VersionedState, readState, stateKey } from "./state.ts";
-import type { WitnessedKey } from "./witnesses.ts";
 
 /** The result of one poll. The record is read after the state, so it is never older than the state. */
 export interface LeaseView {
@@ -23,12 +21,7 @@ export interface LeaseView {
   readonly expired: boolean;
 }
 
-interface RoleTrackerDeps {
-  store: Store;
-  record: WitnessedKey<PrimaryRecord>;
-  settings: () => RegionSettings;
-  clock: () => Instant;
-}
+type RoleTrackerDeps = Pick<RegionDeps, "store" | "witnesses" | "settings" | "clock">;
 
 /** A primary in solo mode. It is known to be the primary for `lease` milliseconds after `since`. */
 interface SoloLease {
@@ -85,7 +78,7 @@ export class RoleTracker implements Fence {
     const { state, now } = await readState(store);
     this.#updateState(state);
     const sentAt = clock();
-    const { value: record, revision } = await this.#deps.record.read();
+    const { value: record, revision } = await this.#deps.witnesses.primary.read();
     const renewed = this.#lease.recordRead(revision, sentAt, clock(), 2 * settings().round);
     this.record = record;
     const view = { state, now, record, recordRevision: revision, expired: this.#expired };
@@ -127,7 +120,7 @@ export class RoleTracker implements Fence {
   async #write(record: PrimaryRecord, revision: number): Promise<number | undefined> {
     const { clock } = this.#deps;
     const sentAt = clock();
-    const written = await this.#deps.record.write(record, revision);
+    const written = await this.#deps.witnesses.primary.write(record, revision);
     if (written === undefined) return undefined;
     this.#lease.recordWrite(written, sentAt, clock());
     this.record = record;

@@ -4,6 +4,7 @@
  */
 import { drillSchema } from "@quorumkit/schema/internal/node-api/regions.ts";
 import { z } from "zod";
+import type { RegionSettings } from "./settings.ts";
 import { CallError, type RegionHttpClient } from "./http-client.ts";
 import { type Drill, type PrimaryRecord, primaryRecordSchema } from "./schemas.ts";
 
@@ -30,16 +31,9 @@ export interface Witnesses {
   probe(): Promise<{ url: string; up: boolean }[]>;
 }
 
-interface WitnessSettings {
-  readonly cluster: string;
-  readonly urls: readonly string[];
-  readonly token: string | undefined;
-  readonly timeoutMilliseconds: number;
-}
-
 const keyPath = (cluster: string, name: string): string => `/api/v1/kv/regions/${cluster}/${name}`;
 
-export function createWitnesses(client: RegionHttpClient, settings: () => WitnessSettings): Witnesses {
+export function createWitnesses(client: RegionHttpClient, settings: () => RegionSettings): Witnesses {
   /** The witness that responded last is tried first. */
   let first = 0;
 
@@ -48,7 +42,7 @@ export function createWitnesses(client: RegionHttpClient, settings: () => Witnes
     call: { method?: "PUT"; body?: unknown; answer: z.ZodType<Body> },
     expected: { code: string; answer: Body },
   ): Promise<Body> {
-    const { cluster, urls, token, timeoutMilliseconds } = settings();
+    const { cluster, witnesses: urls, witnessToken: token, timeout: timeoutMilliseconds } = settings();
     const path = keyPath(cluster, name);
     const reasons: string[] = [];
     // A write is never retried, because the retry could conflict with its own first attempt and report a lost race.
@@ -82,7 +76,7 @@ export function createWitnesses(client: RegionHttpClient, settings: () => Witnes
     },
   });
   const probe: Witnesses["probe"] = () => {
-    const { cluster, urls, token, timeoutMilliseconds } = settings();
+    const { cluster, witnesses: urls, witnessToken: token, timeout: timeoutMilliseconds } = settings();
     const call = { path: keyPath(cluster, "primary"), token, timeoutMilliseconds, answer: z.object({}) };
     return Promise.all(
       urls.map(async (url) => {
