@@ -8,16 +8,13 @@ import type { Store } from "../store/store.ts";
 import type { ManagedFiles, RestorePoints } from "../workloads/workload.ts";
 import { Checkpoints } from "./writer/checkpoints.ts";
 import { type DrillResult, type BackupStatus, getCopyStatuses, readBackupStatus, recordDrill } from "./status.ts";
-import type { RepositorySettings } from "./repository/location.ts";
-import type { LocationSurvey } from "./repository/survey.ts";
 import { type BackupOperation, FailureTracker } from "./writer/failures.ts";
 import { toRestoreTarget } from "./repository/record.ts";
 import { BackupScheduler } from "./writer/scheduler.ts";
 import type { RunningBackup } from "./writer/session.ts";
 import { describeBackupLag } from "./lag.ts";
 import { PasswordRotation } from "./password-rotation.ts";
-import { backupSettings } from "./settings.ts";
-import type { BackupInProgress, BackupListing, BackupRecord, BackupRepository, StateSource } from "./types.ts";
+import type { BackupInProgress, BackupListing, BackupRecord, StateSource } from "./types.ts";
 
 /**
  * Returns the node that creates backups: the leader or, with an external etcd (whose leader is not a node), the live member
@@ -70,15 +67,9 @@ export class BackupService {
 
   constructor(options: BackupServiceOptions) {
     this.#options = options;
-    const { identity, config, store, count, log, now } = options;
-    this.passwordRotation = new PasswordRotation({ config, store, log });
-    this.#failures = new FailureTracker({
-      nodeId: identity.nodeId,
-      log,
-      count,
-      now,
-      enqueueEvent: this.#enqueueEvent,
-    });
+    const { nodeId } = options.identity;
+    this.passwordRotation = new PasswordRotation(options);
+    this.#failures = new FailureTracker({ ...options, nodeId, enqueueEvent: this.#enqueueEvent });
   }
 
   /** Returns the peer client, or undefined if the node has no join token. */
@@ -95,7 +86,6 @@ export class BackupService {
       config: () => config.current,
       source,
       store,
-      open: openStorage,
       maker: { cluster, system, nodeId, version, now, getRestoreTarget: () => toRestoreTarget(config.current.restore) },
       failures: this.#failures,
     };
@@ -104,8 +94,7 @@ export class BackupService {
       drill,
       log,
       enqueueEvent: this.#enqueueEvent,
-      survey: surveyStorage,
-      settings: (current) => backupSettings(current, this.#options.managedFiles),
+      managedFiles: this.#options.managedFiles,
       isBackupNode: () => this.backupNode === nodeId,
       recordDrill: (result) => this.recordDrill(result),
     });
@@ -185,17 +174,17 @@ export class BackupService {
     const session = await this.#open?.keeper.session();
     if (session === undefined) return undefined;
     const { store, config, now } = this.#options;
-    const [listing, latest] = await Promise.all([session.list(), readBackupStatus(store)]);
+    const [listing, latest] = await Promise.all([session.repository.list(), readBackupStatus(store)]);
     const { backup } = config.current;
     return {
       ...listing,
-      place: session.place,
+      place: session.repository.place,
       timeline: session.timeline,
       encrypted: backup.storage.encryption,
       latest,
       nextAt: getNextRunTime(backup.schedule, new Date(now())),
       running: session.running,
-      inProgress: session.inProgress,
+      inProgress: session.repository.inProgress,
     };
   }
 
@@ -204,15 +193,4 @@ export class BackupService {
     const { store, identity, now } = this.#options;
     return recordDrill({ store, nodeId: identity.nodeId, enqueueEvent: this.#enqueueEvent, now }, result);
   }
-}
-
-/** Loads the storage and encryption code lazily, only if backups are used. */
-async function openStorage(settings: RepositorySettings): Promise<BackupRepository> {
-  const { openRepository } = await import("./repository/open.ts");
-  return openRepository(settings);
-}
-
-async function surveyStorage(settings: RepositorySettings): Promise<LocationSurvey> {
-  const { surveyLocation } = await import("./repository/survey.ts");
-  return surveyLocation(settings);
 }

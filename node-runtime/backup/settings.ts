@@ -3,6 +3,7 @@ import { join } from "node:path";
 import type { NodeConfig } from "@quorumkit/schema";
 import { getWorkload } from "@quorumkit/schema/internal/workloads.ts";
 import type { ManagedFiles } from "../workloads/workload.ts";
+import type { BackupRepository } from "./repository/repository.ts";
 import { recordPassword } from "./password-history.ts";
 import { readBackupPassword } from "./repository/password.ts";
 import { listCopies, storageDefaults, type RepositorySettings } from "./repository/location.ts";
@@ -42,4 +43,13 @@ export function checkpointSettings(config: Pick<NodeConfig, "recovery" | "storag
     password: undefined,
     create: true,
   };
+}
+
+/**
+ * Opens a repository. The storage and encryption code is loaded lazily, only if backups are used.
+ * @throws BackupError
+ */
+export async function loadRepository(settings: RepositorySettings): Promise<BackupRepository> {
+  const { openRepository } = await import("./repository/open.ts");
+  return openRepository(settings);
 }

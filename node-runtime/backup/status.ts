@@ -67,24 +67,7 @@ const backupStatusSchema = z.object({
 
 export type BackupStatus = z.output<typeof backupStatusSchema>;
 
-export const emptyBackupStatus: BackupStatus = {
-  last_success: null,
-  last_full: null,
-  last_verified: null,
-  verified: null,
-  covered_until: null,
-  covered_revision: null,
-  stored_revision: null,
-  oldest_revision: null,
-  conflict: null,
-  place: null,
-  size_bytes: { full: null, delta: null },
-  took_ms: { full: null, delta: null },
-  stored: { full: null, delta: null },
-  drill: null,
-  password_ids: { storage: null, copies: {} },
-  copies: [],
-};
+export const emptyBackupStatus: BackupStatus = backupStatusSchema.parse({ last_success: null, last_verified: null });
 
 /**
  * Reads this node's local copy, which needs no quorum. An unreadable record counts as absent.

@@ -4,7 +4,6 @@
  * directory.
  */
 import type { EncodedChanges } from "./repository/lines.ts";
-import type { RepositoryContext } from "./repository/location.ts";
 import type { BackupErrorCode } from "./errors.ts";
 
 /** One key of the state. The state excludes keys with a lease and host-specific keys. */
@@ -192,78 +191,6 @@ export interface RestoreRequest {
   readonly owner?: StateOwner | undefined;
   /** The location is a replica whose files arrive in any order, so `latest` means the newest complete state. */
   readonly copied?: boolean | undefined;
-}
-
-export interface BackupRepository {
-  /**
-   * Stores a full backup; it is listed once it is complete.
-   * @throws BackupError
-   */
-  writeFull(image: StateImage, writer: BackupWriter, links?: FullBackupLinks): Promise<BackupRecord>;
-  /**
-   * Stores changes of consecutive revisions (those without a change may be left out).
-   * @throws BackupError
-   */
-  writeDelta(changes: DeltaContent, writer: BackupWriter): Promise<BackupRecord>;
-  /**
-   * Records that nothing has changed, replacing the previous marker.
-   * @throws BackupError
-   */
-  markCovered(coverage: StoredCoverage): Promise<void>;
-  /**
-   * Returns undefined if no cluster of that name has claimed the location.
-   * @throws BackupError
-   */
-  getOwner(owner: StateOwner): Promise<LocationOwner | undefined>;
-  /**
-   * Claims the location for `owner`, replacing its previous claim.
-   * @throws BackupError
-   */
-  markOwner(owner: LocationOwner): Promise<void>;
-  /**
-   * Aborts uploads left behind by killed nodes. Only the backup node may call it.
-   * @throws BackupError
-   */
-  abortUnfinished(): Promise<void>;
-  /**
-   * Whether the backup exists.
-   * @throws BackupError
-   */
-  has(id: string): Promise<boolean>;
-  /**
-   * Lists backups by generation and revision. Incomplete or unreadable backups are returned as problems.
-   * @throws BackupError if listing fails
-   */
-  list(): Promise<BackupListing>;
-  /** @throws BackupError if, for example, the backup does not exist, none covers the time, or the changes have a gap */
-  find(request: RestoreRequest): Promise<RestorePoint>;
-  /**
-   * @param scratchDirectory takes the changes that do not fit into memory; the caller removes it after a failure
-   * @throws BackupError, errors of the file system
-   */
-  open(point: RestorePoint, scratchDirectory?: string): Promise<RestoredState>;
-  /**
-   * Writes and verifies the datasets of a restore point in new directories.
-   * @throws BackupError, errors of the file system
-   */
-  restoreDatasets(point: RestorePoint, locate: (dataset: string) => string, signal?: AbortSignal): Promise<void>;
-  /**
-   * Removes the files of the writer's timeline and its ancestors that no backup needs any more.
-   * @throws BackupError
-   */
-  removeUnusedFiles(writer: BackupWriter): Promise<void>;
-  /**
-   * Removes backups, including those listed as problems. Missing backups are ignored.
-   * @throws BackupError
-   */
-  remove(ids: readonly string[]): Promise<void>;
-  /** The backups that this instance is writing. {@link list} omits them. */
-  readonly inProgress: readonly BackupInProgress[];
-  /** Display name of the location, without secrets: `/mnt/backups/orders`, `s3://bucket/orders`. */
-  readonly place: string;
-  /** The object store and the key, for copying objects as they are stored. */
-  readonly context: RepositoryContext;
-  close(): Promise<void>;
 }
 
 export interface BackupAuthor extends StateOwner {

@@ -4,9 +4,9 @@ import { recordFields } from "../backup/repository/record.ts";
 import { checkLocation } from "../backup/repository/check.ts";
 import { readBackupPassword } from "../backup/repository/password.ts";
 import { listCopies, type RepositorySettings, storageDefaults } from "../backup/repository/location.ts";
-import { type BackupsCommand, describeStored } from "./backups.ts";
 import { loadNodeConfig } from "../cluster/local-node-client.ts";
 import { count, type Output, printResult } from "../common/command-output.ts";
+import { type BackupsCommand, describeStored } from "./backups.ts";
 import { openFlaggedSource, withCommandErrors } from "./restore.ts";
 
 /** @throws ConfigError, or a CommandError that names the missing option or permission */
@@ -38,12 +38,8 @@ export async function storedBackupsCommand(
   output: Output,
 ): Promise<void> {
   const { place, backups, problems } = await withCommandErrors(async () => {
-    const repository = await openFlaggedSource(config, source);
-    try {
-      return { place: repository.place, ...(await repository.list()) };
-    } finally {
-      await repository.close();
-    }
+    await using repository = await openFlaggedSource(config, source);
+    return { place: repository.place, ...(await repository.list()) };
   });
   const listed = backups
     .filter(({ kind }) => !full || kind === "full")

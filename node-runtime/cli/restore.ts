@@ -1,5 +1,6 @@
 /** `restore-data` replaces a stopped node's data with a backup. `drill` tests that a restore would succeed. */
 import { type NodeConfig, shellQuote } from "@quorumkit/schema";
+import type { BackupRepository } from "../backup/repository/repository.ts";
 import { type DrillReport, runDrill } from "../backup/restore/drill.ts";
 import { BackupError } from "../backup/errors.ts";
 import type { DrillResult } from "../backup/status.ts";
@@ -7,7 +8,7 @@ import { readIdentity } from "../backup/repository/password.ts";
 import { requireState } from "../backup/restore/guard.ts";
 import { restoreData, type RestoreReport } from "../backup/restore/restore-data.ts";
 import { openSource } from "../backup/restore/source.ts";
-import type { BackupRepository, RestoreRequest } from "../backup/types.ts";
+import type { RestoreRequest, StateEntry } from "../backup/types.ts";
 import { loadConfig } from "../config/load.ts";
 import { getErrorDetail } from "../cluster/node-api-client.ts";
 import { requestNode } from "../cluster/local-node-client.ts";
@@ -64,38 +65,21 @@ const probeTimeoutMilliseconds = 2_000;
 
 /** @throws ConfigError, CommandError */
 export async function restoreDataCommand(options: RestoreDataCommand, output: Output): Promise<void> {
-  const { config: files, backupId, at, roundDown, revision, timeline, copied, force } = options;
+  const { config: files, at, roundDown } = options;
   if (roundDown === true && at === undefined) throw new CommandError("--round-down requires --at", exitCode.usage);
   const { config, joinToken } = await loadConfig({ file: files, environment: process.env });
   await useDeployedPrograms(files);
   let claimedTasks = 0;
+  const onPage = (page: readonly StateEntry[]): void => {
+    claimedTasks += page.filter(({ key }) => key.startsWith(claimPrefix)).length;
+  };
   const report = await withCommandErrors(async () => {
     requireState(config);
     await requireStopped(config);
-    const repository = await openFlaggedSource(config, options);
-    try {
-      return await runLongOperation(output, (signal) =>
-        restoreData({
-          config,
-          repository,
-          joinToken,
-          backupId,
-          at,
-          revision,
-          timeline,
-          copied,
-          force,
-          signal,
-          roundDown,
-          onProgress: output.err,
-          onPage: (page) => {
-            claimedTasks += page.filter(({ key }) => key.startsWith(claimPrefix)).length;
-          },
-        }),
-      );
-    } finally {
-      await repository.close();
-    }
+    await using repository = await openFlaggedSource(config, options);
+    return await runLongOperation(output, (signal) =>
+      restoreData({ ...options, config, repository, joinToken, signal, onPage, onProgress: output.err }),
+    );
   });
   printResult(
     output,
@@ -174,11 +158,8 @@ function getOtherMembers({ cluster }: NodeConfig): string[] {
   return cluster.peers.filter(({ role }) => role === "member").map(({ id }) => id);
 }
 
-export interface DrillCommand extends SourceFlags {
+export interface DrillCommand extends SourceFlags, Pick<RestoreRequest, "backupId" | "timeline" | "copied"> {
   config: readonly string[];
-  backupId: string;
-  timeline?: string;
-  copied?: boolean;
   dir?: string;
   report: boolean;
 }

@@ -5,12 +5,12 @@ import { join } from "node:path";
 import { Readable } from "node:stream";
 import { after, test } from "node:test";
 import fc from "fast-check";
-import { type Cipher, noCipher } from "../../node-runtime/backup/repository/cipher.ts";
+import { createCipher, noCipher } from "../../node-runtime/backup/repository/cipher.ts";
 import { toBlocks } from "../../node-runtime/backup/repository/lines.ts";
 import { BackupError, type BackupErrorCode } from "../../node-runtime/backup/errors.ts";
 import { singleChunk, writeContent } from "../../node-runtime/backup/repository/content.ts";
 import { FilesystemObjectStore } from "../../node-runtime/object-store/filesystem-store.ts";
-import { readKey } from "../../node-runtime/backup/repository/key.ts";
+import { readBackKey } from "../../node-runtime/backup/repository/key.ts";
 import { openRepository } from "../../node-runtime/backup/repository/open.ts";
 import { encodeRecord, objectNames } from "../../node-runtime/backup/repository/record.ts";
 import type { RepositorySettings } from "../../node-runtime/backup/repository/location.ts";
@@ -24,9 +24,9 @@ import {
 } from "../../node-runtime/backup/repository/testing/fixtures.ts";
 import { requireSameOwner } from "../../node-runtime/backup/restore/restore-data.ts";
 import type { BackupRecord } from "../../node-runtime/backup/types.ts";
+import { backupStoreOwner } from "../../node-runtime/backup/repository/location.ts";
 import { temporaryFolder } from "../support/temporary.ts";
 import { testSeed } from "../support/random.ts";
-import { backupStoreOwner } from "../../node-runtime/backup/repository/location.ts";
 
 const numbers = fc.sample(fc.nat(), { seed: testSeed, numRuns: 10_000 }).values();
 const now = Date.now();
@@ -133,7 +133,7 @@ async function rewrite(
   }: { lines?: string[]; changes?: Partial<BackupRecord>; keepRecord?: boolean },
 ): Promise<void> {
   const objectStore = new FilesystemObjectStore(backupStoreOwner, copy.folder);
-  const cipher: Cipher | undefined = copy.encrypted ? await readKey(objectStore, testPassword) : noCipher;
+  const cipher = copy.encrypted ? createCipher(...(await readBackKey(objectStore, testPassword))) : noCipher;
   assert.ok(cipher);
   const names = objectNames(record.id);
   const stored =
@@ -146,11 +146,11 @@ async function rewrite(
 
 async function inFormat(copy: Stored, record: BackupRecord, format: number): Promise<void> {
   const objectStore = new FilesystemObjectStore(backupStoreOwner, copy.folder);
-  const cipher = copy.encrypted ? await readKey(objectStore, testPassword) : noCipher;
+  const cipher = copy.encrypted ? createCipher(...(await readBackKey(objectStore, testPassword))) : noCipher;
   const value = { ...(JSON.parse(encodeRecord(record).toString()) as object), format };
   await objectStore.put(
     objectNames(record.id).record,
-    (cipher ?? noCipher).encrypt(singleChunk(Buffer.from(JSON.stringify(value)))),
+    cipher.encrypt(singleChunk(Buffer.from(JSON.stringify(value)))),
   );
 }
 

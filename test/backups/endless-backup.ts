@@ -17,7 +17,6 @@ await repository.writeFull(
       }
       await new Promise(() => undefined);
     },
-    close: () => Promise.resolve(),
   },
   testWriter,
 );

@@ -6,18 +6,19 @@ import assert from "node:assert/strict";
 import { mkdir, rm } from "node:fs/promises";
 import { join } from "node:path";
 import { test, type TestContext } from "node:test";
+import type { BackupRepository } from "../../node-runtime/backup/repository/repository.ts";
 import { encodedChanges, createImage, type TestChange } from "../../node-runtime/backup/repository/testing/fixtures.ts";
 import { buildState, type BuiltState } from "../../node-runtime/backup/restore/build.ts";
 import { embeddedStateAt, etcdStateAt } from "../../node-runtime/backup/restore/read-back.ts";
 import { revisionBeyond } from "../../node-runtime/backup/restore/restore-data.ts";
-import type { BackupRepository, StateEntry } from "../../node-runtime/backup/types.ts";
+import type { StateEntry } from "../../node-runtime/backup/types.ts";
 import { locateEtcd } from "../../node-runtime/etcd/binary.ts";
 import { startPrivateEtcd } from "../../node-runtime/backup/restore/private-etcd.ts";
 import { testConfig } from "../../node-runtime/node/testing/in-process-node.ts";
 import { compareKeys } from "../../node-runtime/store/keys.ts";
-import { createBackupFolder, createWriter } from "./restore-support.ts";
 import { testSeed, Random } from "../support/random.ts";
 import { folderFor } from "../support/temporary.ts";
+import { createBackupFolder, createWriter } from "./restore-support.ts";
 
 /** All restores of a history except the last use the embedded engine. */
 const histories = 20;

@@ -4,11 +4,11 @@ import { randomBytes } from "node:crypto";
 import { rmdir } from "node:fs/promises";
 import { dirname, join } from "node:path";
 import { exists } from "../../common/files.ts";
+import { TimeoutObjectStore } from "../../object-store/timeout-store.ts";
+import type { ObjectStore } from "../../object-store/object-store.ts";
 import { BackupError } from "../errors.ts";
 import { readAll, singleChunk } from "./content.ts";
 import { openObjectStore } from "./open.ts";
-import { TimeoutObjectStore } from "../../object-store/timeout-store.ts";
-import type { ObjectStore } from "../../object-store/object-store.ts";
 import type { RepositorySettings } from "./location.ts";
 
 const folder = "check";
@@ -31,7 +31,7 @@ export async function checkLocation(
   settings: Pick<RepositorySettings, "storage" | "options" | "defaults" | "dataDirectory">,
 ): Promise<LocationCheck> {
   const storage = await openObjectStore({ ...settings, create: true });
-  const store = new TimeoutObjectStore(storage);
+  await using store = new TimeoutObjectStore(storage);
   const isFolder = settings.storage.type === "filesystem";
   const missing = isFolder ? await missingFolders(join(store.description, folder)) : [];
   const name = newName();
@@ -44,7 +44,6 @@ export async function checkLocation(
   } finally {
     // The directories stay if another process has written to them in the meantime.
     for (const path of missing) await rmdir(path).catch(() => undefined);
-    await store.close();
   }
 }
 

@@ -38,17 +38,13 @@ export function createCipher(key: string, ...olderKeys: readonly string[]): Ciph
   const decrypter = new Decrypter();
   for (const each of [key, ...olderKeys]) decrypter.addPassphrase(each);
   return {
-    encrypt: (plain) => deferred(() => encrypter.encrypt(toStream(plain))),
-    decrypt: (stored) => deferred(() => decrypter.decrypt(toStream(stored))),
+    encrypt: (plain) => deferred(() => encrypter.encrypt(ReadableStream.from(plain))),
+    decrypt: (stored) => deferred(() => decrypter.decrypt(ReadableStream.from(stored))),
   };
 }
 
 async function* deferred(start: () => Promise<ReadableStream<Uint8Array>>): AsyncGenerator<Uint8Array> {
   yield* await start();
-}
-
-function toStream(blocks: AsyncIterable<Uint8Array>): ReadableStream<Uint8Array> {
-  return ReadableStream.from(blocks);
 }
 
 /** The default of 16 KiB would need four times as many iterations. */

@@ -43,7 +43,7 @@ export async function verifyStored(
 ): Promise<void> {
   const meter = new Meter();
   const stored = await place.get(name);
-  if (stored !== undefined) await drain(meter.pass(stored));
+  for await (const block of stored ?? []) meter.add(block);
   if (meter.bytes === expected.sizeBytes && meter.digest() === expected.storedDigest) return;
   throw new BackupError(
     "backup-damaged",
@@ -153,16 +153,21 @@ function firstLine(error: unknown): string {
   return error instanceof Error ? (error.message.split("\n", 1)[0] ?? "") : String(error);
 }
 
-class Meter {
+/** Measures the size and the digest of a stream. */
+export class Meter {
   readonly #hash = createHash("sha256");
   bytes = 0;
   /** Whether the stream was read to the end. */
   ended = false;
 
-  async *pass(blocks: AsyncIterable<Uint8Array>): AsyncGenerator<Uint8Array> {
+  add(block: Uint8Array): void {
+    this.#hash.update(block);
+    this.bytes += block.length;
+  }
+
+  async *pass(blocks: AsyncIterable<Uint8Array> | Iterable<Uint8Array>): AsyncGenerator<Uint8Array> {
     for await (const block of blocks) {
-      this.#hash.update(block);
-      this.bytes += block.length;
+      this.add(block);
       yield block;
     }
     this.ended = true;
@@ -187,10 +192,6 @@ export async function readAll(blocks: AsyncIterable<Uint8Array>, limit: number):
     parts.push(block);
   }
   return Buffer.concat(parts);
-}
-
-async function drain(blocks: AsyncGenerator): Promise<void> {
-  while ((await blocks.next()).done !== true);
 }
 
 export async function* singleChunk(bytes: Uint8Array): AsyncGenerator<Uint8Array> {

@@ -2,7 +2,7 @@
  * The files of datasets in a repository. Each file is one object, which later backups share while the file is unchanged.
  * A backup's record names a manifest that lists all of its files. Object names are random, so they reveal no content.
  */
-import { createHash, type Hash, randomBytes } from "node:crypto";
+import { createHash, randomBytes } from "node:crypto";
 import { lstat, mkdir, open, readdir } from "node:fs/promises";
 import { dirname, join } from "node:path";
 import { z } from "zod";
@@ -11,7 +11,7 @@ import { ignoreMissing, syncDirectories } from "../../common/files.ts";
 import { readBlocks } from "../../object-store/filesystem-store.ts";
 import { BackupError } from "../errors.ts";
 import type { BackupListing, BackupRecord, DatasetSnapshot, RestorePoint, StoredBlob } from "../types.ts";
-import { verifyStored, corruptionError, readBlob, writeContent } from "./content.ts";
+import { corruptionError, Meter, readBlob, verifyStored, writeContent } from "./content.ts";
 import { toBlocks, toJsonLines, toLines } from "./lines.ts";
 import type { DatasetDirectories, RepositoryContext } from "./location.ts";
 import { parseRecordId } from "./record.ts";
@@ -127,9 +127,9 @@ export class DatasetWriter {
     const content =
       managed === undefined ? readBlocks(path) : await managed.read(file).then((bytes) => bytes && [bytes]);
     if (content === undefined) return undefined;
-    const hash = createHash("sha256");
-    const blob = await this.#upload(hashing(content, hash), request);
-    return { ...file, digest: hash.digest("hex"), ...blob, keyCount: this.#source.keyring?.length };
+    const meter = new Meter();
+    const blob = await this.#upload(meter.pass(content), request);
+    return { ...file, digest: meter.digest(), ...blob, keyCount: this.#source.keyring?.length };
   }
 
   async #storeManifest(files: readonly StoredFile[], request: SnapshotRequest): Promise<StoredBlob> {
@@ -255,16 +255,6 @@ async function digestFile(path: string): Promise<string> {
   const hash = createHash("sha256");
   for await (const block of readBlocks(path)) hash.update(block);
   return hash.digest("hex");
-}
-
-async function* hashing(
-  blocks: AsyncIterable<Uint8Array> | Iterable<Uint8Array>,
-  hash: Hash,
-): AsyncGenerator<Uint8Array> {
-  for await (const block of blocks) {
-    hash.update(block);
-    yield block;
-  }
 }
 
 export function ignoreUnreadable(error: unknown): undefined {

@@ -6,7 +6,7 @@ import { test } from "node:test";
 import { generateX25519Identity, identityToRecipient } from "age-encryption";
 import { folderFor, temporaryFolder } from "../../../test/support/temporary.ts";
 import { BackupError } from "../errors.ts";
-import type { BackupRepository } from "../types.ts";
+import type { BackupRepository } from "./repository.ts";
 import { readAll } from "./content.ts";
 import { readManifest } from "./datasets.ts";
 import { replaceKey } from "./key.ts";

@@ -1,24 +1,15 @@
 /** Stores the keyring. The object `key` holds it encrypted with the password; `passwords/` holds it for additional passwords. */
 import { randomBytes } from "node:crypto";
+import type { ObjectStore } from "../../object-store/object-store.ts";
 import { BackupError } from "../errors.ts";
-import { type Cipher, createCipher, generateKey } from "./cipher.ts";
+import { generateKey } from "./cipher.ts";
 import { readAll, singleChunk } from "./content.ts";
 import { describeRecipients, writeKeyCopies } from "./key-copies.ts";
 import { decodeKeyring, encodeKeyring, isSameKeyring, type Keyring, maxKeyringBytes } from "./keyring.ts";
 import { runInWorker, isWrongKeyError } from "./password.ts";
-import type { ObjectStore } from "../../object-store/object-store.ts";
 
 export const keyName = "key";
 const passwordsFolder = "passwords";
-
-/**
- * Returns undefined if there is no key.
- * @throws BackupError backup-wrong-key, backup-damaged, object store errors
- */
-export async function readKey(store: ObjectStore, password: string): Promise<Cipher | undefined> {
-  const found = await readKeyring(store, [password]);
-  return found && createCipher(...found.keyring);
-}
 
 /**
  * One atomic write changes both the password and the keys, so a crash cannot separate them.

@@ -1,10 +1,10 @@
 /** The settings of a backup location, and the object store behind it. */
 import type { NodeConfig } from "@quorumkit/schema";
 import type { ObjectStore, StoreOwner } from "../../object-store/object-store.ts";
+import type { ManagedFiles } from "../../workloads/workload.ts";
 import { BackupError } from "../errors.ts";
 import type { Cipher } from "./cipher.ts";
 import type { Keyring } from "./keyring.ts";
-import type { ManagedFiles } from "../../workloads/workload.ts";
 
 /** Configures an object store to throw BackupError, with advice that names the backup options. */
 export const backupStoreOwner: StoreOwner = {
@@ -67,7 +67,7 @@ export interface RepositorySettings {
   readonly datasets?: DatasetDirectories;
   readonly storage: BackupStorage;
   /** The path of the options in `storage`, for messages. Default: `backup.storage`. */
-  readonly options?: string;
+  readonly options?: string | undefined;
   /** If the location has no key yet, it adopts the key of one of these. */
   readonly copies?: readonly CopyLocation[];
   /** Defaults for storage.path and storage.prefix. An empty prefix means the root of the directory or bucket. */
@@ -87,7 +87,7 @@ export interface RepositorySettings {
   /** Creates the directory and the key if they are missing. If false, that case fails with backup-not-found. */
   readonly create: boolean;
   /** Opens a read-only view of a versioned bucket as it was at this time. Nothing is written, regardless of `create`. */
-  readonly versionsAt?: Date;
+  readonly versionsAt?: Date | undefined;
 }
 
 /** The default location is next to the data directory, with the cluster's name as the prefix. */

@@ -1,11 +1,13 @@
 /** Opens the repository that the config specifies. */
 import { join } from "node:path";
+import { FilesystemObjectStore } from "../../object-store/filesystem-store.ts";
+import { SegmentedObjectStore } from "../../object-store/segmented-store.ts";
+import { TimeoutObjectStore } from "../../object-store/timeout-store.ts";
+import type { ObjectStore } from "../../object-store/object-store.ts";
 import { BackupError } from "../errors.ts";
-import type { BackupRepository } from "../types.ts";
 import { createCipher, isEncrypted, noCipher } from "./cipher.ts";
 import { readAll } from "./content.ts";
 import { deletionAdvice } from "./deletions.ts";
-import { FilesystemObjectStore } from "../../object-store/filesystem-store.ts";
 import {
   createKey,
   keyName,
@@ -18,11 +20,8 @@ import {
 } from "./key.ts";
 import { describeRecipients, readKeyCopy } from "./key-copies.ts";
 import { type Keyring, rotateKeyring } from "./keyring.ts";
-import { SegmentedObjectStore } from "../../object-store/segmented-store.ts";
-import { TimeoutObjectStore } from "../../object-store/timeout-store.ts";
-import type { ObjectStore } from "../../object-store/object-store.ts";
 import { cleanPrefix, backupStoreOwner, type CopyLocation, type RepositorySettings } from "./location.ts";
-import { ObjectStoreRepository } from "./repository.ts";
+import { BackupRepository } from "./repository.ts";
 import { isSameDisk, DiskReserve } from "./disk-reserve.ts";
 import { removeSpooled } from "./spool.ts";
 
@@ -51,7 +50,7 @@ export async function openRepository(settings: RepositorySettings): Promise<Back
         ? undefined
         : () => restoreKey(store, keyring, password, storage.recoveryRecipients ?? []);
     const context = { place: store, cipher, keyring, spool, restoreKey: restore };
-    return new ObjectStoreRepository(context, Date.now, settings.datasets);
+    return new BackupRepository(context, Date.now, settings.datasets);
   } catch (error) {
     await store.close();
     throw error;
@@ -64,13 +63,9 @@ export async function openRepository(settings: RepositorySettings): Promise<Back
  * @throws BackupError backup-not-found if the location is empty, backup-wrong-key, object store errors
  */
 export async function addPassword(settings: RepositorySettings, password: string): Promise<void> {
-  const store = new TimeoutObjectStore(await openObjectStore(settings));
-  try {
-    if (!(await store.prepare(false))) throw noBackupsError(store);
-    await storePassword(store, await openKey(store, settings), password);
-  } finally {
-    await store.close();
-  }
+  await using store = new TimeoutObjectStore(await openObjectStore(settings));
+  if (!(await store.prepare(false))) throw noBackupsError(store);
+  await storePassword(store, await openKey(store, settings), password);
 }
 
 /** @throws BackupError backup-not-found if the location is empty, or if delete markers hide all of its full backups */

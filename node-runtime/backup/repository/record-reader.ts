@@ -3,11 +3,11 @@
  * is loaded only if backups are used.
  */
 import { forEachConcurrently } from "../../common/concurrently.ts";
+import type { ObjectStore, StoredObject } from "../../object-store/object-store.ts";
 import { BackupError, type BackupErrorCode } from "../errors.ts";
 import type { BackupListing, BackupProblem, BackupRecord } from "../types.ts";
 import { isEncrypted, noCipher } from "./cipher.ts";
 import { readAll, singleChunk } from "./content.ts";
-import type { ObjectStore, StoredObject } from "../../object-store/object-store.ts";
 import type { RepositoryContext } from "./location.ts";
 import { decodeRecord, maxRecordBytes, objectNames, parseRecordId } from "./record.ts";
 
@@ -34,20 +34,15 @@ export class RecordReader {
       for (const object of await this.#source.place.list(folder)) objects.set(object.name, object);
     }
     const ids = [...new Set([...objects.keys()].map(toBackupId))].sort();
-    const found = await this.#readAll(ids, objects);
+    const found: ReadResult[] = [];
+    await forEachConcurrently(ids, readConcurrency, async (id) => {
+      const result = await this.#readOrReport(id, objects);
+      if (result !== undefined) found.push(result);
+    });
     for (const name of this.#cache.keys()) if (!objects.has(name)) this.#cache.delete(name);
     const backups = found.filter((one) => "kind" in one);
     const problems = found.filter((one) => "reason" in one);
     return { backups: backups.sort(byAge), problems };
-  }
-
-  async #readAll(ids: readonly string[], objects: ReadonlyMap<string, StoredObject>): Promise<ReadResult[]> {
-    const found: ReadResult[] = [];
-    await forEachConcurrently(ids, readConcurrency, async (id) => {
-      const one = await this.#readOrReport(id, objects);
-      if (one !== undefined) found.push(one);
-    });
-    return found;
   }
 
   /** Reports a read error as a problem of this backup only. It is not cached, because the object may become readable. */

@@ -3,7 +3,7 @@ import { randomBytes } from "node:crypto";
 import { checksumOf, type NodeConfig } from "@quorumkit/schema";
 import { z } from "zod";
 import { BackupError } from "../errors.ts";
-import type { BackupKind, BackupRecord, DatasetSnapshot } from "../types.ts";
+import type { BackupRecord, DatasetSnapshot } from "../types.ts";
 
 /** The newest format that this release reads. A record is written in the oldest format that can express it. */
 const recordFormat = 3;
@@ -173,13 +173,8 @@ export function decodeRecord(id: string, bytes: Uint8Array): BackupRecord {
   };
 }
 
-/** The metadata that is encoded in a backup's id. */
-interface RecordId {
-  readonly kind: BackupKind;
-  /** Truncated to seconds. */
-  readonly toTime: Date;
-  readonly toRevision: number;
-}
+/** The metadata that is encoded in a backup's id. The time is truncated to seconds. */
+export type RecordId = Pick<BackupRecord, "kind" | "toTime" | "toRevision">;
 
 /**
  * Returns an id like `full-20261121T020000Z-4711-9f2c`. The suffix is random because two leaders may back up the same

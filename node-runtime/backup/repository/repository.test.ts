@@ -4,12 +4,12 @@ import { join } from "node:path";
 import { test } from "node:test";
 import fc from "fast-check";
 import { temporaryFolder } from "../../../test/support/temporary.ts";
+import { FilesystemObjectStore } from "../../object-store/filesystem-store.ts";
 import { BackupError } from "../errors.ts";
 import { isEncrypted, noCipher } from "./cipher.ts";
 import { readAll, singleChunk } from "./content.ts";
-import { FilesystemObjectStore } from "../../object-store/filesystem-store.ts";
 import { openRepository } from "./open.ts";
-import { ObjectStoreRepository } from "./repository.ts";
+import { BackupRepository } from "./repository.ts";
 import { summarizeState } from "./state-digest.ts";
 import {
   allEntries,
@@ -240,7 +240,7 @@ test("fails a backup that the object store does not return intact", async () => 
       return stored && singleChunk((await readAll(stored, 1_000_000)).subarray(0, -1));
     }
   }
-  const repository = new ObjectStoreRepository({
+  const repository = new BackupRepository({
     place: new TruncatingStore(backupStoreOwner, folder.path),
     cipher: noCipher,
   });

@@ -1,10 +1,8 @@
 /** A backup repository on an object store: full backups, deltas and their records. */
-import { createHash, type Hash } from "node:crypto";
 import type {
   BackupInProgress,
   BackupListing,
   BackupRecord,
-  BackupRepository,
   BackupWriter,
   DeltaContent,
   FullBackupLinks,
@@ -16,7 +14,7 @@ import type {
   StateOwner,
   StoredCoverage,
 } from "../types.ts";
-import { verifyStored, readAll, singleChunk, writeContent } from "./content.ts";
+import { Meter, readAll, singleChunk, verifyStored, writeContent } from "./content.ts";
 import { datasetFolder, DatasetWriter, removeUnusedFiles, restoreDatasets } from "./datasets.ts";
 import { encodeEntry, toBlocks } from "./lines.ts";
 import { readCoverage, readOwner, writeCoverage, writeOwner } from "./markers.ts";
@@ -33,8 +31,11 @@ type Position = FullBackupLinks &
 
 const unlinked: FullBackupLinks = { parent: null, uncountedMilliseconds: 0 };
 
-export class ObjectStoreRepository implements BackupRepository {
+/** Every method can throw BackupError. */
+export class BackupRepository {
+  /** Display name of the location, without secrets: `/mnt/backups/orders`, `s3://bucket/orders`. */
   readonly place: string;
+  /** The object store and the key, for copying objects as they are stored. */
   readonly context: RepositoryContext;
   readonly #records: RecordReader;
   readonly #now: () => number;
@@ -53,7 +54,8 @@ export class ObjectStoreRepository implements BackupRepository {
     }
   }
 
-  async writeFull(image: StateImage, writer: BackupWriter, links = unlinked): Promise<BackupRecord> {
+  /** Stores a full backup; it is listed once it is complete. */
+  async writeFull(image: Omit<StateImage, "close">, writer: BackupWriter, links = unlinked): Promise<BackupRecord> {
     const digest = new StateDigest();
     const { revision, at, began = at } = image;
     const position = { fromRevision: revision, toRevision: revision, fromTime: began, toTime: began, recordedAt: at };
@@ -63,44 +65,52 @@ export class ObjectStoreRepository implements BackupRepository {
     }));
   }
 
+  /** Stores changes of consecutive revisions (those without a change may be left out). */
   async writeDelta(content: DeltaContent, writer: BackupWriter): Promise<BackupRecord> {
     checkRevisions(content);
     const { changes, ...position } = content;
-    const digest = createHash("sha256");
-    const blocks = digestedBlocks(changes, digest);
+    const meter = new Meter();
+    const blocks = meter.pass(changes.flatMap((batch) => batch.blocks));
     return this.#write("delta", { ...position, uncountedMilliseconds: 0 }, writer, blocks, () => ({
       items: changes.reduce((sum, { count }) => sum + count, 0),
-      digest: digest.digest("hex"),
+      digest: meter.digest(),
     }));
   }
 
+  /** Records that nothing has changed, replacing the previous marker. */
   markCovered(coverage: StoredCoverage): Promise<void> {
     return writeCoverage(this.context, coverage);
   }
 
+  /** Returns undefined if no cluster of that name has claimed the location. */
   getOwner(owner: StateOwner): Promise<LocationOwner | undefined> {
     return readOwner(this.context, owner);
   }
 
+  /** Claims the location for `owner`, replacing its previous claim. */
   markOwner(owner: LocationOwner): Promise<void> {
     return writeOwner(this.context, owner);
   }
 
+  /** Aborts uploads left behind by killed nodes. Only the backup node may call it. */
   async abortUnfinished(): Promise<void> {
     const folders = ["full", "delta", ...(this.#datasets === undefined ? [] : [datasetFolder])];
     for (const folder of folders) await this.context.place.abortUploads(folder, `${folder}-`);
   }
 
+  /** Whether the backup exists. */
   async has(id: string): Promise<boolean> {
     const record = await this.context.place.get(objectNames(id).record);
     if (record !== undefined) await readAll(record, maxRecordBytes);
     return record !== undefined;
   }
 
+  /** The backups that this instance is writing. {@link list} omits them. */
   get inProgress(): readonly BackupInProgress[] {
     return [...this.#inProgress];
   }
 
+  /** Lists backups by generation and revision. Incomplete or unreadable backups are returned as problems. */
   async list(): Promise<BackupListing> {
     const written = new Set(this.inProgress.map(({ id }) => id));
     this.#listings.add(written);
@@ -109,6 +119,7 @@ export class ObjectStoreRepository implements BackupRepository {
     return { backups: inTimelineOrder(backups), problems: problems.filter(({ id }) => !written.has(id)) };
   }
 
+  /** @throws BackupError if, for example, the backup does not exist, none covers the time, or the changes have a gap */
   async find(request: RestoreRequest): Promise<RestorePoint> {
     return findRestorePoint(await this.list(), request, {
       now: new Date(this.#now()),
@@ -117,14 +128,23 @@ export class ObjectStoreRepository implements BackupRepository {
     });
   }
 
+  /**
+   * @param scratchDirectory takes the changes that do not fit into memory; the caller removes it after a failure
+   * @throws errors of the file system too
+   */
   open(point: RestorePoint, scratchDirectory?: string): Promise<RestoredState> {
     return readRestorePoint(this.context, point, scratchDirectory);
   }
 
+  /**
+   * Writes and verifies the datasets of a restore point in new directories.
+   * @throws errors of the file system too
+   */
   restoreDatasets(point: RestorePoint, locate: (dataset: string) => string, signal?: AbortSignal): Promise<void> {
     return restoreDatasets(this.context, point, locate, signal);
   }
 
+  /** Removes the files of the writer's timeline and its ancestors that no backup needs any more. */
   async removeUnusedFiles({ timeline, ancestors, now }: BackupWriter): Promise<void> {
     const datasets = this.#datasets;
     if (datasets === undefined) return;
@@ -132,6 +152,7 @@ export class ObjectStoreRepository implements BackupRepository {
     await removeUnusedFiles(this.context, await this.list(), options);
   }
 
+  /** Removes backups, including those listed as problems. Missing backups are ignored. */
   async remove(ids: readonly string[]): Promise<void> {
     const { place } = this.context;
     for (const id of ids) {
@@ -145,6 +166,10 @@ export class ObjectStoreRepository implements BackupRepository {
   close(): Promise<void> {
     this.#datasets?.close();
     return this.context.place.close();
+  }
+
+  [Symbol.asyncDispose](): Promise<void> {
+    return this.close();
   }
 
   #track(backup: BackupInProgress): Disposable {
@@ -203,16 +228,7 @@ export class ObjectStoreRepository implements BackupRepository {
   }
 }
 
-async function* digestedBlocks(changes: DeltaContent["changes"], digest: Hash): AsyncGenerator<Uint8Array> {
-  for (const { blocks } of changes) {
-    for (const block of blocks) {
-      digest.update(block);
-      yield await Promise.resolve(block);
-    }
-  }
-}
-
-async function* entryLines(image: StateImage, digest: StateDigest): AsyncGenerator<string> {
+async function* entryLines(image: Pick<StateImage, "entries">, digest: StateDigest): AsyncGenerator<string> {
   for await (const page of image.entries()) {
     let lines = "";
     for (const entry of page) {

@@ -6,7 +6,7 @@
 import { defaultMinimumBackups, parseDuration, type NodeConfig } from "@quorumkit/schema";
 import { getNextRunTime } from "../../common/schedule.ts";
 import type { BackupListing, BackupRecord } from "../types.ts";
-import { parseRecordId } from "./record.ts";
+import { parseRecordId, type RecordId } from "./record.ts";
 import { isFull, isInFuture } from "./timelines.ts";
 
 export interface RetentionPolicy {
@@ -45,9 +45,7 @@ export function retentionPolicy({ schedule, retention, keep, delta }: NodeConfig
 }
 
 /** Returns the archived or unreadable full backups, which may become restorable again. */
-export function unreadableFullBackups(
-  problems: BackupListing["problems"],
-): NonNullable<ReturnType<typeof parseRecordId>>[] {
+export function unreadableFullBackups(problems: BackupListing["problems"]): RecordId[] {
   return problems
     .flatMap(({ id, code }) => (code === "backup-unfinished" ? [] : (parseRecordId(id) ?? [])))
     .filter(({ kind }) => kind === "full");

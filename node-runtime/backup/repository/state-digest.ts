@@ -4,7 +4,7 @@
  */
 import { createHash, type Hash } from "node:crypto";
 import { compareKeys } from "../../store/keys.ts";
-import type { RangeOptions, RangeResult } from "../../store/store.ts";
+import type { KeySelection, Store } from "../../store/store.ts";
 import type { StateEntry } from "../types.ts";
 
 const lengthBytes = 4;
@@ -96,12 +96,6 @@ export interface StateSummary {
   readonly cuts: readonly string[];
 }
 
-/** The keys from `start` (inclusive; empty for the first key) to `end` (exclusive; absent for no upper bound). */
-interface Section {
-  readonly start: string;
-  readonly end?: string;
-}
-
 /** Summarizes a state. Entries must be added in key order. */
 export class StateSummarizer {
   readonly #digest = new StateDigest();
@@ -132,7 +126,7 @@ export class StateSummarizer {
 }
 
 /** Returns the sections between the cuts. They cover the entire keyspace, so unexpected keys are found too. */
-export function toSections(cuts: readonly string[]): Section[] {
+export function toSections(cuts: readonly string[]): KeySelection[] {
   return [...cuts, undefined].map((end, index) => ({
     start: cuts[index - 1] ?? "",
     ...(end === undefined ? {} : { end }),
@@ -141,7 +135,7 @@ export function toSections(cuts: readonly string[]): Section[] {
 
 /** Yields every entry of a store in key order. There must be no concurrent writes. */
 export async function* allEntries(
-  store: { range(options: RangeOptions): Promise<RangeResult> },
+  store: Pick<Store, "range">,
   cuts: readonly string[],
 ): AsyncGenerator<readonly StateEntry[], void> {
   for (const section of toSections(cuts)) yield (await store.range(section)).entries;

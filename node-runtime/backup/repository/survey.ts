@@ -1,6 +1,6 @@
 /** Inspects a backup location without its key. */
-import { openObjectStore } from "./open.ts";
 import { TimeoutObjectStore } from "../../object-store/timeout-store.ts";
+import { openObjectStore } from "./open.ts";
 import type { RepositorySettings } from "./location.ts";
 import { parseRecordId } from "./record.ts";
 
@@ -18,13 +18,9 @@ export interface LocationSurvey {
 export async function surveyLocation(
   settings: Pick<RepositorySettings, "storage" | "options" | "defaults">,
 ): Promise<LocationSurvey> {
-  const store = new TimeoutObjectStore(await openObjectStore({ ...settings, create: false }));
-  try {
-    // This follows a redirect to the bucket's region.
-    await store.prepare(false);
-    const ids = (await store.list("full")).flatMap(({ name }) => /^full\/(.+)\.json$/.exec(name)?.[1] ?? []);
-    return { location: store.description, fullBackups: ids.filter((id) => parseRecordId(id) !== undefined).sort() };
-  } finally {
-    await store.close();
-  }
+  await using store = new TimeoutObjectStore(await openObjectStore({ ...settings, create: false }));
+  // This follows a redirect to the bucket's region.
+  await store.prepare(false);
+  const ids = (await store.list("full")).flatMap(({ name }) => /^full\/(.+)\.json$/.exec(name)?.[1] ?? []);
+  return { location: store.description, fullBackups: ids.filter((id) => parseRecordId(id) !== undefined).sort() };
 }

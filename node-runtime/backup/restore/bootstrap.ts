@@ -1,74 +1,57 @@
 /** The `restore` option: a cluster without data is bootstrapped from a backup. */
 import type { NodeConfig } from "@quorumkit/schema";
+import type { BackupRepository } from "../repository/repository.ts";
 import { BackupError } from "../errors.ts";
 import { addPassword, addPasswordToCopies } from "../repository/open.ts";
 import { listCopies } from "../repository/location.ts";
 import { parseIdentity, readBackupPassword } from "../repository/password.ts";
-import type { BackupRepository, RestorePoint, RestoreRequest } from "../types.ts";
+import type { RestorePoint, RestoreRequest } from "../types.ts";
 import { listOwnLocations, rejectNewerBackups } from "./newer-backups.ts";
-import { requireSameOwner, restoreData, type RestoreReport } from "./restore-data.ts";
+import { requireSameOwner, restoreData, type RestoreDataOptions, type RestoreReport } from "./restore-data.ts";
 import { openSource, type RestoreSource, sourceSettings } from "./source.ts";
 
 type RestoreOption = NonNullable<NodeConfig["restore"]>;
 
-interface BootstrapOptions {
-  readonly onProgress: (text: string) => void;
-  readonly now: () => number;
-  readonly signal: AbortSignal;
-}
+type BootstrapOptions = Pick<RestoreDataOptions, "onProgress" | "now" | "signal">;
 
 /**
  * Finds the restore point and runs every check that needs no data directory. Writes nothing.
  * @throws BackupError
  */
-export function planBootstrap(
+export async function planBootstrap(
   config: NodeConfig,
   restore: RestoreOption,
 ): Promise<RestorePoint & { location: string }> {
-  return withSource(config, restore, async (repository) => ({
-    ...(await findPoint(config, restore, repository)),
-    location: repository.place,
-  }));
+  await using repository = await openRestoreSource(config, restore);
+  return { ...(await findPoint(config, restore, repository)), location: repository.place };
 }
 
 /**
  * The data directory must be empty, and no other member may have data.
  * @throws BackupError, in which case nothing has changed
  */
-export function bootstrapFromBackup(
+export async function bootstrapFromBackup(
   config: NodeConfig,
   restore: RestoreOption,
   options: BootstrapOptions,
 ): Promise<RestoreReport> {
-  return withSource(config, restore, async (repository) => {
-    const point = await findPoint(config, restore, repository);
-    return restoreData({
-      config,
-      repository,
-      force: false,
-      backupId: "latest",
-      point,
-      ...options,
-      beforeSwitch: () => shareKey(config, restore, options.onProgress),
-    });
+  await using repository = await openRestoreSource(config, restore);
+  const point = await findPoint(config, restore, repository);
+  return await restoreData({
+    config,
+    repository,
+    force: false,
+    backupId: "latest",
+    point,
+    ...options,
+    beforeSwitch: () => shareKey(config, restore, options.onProgress),
   });
 }
 
-async function withSource<Result>(
-  config: NodeConfig,
-  restore: RestoreOption,
-  work: (repository: BackupRepository) => Promise<Result>,
-): Promise<Result> {
+function openRestoreSource(config: NodeConfig, restore: RestoreOption): Promise<BackupRepository> {
   const { from, region, versionsAt } = restore;
   const source = { from, region, versionsAt: versionsAt === undefined ? undefined : new Date(versionsAt) };
-  const repository = await openSource(config, { ...source, ...getRestoreSecret(restore) }).catch(
-    explainPassword(restore),
-  );
-  try {
-    return await work(repository);
-  } finally {
-    await repository.close();
-  }
+  return openSource(config, { ...source, ...getRestoreSecret(restore) }).catch(explainPassword(restore));
 }
 
 function getRestoreSecret({ password, recoveryKey }: RestoreOption): RestoreSource {

@@ -8,19 +8,17 @@ import { randomBytes } from "node:crypto";
 import { mkdir, rm } from "node:fs/promises";
 import { dirname, join } from "node:path";
 import { promisify } from "node:util";
-import { type NodeConfig, quotaOf } from "@quorumkit/schema";
+import { quotaOf } from "@quorumkit/schema";
 import { restoredPrefix, writeFormation } from "../../cluster/formation/records.ts";
 import { ownPeerUrl } from "../../cluster/formation/view.ts";
 import { findOnPath, isExecutable } from "../../common/programs.ts";
 import { locateEtcd } from "../../etcd/binary.ts";
 import type { PutOperation, Store } from "../../store/store.ts";
+import { countGrowth } from "../../common/progress.ts";
 import { BackupError } from "../errors.ts";
 import type { StateEntry } from "../types.ts";
-import type { BuildRequest } from "./build.ts";
+import type { BuildRequest, BuildTarget } from "./build.ts";
 import { startPrivateEtcd } from "./private-etcd.ts";
-import { countGrowth } from "../../common/progress.ts";
-
-type Environment = Readonly<Record<string, string | undefined>>;
 
 const outputBytes = 16 * 1024 * 1024;
 
@@ -29,10 +27,10 @@ const outputBytes = 16 * 1024 * 1024;
  * @param etcd path of the etcd binary
  * @throws BackupError restore-failed if it is not found
  */
-async function locateEtcdutl(etcd: string, environment: Environment = process.env): Promise<string> {
+async function locateEtcdutl(etcd: string): Promise<string> {
   const sibling = join(dirname(etcd), "etcdutl");
   if (await isExecutable(sibling)) return sibling;
-  const onPath = await findOnPath("etcdutl", environment);
+  const onPath = await findOnPath("etcdutl", process.env);
   if (onPath !== undefined) return onPath;
   throw new BackupError(
     "restore-failed",
@@ -41,21 +39,16 @@ async function locateEtcdutl(etcd: string, environment: Environment = process.en
   );
 }
 
-interface SnapshotRestore {
+interface SnapshotRestore extends Pick<BuildTarget, "walDirectory" | "signal"> {
   readonly etcdutl: string;
   readonly snapshot: string;
   /** A new directory for etcd's data. */
   readonly dataDirectory: string;
-  /** A new directory for the WAL, if it is stored separately. */
-  readonly walDirectory?: string | undefined;
   /** Name of the only member. */
   readonly name: string;
   readonly peerUrl: string;
-  /** Unique per restore, because etcd derives the cluster and member ids from it. */
-  readonly token: string;
   /** Raises the revision by this amount and marks all earlier revisions as compacted. */
   readonly bumpRevision?: number;
-  readonly signal?: AbortSignal | undefined;
 }
 
 /**
@@ -63,7 +56,9 @@ interface SnapshotRestore {
  * @throws BackupError restore-failed with etcdutl's error
  */
 async function restoreSnapshot(request: SnapshotRestore): Promise<void> {
-  const { etcdutl, snapshot, dataDirectory, walDirectory, name, peerUrl, token, bumpRevision, signal } = request;
+  const { etcdutl, snapshot, dataDirectory, walDirectory, name, peerUrl, bumpRevision, signal } = request;
+  // Unique per restore, because etcd derives the cluster and member ids from it.
+  const token = newToken();
   const args = [
     ...["snapshot", "restore", snapshot, "--data-dir", dataDirectory],
     ...(walDirectory === undefined ? [] : ["--wal-dir", walDirectory]),
@@ -75,7 +70,7 @@ async function restoreSnapshot(request: SnapshotRestore): Promise<void> {
     const restoring = promisify(execFile)(etcdutl, args, {
       env: { PATH: process.env["PATH"] ?? "" },
       maxBuffer: outputBytes,
-      ...(signal === undefined ? {} : { signal }),
+      signal,
     });
     await countGrowth("snapshot bytes restored", join(dataDirectory, "member", "snap", "db"), restoring);
   } catch (error) {
@@ -94,19 +89,12 @@ async function restoreSnapshot(request: SnapshotRestore): Promise<void> {
 const batchOperations = 128;
 const batchBytes = 1024 * 1024;
 
-export interface EtcdBuildRequest extends BuildRequest {
-  /** Config of the node that will start on the data. */
-  readonly config: NodeConfig;
-  /** A new directory for the WAL, if `storage.wal_dir` is set. */
-  readonly walDirectory?: string | undefined;
-}
-
 /**
  * Creates `<directory>/etcd` and `<directory>/formation.json`.
  * @throws EtcdError, StoreError, BackupError restore-failed, and errors from `finish`
  */
-export async function buildEtcd(request: EtcdBuildRequest): Promise<void> {
-  const { config, directory, entries, revisionBeyond, finish, walDirectory, signal } = request;
+export async function buildEtcd(request: BuildRequest): Promise<void> {
+  const { config, directory, entries, revisionBeyond, finish, signal } = request;
   const work = join(directory, "work");
   await mkdir(work, { recursive: true, mode: 0o700 });
   const snapshot = join(work, "empty.db");
@@ -121,36 +109,21 @@ export async function buildEtcd(request: EtcdBuildRequest): Promise<void> {
     }
     await finish(store);
   };
-  await bootstrapFromSnapshot({
-    config,
-    directory,
-    walDirectory,
-    snapshot,
-    raiseRevision: revisionBeyond,
-    fill,
-    signal,
-  });
+  await bootstrapFromSnapshot({ ...request, snapshot, raiseRevision: revisionBeyond, fill });
   await rm(work, { recursive: true });
 }
 
-interface SnapshotBootstrap {
-  /** Config of the node that will start on the data. */
-  readonly config: NodeConfig;
-  /** The directory in which `etcd` and `formation.json` are created. */
-  readonly directory: string;
-  /** A new directory for the WAL, if `storage.wal_dir` is set. */
-  readonly walDirectory: string | undefined;
+interface SnapshotBootstrap extends BuildTarget {
   /** An etcd snapshot with the new cluster's initial data. */
   readonly snapshot: string;
   /** How far to bump the revision above the snapshot's. */
   readonly raiseRevision: number;
   /** Writes additional data, with exclusive access to the store. */
   readonly fill: (store: Store) => Promise<void>;
-  readonly signal: AbortSignal | undefined;
 }
 
 /**
- * Bootstraps a new single-member cluster from a snapshot.
+ * Bootstraps a new single-member cluster from a snapshot, in `<directory>/etcd` and `<directory>/formation.json`.
  * @throws the same errors as {@link buildEtcd}
  */
 export async function bootstrapFromSnapshot(request: SnapshotBootstrap): Promise<void> {
@@ -167,7 +140,6 @@ export async function bootstrapFromSnapshot(request: SnapshotBootstrap): Promise
     dataDirectory: join(filledDirectory, "etcd"),
     name: "restore",
     peerUrl: "http://127.0.0.1:1",
-    token: newToken(),
     bumpRevision: raiseRevision,
   });
   const filled = await startPrivateEtcd({
@@ -191,7 +163,6 @@ export async function bootstrapFromSnapshot(request: SnapshotBootstrap): Promise
     walDirectory,
     name: config.node.id,
     peerUrl,
-    token: newToken(),
   });
   await writeFormation(directory, {
     cluster: config.cluster.name,

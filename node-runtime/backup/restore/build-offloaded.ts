@@ -9,9 +9,10 @@ import { EmbeddedSeed } from "../../store/embedded/seed.ts";
 import { formatReference, importDirectory, importKey, offloadedStore } from "../../store/offloaded-store.ts";
 import type { Store } from "../../store/store.ts";
 import type { StateEntry } from "../types.ts";
-import { buildEtcd, type EtcdBuildRequest } from "./build-etcd.ts";
+import type { BuildRequest } from "./build.ts";
+import { buildEtcd } from "./build-etcd.ts";
 
-export async function buildOffloaded(request: EtcdBuildRequest, prefix: string): Promise<void> {
+export async function buildOffloaded(request: BuildRequest, prefix: string): Promise<void> {
   const { config, revisionBeyond } = request;
   const directory = join(request.directory, importDirectory);
   await mkdir(directory, { recursive: true, mode: 0o700 });

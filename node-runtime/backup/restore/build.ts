@@ -1,6 +1,6 @@
 /** Builds a node's data from a restore point and verifies that it has the same state. Existing data is not touched. */
 import { randomBytes } from "node:crypto";
-import { mkdir, rm } from "node:fs/promises";
+import { mkdir } from "node:fs/promises";
 import { join } from "node:path";
 import { engineOfNode, type NodeConfig } from "@quorumkit/schema";
 import { getWorkload } from "@quorumkit/schema/internal/workloads.ts";
@@ -12,20 +12,29 @@ import { openEmbeddedStore } from "../../store/embedded/embedded-store.ts";
 import { EmbeddedSeed } from "../../store/embedded/seed.ts";
 import { StoreError } from "../../store/errors.ts";
 import type { Store } from "../../store/store.ts";
+import { countProgress } from "../../common/progress.ts";
 import { BackupError } from "../errors.ts";
 import { branchTimeline, type Origin } from "../identity.ts";
 import { lastBackup } from "../repository/chain.ts";
 import { allEntries, type StateSummary, StateSummarizer, summarizeState } from "../repository/state-digest.ts";
 import type { RestoredState, StateEntry } from "../types.ts";
-import { buildEtcd, type EtcdBuildRequest } from "./build-etcd.ts";
+import { discardWork } from "./switch.ts";
+import { buildEtcd } from "./build-etcd.ts";
 import { buildOffloaded } from "./build-offloaded.ts";
-import { countProgress } from "../../common/progress.ts";
 
-export interface BuildRequest {
-  /** Ascending by key. Read once. */
-  readonly entries: AsyncIterable<readonly StateEntry[]>;
+export interface BuildTarget {
+  /** Config of the node that will start on the data. It selects the engine. */
+  readonly config: NodeConfig;
   /** A new directory for the built data. */
   readonly directory: string;
+  /** A new directory for etcd's WAL, if `storage.wal_dir` is set. */
+  readonly walDirectory?: string | undefined;
+  readonly signal?: AbortSignal | undefined;
+}
+
+export interface BuildRequest extends BuildTarget {
+  /** Ascending by key. Read once. */
+  readonly entries: AsyncIterable<readonly StateEntry[]>;
   /** Every key gets a revision above this one, so that no revision of the old cluster is reused. */
   readonly revisionBeyond: number;
   /**
@@ -33,7 +42,6 @@ export interface BuildRequest {
    * The build succeeds only if it resolves.
    */
   readonly finish: (store: Store) => Promise<void>;
-  readonly signal?: AbortSignal | undefined;
 }
 
 /**
@@ -62,7 +70,7 @@ async function buildEmbedded({ entries, directory, revisionBeyond, finish, signa
 }
 
 /** Builds the data for the engine that the config selects. */
-export function buildData(build: EtcdBuildRequest): Promise<void> {
+export function buildData(build: BuildRequest): Promise<void> {
   const request = { ...build, entries: countProgress("keys written", build.entries) };
   const { config } = request;
   const { offload } = getWorkload(config.system).data;
@@ -80,19 +88,13 @@ export async function recordRestore(store: Store, event: ClusterEvent, origin?: 
   await new EventLog({ store }).append([event]);
 }
 
-interface StateBuild {
+interface StateBuild extends Omit<BuildRequest, "entries" | "finish"> {
   readonly state: RestoredState;
-  /** Config of the node that will start on the data. It selects the engine. */
-  readonly config: NodeConfig;
-  /** A new directory. It is removed if the build fails. */
-  readonly directory: string;
-  /** A new directory for etcd's WAL, if it is stored separately. */
-  readonly walDirectory?: string | undefined;
-  readonly revisionBeyond: number;
   readonly now: () => number;
+  /** Called with each page of keys before it is written. */
+  readonly onPage?: ((page: readonly StateEntry[]) => void) | undefined;
   /** Called when all keys are written, before they are read back. */
   readonly onVerify?: () => void;
-  readonly signal?: AbortSignal | undefined;
 }
 
 export interface BuiltState extends StateSummary {
@@ -101,73 +103,60 @@ export interface BuiltState extends StateSummary {
 }
 
 /**
+ * Removes the new directories if the build fails.
  * @throws BackupError: errors from reading the backup; restore-mismatch if verification fails; restore-no-room;
  * restore-failed with the reason
  */
 export async function buildState(build: StateBuild): Promise<BuiltState> {
-  const { state, config, directory, walDirectory, revisionBeyond, signal } = build;
-  const { finish, result } = createVerifier(build);
+  const summarizer = new StateSummarizer();
+  async function* entries(): AsyncGenerator<readonly StateEntry[], void> {
+    for await (const page of build.state.entries()) {
+      build.onPage?.(page);
+      summarizer.add(page);
+      yield page;
+    }
+  }
+  let built: BuiltState | undefined;
+  const finish = async (store: Store): Promise<void> => {
+    build.onVerify?.();
+    built = await verifyAndRecord(store, summarizer.finish(), build);
+  };
   try {
-    const entries = summarizing(state.entries(), finish.source);
-    const request = { entries, directory, revisionBeyond, finish: finish.run, signal };
-    await buildData({ ...request, config, walDirectory });
-    return result();
+    await buildData({ ...build, entries: entries(), finish });
+    if (built === undefined) throw new BackupError("restore-failed", "the restored state was not verified");
+    return built;
   } catch (error) {
-    await rm(directory, { recursive: true, force: true });
-    if (walDirectory !== undefined) await rm(walDirectory, { recursive: true, force: true });
-    signal?.throwIfAborted();
+    await discardWork(build);
+    build.signal?.throwIfAborted();
     throw toRestoreError(error);
   }
 }
 
-function createVerifier({ state: { point }, config, now, onVerify }: StateBuild) {
-  const source = new StateSummarizer();
-  let built: BuiltState | undefined;
-  return {
-    finish: {
-      source,
-      run: async (store: Parameters<typeof recordRestore>[0]): Promise<void> => {
-        onVerify?.();
-        const expected = source.finish();
-        const found = await summarizeState(countProgress("keys verified", allEntries(store, expected.cuts)));
-        if (found.digest !== expected.digest) {
-          throw new BackupError(
-            "restore-mismatch",
-            `the restored data does not match ${point.full.id}: found ${found.keys} keys (${found.digest.slice(0, 12)}), ` +
-              `expected ${expected.keys} (${expected.digest.slice(0, 12)}); nothing was changed. Try again, and check ` +
-              "this host's disk and memory if the error persists",
-          );
-        }
-        const { revision } = await store.status();
-        built = { ...expected, revision };
-        const { timeline, ancestors } = point.full;
-        const origin = { ancestors: [timeline, ...ancestors], backup: lastBackup(point).id };
-        const event: ClusterEvent = {
-          type: "backup-restored",
-          id: `backup-restored/${randomBytes(8).toString("hex")}`,
-          at: new Date(now()).toISOString(),
-          written_by: config.node.id,
-          backup: point.full.id,
-          detail: `${found.keys} keys as of ${point.at.toISOString()} (revision ${point.revision} then, ${revision} now)`,
-        };
-        await recordRestore(store, event, origin);
-      },
-    },
-    result: (): BuiltState => {
-      if (built === undefined) throw new BackupError("restore-failed", "the restored state was not verified");
-      return built;
-    },
-  };
-}
-
-async function* summarizing(
-  pages: AsyncIterable<readonly StateEntry[]>,
-  source: StateSummarizer,
-): AsyncGenerator<readonly StateEntry[], void> {
-  for await (const page of pages) {
-    source.add(page);
-    yield page;
+async function verifyAndRecord(store: Store, expected: StateSummary, build: StateBuild): Promise<BuiltState> {
+  const { state, config, now } = build;
+  const { point } = state;
+  const found = await summarizeState(countProgress("keys verified", allEntries(store, expected.cuts)));
+  if (found.digest !== expected.digest) {
+    throw new BackupError(
+      "restore-mismatch",
+      `the restored data does not match ${point.full.id}: found ${found.keys} keys (${found.digest.slice(0, 12)}), ` +
+        `expected ${expected.keys} (${expected.digest.slice(0, 12)}); nothing was changed. Try again, and check ` +
+        "this host's disk and memory if the error persists",
+    );
   }
+  const { revision } = await store.status();
+  const { timeline, ancestors } = point.full;
+  const origin = { ancestors: [timeline, ...ancestors], backup: lastBackup(point).id };
+  const event: ClusterEvent = {
+    type: "backup-restored",
+    id: `backup-restored/${randomBytes(8).toString("hex")}`,
+    at: new Date(now()).toISOString(),
+    written_by: config.node.id,
+    backup: point.full.id,
+    detail: `${found.keys} keys as of ${point.at.toISOString()} (revision ${point.revision} then, ${revision} now)`,
+  };
+  await recordRestore(store, event, origin);
+  return { ...expected, revision };
 }
 
 export function toRestoreError(error: unknown): BackupError {

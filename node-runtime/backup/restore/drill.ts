@@ -5,16 +5,20 @@ import { freemem } from "node:os";
 import { dirname, join } from "node:path";
 import { engineOfNode, type NodeConfig, writeYaml } from "@quorumkit/schema";
 import { type Dataset, getWorkload } from "@quorumkit/schema/internal/workloads.ts";
+import { parseProgress } from "@quorumkit/schema/internal/kit/progress.ts";
+import type { Environment } from "../../common/programs.ts";
 import { tryReadText } from "../../common/files.ts";
 import { getCgroupLimitFiles, parseCgroupLimit } from "../../metrics/memory.ts";
 import type { RestoreVerifier } from "../../workloads/module.ts";
+import { countProgress, sampleDuring, setProgress } from "../../common/progress.ts";
+import type { BackupRepository } from "../repository/repository.ts";
 import { BackupError } from "../errors.ts";
 import type { DrillResult } from "../status.ts";
 import { lastBackup } from "../repository/chain.ts";
 import { summarizeState } from "../repository/state-digest.ts";
 import { isInFuture } from "../repository/timelines.ts";
 import { recoveryDirectory } from "../settings.ts";
-import type { BackupRepository, RestorePoint } from "../types.ts";
+import type { RestorePoint, RestoreRequest } from "../types.ts";
 import { buildState, type BuiltState } from "./build.ts";
 import { type Engine, formatMebibytes, requireFreeSpace, estimateSpace } from "./data-paths.ts";
 import { planDatasets } from "./datasets.ts";
@@ -22,21 +26,14 @@ import { freePorts } from "./private-etcd.ts";
 import { compareSamples, embeddedStateAt, etcdStateAt, KeySampler } from "./read-back.ts";
 import { findOwnPoint, describePoint, revisionBeyond } from "./restore-data.ts";
 import { lowerPriority, startThrowaway, throwawayConfig } from "./throwaway-node.ts";
-import { countProgress, sampleDuring, setProgress } from "../../common/progress.ts";
-import { parseProgress } from "@quorumkit/schema/internal/kit/progress.ts";
 
-interface DrillOptions {
+interface DrillOptions extends Pick<RestoreRequest, "backupId" | "timeline" | "copied"> {
   readonly config: NodeConfig;
   /** Called during the drill, so that the time to open the repository counts. */
   readonly openRepository: () => Promise<BackupRepository>;
   /** Default: the datasets of the config's workload. */
   readonly datasets?: readonly Dataset[];
   readonly verifyRestore?: RestoreVerifier | undefined;
-  /** Id of a full backup, or latest. */
-  readonly backupId: string;
-  readonly timeline?: string | undefined;
-  /** The location is a replica whose files arrive in any order. */
-  readonly copied?: boolean | undefined;
   /**
    * The time up to which the running cluster has backed up all changes; null if unknown. An idle cluster has no newer
    * changes.
@@ -45,7 +42,7 @@ interface DrillOptions {
   /** Parent of the throwaway node's directory. Default: the recovery directory. */
   readonly directory?: string | undefined;
   /** The environment in which the throwaway node finds its programs. */
-  readonly environment: Readonly<Record<string, string | undefined>>;
+  readonly environment: Environment;
   readonly onProgress: (text: string) => void;
   readonly signal: AbortSignal;
   readonly now?: () => number;
@@ -61,128 +58,118 @@ export interface DrillReport {
 
 const prefix = "drill-";
 
+/** What a drill has reached so far. A failed drill reports it too. */
+interface DrillProgress {
+  point?: RestorePoint;
+  built?: BuiltState;
+  /** When the restored node was ready, on the monotonic clock. */
+  readyAt?: number;
+}
+
 /** Never rejects. Failures are reported in the result. */
 export async function runDrill(options: DrillOptions): Promise<DrillReport> {
-  const { now = Date.now } = options;
-  const drill = new Drill(options, now());
+  const { config, coveredUntil, backupId, directory: base = recoveryDirectory(config), now = Date.now } = options;
+  const startedAt = now();
+  const begin = performance.now();
+  const progress: DrillProgress = {};
   let reason: string | null = null;
   try {
-    await drill.run();
+    lowerPriority();
+    await removeLeftovers(base);
+    await using repository = await options.openRepository();
+    const directory = join(base, `${prefix}${process.pid}-${randomBytes(4).toString("hex")}`);
+    try {
+      await restoreAndVerify(options, repository, directory, progress);
+    } finally {
+      await rm(directory, { recursive: true, force: true });
+    }
   } catch (error) {
     reason = error instanceof Error ? error.message : String(error);
   }
-  return drill.report(reason);
+  const { point, built, readyAt } = progress;
+  const rpo = point && computeRpo({ startedAt, stateAt: point.at, coveredUntil, isLatest: backupId === "latest" });
+  return {
+    result: {
+      at: new Date(startedAt).toISOString(),
+      succeeded: reason === null,
+      backup: point?.full.id ?? null,
+      rpo_seconds: rpo === undefined ? null : rpo / 1000,
+      rto_seconds: readyAt === undefined ? null : (readyAt - begin) / 1000,
+      reason,
+    },
+    keys: built?.keys ?? null,
+    digest: built?.digest ?? null,
+    deltas: point?.deltas.length ?? null,
+  };
 }
 
-class Drill {
-  readonly #options: DrillOptions;
-  readonly #startedAt: number;
-  readonly #begin = performance.now();
-  #point: RestorePoint | undefined;
-  #built: BuiltState | undefined;
-  #readyMilliseconds: number | undefined;
-
-  constructor(options: DrillOptions, startedAt: number) {
-    this.#options = options;
-    this.#startedAt = startedAt;
+async function restoreAndVerify(
+  options: DrillOptions,
+  repository: BackupRepository,
+  directory: string,
+  progress: DrillProgress,
+): Promise<void> {
+  const { config, backupId, timeline, copied, environment, onProgress, signal, now = Date.now } = options;
+  const listing = await repository.list();
+  const point = await findOwnPoint(config, repository, { backupId, timeline, copied }, false);
+  for (const warning of point.warnings) onProgress(warning);
+  progress.point = point;
+  const { incomplete } = planDatasets(options.datasets ?? getWorkload(config.system).data.datasets, point);
+  // A verifier finds the files that the keys need. A backup from before the dataset existed needs none.
+  if (incomplete !== undefined && options.verifyRestore === undefined) {
+    throw new BackupError("restore-mismatch", incomplete);
   }
+  const [api = 0, client = 0, peer = 0] = await freePorts(3);
+  const throwaway = throwawayConfig(config, point, directory, { api, client, peer });
+  const engine = engineOfNode(throwaway.config);
+  await requireFreeSpace(
+    directory,
+    estimateSpace(engine, point) + (lastBackup(point).datasets?.bytes ?? 0),
+    "choose a different directory with --dir",
+  );
+  await requireMemory(engine);
 
-  async run(): Promise<void> {
-    const { config, openRepository, directory: base = recoveryDirectory(config) } = this.#options;
-    lowerPriority();
-    await removeLeftovers(base);
-    const repository = await openRepository();
-    const directory = join(base, `${prefix}${process.pid}-${randomBytes(4).toString("hex")}`);
-    try {
-      await this.#restoreAndVerify(repository, directory);
-    } finally {
-      await rm(directory, { recursive: true, force: true });
-      await repository.close();
-    }
+  onProgress(`restoring ${describePoint(point)} into ${directory}`);
+  const { dataDir } = throwaway.config.storage;
+  await mkdir(dataDir, { recursive: true, mode: 0o700 });
+  const samples = new KeySampler();
+  const state = await repository.open(point, dataDir);
+  const built = await buildState({
+    state,
+    onPage: samples.observe,
+    config: throwaway.config,
+    directory: dataDir,
+    revisionBeyond: revisionBeyond(listing, point),
+    now,
+    signal,
+  });
+  progress.built = built;
+  await repository.restoreDatasets(point, (name) => join(dataDir, name), signal);
+
+  onProgress(`${built.keys} keys restored; starting a node on them`);
+  const file = join(directory, "node.yaml");
+  await writeFile(file, writeYaml(throwaway.wire), { mode: 0o600 });
+  const node = await startThrowaway(file, environment);
+  try {
+    const url = `http://127.0.0.1:${api}`;
+    await sampleDuring(node.ready(signal), () => copyProgress(url));
+    progress.readyAt = performance.now();
+    onProgress("the node is ready; comparing its data with the backup");
+    const pages =
+      engine === "etcd" ? etcdStateAt(`http://127.0.0.1:${client}`, built) : embeddedStateAt(dataDir, built.revision);
+    const found = await summarizeState(countProgress("keys compared", pages));
+    if (found.digest !== built.digest) throw mismatchError(point, built.keys, found.keys);
+    await compareSamples(url, samples.taken, signal);
+  } finally {
+    await node.stop();
   }
-
-  report(reason: string | null): DrillReport {
-    const { coveredUntil, backupId } = this.#options;
-    const [startedAt, stateAt, isLatest] = [this.#startedAt, this.#point?.at, backupId === "latest"];
-    const rpo = stateAt && computeRpo({ startedAt, stateAt, coveredUntil, isLatest }) / 1000;
-    const rto = this.#readyMilliseconds === undefined ? null : this.#readyMilliseconds / 1000;
-    return {
-      result: {
-        at: new Date(this.#startedAt).toISOString(),
-        succeeded: reason === null,
-        backup: this.#point?.full.id ?? null,
-        rpo_seconds: rpo ?? null,
-        rto_seconds: rto,
-        reason,
-      },
-      keys: this.#built?.keys ?? null,
-      digest: this.#built?.digest ?? null,
-      deltas: this.#point?.deltas.length ?? null,
-    };
-  }
-
-  async #restoreAndVerify(repository: BackupRepository, directory: string): Promise<void> {
-    const { config, backupId, timeline, copied, environment, onProgress, signal, now = Date.now } = this.#options;
-    const listing = await repository.list();
-    const point = await findOwnPoint(config, repository, { backupId, timeline, copied }, false);
-    for (const warning of point.warnings) onProgress(warning);
-    this.#point = point;
-    const { incomplete } = planDatasets(this.#options.datasets ?? getWorkload(config.system).data.datasets, point);
-    // A verifier finds the files that the keys need. A backup from before the dataset existed needs none.
-    if (incomplete !== undefined && this.#options.verifyRestore === undefined) {
-      throw new BackupError("restore-mismatch", incomplete);
-    }
-    const [api = 0, client = 0, peer = 0] = await freePorts(3);
-    const throwaway = throwawayConfig(config, point, directory, { api, client, peer });
-    const engine = engineOfNode(throwaway.config);
-    await requireFreeSpace(
-      directory,
-      estimateSpace(engine, point) + (lastBackup(point).datasets?.bytes ?? 0),
-      "choose a different directory with --dir",
-    );
-    await requireMemory(engine);
-
-    onProgress(`restoring ${describePoint(point)} into ${directory}`);
-    const { dataDir } = throwaway.config.storage;
-    await mkdir(dataDir, { recursive: true, mode: 0o700 });
-    const samples = new KeySampler();
-    const state = await repository.open(point, dataDir);
-    const built = await buildState({
-      state: { point, entries: () => samples.observe(state.entries()) },
-      config: throwaway.config,
-      directory: dataDir,
-      revisionBeyond: revisionBeyond(listing, point),
-      now,
-      signal,
-    });
-    this.#built = built;
-    await repository.restoreDatasets(point, (name) => join(dataDir, name), signal);
-
-    onProgress(`${built.keys} keys restored; starting a node on them`);
-    const file = join(directory, "node.yaml");
-    await writeFile(file, writeYaml(throwaway.wire), { mode: 0o600 });
-    const node = await startThrowaway(file, environment);
-    try {
-      const url = `http://127.0.0.1:${api}`;
-      await sampleDuring(node.ready(signal), () => copyProgress(url));
-      this.#readyMilliseconds = performance.now() - this.#begin;
-      onProgress("the node is ready; comparing its data with the backup");
-      const pages =
-        engine === "etcd" ? etcdStateAt(`http://127.0.0.1:${client}`, built) : embeddedStateAt(dataDir, built.revision);
-      const found = await summarizeState(countProgress("keys compared", pages));
-      if (found.digest !== built.digest) throw mismatchError(point, built.keys, found.keys);
-      await compareSamples(url, samples.taken, signal);
-    } finally {
-      await node.stop();
-    }
-    const summary = await this.#options.verifyRestore?.({
-      config,
-      dataDirectory: dataDir,
-      entries: state.entries(),
-      signal,
-    });
-    if (summary !== undefined) onProgress(summary);
-  }
+  const summary = await options.verifyRestore?.({
+    config,
+    dataDirectory: dataDir,
+    entries: state.entries(),
+    signal,
+  });
+  if (summary !== undefined) onProgress(summary);
 }
 
 /** The throwaway node may have to rebuild an index before it is ready. */
@@ -217,13 +204,11 @@ function isAlive(pid: number): boolean {
   }
 }
 
-interface RpoInputs {
+interface RpoInputs extends Pick<DrillOptions, "coveredUntil"> {
   /** Start of the drill, in milliseconds since the epoch. */
   readonly startedAt: number;
   /** Time of the newest change in the restored state. */
   readonly stateAt: Date;
-  /** The time up to which the running cluster has backed up all changes; null if unknown. */
-  readonly coveredUntil: Date | null;
   /** Whether the latest stored state was restored. */
   readonly isLatest: boolean;
 }

@@ -51,16 +51,12 @@ export async function listOwnLocations(config: NodeConfig): Promise<{ locations:
 async function listBackupIds(
   settings: Pick<RepositorySettings, "storage" | "options" | "defaults">,
 ): Promise<Omit<OwnLocation, "copy">> {
-  const store = new TimeoutObjectStore(await openObjectStore({ ...settings, create: false }));
-  try {
-    const objects = (await store.prepare(false)) ? [...(await store.list("full")), ...(await store.list("delta"))] : [];
-    return {
-      location: store.description,
-      backupIds: objects.flatMap(({ name }) => /\/(.+)\.json$/.exec(name)?.[1] ?? []),
-    };
-  } finally {
-    await store.close();
-  }
+  await using store = new TimeoutObjectStore(await openObjectStore({ ...settings, create: false }));
+  const objects = (await store.prepare(false)) ? [...(await store.list("full")), ...(await store.list("delta"))] : [];
+  return {
+    location: store.description,
+    backupIds: objects.flatMap(({ name }) => /\/(.+)\.json$/.exec(name)?.[1] ?? []),
+  };
 }
 
 interface PlannedRestore {

@@ -55,12 +55,7 @@ interface PrivateEtcd {
 export async function startPrivateEtcd(options: PrivateEtcdOptions): Promise<PrivateEtcd> {
   const { binary, signal } = options;
   const plan = await privatePlan(options);
-  const etcd = await startManagedEtcd({
-    plan,
-    binary,
-    log: pino({ level: "silent" }),
-    ...(signal === undefined ? {} : { signal }),
-  });
+  const etcd = await startManagedEtcd({ plan, binary, signal, log: pino({ level: "silent" }) });
   const client = new EtcdClient({ endpoints: [plan.localUrl], timeoutMilliseconds: callMilliseconds });
   const closers: (() => Promise<void> | void)[] = [];
   const stop = async (): Promise<void> => {

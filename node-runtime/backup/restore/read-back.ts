@@ -89,12 +89,9 @@ export class KeySampler {
     return this.#taken;
   }
 
-  async *observe(pages: AsyncIterable<readonly StateEntry[]>): AsyncGenerator<readonly StateEntry[], void> {
-    for await (const page of pages) {
-      for (const entry of page) if (entry.key.startsWith(userPrefix)) this.#sample(entry);
-      yield page;
-    }
-  }
+  readonly observe = (page: readonly StateEntry[]): void => {
+    for (const entry of page) if (entry.key.startsWith(userPrefix)) this.#sample(entry);
+  };
 
   #sample(entry: StateEntry): void {
     if (this.#seen % this.#every === 0) this.#taken.push(entry);

@@ -4,15 +4,9 @@ import { join } from "node:path";
 import { engineOfNode, nearest, type NodeConfig } from "@quorumkit/schema";
 import { type Dataset, getWorkload } from "@quorumkit/schema/internal/workloads.ts";
 import { ForeignDataError } from "../../cluster/data-ownership.ts";
+import type { BackupRepository } from "../repository/repository.ts";
 import { BackupError } from "../errors.ts";
-import type {
-  BackupListing,
-  BackupRepository,
-  RestorePoint,
-  RestoreRequest,
-  StateEntry,
-  StateOwner,
-} from "../types.ts";
+import type { BackupListing, RestorePoint, RestoreRequest, StateEntry, StateOwner } from "../types.ts";
 import { buildState, type BuiltState, toRestoreError } from "./build.ts";
 import { type DataPaths, getDataPaths, findLeftovers, requireFreeSpace, estimateSpace } from "./data-paths.ts";
 import { addDatasetMoves, discardStaged, planDatasets, stagingDirectory } from "./datasets.ts";
@@ -25,7 +19,7 @@ import {
   requireUnused,
   requireWritable,
 } from "./guard.ts";
-import { discardWork, finishSwitch, planSwitch, switchData, createWorkPaths, type WorkPaths } from "./switch.ts";
+import { discardWork, finishSwitch, planSwitch, switchData, createWorkPaths } from "./switch.ts";
 
 /** More revisions than a cluster creates between a backup and its loss. */
 export const revisionGap = 1_000_000_000;
@@ -83,7 +77,7 @@ export function revisionBeyond({ backups }: Pick<BackupListing, "backups">, poin
   return Math.max(point.revision, ...backups.map(({ toRevision }) => toRevision)) + revisionGap;
 }
 
-interface RestoreDataOptions extends RestoreRequest {
+export interface RestoreDataOptions extends RestoreRequest {
   readonly config: NodeConfig;
   readonly repository: BackupRepository;
   /** The cluster's join token, if any. It is used to check whether other members are running. */
@@ -148,13 +142,17 @@ export async function restoreData(options: RestoreDataOptions): Promise<RestoreR
     await discardStaged(locate, datasets.replaced);
     const work = createWorkPaths(paths, engine);
     await mkdir(work.directory, { mode: 0o700 });
-    const state = await openState(repository, point, work);
+    const state = await repository.open(point, work.directory).catch(async (error: unknown) => {
+      await discardWork(work);
+      throw error;
+    });
     const built = await buildState({
       config,
       now,
       signal,
       ...work,
-      state: { point, entries: () => observePages(state.entries(), options.onPage) },
+      state,
+      onPage: options.onPage,
       revisionBeyond: revisionBeyond(listing, point),
       onVerify: () => {
         onProgress("all keys are written; verifying them");
@@ -192,25 +190,6 @@ export async function restoreData(options: RestoreDataOptions): Promise<RestoreR
     lock.release();
     // The old store's lock moved with it, but SQLite looks for the lock's journal at the old path.
     if (replaced !== null) await rm(join(replaced, "store", "lock.sqlite-journal"), { force: true });
-  }
-}
-
-async function* observePages(
-  pages: AsyncIterable<readonly StateEntry[]>,
-  onPage: RestoreDataOptions["onPage"],
-): AsyncGenerator<readonly StateEntry[], void> {
-  for await (const page of pages) {
-    onPage?.(page);
-    yield page;
-  }
-}
-
-async function openState(repository: BackupRepository, point: RestorePoint, work: WorkPaths) {
-  try {
-    return await repository.open(point, work.directory);
-  } catch (error) {
-    await discardWork(work);
-    throw error;
   }
 }
 

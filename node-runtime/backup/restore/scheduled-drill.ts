@@ -1,5 +1,6 @@
 /** Runs a scheduled drill in a separate process, so that its memory and CPU use are isolated from the node. */
 import { spawn } from "node:child_process";
+import { once } from "node:events";
 import { drillResult } from "@quorumkit/schema/internal/node-api/backups.ts";
 import type { Logger } from "pino";
 import { z } from "zod";
@@ -59,14 +60,10 @@ export async function runScheduledDrill(options: ScheduledDrillOptions): Promise
   };
   limit.addEventListener("abort", terminate, { once: true });
   if (limit.aborted) terminate();
-  const problem = await new Promise<string | undefined>((resolve) => {
-    child.once("error", (error) => {
-      resolve(`the drill could not be started: ${error.message}`);
-    });
-    child.once("close", () => {
-      resolve(undefined);
-    });
-  });
+  const problem = await once(child, "close").then(
+    () => undefined,
+    (error: unknown) => `the drill could not be started: ${error instanceof Error ? error.message : String(error)}`,
+  );
   clearTimeout(timer);
   limit.removeEventListener("abort", terminate);
   for (const kill of kills) clearTimeout(kill);

@@ -1,21 +1,20 @@
 /** Resolves the location that a restore or a drill reads backups from. */
-import { stat } from "node:fs/promises";
 import { join, resolve } from "node:path";
 import type { NodeConfig } from "@quorumkit/schema";
+import { exists } from "../../common/files.ts";
 import { createProgressCounter } from "../../common/progress.ts";
+import type { BackupRepository } from "../repository/repository.ts";
 import { BackupError } from "../errors.ts";
 import { openRepository } from "../repository/open.ts";
 import { readBackupPassword } from "../repository/password.ts";
 import {
   type BackupStorage,
-  type CopyLocation,
   type Identity,
   listCopies,
   type RepositorySettings,
   storageDefaults,
 } from "../repository/location.ts";
 import { surveyLocation } from "../repository/survey.ts";
-import type { BackupRepository } from "../types.ts";
 
 /** Overrides for `backup.storage`. */
 export interface RestoreSource {
@@ -35,7 +34,7 @@ export interface RestoreSource {
  */
 export async function sourceSettings(config: NodeConfig, source: RestoreSource = {}): Promise<RepositorySettings> {
   const { from, region, versionsAt, password, identity } = source;
-  const copy = findCopy(config, from);
+  const copy = listCopies(config.backup).find(({ name }) => name === from);
   const located =
     copy?.storage ?? (from === undefined ? config.backup.storage : await storageAt(config.backup.storage, from));
   const hasSecret = password !== undefined || identity !== undefined;
@@ -45,28 +44,21 @@ export async function sourceSettings(config: NodeConfig, source: RestoreSource =
     ...(hasSecret ? { encryption: true } : {}),
   };
   const common = {
-    ...(copy && { options: copy.options }),
+    options: copy?.options,
     storage,
     defaults: storageDefaults(config),
     create: false,
-    ...(versionsAt && { versionsAt }),
+    versionsAt,
   };
   if (identity !== undefined) return { ...common, password: undefined, identity };
   return { ...common, password: password ?? (await readBackupPassword(storage)) };
-}
-
-function findCopy({ backup }: NodeConfig, from: string | undefined): CopyLocation | undefined {
-  return listCopies(backup).find(({ name }) => name === from);
 }
 
 async function storageAt(storage: BackupStorage, from: string): Promise<BackupStorage> {
   if (!from.startsWith("s3://")) {
     const path = resolve(from);
     // Checkpoints are not encrypted, regardless of the backup config.
-    const encryption = await stat(join(path, "key")).then(
-      () => true,
-      () => false,
-    );
+    const encryption = await exists(join(path, "key"));
     return { ...storage, type: "filesystem", path, prefix: "", encryption };
   }
   const [, bucket = "", prefix = ""] = /^s3:\/\/([^/]+)\/?(.*?)\/*$/.exec(from) ?? [];

@@ -10,6 +10,7 @@ import type { NodeConfig } from "@quorumkit/schema";
 import { z } from "zod";
 import { ForeignDataError } from "../../cluster/data-ownership.ts";
 import { writeJsonDurably } from "../../cluster/durable-file.ts";
+import { ignoreMissing, syncDirectories } from "../../common/files.ts";
 import {
   type DataPaths,
   getDataPaths,
@@ -20,7 +21,6 @@ import {
   walName,
   workPrefix,
 } from "./data-paths.ts";
-import { ignoreMissing, syncDirectories } from "../../common/files.ts";
 
 const journalSchema = z.object({
   at: z.iso.datetime(),
@@ -117,7 +117,7 @@ async function onSameDisk(left: string, right: string): Promise<boolean> {
 /** The directories in which the new data is built. They are on the same disks as its final paths. */
 export interface WorkPaths {
   readonly directory: string;
-  readonly walDirectory: string | undefined;
+  readonly walDirectory?: string | undefined;
 }
 
 /** Returns new, unused paths. */

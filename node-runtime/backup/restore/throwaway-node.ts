@@ -8,8 +8,9 @@ import { fileURLToPath } from "node:url";
 import { engineOfNode, type NodeConfig, readNodeConfig } from "@quorumkit/schema";
 import { workloads } from "@quorumkit/schema/internal/workloads.ts";
 import { parseJson } from "@quorumkit/schema/internal/kit/json.ts";
+import { raceAbort } from "../../common/race-abort.ts";
 import { failureReason } from "../../common/failure-reason.ts";
-import { getLauncherPrefix } from "../../common/programs.ts";
+import { type Environment, getLauncherPrefix } from "../../common/programs.ts";
 import { BackupError } from "../errors.ts";
 import type { StateOwner } from "../types.ts";
 
@@ -33,10 +34,7 @@ interface ThrowawayNode {
 }
 
 /** @param environment used to locate etcd; it must not set any node option */
-export async function startThrowaway(
-  configFile: string,
-  environment: Readonly<Record<string, string | undefined>>,
-): Promise<ThrowawayNode> {
+export async function startThrowaway(configFile: string, environment: Environment): Promise<ThrowawayNode> {
   const prefix = await getLauncherPrefix(process.execPath, process.env);
   const args = [...prefix, process.execPath, nodeCommand, "start", "--config", configFile];
   const [program = process.execPath] = args;
@@ -59,20 +57,10 @@ export async function startThrowaway(
   return {
     ready: async (signal) => {
       signal.throwIfAborted();
-      const waiting = new AbortController();
       const exitedEarly = ended.then(() => {
         throw new BackupError("restore-failed", `the restored node did not start: ${failureReason(errors, child)}`);
       });
-      const aborted = once(signal, "abort", { signal: waiting.signal }).then(() => {
-        signal.throwIfAborted();
-      });
-      // Ignore rejections from the promises that lose the race.
-      for (const promise of [exitedEarly, aborted]) promise.catch(() => undefined);
-      try {
-        await Promise.race([ready, exitedEarly, aborted]);
-      } finally {
-        waiting.abort();
-      }
+      await raceAbort(Promise.race([ready, exitedEarly]), signal);
     },
     stop: () => stop(child, ended),
   };

@@ -1,12 +1,13 @@
 /** Decides whether a cluster may write to a backup location, and which of the backups there are its own. */
 import type { Store } from "../../store/store.ts";
+import type { BackupRepository } from "../repository/repository.ts";
 import { TimelineConflictError } from "../errors.ts";
 import { branchTimeline, type ClusterTimeline, ensureTimeline } from "../identity.ts";
 import { readCurrentStatus, type BackupStatus } from "../status.ts";
 import type { CopyLocation } from "../repository/location.ts";
 import { legacyTimeline, parseRecordId } from "../repository/record.ts";
 import { describeHistory, hasOwner, groupByTimeline, isLegacy, nextGeneration } from "../repository/timelines.ts";
-import type { BackupListing, BackupAuthor, BackupRecord, BackupRepository, BackupWriter } from "../types.ts";
+import type { BackupListing, BackupAuthor, BackupRecord, BackupWriter } from "../types.ts";
 
 interface AdmissionOptions {
   store: Pick<Store, "get" | "range" | "txn">;

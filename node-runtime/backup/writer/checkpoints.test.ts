@@ -25,7 +25,6 @@ test("prunes surplus checkpoints even if there is no space for a new one", async
     config: () => config,
     source: { image: () => Promise.reject(new BackupError("backup-storage-full", "there is no room")) },
     store,
-    open: openRepository,
     maker: testWriter,
     failures: new FailureTracker({
       nodeId: "orders-1",

@@ -1,25 +1,18 @@
 /** Checkpoints: full backups that every node keeps locally. */
-import { parseDuration, type NodeConfig } from "@quorumkit/schema";
+import { parseDuration } from "@quorumkit/schema";
 import { Loop } from "../../common/loop.ts";
-import type { Store } from "../../store/store.ts";
+import type { BackupRepository } from "../repository/repository.ts";
 import { ensureTimeline } from "../identity.ts";
-import type { RepositorySettings } from "../repository/location.ts";
 import { legacyTimeline } from "../repository/record.ts";
 import { groupByTimeline, nextGeneration } from "../repository/timelines.ts";
-import { checkpointSettings } from "../settings.ts";
-import type { BackupAuthor, BackupRecord, BackupRepository, BackupWriter, StateSource } from "../types.ts";
+import { checkpointSettings, loadRepository } from "../settings.ts";
+import type { BackupRecord, BackupWriter, StateSource } from "../types.ts";
+import type { SessionOptions } from "./session.ts";
 import { getLineage } from "./admission.ts";
-import type { FailureTracker } from "./failures.ts";
 import { createFullBackup } from "./full-backup.ts";
 
-interface CheckpointOptions {
-  config: () => NodeConfig;
+interface CheckpointOptions extends Pick<SessionOptions, "config" | "store" | "maker" | "failures"> {
   source: Pick<StateSource, "image">;
-  store: Pick<Store, "get" | "txn">;
-  /** @throws BackupError */
-  open: (settings: RepositorySettings) => Promise<BackupRepository>;
-  maker: BackupAuthor;
-  failures: FailureTracker;
 }
 
 export class Checkpoints {
@@ -63,7 +56,7 @@ export class Checkpoints {
   }
 
   async #round(signal: AbortSignal): Promise<number> {
-    const { config, maker } = this.#options;
+    const { config, source, maker } = this.#options;
     const { recovery } = config();
     if (!recovery.enabled) {
       this.#kept = undefined;
@@ -80,15 +73,7 @@ export class Checkpoints {
     // Not due yet. This happens after a restart or an early reload.
     if (since >= 0 && since < interval) return interval - since;
     const links = { parent: newest?.id ?? null, uncountedMilliseconds: 0 };
-    const { source } = this.#options;
-    const record = await createFullBackup({
-      source,
-      repository,
-      maker: writer,
-      links,
-      signal,
-      onProgress: () => undefined,
-    });
+    const record = await createFullBackup({ source, repository, maker: writer, links, signal });
     await this.#keepNewest(repository, [...backups, record]);
     return interval;
   }
@@ -121,13 +106,12 @@ export class Checkpoints {
   }
 
   async #getRepository(): Promise<BackupRepository> {
-    const { config, open } = this.#options;
-    const settings = checkpointSettings(config());
+    const settings = checkpointSettings(this.#options.config());
     const at = settings.defaults.path;
     if (this.#repository?.at !== at) {
       await this.#repository?.repository.close();
       this.#repository = undefined;
-      this.#repository = { at, repository: await open(settings) };
+      this.#repository = { at, repository: await loadRepository(settings) };
     }
     return this.#repository.repository;
   }

@@ -6,13 +6,14 @@ import { test, type TestContext } from "node:test";
 import { generateX25519Identity, identityToRecipient } from "age-encryption";
 import { recordingLog, temporaryDirectory, testConfig } from "../../node/testing/in-process-node.ts";
 import { openEmbeddedStore } from "../../store/embedded/embedded-store.ts";
+import type { BackupRepository } from "../repository/repository.ts";
 import { branchTimeline } from "../identity.ts";
 import { listCopies, type RepositorySettings } from "../repository/location.ts";
 import { openRepository } from "../repository/open.ts";
 import { objectNames } from "../repository/record.ts";
 import { createDelta, createImage, folderSettings, testWriter } from "../repository/testing/fixtures.ts";
 import { readBackupStatus } from "../status.ts";
-import type { BackupRecord, BackupRepository } from "../types.ts";
+import type { BackupRecord } from "../types.ts";
 import { admit } from "./admission.ts";
 import { BackupCopy } from "./copier.ts";
 

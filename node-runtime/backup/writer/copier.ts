@@ -17,11 +17,11 @@ import { readCoverage } from "../repository/markers.ts";
 import { openBackupStore } from "../repository/open.ts";
 import { identifyPassword } from "../repository/password.ts";
 import { parseRecordId } from "../repository/record.ts";
-import { ObjectStoreRepository } from "../repository/repository.ts";
+import { BackupRepository } from "../repository/repository.ts";
 import { expiredBackups, retentionPolicy } from "../repository/retention.ts";
 import { inTimelineOrder, isFull, isLegacy } from "../repository/timelines.ts";
 import { type CopyStatus, recordCopyStatus, recordPasswordId } from "../status.ts";
-import type { BackupListing, BackupRecord, BackupRepository, BackupWriter } from "../types.ts";
+import type { BackupListing, BackupRecord, BackupWriter } from "../types.ts";
 import { type Admission, admit, getLineage, timelineConflict } from "./admission.ts";
 import { Ownership } from "./ownership.ts";
 
@@ -158,7 +158,7 @@ export class BackupCopy {
   async #open(): Promise<BackupRepository> {
     const { settings, primary, writer } = this.#options;
     const place = await openBackupStore({ ...settings, ...this.#location });
-    return new ObjectStoreRepository({ place, cipher: primary.context.cipher }, writer.now);
+    return new BackupRepository({ place, cipher: primary.context.cipher }, writer.now);
   }
 
   /** Stores the key and claims the location. It runs in every round, because the location may have been emptied. */

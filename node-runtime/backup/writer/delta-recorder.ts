@@ -1,9 +1,11 @@
 /** Writes incremental backups: watches the store and flushes the buffered changes at every interval. */
 import { aborted } from "node:util";
+import { Mutex } from "../../common/mutex.ts";
 import { Loop } from "../../common/loop.ts";
 import { RevisionCompactedError } from "../../store/errors.ts";
+import type { BackupRepository } from "../repository/repository.ts";
 import { EncodedChanges } from "../repository/lines.ts";
-import type { BackupRecord, BackupRepository, BackupWriter, DeltaContent, ChangeBatch, StateSource } from "../types.ts";
+import type { BackupRecord, BackupWriter, DeltaContent, ChangeBatch, StateSource } from "../types.ts";
 import { withRetries, type RetryPolicy } from "./failures.ts";
 
 export interface ChainEnd extends Coverage {
@@ -136,9 +138,9 @@ export class DeltaRecorder {
   readonly #watchLoop: Loop;
   readonly #writeLoop: Loop;
   readonly #flushBytes: number;
-  /** Called when changes are received or written, or the recorder stops. */
-  #waiters: (() => void)[] = [];
-  #currentWrite: Promise<void> = Promise.resolve();
+  /** Resolved when changes are received or written, or the recorder stops. */
+  #progress: PromiseWithResolvers<void> | undefined;
+  readonly #writeMutex = new Mutex();
   /** Whether an early flush was requested since the last successful one. None is requested while flushes fail. */
   #flushRequested = false;
 
@@ -147,20 +149,13 @@ export class DeltaRecorder {
     this.#options = options;
     this.#flushBytes = options.flushBytes ?? defaultFlushBytes;
     this.#buffer = new ChangeBuffer(options.stored, options.seenRevision);
-    this.#watchLoop = new Loop({
-      round: () => this.#watch(),
-      onError: (error, consecutiveFailures) => {
-        options.onWatchError(error, consecutiveFailures);
-      },
-    });
+    this.#watchLoop = new Loop({ round: () => this.#watch(), onError: options.onWatchError });
     this.#writeLoop = new Loop({
       round: async () => {
         await this.flush();
         return options.intervalMilliseconds();
       },
-      onError: (error) => {
-        options.onFailure(error);
-      },
+      onError: options.onFailure,
       backoffMilliseconds: { first: 1_000, most: 30_000 },
     });
   }
@@ -174,11 +169,8 @@ export class DeltaRecorder {
    * Writes the changes received so far. They stay buffered on failure.
    * @throws BackupError
    */
-  async flush(): Promise<void> {
-    const before = this.#currentWrite;
-    const write = before.catch(() => undefined).then(() => this.#write());
-    this.#currentWrite = write;
-    await write;
+  flush(): Promise<void> {
+    return this.#writeMutex.runExclusive(() => this.#write());
   }
 
   /** Stops after a final flush that is limited to a few seconds. */
@@ -265,15 +257,11 @@ export class DeltaRecorder {
   }
 
   #waitForProgress(): Promise<void> {
-    return new Promise((resolve) => {
-      this.#waiters.push(resolve);
-    });
+    return (this.#progress ??= Promise.withResolvers()).promise;
   }
 
   #notifyProgress(): void {
-    if (this.#waiters.length === 0) return;
-    const waiting = this.#waiters;
-    this.#waiters = [];
-    for (const resolve of waiting) resolve();
+    this.#progress?.resolve();
+    this.#progress = undefined;
   }
 }

@@ -59,7 +59,7 @@ function openImage(file: string, now: () => number): StateImage {
       database.exec("BEGIN");
       // The first read pins the revision; BEGIN does not.
       const { revision } = new Queries(database).state();
-      return new EmbeddedImage(database, revision, new Date(now()));
+      return createImage(database, revision, new Date(now()));
     } catch (error) {
       database.close();
       throw error;
@@ -67,26 +67,24 @@ function openImage(file: string, now: () => number): StateImage {
   });
 }
 
-class EmbeddedImage implements StateImage {
-  readonly revision: number;
-  readonly at: Date;
-  #database: DatabaseSync | null;
-
-  constructor(database: DatabaseSync, revision: number, at: Date) {
-    this.#database = database;
-    this.revision = revision;
-    this.at = at;
-  }
-
-  async *entries(): AsyncGenerator<readonly StateEntry[], void> {
-    const select = this.#requireOpen().prepare("SELECT key, value FROM live WHERE lease IS NULL ORDER BY key");
+function createImage(database: DatabaseSync, revision: number, at: Date): StateImage {
+  const requireOpen = (): void => {
+    if (!database.isOpen) throw new StoreClosedError();
+  };
+  const close = (): Promise<void> => {
+    if (database.isOpen) database.close();
+    return Promise.resolve();
+  };
+  async function* entries(): AsyncGenerator<readonly StateEntry[], void> {
+    requireOpen();
+    const select = database.prepare("SELECT key, value FROM live WHERE lease IS NULL ORDER BY key");
     select.setReturnArrays(true);
     const rows = select.iterate() as Iterator<unknown> as Iterator<[key: string, value: string], undefined>;
     for (let more = true; more;) {
       const page: StateEntry[] = [];
       let characters = 0;
       while (page.length < pageKeys && characters < pageCharacters) {
-        this.#requireOpen();
+        requireOpen();
         const row = translateReadErrors(() => rows.next());
         if (row.done === true) {
           more = false;
@@ -101,17 +99,7 @@ class EmbeddedImage implements StateImage {
       await nextTurn();
     }
     // Close early, because the WAL grows as long as a read transaction is open.
-    await this.close();
+    await close();
   }
-
-  close(): Promise<void> {
-    this.#database?.close();
-    this.#database = null;
-    return Promise.resolve();
-  }
-
-  #requireOpen(): DatabaseSync {
-    if (this.#database === null) throw new StoreClosedError();
-    return this.#database;
-  }
+  return { revision, at, entries, close };
 }

@@ -29,7 +29,7 @@ interface EtcdSourceOptions {
  */
 export function etcdSource(options: EtcdSourceOptions): StateSource {
   return {
-    image: () => EtcdImage.open(options.client, options.now),
+    image: () => openImage(options),
     changes: (fromRevision, signal) => timedChanges(options, fromRevision, signal),
   };
 }
@@ -52,34 +52,31 @@ async function* timedChanges(
   }
 }
 
-class EtcdImage implements StateImage {
-  readonly revision: number;
-  readonly at: Date;
-  readonly #client: Pick<EtcdClient, "range">;
-  readonly #first: RangeResponse;
-  readonly #stop = new AbortController();
+/** The first page is a linearizable read that fixes the revision, so the image has all earlier acknowledged writes. */
+async function openImage({ client, now }: EtcdSourceOptions): Promise<StateImage> {
+  const first = await client.range({ ...allKeys, limit: firstPageKeys }).catch((error: unknown) => {
+    throw toReadError(error);
+  });
+  const revision = Number(first.header.revision);
+  const closed = new AbortController();
+  const { signal } = closed;
 
-  private constructor(client: Pick<EtcdClient, "range">, first: RangeResponse, at: Date) {
-    this.#client = client;
-    this.#first = first;
-    this.revision = Number(first.header.revision);
-    this.at = at;
-  }
-
-  /** The first page is a linearizable read that fixes the revision, so the image has all earlier acknowledged writes. */
-  static async open(client: Pick<EtcdClient, "range">, now: () => number): Promise<EtcdImage> {
+  // Also linearizable, because the client may have switched to an endpoint that is lagging.
+  async function read(request: RangeRequest): Promise<RangeResponse> {
+    signal.throwIfAborted();
     try {
-      const first = await client.range({ ...allKeys, limit: firstPageKeys });
-      return new EtcdImage(client, first, new Date(now()));
+      return await client.range(request, { signal });
     } catch (error) {
+      signal.throwIfAborted();
+      if (isCompacted(error)) throw new RevisionCompactedError(revision, null);
       throw toReadError(error);
     }
   }
 
-  async *entries(): AsyncGenerator<readonly StateEntry[], void> {
-    let page = this.#first;
+  async function* readPages(): AsyncGenerator<readonly StateEntry[], void> {
+    let page = first;
     for (;;) {
-      this.#checkOpen();
+      signal.throwIfAborted();
       const entries = page.kvs.flatMap(({ key: bytes, value, lease }): StateEntry[] => {
         const key = bytes.toString();
         return lease !== "0" || isExcluded(key) ? [] : [{ key, value: value.toString() }];
@@ -87,35 +84,20 @@ class EtcdImage implements StateImage {
       if (entries.length > 0) yield entries;
       const last = page.kvs.at(-1);
       if (!page.more || last === undefined) return;
-      page = await this.#read({
+      page = await read({
         key: Buffer.concat([last.key, Buffer.from([0])]),
         range_end: allKeys.range_end,
         limit: nextLimit(page),
-        revision: this.revision,
+        revision,
       });
     }
   }
 
-  close(): Promise<void> {
-    this.#stop.abort();
+  const close = (): Promise<void> => {
+    closed.abort(new StoreClosedError());
     return Promise.resolve();
-  }
-
-  // Also linearizable, because the client may have switched to an endpoint that is lagging.
-  async #read(request: RangeRequest): Promise<RangeResponse> {
-    this.#checkOpen();
-    try {
-      return await this.#client.range(request, { signal: this.#stop.signal });
-    } catch (error) {
-      this.#checkOpen();
-      if (isCompacted(error)) throw new RevisionCompactedError(this.revision, null);
-      throw toReadError(error);
-    }
-  }
-
-  #checkOpen(): void {
-    if (this.#stop.signal.aborted) throw new StoreClosedError();
-  }
+  };
+  return { revision, at: new Date(now()), entries: readPages, close };
 }
 
 function nextLimit({ kvs }: RangeResponse): number {

@@ -1,16 +1,9 @@
 /** Creates a full backup, and summarizes stored backups. */
 import type { ClusterEvent } from "../../cluster/events/event.ts";
 import { RevisionCompactedError } from "../../store/errors.ts";
+import type { BackupRepository } from "../repository/repository.ts";
 import { isFull } from "../repository/timelines.ts";
-import type {
-  BackupKind,
-  BackupRecord,
-  BackupRepository,
-  BackupWriter,
-  FullBackupLinks,
-  StateImage,
-  StateSource,
-} from "../types.ts";
+import type { BackupKind, BackupRecord, BackupWriter, FullBackupLinks, StateEntry, StateSource } from "../types.ts";
 
 /** Limits the attempts if the revision keeps being compacted before the backup completes. */
 const maxAttempts = 5;
@@ -23,7 +16,7 @@ interface FullBackupOptions {
   /** Aborting closes the image, so that its reader fails. */
   signal: AbortSignal;
   /** Called with the number of entries read so far. */
-  onProgress: (entries: number) => void;
+  onProgress?: (entries: number) => void;
 }
 
 /** @throws BackupError, StoreError */
@@ -42,32 +35,24 @@ async function writeImage(options: FullBackupOptions): Promise<BackupRecord> {
   signal.throwIfAborted();
   const began = new Date(maker.now());
   const image = await source.image();
+  async function* entries(): AsyncGenerator<readonly StateEntry[], void> {
+    let count = 0;
+    for await (const page of image.entries()) {
+      yield page;
+      count += page.length;
+      onProgress?.(count);
+    }
+  }
   const close = (): void => {
     image.close().catch(() => undefined);
   };
   signal.addEventListener("abort", close);
   try {
-    return await repository.writeFull({ ...withProgress(image, onProgress), began }, maker, links);
+    return await repository.writeFull({ revision: image.revision, at: image.at, began, entries }, maker, links);
   } finally {
     signal.removeEventListener("abort", close);
     await image.close();
   }
-}
-
-function withProgress(image: StateImage, onProgress: (entries: number) => void): StateImage {
-  let entries = 0;
-  return {
-    revision: image.revision,
-    at: image.at,
-    async *entries() {
-      for await (const page of image.entries()) {
-        yield page;
-        entries += page.length;
-        onProgress(entries);
-      }
-    },
-    close: () => image.close(),
-  };
 }
 
 function isCompacted(error: unknown): boolean {

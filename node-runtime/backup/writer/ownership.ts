@@ -3,9 +3,10 @@
  * original is still running, both would write to one location and delete each other's backups.
  */
 import type { Store } from "../../store/store.ts";
+import type { BackupRepository } from "../repository/repository.ts";
 import { BackupError, TimelineConflictError } from "../errors.ts";
 import { ensureTimeline } from "../identity.ts";
-import type { BackupAuthor, BackupRepository } from "../types.ts";
+import type { BackupAuthor } from "../types.ts";
 
 const renewMilliseconds = 30_000;
 /** A claim expires if it is not renewed for this long. */

@@ -1,29 +1,20 @@
 /** Runs backups to the configured storage while this node is the backup node and backups are enabled. */
 import type { NodeConfig } from "@quorumkit/schema";
-import type { Logger } from "pino";
+import type { ManagedFiles } from "../../workloads/workload.ts";
+import { Mutex } from "../../common/mutex.ts";
 import { Loop } from "../../common/loop.ts";
+import { backupSettings, loadRepository } from "../settings.ts";
 import { BackupError, type BackupErrorCode, TimelineConflictError } from "../errors.ts";
 import { readCurrentStatus, recordConflict } from "../status.ts";
 import type { RepositorySettings } from "../repository/location.ts";
 import { identifyPassword } from "../repository/password.ts";
-import type { LocationSurvey } from "../repository/survey.ts";
-import type { BackupRepository } from "../types.ts";
 import { admit, timelineConflict } from "./admission.ts";
-import type { FailureTracker } from "./failures.ts";
 import { requireClaimable } from "./ownership.ts";
 import { BackupSession, type SessionOptions } from "./session.ts";
 
-interface SchedulerOptions extends Omit<SessionOptions, "repository" | "config" | "failures" | "log"> {
-  config: () => NodeConfig;
+interface SchedulerOptions extends Omit<SessionOptions, "repository"> {
   isBackupNode: () => boolean;
-  /** @throws BackupError */
-  settings: (config: NodeConfig) => Promise<RepositorySettings>;
-  /** @throws BackupError */
-  open: (settings: RepositorySettings) => Promise<BackupRepository>;
-  /** @throws BackupError */
-  survey: (settings: RepositorySettings) => Promise<LocationSurvey>;
-  failures: FailureTracker;
-  log: Logger;
+  managedFiles?: ManagedFiles | undefined;
 }
 
 /** How often the scheduler checks whether this is the backup node and whether work is due. */
@@ -39,7 +30,8 @@ export class BackupScheduler {
   #session: { of: string; config: NodeConfig; session: BackupSession } | undefined;
   /** The last conflict, with the settings and backups that caused it. Detecting it again would read every record. */
   #conflict: { cause: string; error: TimelineConflictError } | undefined;
-  #queue: Promise<unknown> = Promise.resolve();
+  /** Both the loop and API requests open sessions. */
+  readonly #mutex = new Mutex();
   #closed = false;
 
   /** Starts immediately. No timer runs while backups are disabled. */
@@ -48,7 +40,7 @@ export class BackupScheduler {
     const { failures, config } = options;
     this.#loop = new Loop({
       round: async () => {
-        const session = await this.#reconcile();
+        const session = await this.session();
         session?.tick();
         return config().backup.enabled ? pollMilliseconds : Infinity;
       },
@@ -58,10 +50,6 @@ export class BackupScheduler {
       },
       backoffMilliseconds: { first: 1_000, most: 60_000 },
     });
-  }
-
-  get current(): BackupSession | undefined {
-    return this.#session?.session;
   }
 
   configChanged(): void {
@@ -74,24 +62,17 @@ export class BackupScheduler {
    * @throws BackupError, StoreError
    */
   session(): Promise<BackupSession | undefined> {
-    return this.#reconcile();
+    return this.#mutex.runExclusive(() => this.#reconcile());
   }
 
   async close(): Promise<void> {
     this.#closed = true;
     await this.#loop.close();
-    await this.#reconcile();
+    await this.session();
   }
 
-  /** Serialized, because both the loop and API requests call it. */
-  #reconcile(): Promise<BackupSession | undefined> {
-    const result = this.#queue.then(() => this.#reconcileNow());
-    this.#queue = result.catch(() => undefined);
-    return result;
-  }
-
-  async #reconcileNow(): Promise<BackupSession | undefined> {
-    const { config, isBackupNode, settings: loadSettings, log } = this.#options;
+  async #reconcile(): Promise<BackupSession | undefined> {
+    const { config, isBackupNode, managedFiles, log } = this.#options;
     const currentConfig = config();
     if (this.#session?.session.lost === true) await this.#closeSession();
     if (this.#closed || !currentConfig.backup.enabled || !isBackupNode()) {
@@ -99,7 +80,7 @@ export class BackupScheduler {
       return undefined;
     }
     if (this.#session?.config === currentConfig) return this.#session.session;
-    const settings = await loadSettings(currentConfig);
+    const settings = await backupSettings(currentConfig, managedFiles);
     const of = JSON.stringify(settings);
     if (this.#session?.of === of) {
       this.#session.config = currentConfig;
@@ -108,12 +89,15 @@ export class BackupScheduler {
     await this.#closeSession();
     const session = await this.#open(settings);
     this.#session = { of, config: currentConfig, session };
-    log.info({ place: session.place, encrypted: settings.storage.encryption }, "this node now writes the backups");
+    log.info(
+      { place: session.repository.place, encrypted: settings.storage.encryption },
+      "this node now writes the backups",
+    );
     return session;
   }
 
   async #open(settings: RepositorySettings): Promise<BackupSession> {
-    const { store, maker, open, log } = this.#options;
+    const { store, maker, log } = this.#options;
     const report = (conflict: string | null): Promise<void> =>
       recordConflict(store, conflict).catch((error: unknown) => {
         log.warn({ err: error }, "the state of the backup location could not be recorded");
@@ -122,7 +106,7 @@ export class BackupScheduler {
       await this.#checkNewLocation(settings);
       const copying = (settings.copies ?? []).length === 0 ? undefined : await import("./copier.ts");
       const passwordId = settings.password && (await identifyPassword(settings.password, maker.cluster));
-      const repository = await open(settings);
+      const repository = await loadRepository(settings);
       const session = await BackupSession.open({
         ...this.#options,
         repository,
@@ -140,8 +124,12 @@ export class BackupScheduler {
 
   /** Opening a location for writing changes its keys, so one that is new to the cluster is first opened read-only. */
   async #checkNewLocation(settings: RepositorySettings): Promise<void> {
-    const { store, maker, open, survey } = this.#options;
-    const [{ location, fullBackups }, { record }] = await Promise.all([survey(settings), readCurrentStatus(store)]);
+    const { store, maker } = this.#options;
+    const { surveyLocation } = await import("../repository/survey.ts");
+    const [{ location, fullBackups }, { record }] = await Promise.all([
+      surveyLocation(settings),
+      readCurrentStatus(store),
+    ]);
     const newest = fullBackups.at(-1);
     if (newest === undefined || record?.place === location) return;
     const cause = JSON.stringify([settings, fullBackups]);
@@ -150,18 +138,14 @@ export class BackupScheduler {
       if (error instanceof TimelineConflictError) this.#conflict = { cause, error };
       throw error;
     };
-    const repository = await open({ ...settings, create: false }).catch((error: unknown) => {
+    await using repository = await loadRepository({ ...settings, create: false }).catch((error: unknown) => {
       if (!(error instanceof BackupError && foreignKeyCodes.includes(error.code))) throw error;
       const finding = `holds backups that this cluster's password does not decrypt (newest: ${newest})`;
       return remember(timelineConflict(location, finding));
     });
-    try {
-      await admit({ store, repository, maker }).catch(remember);
-      // A clone that rotates its password must not lock the original out of its backups.
-      await requireClaimable({ store, repository, maker });
-    } finally {
-      await repository.close();
-    }
+    await admit({ store, repository, maker }).catch(remember);
+    // A clone that rotates its password must not lock the original out of its backups.
+    await requireClaimable({ store, repository, maker });
   }
 
   async #closeSession(): Promise<void> {

@@ -2,16 +2,16 @@ import assert from "node:assert/strict";
 import { rm } from "node:fs/promises";
 import { join, relative } from "node:path";
 import { test, type TestContext } from "node:test";
+import { until } from "../../../test/support/until.ts";
 import type { ClusterEvent } from "../../cluster/events/event.ts";
 import { recordingLog, temporaryDirectory, testConfig } from "../../node/testing/in-process-node.ts";
 import { openEmbeddedStore } from "../../store/embedded/embedded-store.ts";
-import { until } from "../../../test/support/until.ts";
+import type { BackupRepository } from "../repository/repository.ts";
 import { BackupError } from "../errors.ts";
 import { branchTimeline } from "../identity.ts";
 import { type DrillResult, readBackupStatus, recordDrill, updateBackupStatus } from "../status.ts";
 import { openRepository } from "../repository/open.ts";
 import { folderSettings, createImage, testWriter } from "../repository/testing/fixtures.ts";
-import type { BackupRepository } from "../types.ts";
 import { embeddedSource } from "./embedded-source.ts";
 import { FailureTracker } from "./failures.ts";
 import { BackupSession } from "./session.ts";
@@ -81,7 +81,7 @@ async function setUp(t: TestContext, backup: Record<string, unknown> = {}) {
     await session.settled();
   };
   const fulls = async (session: BackupSession) =>
-    (await session.list()).backups.map(({ toTime }) => toTime.toISOString().slice(5, 16));
+    (await session.repository.list()).backups.map(({ toTime }) => toTime.toISOString().slice(5, 16));
   return { directory, store, clock, open, tick, fulls, events, counted, records, storage, drills };
 }
 
@@ -123,13 +123,13 @@ test("creates a new full backup if the base of the deltas is missing", async (t)
   const { directory, open, tick, store, events } = await setUp(t, { delta: { enabled: true } });
   const session = await open();
   await tick(session);
-  const [gone] = (await session.list()).backups;
+  const [gone] = (await session.repository.list()).backups;
   assert.ok(gone !== undefined);
   await store.txn({ then: [{ operation: "put", key: "kv/a", value: "1" }] });
   await rm(join(directory, "backups", "orders", "full"), { recursive: true });
   session.configChanged();
   const full = await until("another one", 10_000, async () =>
-    (await session.list()).backups.find(({ kind }) => kind === "full"),
+    (await session.repository.list()).backups.find(({ kind }) => kind === "full"),
   );
   assert.notEqual(full.id, gone.id);
   const [failed] = events.filter(({ type }) => type === "backup-failed");
@@ -178,7 +178,7 @@ test("removes old backups after each full backup but keeps the verified one", as
   });
   const session = await open();
   await tick(session);
-  const [oldest] = (await session.list()).backups;
+  const [oldest] = (await session.repository.list()).backups;
   await updateBackupStatus(store, (before) => ({ ...before, verified: oldest?.id ?? null }));
   for (let passed = 0; passed < 6; passed += 1) {
     clock.now += day;

@@ -5,20 +5,13 @@ import type { Logger } from "pino";
 import type { ClusterEvent } from "../../cluster/events/event.ts";
 import { isDue } from "../../common/schedule.ts";
 import type { Store } from "../../store/store.ts";
+import type { BackupRepository } from "../repository/repository.ts";
 import { readCurrentStatus, recordPasswordId, StatusWriter } from "../status.ts";
 import { chainEnd } from "../repository/chain.ts";
 import { expiredBackups, retentionPolicy, uncountedUntil, unreadableFullBackups } from "../repository/retention.ts";
 import { isFull } from "../repository/timelines.ts";
 import { BackupError } from "../errors.ts";
-import type {
-  BackupInProgress,
-  BackupKind,
-  BackupListing,
-  BackupRecord,
-  BackupRepository,
-  BackupWriter,
-  StateSource,
-} from "../types.ts";
+import type { BackupKind, BackupRecord, BackupWriter, StateSource } from "../types.ts";
 import { type Admission, admit, getLineage } from "./admission.ts";
 import type { Copier } from "./copier.ts";
 import { DrillScheduler, type DrillSchedulerOptions } from "./drill-scheduler.ts";
@@ -50,6 +43,7 @@ export interface RunningBackup {
 }
 
 export class BackupSession {
+  readonly repository: BackupRepository;
   readonly #options: SessionOptions;
   readonly #status: StatusWriter;
   readonly #ownership: Ownership;
@@ -77,6 +71,7 @@ export class BackupSession {
     const { repository, store, log } = options;
     const { writer, listing, latest, restoredFrom } = admission;
     const backups = getLineage(listing.backups, writer);
+    this.repository = repository;
     this.#options = options;
     this.#ownership = ownership;
     this.#writer = writer;
@@ -123,21 +118,8 @@ export class BackupSession {
     return this.#ownership.lost;
   }
 
-  get place(): string {
-    return this.#options.repository.place;
-  }
-
   get timeline(): string {
     return this.#writer.timeline;
-  }
-
-  /** @throws BackupError */
-  list(): Promise<BackupListing> {
-    return this.#options.repository.list();
-  }
-
-  get inProgress(): readonly BackupInProgress[] {
-    return this.#options.repository.inProgress;
   }
 
   get running(): RunningBackup | null {
@@ -199,8 +181,7 @@ export class BackupSession {
     this.#stop.abort();
     const stopped = Promise.all([this.settled(), ...this.#copiers.map((copier) => copier.close())]);
     await Promise.race([stopped, delay(closeTimeoutMilliseconds, undefined, { ref: false })]);
-    await this.#recorder?.close();
-    this.#recorder = undefined;
+    await this.#stopRecorder();
     await this.#options.repository.close();
   }
 
@@ -230,10 +211,7 @@ export class BackupSession {
     if (this.#needsFull || this.#recorder === undefined) {
       this.#needsFull = false;
       this.#chainEnd = { ...coverage, backup: record.id, seenRevision: record.toRevision };
-      this.#enqueue(async () => {
-        await this.#recorder?.close();
-        this.#recorder = undefined;
-      });
+      this.#enqueue(() => this.#stopRecorder());
     }
     await this.#updateStatus({ latest: { full: record }, coverage });
     enqueueEvent(backupCreatedEvent(record));
@@ -247,8 +225,7 @@ export class BackupSession {
     if (wanted === (this.#recorder !== undefined) || (this.#needsFull && this.#recorder !== undefined)) return;
     this.#enqueue(async () => {
       if (!wanted) {
-        await this.#recorder?.close();
-        this.#recorder = undefined;
+        await this.#stopRecorder();
       } else if (this.#chainEnd !== undefined && !this.#stopped()) {
         this.#recorder ??= this.#startRecorder(this.#chainEnd);
       }
@@ -257,6 +234,11 @@ export class BackupSession {
 
   #stopped(): boolean {
     return this.#stop.signal.aborted;
+  }
+
+  async #stopRecorder(): Promise<void> {
+    await this.#recorder?.close();
+    this.#recorder = undefined;
   }
 
   #startRecorder({ seenRevision, ...stored }: ChainEnd & { seenRevision: number }): DeltaRecorder {

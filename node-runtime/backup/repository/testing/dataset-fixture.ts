@@ -4,10 +4,10 @@ import { dirname, join, relative } from "node:path";
 import type { TestContext } from "node:test";
 import { folderFor } from "../../../../test/support/temporary.ts";
 import { FilesystemObjectStore } from "../../../object-store/filesystem-store.ts";
-import type { BackupRecord, BackupRepository, BackupWriter } from "../../types.ts";
+import type { BackupRecord, BackupWriter } from "../../types.ts";
 import { createCipher, generateKey } from "../cipher.ts";
 import { backupStoreOwner } from "../location.ts";
-import { ObjectStoreRepository } from "../repository.ts";
+import { BackupRepository } from "../repository.ts";
 import { createDelta, createImage, testWriter } from "./fixtures.ts";
 
 export async function writeFiles(directory: string, files: Record<string, string>): Promise<void> {
@@ -46,7 +46,7 @@ export class DatasetFixture {
   /** Opens the same location, as a restarted node does. */
   open(names: readonly string[] = ["blobs"]): BackupRepository {
     const place = new FilesystemObjectStore(backupStoreOwner, this.location);
-    return new ObjectStoreRepository({ place, cipher: this.#cipher }, Date.now, { directory: this.data, names });
+    return new BackupRepository({ place, cipher: this.#cipher }, Date.now, { directory: this.data, names });
   }
 
   backUpFully(): Promise<BackupRecord> {

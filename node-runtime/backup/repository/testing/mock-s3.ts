@@ -5,9 +5,9 @@ import { createServer, type IncomingHttpHeaders, type ServerResponse } from "nod
 import type { AddressInfo } from "node:net";
 import { buffer } from "node:stream/consumers";
 import type { TestContext } from "node:test";
-import { openObjectStore, openRepository } from "../open.ts";
-import type { BackupRepository } from "../../types.ts";
 import type { ObjectStore } from "../../../object-store/object-store.ts";
+import type { BackupRepository } from "../repository.ts";
+import { openObjectStore, openRepository } from "../open.ts";
 import type { BackupStorage, RepositorySettings } from "../location.ts";
 
 export interface S3Request {
