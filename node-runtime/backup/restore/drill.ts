@@ -163,13 +163,10 @@ async function restoreAndVerify(
   } finally {
     await node.stop();
   }
-  const summary = await options.verifyRestore?.({
-    config,
-    dataDirectory: dataDir,
-    entries: state.entries(),
-    signal,
-  });
-  if (summary !== undefined) onProgress(summary);
+  if (options.verifyRestore === undefined) return;
+  // An opened restore point can be read only once.
+  const entries = (await repository.open(point, dataDir)).entries();
+  onProgress(await options.verifyRestore({ config, dataDirectory: dataDir, entries, signal }));
 }
 
 /** The throwaway node may have to rebuild an index before it is ready. */
