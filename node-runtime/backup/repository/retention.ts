@@ -9,19 +9,8 @@ import type { BackupListing, BackupRecord } from "../types.ts";
 import { parseRecordId, type RecordId } from "./record.ts";
 import { isFull, isInFuture } from "./timelines.ts";
 
-export interface RetentionPolicy {
-  readonly schedule: string;
-  /** Age in milliseconds at which a full backup expires, unless it is protected. */
-  readonly retention: number;
-  /** The number of newest full backups that never expire. */
-  readonly minimum: number;
-  /** Number of daily, weekly and monthly backups to keep: the newest of each period (UTC; weeks start on Monday). */
-  readonly daily: number;
-  readonly weekly: number;
-  readonly monthly: number;
-  /** The window of point-in-time recovery, in milliseconds. */
-  readonly deltaRetention: number;
-}
+/** The retention options of `backup`, with durations in milliseconds. */
+export type RetentionPolicy = ReturnType<typeof retentionPolicy>;
 
 interface RetentionOptions {
   readonly policy: RetentionPolicy;
@@ -34,12 +23,13 @@ const dayMilliseconds = 86_400_000;
 /** With a schedule of every few minutes, even a restart can skip a run. */
 const graceMilliseconds = 3_600_000;
 
-export function retentionPolicy({ schedule, retention, keep, delta }: NodeConfig["backup"]): RetentionPolicy {
+export function retentionPolicy({ schedule, retention, keep, delta }: NodeConfig["backup"]) {
   return {
     ...keep,
     schedule,
     minimum: keep.minimum ?? defaultMinimumBackups,
     retention: parseDuration(retention),
+    /** The window of point-in-time recovery. */
     deltaRetention: parseDuration(delta.retention),
   };
 }

@@ -40,12 +40,9 @@ const idleMilliseconds = 600_000;
 /** How often backups that were found corrupted are tried again. */
 const recheckMilliseconds = 3_600_000;
 
-export interface Copier {
+export interface Copier extends Pick<Loop, "wake" | "close"> {
   /** Renews the claim on the location. */
   tick(): void;
-  /** Starts a round. */
-  wake(): void;
-  close(): Promise<void>;
 }
 
 export function startCopiers(options: CopierOptions): Copier[] {

@@ -100,15 +100,11 @@ export class ScheduleBackoff {
 }
 
 /** fault_tolerance.max_retries and retry_backoff, for background work. */
-export interface RetryPolicy {
-  /** Retries after the first attempt. */
-  readonly maxRetries: number;
-  readonly backoffMilliseconds: number;
-}
+export type RetryPolicy = ReturnType<typeof getRetryPolicy>;
 
 const maxDelayMilliseconds = 60_000;
 
-export function getRetryPolicy({ faultTolerance }: Pick<NodeConfig, "faultTolerance">): RetryPolicy {
+export function getRetryPolicy({ faultTolerance }: Pick<NodeConfig, "faultTolerance">) {
   return { maxRetries: faultTolerance.maxRetries, backoffMilliseconds: parseDuration(faultTolerance.retryBackoff) };
 }
 

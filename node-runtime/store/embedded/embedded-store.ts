@@ -261,7 +261,7 @@ class EmbeddedStore implements Store {
   }
 }
 
-interface EmbeddedStoreOptions {
+export interface EmbeddedStoreOptions {
   /** The store's dedicated data directory. Created with owner-only access if missing. */
   readonly directory: string;
   /** Where to create the database if the directory has none yet. See location.ts. */
@@ -275,7 +275,7 @@ interface EmbeddedStoreOptions {
   readonly additions?: GrowthRestrictions;
   /** Interval of progress notifications for idle watches. Default 5000. */
   readonly progressIntervalMilliseconds?: number;
-  /** Files up to this size get a full integrity check on open, larger files a partial one. Default 256 MiB. */
+  /** Files up to this size get a full integrity check on open, larger files only of the small tables. Default 256 MiB. */
   readonly quickCheckLimitBytes?: number;
   /** Called when writes fail or the store is full, and again on recovery. */
   readonly onHealthChange?: (healthy: boolean, error: StoreFailure | null) => void;

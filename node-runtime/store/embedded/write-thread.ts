@@ -2,8 +2,8 @@
 import { Worker } from "node:worker_threads";
 import { workerUrl } from "../../common/worker-url.ts";
 import { StoreCorruptError, StoreFormatError, StoreUnavailableError, type WriteOutcome } from "../errors.ts";
-import type { GrowthRestrictions } from "../growth.ts";
 import type { LeaseId, TxnRequest, TxnResult } from "../store.ts";
+import type { EmbeddedStoreOptions } from "./embedded-store.ts";
 import type { Pragmas } from "./schema.ts";
 
 /** One request within a group commit. */
@@ -61,17 +61,10 @@ export interface OpenedState extends CommittedState {
   readonly leases: readonly { readonly lease: LeaseId; readonly ttlMilliseconds: number }[];
 }
 
-export interface WorkerSettings {
-  readonly file: string;
-  readonly pragmas: Pragmas;
-  /** Files up to this size get a full integrity check. In larger files only the small tables are checked. */
-  readonly quickCheckLimitBytes: number;
-  /** Number of revisions to retain if they are small enough. */
-  readonly historyLimit: number;
-  /** The initial database size limit. Each batch can change it. */
-  readonly maximumBytes: number;
-  readonly additions: GrowthRestrictions;
-}
+/** `maximumBytes` is only the initial size limit. Each batch can change it. */
+export type WorkerSettings = Required<
+  Pick<EmbeddedStoreOptions, "pragmas" | "quickCheckLimitBytes" | "historyLimit" | "maximumBytes" | "additions">
+> & { readonly file: string };
 
 /** Requests and responses are sent as JSON text, which measured cheaper than a structured clone of many small objects. */
 export type ToWorker =
