@@ -12,7 +12,7 @@ import { nodeReady } from "./docker/node-ready.ts";
 import type { Handler } from "./core/handler.ts";
 import { dockerHost } from "./docker/docker-host.ts";
 import { engine } from "./docker/engine.ts";
-import { containers as signalled, serviceFiles } from "./docker/service-files.ts";
+import { containers as reloader, serviceFiles } from "./docker/service-files.ts";
 import { containers, serviceReady } from "./docker/service-ready.ts";
 import { imagePreflight, pushedImages } from "./images/pushed-images.ts";
 import { connectKubernetes } from "./kubernetes/connection.ts";
@@ -23,7 +23,7 @@ import { withForwards } from "./kubernetes/members.ts";
 import { preflight } from "./kubernetes/preflight.ts";
 import { withRetries } from "./kubernetes/retries.ts";
 import { serviceAddress } from "./kubernetes/service-address.ts";
-import { clusterPlace } from "./process/cluster-place.ts";
+import { clusterPlacement } from "./process/cluster-placement.ts";
 import { nodeProcess } from "./process/handler.ts";
 import { clusterCertificates } from "./security/cluster-certificates.ts";
 import { randomToken } from "./security/random-token.ts";
@@ -37,13 +37,13 @@ const gates: RolloutGates = new Map();
 const loadImageTools = async () => (await import("./images/toolchain.ts")).imageTools;
 
 export const handlers: ReadonlyMap<string, Handler> = new Map([
-  ["quorumkit:host:ClusterPlace", clusterPlace()],
+  ["quorumkit:host:ClusterPlace", clusterPlacement()],
   ["quorumkit:host:NodeProcess", nodeProcess()],
   ["quorumkit:host:NodeConfigFile", createNodeConfigFileHandler(engine)],
   ["quorumkit:host:NodeReady", withRolloutGate(nodeReady, gates)],
   ["quorumkit:host:NodeUnit", nodeUnit()],
   ["quorumkit:docker:DockerHost", dockerHost(engine, process.env)],
-  ["quorumkit:docker:ServiceFiles", serviceFiles(signalled)],
+  ["quorumkit:docker:ServiceFiles", serviceFiles(reloader)],
   ["quorumkit:docker:ServiceReady", serviceReady(containers)],
   ["quorumkit:images:PushedImages", pushedImages(loadImageTools)],
   ["quorumkit:images:ImagePreflight", imagePreflight(loadImageTools)],

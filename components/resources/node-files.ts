@@ -36,15 +36,15 @@ export function nodeFiles(
     shared: joinToken,
     admin: generatedAdminToken(plan, keys.adminToken),
     password: generatedBackupPassword(plan, keys.backupPassword),
-    authority: ifIssued(certificates?.caCertificate),
+    ca: ifIssued(certificates?.caCertificate),
     certificate: ifIssued(own),
   };
-  const files = pulumi.output(generated).apply(({ shared, admin, password, authority, certificate }) => {
+  const files = pulumi.output(generated).apply(({ shared, admin, password, ca, certificate }) => {
     const contents = {
       [fileNames.joinToken]: shared,
       [adminToken]: admin,
       [backupPasswordFile]: password,
-      [fileNames.caFile]: authority,
+      [fileNames.caFile]: ca,
       [fileNames.certFile]: certificate?.certificate,
       [fileNames.keyFile]: certificate?.key,
     };

@@ -33,7 +33,7 @@ const api: NodeApi = {
   ready: ({ id, checksum }) => {
     if (!model.up.has(id)) return Promise.resolve(undefined);
     const ready = [...model.voters, ...model.learners].includes(id);
-    const answer: ReadyResponse = {
+    const response: ReadyResponse = {
       ready,
       nodeId: id,
       reasons: ready ? [] : ["waits for other members"],
@@ -43,7 +43,7 @@ const api: NodeApi = {
       lastReload: undefined,
       version: "0.1.0",
     };
-    return Promise.resolve(answer);
+    return Promise.resolve(response);
   },
   view: () =>
     Promise.resolve({

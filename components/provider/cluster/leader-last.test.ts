@@ -43,7 +43,7 @@ const context: Context = {
 const api: LeaderApi = {
   ready: ({ id, address }) => {
     probedAddresses.set(id, address);
-    const answer: ReadyResponse = {
+    const response: ReadyResponse = {
       ready: model.ready.has(id),
       nodeId: id,
       reasons: [],
@@ -53,7 +53,7 @@ const api: LeaderApi = {
       lastReload: undefined,
       version: "",
     };
-    return Promise.resolve(answer);
+    return Promise.resolve(response);
   },
   view: () =>
     Promise.resolve({

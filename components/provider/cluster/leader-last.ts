@@ -116,7 +116,7 @@ export function leaderLast({ connect, inspect, patience, gates }: LeaderLastDeps
     for (const { container } of inputs.nodes) {
       gates?.set(container, async (context) => {
         // A rollout that has begun should outlast an election or a brief stall.
-        const options = { ...context, patience: 6 * patience, hasBegun: true };
+        const options = { ...context, patience: 6 * patience, isInProgress: true };
         const rest = await findPendingRestarts(inputs);
         if (rest.size > 0) await requireSafeRollout(api, createRolloutRequest(inputs, old, rest), options);
       });

@@ -71,7 +71,7 @@ test("repeats the removal while the member's data is moving", async () => {
   const codes = ["member-draining", "not-ready", "not-a-member"];
   const response = { toJSON: () => ({ code: codes.shift() }) };
   const requests = await withServer(409, response, (through) =>
-    removeMembers(nodeApi("orders", token), { through, ids: ["orders-3"] }, { signal, log: () => Promise.resolve() }),
+    removeMembers(nodeApi("orders", token), { via, ids: ["orders-3"] }, { signal, log: () => Promise.resolve() }),
   );
   assert.deepEqual(
     requests.map(({ url }) => url.split("/").at(-1)),

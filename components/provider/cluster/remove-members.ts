@@ -46,7 +46,7 @@ function describeQuorumLoss(prefix: string, remaining: readonly Voter[]): string
 /** The members to remove, in order. */
 interface PreparedRemovals {
   /** The member that receives the removal requests. */
-  through: ClusterNode;
+  via: ClusterNode;
   ids: string[];
 }
 
@@ -84,9 +84,9 @@ export function planMemberRemovals(
 ): PreparedRemovals | { refusal: string } {
   const leaves = (id: string) => dropped.some((node) => node.id === id);
   const staying = statuses.filter(({ node }) => !leaves(node.id));
-  const through = staying.find((status) => isReady(status) && isView(status.view));
-  if (through === undefined || !isView(through.view)) return { refusal: explainNoUsableMember(staying) };
-  const { members } = through.view;
+  const via = staying.find((status) => isReady(status) && isView(status.view));
+  if (via === undefined || !isView(via.view)) return { refusal: explainNoUsableMember(staying) };
+  const { members } = via.view;
   const ready = (id: string) => statuses.some((status) => status.node.id === id && isReady(status));
   const voters = members.filter(({ voter }) => voter).map(({ id }) => ({ id, ready: ready(id) }));
   // Newest first: the older members have a longer track record.
@@ -94,7 +94,7 @@ export function planMemberRemovals(
   if ("refusal" in removals) return removals;
   // A learner has no vote, so it is removed without a quorum check.
   const learners = members.filter(({ id, voter }) => !voter && leaves(id)).map(({ id }) => id);
-  return { through: through.node, ids: [...learners, ...removals.order] };
+  return { via: via.node, ids: [...learners, ...removals.order] };
 }
 
 function explainNoUsableMember(staying: readonly MemberStatus[]): string {
@@ -107,15 +107,15 @@ function explainNoUsableMember(staying: readonly MemberStatus[]): string {
 
 export async function removeMembers(
   api: NodeApi,
-  { through, ids }: PreparedRemovals,
+  { via, ids }: PreparedRemovals,
   { log, signal }: Pick<Context, "log" | "signal">,
 ): Promise<void> {
   for (const id of ids) {
     const logWait = createWaitLogger(log);
     const attempt = async (): Promise<{ waiting?: string; progress: Record<string, number> }> => {
-      const detail = await api.remove(through, id, signal);
+      const detail = await api.remove(via, id, signal);
       if (detail === undefined) return { progress: {} };
-      const view = await api.view(through, signal);
+      const view = await api.view(via, signal);
       const members = isView(view) ? view.members : [];
       const waiting = [detail, ...members.flatMap((each) => describeBacklog(each.id, each.redundancy) ?? [])].join(
         "; ",

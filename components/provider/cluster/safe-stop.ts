@@ -9,7 +9,7 @@ export interface WaitOptions extends Pick<Context, "log" | "signal"> {
   /** How long to wait for members to be ready and for a new leader, in milliseconds. */
   patience: number;
   /** Other members have already been restarted. */
-  hasBegun?: boolean;
+  isInProgress?: boolean;
 }
 
 export const forceHint =
@@ -61,7 +61,7 @@ export function createWaitLogger(log: Context["log"]): (reason: string) => Promi
 export async function requireSafeRestart<Check extends { decision: StopDecision; members: readonly MemberView[] }>(
   ids: readonly string[],
   check: () => Promise<Check>,
-  { patience, hasBegun = false, log, signal }: WaitOptions,
+  { patience, isInProgress = false, log, signal }: WaitOptions,
 ): Promise<Check> {
   let { seen } = await poll(check, ({ decision }) => decision.allowed || decision.catchingUp, patience, signal);
   if (!seen.decision.allowed && seen.decision.catchingUp) {
@@ -88,7 +88,7 @@ export async function requireSafeRestart<Check extends { decision: StopDecision;
   const fix = decision.catchingUp
     ? `there was no progress for ${catchUpStallMilliseconds / 1_000} s, so check GET /api/v1/cluster/health and the members' logs.`
     : "revert the changed options and run pulumi up to start the members that are down, then apply the change again.";
-  const outcome = hasBegun ? "The rolling update stops here" : "Nothing was changed";
+  const outcome = isInProgress ? "The rolling update stops here" : "Nothing was changed";
   throw new Error(`cannot restart ${ids.join(", ")}: ${decision.reason}. ${outcome}. Fix: ${fix} ${forceHint}`);
 }
 

@@ -31,7 +31,7 @@ export interface ContainerHealth {
   /** The health check status: `healthy`, `starting`, `unhealthy`, or `none` if there is no check. */
   health: string;
   /** The output of the last health check. */
-  said: string;
+  output: string;
 }
 
 /** Returns undefined if the container does not exist. */
@@ -47,7 +47,7 @@ export function parseHealth(text: string): ContainerHealth {
     Health?: { Status: string; Log?: { Output: string }[] | null } | null;
   };
   const output = state.Health?.Log?.at(-1)?.Output.trim() ?? "";
-  return { status: state.Status, exitCode: state.ExitCode, health: state.Health?.Status ?? "none", said: output };
+  return { status: state.Status, exitCode: state.ExitCode, health: state.Health?.Status ?? "none", output };
 }
 
 export function createContainerRemovedError({ dockerHost, container }: ContainerRef): Error {

@@ -18,10 +18,10 @@ function watch(
   seen: readonly [number, readonly (ReadyResponse | undefined)[] | undefined][],
 ): boolean[] {
   let time = 0;
-  const standstill = new StallDetector(members, () => time);
+  const detector = new StallDetector(members, () => time);
   return seen.map(([at, others]) => {
     time = at;
-    return standstill.isStalled(others);
+    return detector.isStalled(others);
   });
 }
 

@@ -1,15 +1,15 @@
 import assert from "node:assert/strict";
 import { beforeEach, describe, test } from "node:test";
-import { parseHealth, type ContainerHealth } from "./docker-cli.ts";
 import type { Context, Properties } from "../core/handler.ts";
+import { parseHealth, type ContainerHealth } from "./docker-cli.ts";
 import { serviceReady } from "./service-ready.ts";
 
 let healths: (ContainerHealth | undefined)[];
 let started: number;
 
-const healthy: ContainerHealth = { status: "running", exitCode: 0, health: "healthy", said: "" };
+const healthy: ContainerHealth = { status: "running", exitCode: 0, health: "healthy", output: "" };
 const starting: ContainerHealth = { ...healthy, health: "starting" };
-const stopped: ContainerHealth = { status: "exited", exitCode: 2, health: "unhealthy", said: "connection refused" };
+const stopped: ContainerHealth = { status: "exited", exitCode: 2, health: "unhealthy", output: "connection refused" };
 
 const handler = serviceReady({
   // The last entry repeats.
@@ -98,12 +98,12 @@ test("parses a container's state", () => {
     status: "running",
     exitCode: 0,
     health: "unhealthy",
-    said: "last",
+    output: "last",
   });
   assert.deepEqual(parseHealth(JSON.stringify({ Status: "exited", ExitCode: 1 })), {
     status: "exited",
     exitCode: 1,
     health: "none",
-    said: "",
+    output: "",
   });
 });

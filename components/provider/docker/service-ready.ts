@@ -35,7 +35,7 @@ export function serviceReady({ health, start, logs }: typeof containers): Handle
     if (done) return { ...inputs, status: "healthy" };
     const lines = [
       `container ${inputs.container} was not healthy within ${timeoutMs / 1000} s (the target's start_timeout): ${describeHealth(seen)}`,
-      ...(seen.said === "" ? [] : [`Health check output: ${seen.said}`]),
+      ...(seen.output === "" ? [] : [`Health check output: ${seen.output}`]),
       `Last log lines:\n${await logs(inputs, 20)}`,
     ];
     throw new Error(lines.join("\n"));

@@ -10,10 +10,10 @@ async function getLastReload(ready: unknown, config?: unknown): Promise<unknown>
     "/api/v1/ready": { ready: true, node_id: "node-1", config: { last_reload: ready } },
     "/api/v1/config": config,
   };
-  const answer = await fetchReadinessWith((path) =>
+  const response = await fetchReadinessWith((path) =>
     bodies[path] === undefined ? Promise.reject(new Error("closed")) : Promise.resolve(bodies[path]),
   );
-  return answer?.lastReload;
+  return response?.lastReload;
 }
 
 test("reads a reload error from the config endpoint, or from the readiness response of an earlier release", async () => {

@@ -25,8 +25,8 @@ const both = createConfig({ api: { port: 8090 }, monitoring: { log_level: "debug
 function observed(running: NodeConfig | undefined, onDisk: NodeConfig | undefined = running): ObservedNode {
   return {
     process: "running",
-    filed: onDisk,
-    answer: running === undefined ? undefined : { checksum: configChecksum(running), ready: true, reasons: [] },
+    configOnDisk: onDisk,
+    response: running === undefined ? undefined : { checksum: configChecksum(running), ready: true, reasons: [] },
     runtime: "current",
   };
 }
@@ -36,14 +36,14 @@ function withFiles(observation: ObservedNode): ObservedNode {
   return { ...observation, changedFiles: ["node.crt", "node.key"] };
 }
 
-const gone: ObservedNode = { process: "gone", filed: config, answer: undefined, runtime: "current" };
+const gone: ObservedNode = { process: "gone", configOnDisk: config, response: undefined, runtime: "current" };
 
 describe("planReconcile", () => {
   const cases: [string, NodeConfig | undefined, ObservedNode, NodeConfig, string[], string | undefined][] = [
     [
       "a new node",
       undefined,
-      { ...gone, filed: undefined },
+      { ...gone, configOnDisk: undefined },
       config,
       ["write-config", "start"],
       "the node is not running",
@@ -91,7 +91,7 @@ describe("planReconcile", () => {
     [
       "a file that is gone",
       config,
-      { ...observed(config), filed: undefined },
+      { ...observed(config), configOnDisk: undefined },
       config,
       ["write-config"],
       "the config file was changed",

@@ -41,9 +41,9 @@ export interface ObservedNode {
   /** Whether its process (or container, or unit) is running. */
   process: "running" | "gone";
   /** The config in its file; undefined if the file is missing or invalid. */
-  filed: NodeConfig | undefined;
+  configOnDisk: NodeConfig | undefined;
   /** Its readiness response; undefined if it does not respond. */
-  answer: { checksum: string; ready: boolean; reasons: readonly string[] } | undefined;
+  response: { checksum: string; ready: boolean; reasons: readonly string[] } | undefined;
   /** Whether the process was started from the runtime that would be started now. */
   runtime: "current" | "outdated";
   /** Names of the files next to the config (join token, certificates) that differ from the desired contents. */
@@ -71,11 +71,14 @@ export function planReconcile(
   desired: NodeConfig,
 ): ReconcilePlan {
   const desiredChecksum = configChecksum(desired);
-  const running = observed.answer?.checksum;
-  const known = [recorded, observed.filed].find((config) => config !== undefined && configChecksum(config) === running);
-  const base = known ?? recorded ?? observed.filed;
+  const running = observed.response?.checksum;
+  const known = [recorded, observed.configOnDisk].find(
+    (config) => config !== undefined && configChecksum(config) === running,
+  );
+  const base = known ?? recorded ?? observed.configOnDisk;
   const changes = base === undefined ? [] : listChanges(nodeConfigSchema, base, desired);
-  const isConfigFileCurrent = observed.filed !== undefined && configChecksum(observed.filed) === desiredChecksum;
+  const isConfigFileCurrent =
+    observed.configOnDisk !== undefined && configChecksum(observed.configOnDisk) === desiredChecksum;
   const areFilesCurrent = (observed.changedFiles ?? []).length === 0;
   const write: ReconcileStep[] = [
     ...(areFilesCurrent ? [] : ["write-files" as const]),
@@ -85,7 +88,7 @@ export function planReconcile(
   if (observed.process === "gone") {
     return { steps: [...write, "start"], changes, drift: "the node is not running" };
   }
-  if (observed.answer === undefined) {
+  if (observed.response === undefined) {
     return { steps: [...write, "restart"], changes, drift: "the node is running but does not respond" };
   }
   if (running === desiredChecksum && observed.runtime === "current") {

@@ -24,8 +24,8 @@ interface ApplyContext {
 }
 
 /** Applies the steps and returns the resulting process. */
-export async function applySteps(job: ApplyContext, steps: readonly ReconcileStep[]): Promise<ProcessIdentity> {
-  const { inputs, wanted, observed } = job;
+export async function applySteps(context: ApplyContext, steps: readonly ReconcileStep[]): Promise<ProcessIdentity> {
+  const { inputs, wanted, observed } = context;
   const [current] = observed.processes;
   let result = current;
   if (steps.includes("write-files"))
@@ -34,14 +34,14 @@ export async function applySteps(job: ApplyContext, steps: readonly ReconcileSte
     await writeFileAtomically(inputs.configFile, formatConfigFile(wanted));
   }
   try {
-    if (steps.includes("reload") && current !== undefined) await reload(job, current);
+    if (steps.includes("reload") && current !== undefined) await reload(context, current);
     if (steps.includes("restart")) {
       for (const identity of observed.processes) await stopNode(identity, parseDuration(inputs.stopTimeout));
     }
-    if (steps.includes("start") || steps.includes("restart")) result = await start(job, wanted);
+    if (steps.includes("start") || steps.includes("restart")) result = await start(context, wanted);
   } catch (error) {
     if (error instanceof InterruptedError) throw error;
-    throw new Error(`${(error as Error).message}\n${await restore(job, steps)}`, { cause: error });
+    throw new Error(`${(error as Error).message}\n${await restore(context, steps)}`, { cause: error });
   }
   if (result === undefined) throw new Error(`no process was found for ${inputs.configFile}`);
   return result;
@@ -52,15 +52,15 @@ function start(
   { inputs, runtime, observed, programs, log, signal }: ApplyContext,
   config: NodeConfig,
 ): Promise<ProcessIdentity> {
-  const grows = observed.filed !== undefined && growsIntoCluster(observed.filed, config);
+  const grows = observed.configOnDisk !== undefined && growsIntoCluster(observed.configOnDisk, config);
   return startNode({
     runtime,
     files: getProcessFiles(inputs.configFile),
     config,
     programs,
     timeout: parseDuration(inputs.startTimeout),
-    enough: observed.answer?.ready === true && !grows ? "ready" : "waiting-for-members",
-    goesOn: observed.processes.length > 0,
+    requiredState: observed.response?.ready === true && !grows ? "ready" : "waiting-for-members",
+    survivesCancel: observed.processes.length > 0,
     log,
     signal,
   });
@@ -70,7 +70,7 @@ async function reload({ wanted, observed, signal }: ApplyContext, identity: Proc
   const waiting = reloadAndWait({
     sendReload: () => signalProcess(identity, "SIGHUP"),
     probe: () => fetchReadiness(apiAddress(wanted), 2_000),
-    before: observed.answer,
+    before: observed.response,
     wanted,
     signal,
   });
@@ -84,8 +84,8 @@ async function reload({ wanted, observed, signal }: ApplyContext, identity: Proc
 }
 
 /** Restores the old config file, and restarts the old node if it was stopped. Returns a message about the result. */
-async function restore(job: ApplyContext, steps: readonly ReconcileStep[]): Promise<string> {
-  const { inputs, observed } = job;
+async function restore(context: ApplyContext, steps: readonly ReconcileStep[]): Promise<string> {
+  const { inputs, observed } = context;
   await writeFiles(inputs.configFile, Object.keys(observed.filesFound), observed.filesFound);
   if (observed.fileText === undefined) {
     await rm(inputs.configFile, { force: true });
@@ -93,9 +93,10 @@ async function restore(job: ApplyContext, steps: readonly ReconcileStep[]): Prom
     return "Only the logs and the data directory were left behind.";
   }
   await writeFileAtomically(inputs.configFile, observed.fileText);
-  if (!steps.includes("restart") || observed.filed === undefined) return "The previous config file was restored.";
+  if (!steps.includes("restart") || observed.configOnDisk === undefined)
+    return "The previous config file was restored.";
   try {
-    await start(job, observed.filed);
+    await start(context, observed.configOnDisk);
     return "The node was restarted with the previous config.";
   } catch (error) {
     return `The previous config file was restored, but the node did not start with it either: ${(error as Error).message}`;

@@ -34,28 +34,28 @@ export function claimNode(
   if (typeof configFile !== "string" || !hasConfig(news)) return [];
   const config = getNodeConfig(news);
   const recorded = olds?.["configFile"];
-  const mine: NodeClaim = {
+  const own: NodeClaim = {
     configFile,
     id: config.node.id,
     dataDirectory: config.storage.dataDir,
     endpoints: listEndpoints(config),
     before: typeof recorded === "string" ? recorded : claims.get(urn)?.before,
   };
-  claims.set(urn, mine);
+  claims.set(urn, own);
   return [...claims].flatMap(([holder, other]): CheckFailure[] => {
-    const shared = holder === urn ? undefined : findConflict(mine, other);
+    const shared = holder === urn ? undefined : findConflict(own, other);
     if (shared === undefined) return [];
     const reason =
-      `node ${mine.id} would share ${shared} with node ${other.id} of ${holder}. ` +
+      `node ${own.id} would share ${shared} with node ${other.id} of ${holder}. ` +
       "If both components describe the same node, remove one of them; otherwise, give one of the clusters a different name and different ports";
     return [{ property: "configFile", reason }];
   });
 }
 
-function findConflict(mine: NodeClaim, other: NodeClaim): string | undefined {
-  if (mine.configFile === other.configFile) return `the config file ${mine.configFile}`;
-  if (mine.dataDirectory === other.dataDirectory) return `storage.data_dir ${mine.dataDirectory}`;
-  const port = mine.endpoints.find((endpoint) => other.endpoints.some((theirs) => portsConflict(endpoint, theirs)));
+function findConflict(own: NodeClaim, other: NodeClaim): string | undefined {
+  if (own.configFile === other.configFile) return `the config file ${own.configFile}`;
+  if (own.dataDirectory === other.dataDirectory) return `storage.data_dir ${own.dataDirectory}`;
+  const port = own.endpoints.find((endpoint) => other.endpoints.some((used) => portsConflict(endpoint, used)));
   return port === undefined ? undefined : `${port.option} ${port.port}`;
 }
 
@@ -75,7 +75,7 @@ export async function rejectNodeRunningElsewhere(
     if (file === configFile || file === before) continue;
     const config = await readOtherConfig(file);
     if (config?.node.id !== wanted.node.id) continue;
-    if (!listEndpoints(config).some((theirs) => endpoints.some((mine) => portsConflict(theirs, mine)))) continue;
+    if (!listEndpoints(config).some((used) => endpoints.some((own) => portsConflict(used, own)))) continue;
     const pids = (await findNodes(file)).map(({ pid }) => pid);
     const holder = (await readOwner(dirname(file)))?.urn ?? "another resource";
     const reason =

@@ -148,10 +148,10 @@ async function findDrift(
 
 async function read({ log }: Context, id: string, old: Properties): Promise<ReadResult | undefined> {
   const recorded = getRecordedConfig(old);
-  const observed = await observeProcess({ configFile: id, recorded, patience: probeTimeouts.update });
-  const config = observed.filed ?? recorded;
+  const observed = await observeProcess({ configFile: id, recorded, timeoutMs: probeTimeouts.update });
+  const config = observed.configOnDisk ?? recorded;
   if (config === undefined || (observed.process === "gone" && observed.fileText === undefined)) return undefined;
-  if (observed.filed === undefined) {
+  if (observed.configOnDisk === undefined) {
     await log(
       "warning",
       `${id} does not contain a valid config; the recorded config is kept until the next update rewrites the file`,
@@ -163,7 +163,7 @@ async function read({ log }: Context, id: string, old: Properties): Promise<Read
     inputs,
     config,
     observed.processes[0],
-    typeof version === "string" ? version : (observed.answer?.version ?? ""),
+    typeof version === "string" ? version : (observed.response?.version ?? ""),
   );
   // An import shares the node with its current owner, whose state is either lost or about to drop the node.
   const owner = recorded === undefined ? (await readOwner(dirname(id)))?.token : old["owner"];
@@ -176,19 +176,23 @@ async function reconcile(context: Context, inputs: NodeProcessInputs, old: Prope
   const runtime = locateRuntime(inputs.runtime);
   const observed = await observe(inputs, old, probeTimeouts.update, runtime);
   const { steps } = planReconcile(getRecordedConfig(old), observed, wanted);
-  const running = getRecordedConfig(old) ?? observed.filed;
+  const running = getRecordedConfig(old) ?? observed.configOnDisk;
   // Fetch programs before stopping the node, because this may take minutes. Include the old config for a rollback.
-  const startsWith = steps.includes("restart") ? [observed.filed, wanted] : steps.includes("start") ? [wanted] : [];
+  const startsWith = steps.includes("restart")
+    ? [observed.configOnDisk, wanted]
+    : steps.includes("start")
+      ? [wanted]
+      : [];
   const programs = await providePrograms(
     context,
     startsWith.filter((config) => config !== undefined),
   );
-  if (steps.includes("restart") && observed.answer?.ready !== false && running !== undefined) {
+  if (steps.includes("restart") && observed.response?.ready !== false && running !== undefined) {
     await requireQuorumWithout(
       running,
       wanted,
       { ...context, patience: probeTimeouts.update },
-      observed.answer !== undefined,
+      observed.response !== undefined,
     );
   }
   const identity = await applySteps({ inputs, wanted, runtime, observed, programs, log: context.log, signal }, steps);
@@ -208,7 +212,7 @@ function observe(
     recorded: getRecordedConfig(old),
     runtime: outdated ? "outdated" : "current",
     files: { wanted: inputs.files ?? {}, before: getRecordedFileNames(old) },
-    patience: limit,
+    timeoutMs: limit,
   });
 }
 

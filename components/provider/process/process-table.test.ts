@@ -107,9 +107,9 @@ test("a node whose program was removed is outdated, regardless of its version", 
   const child = spawn(process.execPath, [program, "start", "--config", configFile]);
   try {
     await once(child.stdout, "data");
-    assert.equal((await observeProcess({ configFile, patience: 1 })).runtime, "current");
+    assert.equal((await observeProcess({ configFile, timeoutMs: 1 })).runtime, "current");
     rmSync(program);
-    assert.equal((await observeProcess({ configFile, patience: 1 })).runtime, "outdated");
+    assert.equal((await observeProcess({ configFile, timeoutMs: 1 })).runtime, "outdated");
   } finally {
     child.kill("SIGKILL");
     rmSync(folder, { recursive: true });

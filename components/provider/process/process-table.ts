@@ -155,7 +155,7 @@ export interface ProcessObservation extends ObservedNode {
   /** Processes that use the config file. There are several only if a second one was started by hand. */
   processes: ProcessIdentity[];
   fileText: string | undefined;
-  answer: ReadyResponse | undefined;
+  response: ReadyResponse | undefined;
   /** Current contents of the files that differ from the desired state. Undefined for a missing file. */
   filesFound: Readonly<Record<string, string | undefined>>;
 }
@@ -168,7 +168,7 @@ interface ObserveOptions {
   /** Desired contents of the files next to the config, and the file names of the last update. */
   files?: { wanted: Readonly<Record<string, string>>; before: readonly string[] };
   /** How long to wait for the node's response, in milliseconds. */
-  patience: number;
+  timeoutMs: number;
 }
 
 export async function observeProcess({
@@ -176,12 +176,13 @@ export async function observeProcess({
   recorded,
   runtime = "current",
   files = { wanted: {}, before: [] },
-  patience,
+  timeoutMs,
 }: ObserveOptions): Promise<ProcessObservation> {
   const processes = await findNodes(configFile);
   const fileText = await readIfExists(configFile);
-  const filed = parseConfig(fileText);
-  const answer = processes.length === 0 ? undefined : await fetchReadinessFromAny([recorded, filed], patience);
+  const configOnDisk = parseConfig(fileText);
+  const response =
+    processes.length === 0 ? undefined : await fetchReadinessFromAny([recorded, configOnDisk], timeoutMs);
   const found = await compareFiles(dirname(configFile), files.wanted, files.before);
   return {
     changedFiles: Object.keys(found),
@@ -189,8 +190,8 @@ export async function observeProcess({
     process: processes.length === 0 ? "gone" : "running",
     processes,
     fileText,
-    filed,
-    answer,
+    configOnDisk,
+    response,
     runtime: processes.some(isProgramMissing) ? "outdated" : runtime,
   };
 }

@@ -82,9 +82,9 @@ test("serializes nodes, explains a failure and retries for the next node", async
   const first = providePrograms(context, [member("a")], failing, {});
   const second = providePrograms(context, [member("b")], failing, {});
   const third = providePrograms(context, [member("c")], providers, {});
-  const said = { message: "Getting etcd failed\n  no network\nWhat to do:\n  - install it yourself" };
-  await assert.rejects(first, said);
-  await assert.rejects(second, said);
+  const expected = { message: "Getting etcd failed\n  no network\nWhat to do:\n  - install it yourself" };
+  await assert.rejects(first, expected);
+  await assert.rejects(second, expected);
   assert.deepEqual(await third, { QUORUMKIT_ETCD: "/cache/etcd" });
 });
 

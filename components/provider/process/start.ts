@@ -51,9 +51,9 @@ interface StartRequest {
   /** How long the start may make no progress, in milliseconds. */
   timeout: number;
   /** The state that counts as started. `waiting-for-members` also accepts a member that waits for peers that start later. */
-  enough: "ready" | "waiting-for-members";
+  requiredState: "ready" | "waiting-for-members";
   /** Whether the node keeps starting if the user cancels. */
-  goesOn: boolean;
+  survivesCancel: boolean;
   log: Context["log"];
   signal: AbortSignal;
 }
@@ -63,10 +63,10 @@ export class InterruptedError extends Error {}
 
 /**
  * Starts a node, and stops it again if it does not reach the required state. A node that succeeds an earlier process
- * (`goesOn`) survives cancellation of the update.
+ * (`survivesCancel`) survives cancellation of the update.
  */
 export async function startNode(start: StartRequest): Promise<ProcessIdentity> {
-  const { files, config, goesOn, signal } = start;
+  const { files, config, survivesCancel, signal } = start;
   const portProblems = await findPortProblems(portsToCheck(config));
   if (portProblems.length > 0) throw new Error(portProblems.join("\n"));
   await mkdir(config.storage.dataDir, { recursive: true, mode: 0o700 });
@@ -83,7 +83,7 @@ export async function startNode(start: StartRequest): Promise<ProcessIdentity> {
   const problem = await waitForStart(ended, start).catch(
     (error: unknown) => `did not finish starting: ${String(error)}`,
   );
-  if (signal.aborted && goesOn && identity !== undefined && (await isRunning(identity))) {
+  if (signal.aborted && survivesCancel && identity !== undefined && (await isRunning(identity))) {
     child.unref();
     throw new InterruptedError(
       `cancelled while node ${config.node.id} was starting: it keeps running as process ${identity.pid}, and the next pulumi up waits for it. Log file: ${files.logFile}`,
@@ -152,7 +152,7 @@ export function portsToCheck(config: NodeConfig): Endpoint[] {
 /** Resolves to undefined once the node runs this config in the required state, or else to an error message. */
 async function waitForStart(
   ended: Promise<string>,
-  { config, timeout, enough, log, signal }: StartRequest,
+  { config, timeout, requiredState, log, signal }: StartRequest,
 ): Promise<string | undefined> {
   const checksum = configChecksum(config);
   const address = apiAddress(config);
@@ -167,7 +167,7 @@ async function waitForStart(
     },
     ([response]) =>
       runsConfig(response, config.node.id, checksum) &&
-      (response.ready || (enough === "waiting-for-members" && response.waitingForMembers)),
+      (response.ready || (requiredState === "waiting-for-members" && response.waitingForMembers)),
     timeout,
     AbortSignal.any([signal, finished.signal]),
     followStartup((line) => void log("info", line)),

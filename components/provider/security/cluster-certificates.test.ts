@@ -202,8 +202,8 @@ test("host-with-underscore: issues a certificate for such a host, and TLS accept
   const inputs = inputsFor([], { nodes: [{ id: "a", hosts: ["shop_node_1"] }] });
   assert.deepEqual(await handler.check?.(context, undefined, inputs), []);
   const { state } = await handler.create(context, inputs);
-  const [own, authority] = [getCertificate(state, "a"), String(state["caCertificate"])];
-  await handshake(own, own, { server: authority, client: authority }, "shop_node_1");
+  const [own, ca] = [getCertificate(state, "a"), String(state["caCertificate"])];
+  await handshake(own, own, { server: ca, client: ca }, "shop_node_1");
 });
 
 test("reports the path of an invalid input", async () => {

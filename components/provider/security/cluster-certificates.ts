@@ -34,7 +34,7 @@ const outputSchema = z.object({
 type Outputs = z.output<typeof outputSchema>;
 
 interface IssuancePlan {
-  renewAuthority: boolean;
+  renewCa: boolean;
   /** Nodes that get a certificate, and why. */
   issue: { node: Inputs["nodes"][number]; cause: "new" | "hosts" | "renewal" }[];
   drop: string[];
@@ -67,10 +67,10 @@ export function clusterCertificates(now: () => number): Handler {
       const inputs = readInputs(clusterCertificatesInputs, news);
       if (needsNewCa(old, inputs)) return {};
       const outputs = readOutputs(old);
-      const { renewAuthority, issue, drop } = planIssuance(outputs, inputs, now());
+      const { renewCa, issue, drop } = planIssuance(outputs, inputs, now());
       const unknownEntries = Object.fromEntries(issue.map(({ node }) => [node.id, unknownValue]));
       return {
-        ...(renewAuthority ? {} : { caCertificate: outputs.caCertificate }),
+        ...(renewCa ? {} : { caCertificate: outputs.caCertificate }),
         caKey: outputs.caKey,
         certificates: { ...without(outputs.certificates, drop), ...unknownEntries },
         issued: { ...without(outputs.issued, drop), ...unknownEntries },
@@ -106,7 +106,7 @@ function planIssuance(
   const caTimeLeft = getExpiry(caCertificate) - now;
   return {
     // Certificates cannot outlive their CA, so it must remain valid for a full certificate lifetime.
-    renewAuthority: caTimeLeft <= Math.max(caRenewalWindow, parseDuration(validity)),
+    renewCa: caTimeLeft <= Math.max(caRenewalWindow, parseDuration(validity)),
     issue: nodes.flatMap((node): IssuancePlan["issue"] => {
       const [before, current] = [issued[node.id], certificates[node.id]];
       if (before === undefined || current === undefined) return [{ node, cause: "new" }];
@@ -118,14 +118,14 @@ function planIssuance(
 }
 
 /** Returns the changes that are due only to approaching expiry. */
-function listRenewalChanges({ renewAuthority, issue }: IssuancePlan): PropertyChange[] {
+function listRenewalChanges({ renewCa, issue }: IssuancePlan): PropertyChange[] {
   const renewed = issue.map(({ node }): PropertyChange => {
     return { path: `issued[${JSON.stringify(node.id)}].ends`, kind: "update", input: false };
   });
-  return renewAuthority ? [{ path: "caCertificate", kind: "update", input: false }, ...renewed] : renewed;
+  return renewCa ? [{ path: "caCertificate", kind: "update", input: false }, ...renewed] : renewed;
 }
 
-function describePlan({ renewAuthority, issue, drop }: IssuancePlan, { caCertificate, issued }: Outputs): string[] {
+function describePlan({ renewCa, issue, drop }: IssuancePlan, { caCertificate, issued }: Outputs): string[] {
   const why = {
     new: () => "",
     hosts: () => ", whose addresses have changed",
@@ -134,7 +134,7 @@ function describePlan({ renewAuthority, issue, drop }: IssuancePlan, { caCertifi
   };
   const end = new Date(getExpiry(caCertificate)).toISOString().slice(0, 10);
   return [
-    ...(renewAuthority
+    ...(renewCa
       ? [`renews the CA certificate, which expires on ${end}: the CA keeps its key, so all certificates stay valid`]
       : []),
     ...issue.map(({ node, cause }) => `issues a certificate for ${node.id}${why[cause](node.id)}`),
@@ -148,8 +148,8 @@ async function createCaAndCertificates(inputs: Inputs, now: number): Promise<Out
 }
 
 async function reconcileCertificates(outputs: Outputs, inputs: Inputs, now: number): Promise<Outputs> {
-  const { renewAuthority, issue, drop } = planIssuance(outputs, inputs, now);
-  const ca = renewAuthority
+  const { renewCa, issue, drop } = planIssuance(outputs, inputs, now);
+  const ca = renewCa
     ? await createClusterCa(inputs, now, outputs.caKey)
     : { certificate: outputs.caCertificate, key: outputs.caKey };
   const certificates = without(outputs.certificates, drop);

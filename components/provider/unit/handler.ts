@@ -87,12 +87,12 @@ export function nodeUnit(): Handler {
       if (nodeId === undefined)
         throw new Error(`the import ID must be HOST/quorumkit-NODE.service, got ${JSON.stringify(id)}`);
       const base = readInputs(nodeUnitInputs.omit({ config: true, secretConfig: true }), { ...old, host });
-      const places = getUnitPaths(base, nodeId, toText(old["runtimeChecksum"]));
-      const remote = await inspectUnit(base, places);
+      const paths = getUnitPaths(base, nodeId, toText(old["runtimeChecksum"]));
+      const remote = await inspectUnit(base, paths);
       const config = parseConfig(remote.configText) ?? recorded;
       if (remote.unitText === undefined || config === undefined) return undefined;
       const inputs = readInputs(nodeUnitInputs, { ...base, ...toConfigParts(config) });
-      const state = toState(inputs, config, places, toText(old["runtimeChecksum"]), remote.unitText);
+      const state = toState(inputs, config, paths, toText(old["runtimeChecksum"]), remote.unitText);
       // An import shares the unit with its current owner, as the import of a process does.
       const owner = recorded === undefined ? parseOwner(remote.ownerText)?.token : old["owner"];
       return { inputs, state: { ...state, owner, status: remote.active ? "running" : "stopped" } };
@@ -101,8 +101,8 @@ export function nodeUnit(): Handler {
     async update(context, inputs, old) {
       const state = await reconcileUnit(context, inputs, old);
       const config = getNodeConfig(inputs);
-      const places = getUnitPaths(inputs, config.node.id, toText(state["runtimeChecksum"]));
-      const probe = () => fetchUnitReadiness(inputs, places, config);
+      const paths = getUnitPaths(inputs, config.node.id, toText(state["runtimeChecksum"]));
+      const probe = () => fetchUnitReadiness(inputs, paths, config);
       await waitForOwnRotations(context, probe, inputs.startTimeout);
       return state;
     },
@@ -110,13 +110,13 @@ export function nodeUnit(): Handler {
     async delete({ log }, _id, old) {
       const inputs = readInputs(nodeUnitInputs, old);
       const config = getComparableConfig(inputs);
-      const places = getUnitPaths(inputs, config.node.id, toText(old["runtimeChecksum"]));
-      const remote = await inspectUnit(inputs, places);
+      const paths = getUnitPaths(inputs, config.node.id, toText(old["runtimeChecksum"]));
+      const remote = await inspectUnit(inputs, paths);
       if (!isOwnedBy(remote.ownerText, old["owner"])) {
         await log("info", `the node was not stopped: it now belongs to ${getOwnerUrn(remote)}`);
         return;
       }
-      await removeUnit(inputs, places, inputs.keepData ? undefined : config.storage.dataDir);
+      await removeUnit(inputs, paths, inputs.keepData ? undefined : config.storage.dataDir);
     },
   });
 }
@@ -149,23 +149,24 @@ function rejectHostChange(urn: string, olds: Properties | undefined, news: Prope
 
 async function observeAndPlan(inputs: NodeUnitInputs, old: Properties, bundle: Bundle) {
   const wanted = getNodeConfig(inputs);
-  const places = getUnitPaths(inputs, wanted.node.id, bundle.checksum);
-  const remote = await inspectUnit(inputs, places);
-  const wantedUnit = renderUnitFile(inputs, wanted, places, bundle.entry);
+  const paths = getUnitPaths(inputs, wanted.node.id, bundle.checksum);
+  const remote = await inspectUnit(inputs, paths);
+  const wantedUnit = renderUnitFile(inputs, wanted, paths, bundle.entry);
   const recorded = getRecordedConfig(old);
-  const filed = parseConfig(remote.configText);
-  const running = recorded ?? filed;
-  const answer = remote.active && running !== undefined ? await fetchUnitReadiness(inputs, places, running) : undefined;
+  const configOnDisk = parseConfig(remote.configText);
+  const running = recorded ?? configOnDisk;
+  const response =
+    remote.active && running !== undefined ? await fetchUnitReadiness(inputs, paths, running) : undefined;
   const observed: ObservedNode = {
     process: remote.active ? "running" : "gone",
-    filed,
-    answer: answer?.nodeId === wanted.node.id ? answer : undefined,
+    configOnDisk,
+    response: response?.nodeId === wanted.node.id ? response : undefined,
     // The unit names the runtime by its checksum, so a different unit file means a different runtime or different limits.
     runtime: remote.unitText === wantedUnit ? "current" : "outdated",
     // The files on the host prove nothing: an interrupted update may have written them without a reload.
     changedFiles: Object.keys(inputs.files ?? {}).filter((name) => inputs.files?.[name] !== mapAt(old, "files")[name]),
   };
-  return { decision: planReconcile(recorded, observed, wanted), observed, places, remote, wantedUnit, answer };
+  return { decision: planReconcile(recorded, observed, wanted), observed, paths, remote, wantedUnit, response };
 }
 
 async function reconcileUnit(
@@ -175,13 +176,13 @@ async function reconcileUnit(
 ): Promise<Properties> {
   await using bundle = await createBundle(locateRuntime(inputs.runtime));
   const wanted = getNodeConfig(inputs);
-  const { decision, places, remote, wantedUnit, answer } = await observeAndPlan(inputs, old, bundle);
+  const { decision, paths, remote, wantedUnit, response } = await observeAndPlan(inputs, old, bundle);
   const failures = remote.active && !hasConfig(old) ? rejectUnsafeAdoption(remote.configText, wanted) : [];
   if (failures.length > 0) throw new Error(failures.map(({ reason }) => reason).join("\n"));
-  await installNode(inputs, places, wanted, bundle);
+  await installNode(inputs, paths, wanted, bundle);
   const write = (content: string) =>
-    writeRemoteFile(inputs, places.configFile, content, "0600", `${inputs.serviceUser}:${inputs.serviceUser}`);
-  for (const path of listSiblingFilePaths(inputs, places)) {
+    writeRemoteFile(inputs, paths.configFile, content, "0600", `${inputs.serviceUser}:${inputs.serviceUser}`);
+  for (const path of listSiblingFilePaths(inputs, paths)) {
     const content = inputs.files?.[basename(path)] ?? "";
     await writeRemoteFile(inputs, path, content, "0400", `${inputs.serviceUser}:${inputs.serviceUser}`);
   }
@@ -192,16 +193,16 @@ async function reconcileUnit(
     if (decision.steps.includes("reload")) {
       const rejection = await reloadAndWait({
         sendReload: () =>
-          runRemoteOrThrow(inputs, `reloading ${places.unit}`, `systemctl reload ${shellQuote(places.unit)}`),
-        probe: () => fetchUnitReadiness(inputs, places, wanted),
-        before: answer,
+          runRemoteOrThrow(inputs, `reloading ${paths.unit}`, `systemctl reload ${shellQuote(paths.unit)}`),
+        probe: () => fetchUnitReadiness(inputs, paths, wanted),
+        before: response,
         wanted,
         signal,
       });
       if (rejection !== undefined) throw new Error(rejection);
     } else if (decision.steps.some((step) => step === "start" || step === "restart")) {
-      await writeRemoteFile(inputs, places.unitFile, wantedUnit, "0644", "root:root");
-      await startUnit(inputs, places, wanted, { log, signal });
+      await writeRemoteFile(inputs, paths.unitFile, wantedUnit, "0644", "root:root");
+      await startUnit(inputs, paths, wanted, { log, signal });
     }
   } catch (error) {
     if (signal.aborted && remote.active) {
@@ -210,81 +211,81 @@ async function reconcileUnit(
     }
     if (remote.configText !== undefined && remote.unitText !== undefined) {
       await write(remote.configText);
-      await writeRemoteFile(inputs, places.unitFile, remote.unitText, "0644", "root:root");
+      await writeRemoteFile(inputs, paths.unitFile, remote.unitText, "0644", "root:root");
       await runRemoteOrThrow(
         inputs,
-        `restoring ${places.unit}`,
-        `systemctl daemon-reload\nsystemctl restart ${shellQuote(places.unit)}`,
+        `restoring ${paths.unit}`,
+        `systemctl daemon-reload\nsystemctl restart ${shellQuote(paths.unit)}`,
       );
       throw new Error(`${(error as Error).message}\nThe previous config and unit were restored and started.`, {
         cause: error,
       });
     }
-    await removeUnit(inputs, places, undefined);
+    await removeUnit(inputs, paths, undefined);
     throw error;
   }
-  const state = toState(inputs, wanted, places, bundle.checksum, wantedUnit);
+  const state = toState(inputs, wanted, paths, bundle.checksum, wantedUnit);
   const owner = toText(old["owner"]);
   if (owner !== "" && isOwnedBy(remote.ownerText, owner)) return { ...state, owner };
   // Claim last, so that the previous owner keeps the node if anything fails.
   const claim = createOwnerRecord(urn);
-  await writeRemoteFile(inputs, places.ownerFile, claim.text, "0600", "root:root");
+  await writeRemoteFile(inputs, paths.ownerFile, claim.text, "0600", "root:root");
   return { ...state, owner: claim.token };
 }
 
 async function startUnit(
   inputs: NodeUnitInputs,
-  places: UnitPaths,
+  paths: UnitPaths,
   wanted: NodeConfig,
   { log, signal }: Pick<Context, "log" | "signal">,
 ): Promise<void> {
-  const unit = shellQuote(places.unit);
+  const unit = shellQuote(paths.unit);
   await runRemoteOrThrow(
     inputs,
-    `starting ${places.unit}`,
+    `starting ${paths.unit}`,
     // Reset the failed state so that earlier starts do not count.
     `systemctl daemon-reload\nsystemctl enable ${unit} 2>&1\nsystemctl reset-failed ${unit} 2>/dev/null || true\nsystemctl restart ${unit}`,
   );
   const limit = parseDuration(inputs.startTimeout);
   const measure = followStartup((line) => void log("info", line));
   const unitState = { failed: false };
-  const { seen: answer } = await poll(
+  const { seen: response } = await poll(
     async () => {
-      unitState.failed = await hasFailed(inputs, places.unit);
-      return fetchUnitReadiness(inputs, places, wanted);
+      unitState.failed = await hasFailed(inputs, paths.unit);
+      return fetchUnitReadiness(inputs, paths, wanted);
     },
     (current) => unitState.failed || isReady(current, wanted),
     limit,
     signal,
     (current) => measure([current]),
   );
-  if (isReady(answer, wanted)) return;
-  const reasons = answer === undefined ? "it does not respond" : answer.reasons.join("; ");
+  if (isReady(response, wanted)) return;
+  const reasons = response === undefined ? "it does not respond" : response.reasons.join("; ");
   const reason = unitState.failed
     ? "has failed"
     : `was not ready within ${limit / 1000} s of its last progress (target.single_node.start_timeout): ${reasons}`;
   throw new Error(
     `node ${wanted.node.id} on ${inputs.host} ${reason}\n` +
-      `Last log lines:\n${await readJournal(inputs, places.unit)}`,
+      `Last log lines:\n${await readJournal(inputs, paths.unit)}`,
   );
 }
 
-function isReady(answer: ReadyResponse | undefined, wanted: NodeConfig): boolean {
-  return runsConfig(answer, wanted.node.id, configChecksum(wanted)) && answer.ready;
+function isReady(response: ReadyResponse | undefined, wanted: NodeConfig): boolean {
+  return runsConfig(response, wanted.node.id, configChecksum(wanted)) && response.ready;
 }
 
 function toState(
   inputs: NodeUnitInputs,
   config: NodeConfig,
-  places: UnitPaths,
+  paths: UnitPaths,
   runtimeChecksum: string,
   unit: string,
 ): Properties {
   return {
     ...inputs,
     nodeId: config.node.id,
-    unit: places.unit,
-    configFile: places.configFile,
+    unit: paths.unit,
+    configFile: paths.configFile,
     status: "running",
     runtimeChecksum,
     unitChecksum: checksumOf(unit),

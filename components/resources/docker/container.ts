@@ -127,29 +127,29 @@ interface ContainerSpec {
 }
 
 export function createImage(
-  job: ClusterContext,
+  context: ClusterContext,
   name: string,
   service: pulumi.Output<PlannedService>,
 ): docker.RemoteImage {
-  const args = override(job, "image", { name: service.image.name, keepLocally: true }, ["name"]);
-  const options = { parent: job.component, provider: job.host.provider, dependsOn: [job.host.check] };
-  return new docker.RemoteImage(`${job.name}-${name}-image`, args, options);
+  const args = override(context, "image", { name: service.image.name, keepLocally: true }, ["name"]);
+  const options = { parent: context.component, provider: context.host.provider, dependsOn: [context.host.check] };
+  return new docker.RemoteImage(`${context.name}-${name}-image`, args, options);
 }
 
 export function createContainer(
-  job: ClusterContext,
+  context: ClusterContext,
   child: DockerChildName,
   spec: ContainerSpec,
   order: Pick<pulumi.CustomResourceOptions, "dependsOn" | "replaceWith">,
 ): docker.Container {
-  const args = override(job, child, containerArgs(job, spec), ownedKeys);
-  const options = { parent: job.component, provider: job.host.provider, deleteBeforeReplace: true, ...order };
-  return new docker.Container(`${job.name}-${spec.name}`, args, options);
+  const args = override(context, child, containerArgs(context, spec), ownedKeys);
+  const options = { parent: context.component, provider: context.host.provider, deleteBeforeReplace: true, ...order };
+  return new docker.Container(`${context.name}-${spec.name}`, args, options);
 }
 
-function containerArgs(job: ClusterContext, spec: ContainerSpec): docker.ContainerArgs {
+function containerArgs(context: ClusterContext, spec: ContainerSpec): docker.ContainerArgs {
   const { name, service, image, volumes, paths, environment = {}, checksum, position } = spec;
-  const directories = paths.map((path) => ({ source: hostDirectory(job, name, path), target: path }));
+  const directories = paths.map((path) => ({ source: hostDirectory(context, name, path), target: path }));
   const security = service.apply(({ user, temporary }) => hardening(user, temporary));
   return {
     user: security.user,
@@ -166,17 +166,17 @@ function containerArgs(job: ClusterContext, spec: ContainerSpec): docker.Contain
       openFiles === undefined ? undefined : [{ name: "nofile", soft: openFiles, hard: openFiles }],
     ) as pulumi.Output<{ name: string; soft: number; hard: number }[]>,
     gpus: service.apply(({ gpus }) => (gpus === undefined ? undefined : gpuOption(gpus))) as pulumi.Output<string>,
-    name: getDockerName(job.place, name),
-    image: getImageId(job.host, image),
+    name: getDockerName(context.place, name),
+    image: getImageId(context.host, image),
     entrypoints: service.apply(({ entryPoint }) => entryPoint) as pulumi.Output<string[]>,
     command: service.command,
     envs: toEnvList(service, environment),
     networksAdvanced: pulumi
-      .all([job.network.name, service])
+      .all([context.network.name, service])
       .apply(([network, { aliases }]) => [{ name: network, aliases: [...new Set([name, ...aliases])] }]),
     dnsOpts: [...dnsOptions],
     mounts: pulumi
-      .all([service, pulumi.all(volumes.map((volume) => volume.name)), pulumi.all(directories), job.place.origin])
+      .all([service, pulumi.all(volumes.map((volume) => volume.name)), pulumi.all(directories), context.place.origin])
       .apply(([planned, names, bound, stack]) => [
         ...bound.map(({ source, target }) => ({ type: "bind", source, target, readOnly: true })),
         ...hostMounts(planned, bound[0]?.source ?? ""),
@@ -193,15 +193,17 @@ function containerArgs(job: ClusterContext, spec: ContainerSpec): docker.Contain
         // Docker returns ports in this order. Any other order would show a permanent diff.
         .sort((a, b) => a.internal - b.internal),
     ),
-    labels: pulumi.all([service, job.cluster, checksum, job.place.origin]).apply(([planned, cluster, sum, stack]) =>
-      Object.entries({
-        ...planned.labels,
-        "quorumkit.cluster": cluster,
-        "quorumkit.service": planned.name,
-        "quorumkit.stack": stack,
-        "quorumkit.checksum": sum,
-      }).map(([label, value]) => ({ label, value })),
-    ),
+    labels: pulumi
+      .all([service, context.cluster, checksum, context.place.origin])
+      .apply(([planned, cluster, sum, stack]) =>
+        Object.entries({
+          ...planned.labels,
+          "quorumkit.cluster": cluster,
+          "quorumkit.service": planned.name,
+          "quorumkit.stack": stack,
+          "quorumkit.checksum": sum,
+        }).map(([label, value]) => ({ label, value })),
+      ),
     ...healthArgs(service.healthCheck, service.stopTimeout),
   };
 }

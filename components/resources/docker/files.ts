@@ -38,7 +38,7 @@ export function hostMounts({ hostPaths }: Pick<PlannedService, "hostPaths">, dir
 
 /** Creates the files that service `name` mounts at `path`. The copies are stored next to its first directory. */
 export function createFiles(
-  job: ClusterContext,
+  context: ClusterContext,
   name: string,
   path: string,
   service: pulumi.Output<PlannedService>,
@@ -50,7 +50,7 @@ export function createFiles(
     return found;
   });
   const args: ServiceFilesArgs = {
-    directory: hostDirectory(job, name, path),
+    directory: hostDirectory(context, name, path),
     files: planned.apply(({ files }) => getPlainContents(files)),
     secretFiles: pulumi.secret(
       pulumi
@@ -59,14 +59,14 @@ export function createFiles(
     ),
     copies: service.apply((each) => (each.files[0]?.directory === path ? getCopiedFiles(each) : undefined)),
     ...ownerArgs(service),
-    container: getDockerName(job.place, name),
-    dockerHost: job.host.dockerHost,
+    container: getDockerName(context.place, name),
+    dockerHost: context.host.dockerHost,
     reload: planned.apply(({ reload }) => reload),
   };
   const owned = ["directory", "files", "secretFiles", "container", "dockerHost"] as const;
   const suffix = path.split("/").filter(Boolean).join("-");
-  const options = { parent: job.component, dependsOn: [job.host.check] };
-  return new ServiceFiles(`${job.name}-${name}-files-${suffix}`, override(job, "files", args, owned), options);
+  const options = { parent: context.component, dependsOn: [context.host.check] };
+  return new ServiceFiles(`${context.name}-${name}-files-${suffix}`, override(context, "files", args, owned), options);
 }
 
 /** Only root can change a file's owner to the service's user. */
@@ -115,19 +115,19 @@ export function resolveContents(
  * A retained volume outlives its resource and is found again by name.
  */
 export function createVolumes(
-  job: ClusterContext,
+  context: ClusterContext,
   { volumes }: ServiceShape,
   dependsOn: readonly pulumi.Resource[] = [],
 ): docker.Volume[] {
   return volumes.map(
     (volume) =>
       new docker.Volume(
-        `${job.name}-${volume.name}`,
-        override(job, "volume", { name: getDockerName(job.place, volume.name) }, ["name"]),
+        `${context.name}-${volume.name}`,
+        override(context, "volume", { name: getDockerName(context.place, volume.name) }, ["name"]),
         {
-          parent: job.component,
-          provider: job.host.provider,
-          dependsOn: [job.host.check, ...dependsOn],
+          parent: context.component,
+          provider: context.host.provider,
+          dependsOn: [context.host.check, ...dependsOn],
           // An explicit false would override the option that the component passes down.
           ...(volume.keep && { retainOnDelete: true }),
           deleteBeforeReplace: !volume.keep,

@@ -3,12 +3,12 @@ import type * as docker from "@pulumi/docker";
 import * as pulumi from "@pulumi/pulumi";
 import { camelCase } from "@quorumkit/schema";
 import type { EngineKind } from "@quorumkit/schema/internal/workloads.ts";
+import type { PlannedNode } from "../../plan/plan.ts";
+import type { PlannedService } from "../../plan/service.ts";
 import { configArgs, override } from "../children.ts";
 import { LeaderLast, type LeaderLastArgs } from "../host/cluster.ts";
 import { NodeConfigFile, type NodeConfigFileArgs, NodeReady, type NodeReadyArgs } from "../host/nodes.ts";
 import type { ServiceFiles } from "../host/docker.ts";
-import type { PlannedNode } from "../../plan/plan.ts";
-import type { PlannedService } from "../../plan/service.ts";
 import { configDirectory } from "../containers.ts";
 import { containerChecksum, createContainer, createImage } from "./container.ts";
 import {
@@ -187,7 +187,7 @@ function createNode(
 
 function configFileArgs(context: NodesContext, node: NodeArgs): NodeConfigFileArgs {
   const { shape, service, known, address, provided = {} } = node;
-  const beside = pulumi.all([service, pulumi.output(provided)]).apply(([planned, texts]) => {
+  const siblingFiles = pulumi.all([service, pulumi.output(provided)]).apply(([planned, texts]) => {
     const files = planned.files.filter(({ directory }) => directory === configDirectory);
     const others = files.flatMap((each) => each.files).filter(({ name }) => name !== "node.yaml");
     return others.length === 0 ? undefined : resolveContents(shape.name, others, texts);
@@ -195,7 +195,7 @@ function configFileArgs(context: NodesContext, node: NodeArgs): NodeConfigFileAr
   return {
     path: pulumi.interpolate`${hostDirectory(context, shape.name, configDirectory)}/node.yaml`,
     ...configArgs(known, node.node),
-    files: pulumi.secret(beside),
+    files: pulumi.secret(siblingFiles),
     copies: service.apply(getCopiedFiles),
     ...ownerArgs(service),
     container: getDockerName(context.place, shape.name),

@@ -7,14 +7,14 @@ import { join } from "node:path";
 import { afterEach, beforeEach, test } from "node:test";
 import { promisify } from "node:util";
 import type { Context, Handler, Properties } from "../core/handler.ts";
-import { clusterPlace, placementFile } from "./cluster-place.ts";
+import { clusterPlacement, placementFile } from "./cluster-placement.ts";
 
 let base: string;
 let handler: Handler;
 
 beforeEach(async () => {
   base = await mkdtemp(join(tmpdir(), "quorumkit-place-"));
-  handler = clusterPlace();
+  handler = clusterPlacement();
 });
 
 afterEach(() => rm(base, { recursive: true }));
@@ -65,7 +65,7 @@ test("rejects a cluster rename up front, and allows reverting a partially applie
 test("a new component finds its cluster's directory, even after a stack rename", async () => {
   const first = await settle("orders", inputs("orders"));
   await settle("orders", inputs("orders", "prod"), first);
-  handler = clusterPlace();
+  handler = clusterPlacement();
   const wrapped = await settle("wrapped", inputs("wrapped", "prod"));
   assert.deepEqual([wrapped["directory"], wrapped["origin"]], [join(base, "dev", "orders"), "shop/dev"]);
 });
@@ -81,7 +81,7 @@ test("other stacks, other clusters and a second component each get their own dir
 test("a component does not reuse a directory of the same name that another cluster or stack owns", async () => {
   const first = await settle("orders", inputs("orders"));
   await settle("orders-db", inputs("orders-db", "prod"), first);
-  handler = clusterPlace();
+  handler = clusterPlacement();
   const bills = await settle("orders", inputs("orders", "dev", { cluster: "bills" }));
   assert.equal(bills["directory"], join(base, "dev", "orders-2"));
   const fresh = await settle("fresh", inputs("orders"));
@@ -94,7 +94,7 @@ test("follows a symlink to a directory that was moved to another disk", async ()
   const first = await settle("orders", inputs("orders"));
   await rename(String(first["directory"]), join(base, "disk"));
   await symlink(join(base, "disk"), String(first["directory"]));
-  handler = clusterPlace();
+  handler = clusterPlacement();
   assert.equal((await settle("renamed", inputs("renamed")))["directory"], first["directory"]);
 });
 
@@ -117,13 +117,13 @@ test("fails and lists both if two directories match", async () => {
 });
 
 test("deletes the directory with its cluster unless it contains data", async () => {
-  const place = await settle("orders", inputs("orders"));
-  const directory = String(place["directory"]);
+  const placement = await settle("orders", inputs("orders"));
+  const directory = String(placement["directory"]);
   await writeFile(join(directory, "data"), "");
-  await handler.delete(context("orders"), "id", place);
+  await handler.delete(context("orders"), "id", placement);
   assert.match(await readFile(join(directory, placementFile), "utf8"), /"cluster":"orders"/);
   await rm(join(directory, "data"));
-  await handler.delete(context("orders"), "id", place);
+  await handler.delete(context("orders"), "id", placement);
   assert.ok(!existsSync(directory));
 });
 
@@ -133,10 +133,10 @@ test("rejects up front a directory that this account cannot create", async () =>
   await chmod(base, 0o555);
   // Root can write anywhere and cannot switch users temporarily, so this runs in a child process.
   const program = `
-    import { clusterPlace } from ${JSON.stringify(new URL("cluster-place.ts", import.meta.url))};
+    import { clusterPlacement } from ${JSON.stringify(new URL("cluster-placement.ts", import.meta.url))};
     if (process.getuid() === 0) process.setuid(65534);
     const first = ${JSON.stringify(first)};
-    console.log(JSON.stringify(await clusterPlace().check({}, first, first)));`;
+    console.log(JSON.stringify(await clusterPlacement().check({}, first, first)));`;
   const { stdout } = await promisify(execFile)(process.execPath, ["--input-type=module", "--eval", program]);
   assert.match(stdout, /dev\/orders, which this user cannot write to/);
 });

@@ -126,7 +126,7 @@ async function listDirectories(directory: string): Promise<string[]> {
 }
 
 /** Creates the handler for one provider run. */
-export function clusterPlace(claims = new Claims()): Handler {
+export function clusterPlacement(claims = new Claims()): Handler {
   return createHandler(clusterPlaceInputs, {
     getId: ({ directory }) => directory,
 
@@ -146,10 +146,12 @@ export function clusterPlace(claims = new Claims()): Handler {
       // Local names and directories are never unknown.
       if (!parsed.success) return {};
       const recorded = clusterPlaceInputs.safeParse(olds);
-      const isTaken = (place: string) => ![undefined, urn].includes(claims.getHolder(place));
-      const place = recorded.success ? recorded.data : await findPlacement(parsed.data.directory, parsed.data, isTaken);
-      claims.claim(place.directory, urn);
-      return { directory: place.directory, origin: place.origin };
+      const isTaken = (directory: string) => ![undefined, urn].includes(claims.getHolder(directory));
+      const placement = recorded.success
+        ? recorded.data
+        : await findPlacement(parsed.data.directory, parsed.data, isTaken);
+      claims.claim(placement.directory, urn);
+      return { directory: placement.directory, origin: placement.origin };
     },
 
     diffLive: (_context, { changes }) =>
