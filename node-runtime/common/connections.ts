@@ -2,9 +2,9 @@
 import type { ConnectionOptions } from "node:tls";
 import { type NodeConfig, parseDuration } from "@quorumkit/schema";
 import { network as networkSection } from "@quorumkit/schema/internal/concerns/networking.ts";
-import type * as undici from "undici";
+import { Agent, buildConnector, type Dispatcher, Pool } from "undici";
 import { sharedLookup } from "./shared-lookup.ts";
-import { Agent, buildConnector, Pool } from "./undici.ts";
+import { httpClientSpan, statusAttributes, traceCall } from "./spans.ts";
 
 export type NetworkSettings = NodeConfig["network"];
 
@@ -13,7 +13,7 @@ export function getDefaultNetwork(): NetworkSettings {
   return networkSection.parse({});
 }
 
-export interface ClientOptions extends Omit<undici.Pool.Options, "connect" | "tls"> {
+export interface ClientOptions extends Omit<Pool.Options, "connect" | "tls"> {
   tls?: Pick<ConnectionOptions, "ca" | "cert" | "key" | "minVersion">;
   /**
    * Set if the caller can fail over to another destination. It then gets the error of a failed connection attempt without
@@ -53,12 +53,31 @@ export function createAgent(network: NetworkSettings, options: ClientOptions = {
   return new Agent({ factory: (origin) => createPool(origin, network, options) });
 }
 
+type RequestOptions = Omit<Dispatcher.RequestOptions, "origin" | "path" | "headers"> & {
+  dispatcher: Dispatcher;
+  headers?: Readonly<Record<string, string>>;
+};
+
+/** Like undici's `request`, but the dispatcher is required. Its span ends when the response headers arrive. */
+export function request(
+  url: string | URL,
+  { dispatcher, ...options }: RequestOptions,
+): Promise<Dispatcher.ResponseData> {
+  const { origin, pathname, search } = new URL(url);
+  return traceCall(
+    () => httpClientSpan(options.method, origin),
+    (trace) =>
+      dispatcher.request({ ...options, headers: { ...options.headers, ...trace }, origin, path: pathname + search }),
+    ({ statusCode }) => statusAttributes(statusCode),
+  );
+}
+
 /** A connector runs before any byte of a request is sent, so a retry cannot duplicate one. */
 function withRetries(
-  connect: undici.buildConnector.connector,
+  connect: buildConnector.connector,
   limit: number,
   timeoutMilliseconds: number,
-): undici.buildConnector.connector {
+): buildConnector.connector {
   return (target, callback) => {
     const deadline = performance.now() + timeoutMilliseconds;
     const attempt = (retries: number): void => {

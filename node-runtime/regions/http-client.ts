@@ -3,8 +3,8 @@ import { rootCertificates } from "node:tls";
 import { appendPath, parseProblem } from "@quorumkit/schema/internal/node-api/transport.ts";
 import type { z } from "zod";
 import { parseJson } from "@quorumkit/schema/internal/kit/json.ts";
-import { createAgent, getDefaultNetwork, type NetworkSettings } from "../common/connections.ts";
-import { type Agent, request } from "../common/undici.ts";
+import type { Agent } from "undici";
+import { createAgent, getDefaultNetwork, type NetworkSettings, request } from "../common/connections.ts";
 import { describeConnectionError } from "../common/http-client-helpers.ts";
 import { raceAbort } from "../common/race-abort.ts";
 

@@ -1,8 +1,8 @@
 /** The client of the OpenAI-compatible embedding endpoint. */
-import { createAgent, type NetworkSettings } from "../../common/connections.ts";
-import { type Agent, request } from "../../common/undici.ts";
+import type { Agent } from "undici";
 import { z } from "zod";
 import { parseJson } from "@quorumkit/schema/internal/kit/json.ts";
+import { createAgent, type NetworkSettings, request } from "../../common/connections.ts";
 import { ApiProblem } from "../../http/problem.ts";
 import { checkVector, parseVector } from "./input/vector.ts";
 import type { VectorMetrics } from "./metrics.ts";
