@@ -1,5 +1,7 @@
 /** Config file commands: validate, check, reload, reset. */
 import { realpath } from "node:fs/promises";
+import type { z } from "zod";
+import { reloadResponse } from "@quorumkit/schema/internal/node-api/node.ts";
 import {
   type Apply,
   type Change,
@@ -15,7 +17,7 @@ import { tryReadText } from "../common/files.ts";
 import { checkConfig, type ConfigFiles, toFileList, toFileOrList } from "../config/load.ts";
 import { ConfigError, createFileProblem, formatProblems, toProblemDocument } from "../config/problems.ts";
 import { resetComponent } from "../config/reset.ts";
-import { loadNodeConfig, requireFromNode } from "../cluster/local-node-client.ts";
+import { loadNodeConfig, readFromNode } from "../cluster/local-node-client.ts";
 import { CommandError, exitCode, type Output, printResult } from "../common/command-output.ts";
 
 /**
@@ -92,29 +94,21 @@ function describeChanges(changes: readonly Change[], output: Output): string {
   return [...lines, "", `${strongest}: ${effects[strongest]}`].join("\n");
 }
 
-interface ReloadResponse {
-  outcome: "applied" | "unchanged";
-  changes: Change[];
-  generation: number;
-  checksum: string;
-  /** An array if there are several files. */
-  file: string | string[];
-}
-
 /**
  * `reload-config`: makes the running node reload its files.
  * @throws ConfigError if the files are invalid; CommandError if the node does not respond or rejects the reload
  */
 export async function reloadCommand({ config: files }: { config: readonly string[] }, output: Output): Promise<void> {
   const response = await reloadNode(await loadNodeConfig(files, output), files);
-  const text = [describeChanges(response.changes, output), `generation ${response.generation}`].join("\n");
+  // The node rejects a reload with any other kind of change.
+  const changes = response.changes.map((change): Change => ({ ...change, apply: "hot" }));
+  const text = [describeChanges(changes, output), `generation ${response.generation}`].join("\n");
   printResult(output, { ok: true, ...response }, text);
 }
 
 /** @throws CommandError */
-async function reloadNode(config: NodeConfig, files: ConfigFiles): Promise<ReloadResponse> {
-  const body = await requireFromNode(config, { method: "POST", path: "/api/v1/config/reload" });
-  const response = body as unknown as ReloadResponse;
+async function reloadNode(config: NodeConfig, files: ConfigFiles): Promise<z.output<typeof reloadResponse>> {
+  const response = await readFromNode(config, { method: "POST", path: "/api/v1/config/reload" }, reloadResponse);
   if (!(await sameFiles(toFileList(response.file), toFileList(files)))) {
     const message = `the node reads ${formatFileList(response.file)}, not ${formatFileList(files)}; copy the new config there and reload again`;
     throw new CommandError(message, exitCode.failure, { file: response.file });

@@ -1,9 +1,8 @@
 /** `pre-stop`: runs before a node is stopped, for example as its container's preStop hook. */
 import { setTimeout as delay } from "node:timers/promises";
-import { parseRedundancy } from "@quorumkit/schema/internal/redundancy.ts";
+import { memberListSchema } from "@quorumkit/schema/internal/node-api/cluster.ts";
 import { decideStop, type MemberView, quorumSize } from "@quorumkit/schema/internal/stop-rule.ts";
 import { engineOfNode, leastStopSeconds, type NodeConfig, parseDuration, stopPhasesSeconds } from "@quorumkit/schema";
-import { z } from "zod";
 import { checkConfig } from "../config/load.ts";
 import { readValidOptions } from "../config/valid-options.ts";
 import { getErrorDetail, NodeApiClient, type NodeApiRequest } from "../cluster/node-api-client.ts";
@@ -86,20 +85,6 @@ const pauseMilliseconds = 500;
 const announceMilliseconds = 10_000;
 /** Longer than an election. A node that has been unready this long is not keeping a quorum alive. */
 const unreadyMilliseconds = 15_000;
-
-const membersResponse = z.object({
-  leader: z.string().nullable(),
-  members: z.array(
-    z.object({
-      node_id: z.string().nullable(),
-      voter: z.boolean(),
-      status: z.string(),
-      stopping: z.boolean(),
-      lagging: z.boolean().optional(),
-      redundancy: z.unknown().optional(),
-    }),
-  ),
-});
 
 /**
  * Waits until the node can stop safely, and transfers its leadership.
@@ -221,15 +206,11 @@ class LocalNodeClient {
       return { kind: "done", reason: `not waiting: ${nodeId} is no longer responding` };
     }
     if (response.status === 503) return { kind: "wait", reason: getErrorDetail(response) };
-    const read = membersResponse.safeParse(response.body);
+    const read = memberListSchema.safeParse(response.body);
     if (response.status !== 200 || !read.success) {
       return { kind: "wait", reason: `cannot get the member list from ${nodeId}: ${getErrorDetail(response)}` };
     }
-    const members = read.data.members.map(({ node_id: nodeId, redundancy, ...rest }) => ({
-      nodeId,
-      ...rest,
-      ...parseRedundancy(redundancy),
-    }));
+    const members = read.data.members.map((member) => ({ ...member, nodeId: member.node_id }));
     return decidePreStop({ nodeId, leader: read.data.leader, members });
   }
 

@@ -54,25 +54,19 @@ export async function requestLocalNode(
 }
 
 /**
- * Returns the body of a 200 response.
- * @throws CommandError with the node's error message otherwise
- */
-export async function requireFromNode(config: NodeConfig, request: NodeRequest): Promise<Record<string, unknown>> {
-  const response = await requestNode(config, request);
-  if (response.status === 200) return response.body;
-  throw new CommandError(getErrorDetail(response), exitCode.failure, { problem: response.body });
-}
-
-/**
- * Like `requireFromNode`, but validates the body against a schema.
- * @throws CommandError
+ * Returns the validated body of a 200 response.
+ * @throws CommandError, with the node's error message if it rejects the request
  */
 export async function readFromNode<Body>(
   config: NodeConfig,
   request: NodeRequest,
   schema: z.ZodType<Body>,
 ): Promise<Body> {
-  const read = schema.safeParse(await requireFromNode(config, request));
+  const response = await requestNode(config, request);
+  if (response.status !== 200) {
+    throw new CommandError(getErrorDetail(response), exitCode.failure, { problem: response.body });
+  }
+  const read = schema.safeParse(response.body);
   if (read.success) return read.data;
   const message = `unexpected response to ${request.path}; check that the node and this command have the same version`;
   throw new CommandError(message, exitCode.failure);

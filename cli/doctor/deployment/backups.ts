@@ -1,4 +1,5 @@
 /** Checks the age of a cluster's backups and restore drills against their schedules. */
+import { backupResponse, backupsResponse, drillResult } from "@quorumkit/schema/internal/node-api/backups.ts";
 import { type ClusterSpec, parseDuration } from "@quorumkit/schema";
 import { getCurrentRegion } from "@quorumkit/components/internal/plan/regions/hosts.ts";
 import { Cron } from "croner";
@@ -10,20 +11,14 @@ import { type CheckContext, formatAge, formatTime, notChecked, requestFailed } f
 
 const time = z.iso.datetime().transform(Date.parse);
 
-const backupsSchema = z.object({
-  place: z.string(),
+const backupsSchema = backupsResponse.pick({ place: true, failure: true, copies: true, problems: true }).extend({
   /** Only the newest full backup is requested. It is listed from the storage, unlike `latest`. */
-  backups: z.array(z.object({ to_time: time, took_ms: z.number() })),
-  problems: z.array(z.object({ id: z.string(), reason: z.string() })),
+  backups: z.array(backupResponse.pick({ took_ms: true }).extend({ to_time: time })),
   latest: z.object({
     covered_until: time.nullable(),
-    drill: z.object({ at: time, succeeded: z.boolean(), reason: z.string().nullable() }).nullable(),
+    drill: drillResult.pick({ succeeded: true, reason: true }).extend({ at: time }).nullable(),
   }),
   running: z.object({ since: time }).nullable(),
-  failure: z.string().nullable(),
-  copies: z
-    .array(z.object({ name: z.string(), covered_until: time.nullable(), failure: z.string().nullable() }))
-    .optional(),
 });
 
 export type BackupStatus = z.output<typeof backupsSchema>;
@@ -127,8 +122,8 @@ function evaluateCopies({ copies = [], latest }: BackupStatus, now: number): Fin
     const check = "Backup copy";
     if (failure !== null) return { name: check, state: "failed", found: `${copy}: ${failure}`, fix };
     if (covered === null) return { name: check, state: "warning", found: `${copy} has no backup yet`, fix };
-    const found = `${copy} has the changes until ${formatAge(now - covered)} ago`;
-    const isBehind = (latest.covered_until ?? 0) - covered > minDelay;
+    const found = `${copy} has the changes until ${formatAge(now - Date.parse(covered))} ago`;
+    const isBehind = (latest.covered_until ?? 0) - Date.parse(covered) > minDelay;
     return isBehind ? { name: check, state: "warning", found, fix } : { name: check, state: "ok", found };
   });
 }

@@ -1,12 +1,12 @@
 /** Checks the ways in which clients reach a cluster: its DNS names, its certificate and its load balancer. */
 import { isIP } from "node:net";
 import { getCACertificates } from "node:tls";
+import { healthResponse } from "@quorumkit/schema/internal/node-api/node.ts";
 import { clientTlsOf } from "@quorumkit/schema";
 import { clientNames } from "@quorumkit/components/internal/plan/credentials.ts";
 import { serviceHost } from "@quorumkit/components/internal/plan/kubernetes-names.ts";
 import { getCloudSettings } from "@quorumkit/components/internal/plan/regions/clouds.ts";
 import { getCurrentRegion, regionHosts } from "@quorumkit/components/internal/plan/regions/hosts.ts";
-import { z } from "zod";
 import type { Finding } from "../checks.ts";
 import { ApiError, describeError, type Endpoint, getHost, isSafeForToken } from "./client.ts";
 import { type CheckContext, notChecked } from "./context.ts";
@@ -154,7 +154,11 @@ async function* examineEndpoint(
       const fix = "enable TLS. Until then, doctor does not send the admin token to this address";
       yield { name: "TLS", state: "warning", found: `${label} does not use TLS`, fix };
     }
-    const { node_id: id } = await context.client.json(endpoint, "/api/v1/health", z.object({ node_id: z.string() }));
+    const { node_id: id } = await context.client.json(
+      endpoint,
+      "/api/v1/health",
+      healthResponse.pick({ node_id: true }),
+    );
     const isOwn = nodeIds.includes(id);
     const fix = `stop the other cluster or correct the address, and run pulumi up --refresh --stack ${context.stack}`;
     yield isOwn

@@ -1,21 +1,16 @@
 /** Checks the members of a cluster, and the health checks of the node that responds. */
+import { detailedResponse } from "@quorumkit/schema/internal/node-api/node.ts";
+import { clusterHealthResponse } from "@quorumkit/schema/internal/node-api/cluster.ts";
 import { getCurrentRegion } from "@quorumkit/components/internal/plan/regions/hosts.ts";
-import { z } from "zod";
 import { count } from "../../options.ts";
 import type { Finding } from "../checks.ts";
 import type { Endpoint } from "./client.ts";
 import { type CheckContext, peeringFix, requestFailed } from "./context.ts";
 import type { DeployedCluster } from "./state.ts";
 
-const clusterHealth = z.object({
-  leader: z.string().nullable(),
-  members: z.array(z.object({ node_id: z.string(), reachable: z.boolean(), healthy: z.boolean() })),
-});
-
-const nodeHealth = z.object({
-  node_id: z.string(),
-  checks: z.array(z.object({ name: z.string(), status: z.string(), reason: z.string().optional() })),
-});
+const member = clusterHealthResponse.shape.members.element.pick({ node_id: true, reachable: true, healthy: true });
+const clusterHealth = clusterHealthResponse.pick({ leader: true }).extend({ members: member.array() });
+const nodeHealth = detailedResponse.pick({ node_id: true, checks: true });
 
 export async function checkMembers(
   endpoint: Endpoint,

@@ -1,15 +1,17 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
+import { overviewSchema } from "@quorumkit/schema/internal/node-api/regions.ts";
 import { defaultsOf } from "@quorumkit/schema";
 import { checkFailover, checkLinks, checkPrimary, checkReplication, type Overview } from "./regions.ts";
 
 type Status = NonNullable<Overview["regions"][number]["status"]>;
 
 /** Returns the findings that are not ok. */
-function evaluate(standby: Partial<Status>, changes: Partial<Overview> = {}, clockOffset = 0): string[] {
+function evaluate(standby: Partial<Status>, changes: object = {}, clockOffset = 0): string[] {
   const spec = defaultsOf({ name: "orders", system: "coordinator" })?.spec;
   assert.ok(spec);
-  const common = { reason: null, lag_seconds: 0, witnessed: true, set_aside: 0, alone: false };
+  const unread = { region: "", life: "", position: null, primary: null, time: 0 };
+  const common = { ...unread, reason: null, lag_seconds: 0, witnessed: true, set_aside: 0, alone: false };
   const link = { url: "https://127.0.0.1", error: null, round_trip_ms: 70, clock_lead_ms: 0 };
   const regions = [
     { ...link, name: "east", status: { ...common, role: "primary", writable: true } },
@@ -20,7 +22,16 @@ function evaluate(standby: Partial<Status>, changes: Partial<Overview> = {}, clo
       status: { ...common, role: "standby", writable: false, ...standby },
     },
   ];
-  const overview = { rpo_target_seconds: 60, automated_failover: true, failover_armed: true, regions, ...changes };
+  const overview = overviewSchema.parse({
+    first_primary: "east",
+    drill: null,
+    rto_target_seconds: 60,
+    rpo_target_seconds: 60,
+    automated_failover: true,
+    failover_armed: true,
+    regions,
+    ...changes,
+  });
   return [
     checkPrimary(overview),
     checkLinks(overview, "west", false),

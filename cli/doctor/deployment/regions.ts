@@ -1,6 +1,7 @@
 /** Checks the links between standby regions, their replication, and whether regional failover is armed. */
+import { overviewSchema } from "@quorumkit/schema/internal/node-api/regions.ts";
 import { type ClusterSpec, parseDuration } from "@quorumkit/schema";
-import { z } from "zod";
+import type { z } from "zod";
 import { docsPath } from "../../docs.ts";
 import { count } from "../../options.ts";
 import type { Finding } from "../checks.ts";
@@ -10,32 +11,7 @@ import { getTrustedCas, isClusterInternal } from "./endpoints.ts";
 import type { DeployedCluster } from "./state.ts";
 import { checkWrite, writeCheck } from "./write-probe.ts";
 
-const statusSchema = z.object({
-  role: z.string(),
-  writable: z.boolean(),
-  reason: z.string().nullable(),
-  lag_seconds: z.number().nullable(),
-  witnessed: z.boolean(),
-  set_aside: z.int(),
-  /** Nodes of earlier releases omit this field and `failover_armed`. */
-  alone: z.boolean().default(false),
-});
-
-const overviewSchema = z.object({
-  automated_failover: z.boolean(),
-  failover_armed: z.boolean().optional(),
-  rpo_target_seconds: z.number(),
-  regions: z.array(
-    z.object({
-      name: z.string(),
-      url: z.url(),
-      status: statusSchema.nullable(),
-      error: z.string().nullable(),
-      round_trip_ms: z.number().nullable(),
-      clock_lead_ms: z.number().nullable(),
-    }),
-  ),
-});
+const overviewWithUrls = overviewSchema.refine(({ regions }) => regions.every(({ url }) => URL.canParse(url)));
 
 /** All regions, as one of them sees them. */
 export type Overview = z.output<typeof overviewSchema>;
@@ -45,7 +21,7 @@ const maxClockOffset = 5_000;
 const maxReplicationWait = 60_000;
 
 export function fetchOverview(endpoint: Endpoint, { client }: CheckContext): Promise<Overview> {
-  return client.json(endpoint, "/api/v1/regions", overviewSchema, { slow: true });
+  return client.json(endpoint, "/api/v1/regions", overviewWithUrls, { slow: true });
 }
 
 /** Whether the first region serves without the witnesses, because the other regions do not exist yet. */
@@ -191,7 +167,7 @@ export function checkFailover(overview: Overview): Finding {
     ({ status }) =>
       status?.role === "standby" && status.witnessed && (status.lag_seconds ?? Infinity) <= overview.rpo_target_seconds,
   );
-  if (hasCandidate && overview.failover_armed !== false) return { name, state: "ok", found: "armed" };
+  if (hasCandidate && overview.failover_armed) return { name, state: "ok", found: "armed" };
   const reason = hasCandidate ? "" : ": no reachable standby has a copy within rpo_target and reaches the witnesses";
   return { name, state: "failed", found: `not armed${reason}`, fix: "repair the region links and the replication" };
 }

@@ -149,14 +149,7 @@ export function toMonitorDocument(snapshot: Observation): Record<string, unknown
       evidence,
     })),
     pending: pending.map(({ condition, node, evidence }) => ({ condition, node, evidence })),
-    backups:
-      backups === null
-        ? null
-        : {
-            last_success: backups.lastSuccess,
-            covered_until: backups.coveredUntil,
-            last_verified: backups.lastVerified,
-          },
+    backups,
     events: snapshot.events.slice(0, 5),
   };
 }

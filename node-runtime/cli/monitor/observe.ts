@@ -1,4 +1,7 @@
 /** Collects the monitor's data from the nodes: the recovery facts, plus load, checksums and events. */
+import { latestResponse } from "@quorumkit/schema/internal/node-api/backups.ts";
+import { checksumResponse } from "@quorumkit/schema/internal/node-api/cluster.ts";
+import { loadResponse } from "@quorumkit/schema/internal/node-api/node.ts";
 import type { NodeConfig } from "@quorumkit/schema";
 import { z } from "zod";
 import type { Finding } from "../../fault-tolerance/reconciler/diagnosis/diagnosis.ts";
@@ -21,11 +24,7 @@ interface EventLine {
   readonly text: string;
 }
 
-interface BackupLine {
-  readonly lastSuccess: string | null;
-  readonly coveredUntil: string | null;
-  readonly lastVerified: string | null;
-}
+type BackupLine = z.output<typeof backupTimes>;
 
 interface ClusterSnapshot {
   readonly facts: ClusterFacts;
@@ -46,21 +45,10 @@ export interface Observation extends ClusterSnapshot {
 const checksumIntervalMilliseconds = 15_000;
 const eventsShown = 50;
 
-const series = z.array(z.number().nullable());
-const loadResponse = z.object({
-  requests_per_second: series,
-  error_share: series,
-  latency_p95_ms: series,
-});
-const checksumResponse = z.object({ checksum: z.string(), revision: z.number() });
+/** Accepts the event types of any release. */
 const eventsResponse = z.object({ events: z.array(z.looseObject({ at: z.string(), type: z.string() })) });
-const time = z
-  .string()
-  .nullish()
-  .transform((value) => value ?? null);
-const backupsResponse = z.object({
-  latest: z.object({ last_success: time, covered_until: time, last_verified: time }).partial().nullish(),
-});
+const backupTimes = latestResponse.pick({ last_success: true, covered_until: true, last_verified: true });
+const backupsResponse = z.object({ latest: backupTimes });
 
 export class Observer {
   readonly #asker: NodeApiClient;
@@ -108,10 +96,7 @@ export class Observer {
       source === undefined || !due ? undefined : this.#query(source.url, "/api/v1/backups", backupsResponse),
     ]);
     if (events !== undefined) this.#events = events.events.map(toEventLine);
-    if (backups?.latest != null) {
-      const { last_success: success, covered_until: covered, last_verified: verified } = backups.latest;
-      this.#backups = { lastSuccess: success ?? null, coveredUntil: covered ?? null, lastVerified: verified ?? null };
-    }
+    if (backups !== undefined) this.#backups = backups.latest;
     return { facts, loads: new Map(loads), events: this.#events, backups: this.#backups };
   }
 

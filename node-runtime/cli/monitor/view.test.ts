@@ -24,7 +24,7 @@ const seen: Observation = {
     ]),
   ),
   events: [{ at: "2026-11-21T10:11:12.000Z", type: "node-down", text: "node node-3 \u001b[31mred\nline" }],
-  backups: { lastSuccess: new Date(facts.at - 3_600_000).toISOString(), coveredUntil: null, lastVerified: null },
+  backups: { last_success: new Date(facts.at - 3_600_000).toISOString(), covered_until: null, last_verified: null },
   findings: [
     {
       condition: "process-crash",

@@ -214,7 +214,7 @@ function backupLines({ backups, facts }: Observation): string[] {
   const ago = (at: string | null): string =>
     at === null ? "never" : `${formatShortAge(Math.max(0, Math.round((facts.at - Date.parse(at)) / 1000)))} ago`;
   return [
-    `backups: full ${ago(backups.lastSuccess)}, incremental ${ago(backups.coveredUntil)}, verified ${ago(backups.lastVerified)}`,
+    `backups: full ${ago(backups.last_success)}, incremental ${ago(backups.covered_until)}, verified ${ago(backups.last_verified)}`,
   ];
 }
 

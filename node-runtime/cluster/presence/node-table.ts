@@ -11,7 +11,6 @@ import type { AdmissionRecord, PresenceRecord } from "./records.ts";
  * `joining`: admitted or added, but not started. `learner`: replicating, and promoted once it has caught up. `removed`: up,
  * but no longer a member.
  */
-
 type NodeStatus = z.output<typeof nodeStatus>;
 
 export interface NodeEntry {
