@@ -66,7 +66,7 @@ export function formatDateTime(time) {
 }
 
 /**
- * `task_queue` -> `Task queue`.
+ * `event_loop` -> `Event loop`.
  *
  * @param {string} name
  */

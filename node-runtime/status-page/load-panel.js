@@ -3,6 +3,7 @@ import { Chart } from "./chart.js";
 import { byId, setText } from "./dom.js";
 import { formatNumber } from "./format.js";
 import { chartWindow } from "./scale.js";
+import { workloadPanels } from "./workloads/index.js";
 
 /**
  * @import { Column, Load } from "./responses.d.ts"
@@ -11,10 +12,14 @@ import { chartWindow } from "./scale.js";
 
 const mebibyte = 1024 ** 2;
 
-/** Counts of finished tasks only grow, so the chart shows these states. */
-const openStates = ["pending", "running", "scheduled"];
+/**
+ * @typedef {object} ChartDefinition
+ * @property {ChartSpec} shape
+ * @property {(load: Load) => Column[] | undefined} columns returns undefined if the node has no such data
+ * @property {number} [factor]
+ */
 
-/** @type {readonly { shape: ChartSpec, columns: (load: Load) => Column[], factor?: number }[]} */
+/** @type {readonly ChartDefinition[]} */
 const chartDefinitions = [
   {
     shape: { title: "Requests", unit: "/s", least: 10, lines: ["requests"] },
@@ -47,22 +52,19 @@ const chartDefinitions = [
     shape: { title: "Event loop delay", unit: "ms", least: 10, lines: ["mean", "max"] },
     columns: (load) => [load.event_loop_mean_delay_ms, load.event_loop_maximum_delay_ms],
   },
+  ...workloadPanels.flatMap((panel) => panel.chart ?? []),
 ];
 
-const tasksChartSpec = { title: "Open tasks", unit: "", least: 10, lines: openStates };
-
 /** @type {Chart[]} */
-let charts = [];
-/** @type {Chart | undefined} */
-let tasksChart;
+const charts = [];
 
 /** @param {Load} load */
 export function showLoad(load) {
   byId("load").hidden = false;
-  const container = byId("charts");
-  if (charts.length === 0) {
-    charts = chartDefinitions.map(({ shape }) => new Chart(shape));
-    container.append(...charts.map((chart) => chart.element));
+  for (const [index, { shape, columns }] of chartDefinitions.entries()) {
+    if (charts[index] !== undefined || columns(load) === undefined) continue;
+    charts[index] = new Chart(shape);
+    byId("charts").append(charts[index].element);
   }
   const times = load.times.map((time) => Date.parse(time));
   const windowMilliseconds = chartWindow(times, load.window_seconds * 1000);
@@ -70,14 +72,7 @@ export function showLoad(load) {
   setText(byId("load-window"), `last ${minutes} minutes, one point every ${load.interval_seconds} s`);
   const common = { times, windowMilliseconds, gap: load.interval_seconds * 2500 };
   for (const [index, { columns, factor = 1 }] of chartDefinitions.entries()) {
-    const lines = columns(load).map((column) => column.map((value) => (value === null ? null : value * factor)));
-    charts[index]?.show({ ...common, lines });
+    const lines = columns(load)?.map((column) => column.map((value) => (value === null ? null : value * factor)));
+    if (lines !== undefined) charts[index]?.show({ ...common, lines });
   }
-  const { tasks } = load;
-  if (tasks === null) return;
-  if (tasksChart === undefined) {
-    tasksChart = new Chart(tasksChartSpec);
-    container.append(tasksChart.element);
-  }
-  tasksChart.show({ ...common, lines: openStates.map((state) => tasks[state] ?? []) });
 }

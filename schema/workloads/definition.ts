@@ -2,9 +2,9 @@
 import type { z } from "zod";
 import type { ClusterSpec } from "../cluster-spec.ts";
 import type { MetricDefinition } from "../metrics/definition.ts";
-import type { ClusterEngineSpec, EngineSpec, VolumeSpec } from "./engine.ts";
 import type { Rule } from "../rules/rule.ts";
 import type { SharedConfig } from "../sections.ts";
+import type { ClusterEngineSpec, EngineSpec, VolumeSpec } from "./engine.ts";
 import type { WorkloadRoutes } from "./routes.ts";
 import type { WorkloadData } from "./data.ts";
 
@@ -80,6 +80,8 @@ export interface WorkloadDefinition extends WorkloadShape {
   clusterDefaults?: (spec: ClusterSpec) => Record<string, unknown>;
   /** Metadata about its HTTP routes, for shared code. */
   routes?: WorkloadRoutes;
+  /** Maps each of its narrow permissions to the broader one that includes it. */
+  permissions?: Readonly<Record<string, string>>;
   /** The gauge behind the autoscaling metric `queue_depth`, and whether each node reports its own queue or the cluster's. */
   queue?: { metric: MetricDefinition; labels?: Readonly<Record<string, string>>; scope: "node" | "cluster" };
   /** Metrics whose names a standard defines, and which therefore get no prefix. */

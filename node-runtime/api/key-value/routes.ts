@@ -1,4 +1,5 @@
 /** `/api/v1/kv`: a JSON key-value store with compare-and-set and listing. */
+import { getKeyValueLimits, keyValueSection } from "@quorumkit/schema/internal/workloads/limits.ts";
 import { parseSize } from "@quorumkit/schema";
 import type { FastifyInstance, FastifyReply, FastifyRequest } from "fastify";
 import type { ZodTypeProvider } from "fastify-type-provider-zod";
@@ -153,7 +154,7 @@ function writeRoutes(parent: FastifyInstance, deps: AppDeps): void {
   const app = parent.withTypeProvider<ZodTypeProvider>();
   const maxBytes = liveSettings(
     () => deps.config.current,
-    ({ tasks }) => parseSize(tasks.keyValue.maxValueSize),
+    (config) => parseSize(getKeyValueLimits(config).maxValueSize),
   );
   app.put(
     "/api/v1/kv/*",
@@ -222,7 +223,7 @@ function keyNotFound(key: string): ApiProblem {
 
 function parseValue(limit: number, body: Buffer = Buffer.alloc(0)): string {
   if (body.length > limit) {
-    const detail = `body: is ${body.length} bytes long; the limit is ${limit} (tasks.key_value.max_value_size)`;
+    const detail = `body: is ${body.length} bytes long; the limit is ${limit} (${keyValueSection}.max_value_size)`;
     throw new ApiProblem("body-too-large", detail);
   }
   return decodeJsonText(body);

@@ -3,6 +3,7 @@
  * a revision carries it. A client that reconnects with `Last-Event-ID` therefore receives a partially seen revision again.
  */
 import type { ServerResponse } from "node:http";
+import { getKeyValueLimits, keyValueSection } from "@quorumkit/schema/internal/workloads/limits.ts";
 import type { FastifyInstance } from "fastify";
 import type { ZodTypeProvider } from "fastify-type-provider-zod";
 import { z } from "zod";
@@ -66,8 +67,8 @@ export function watchRoutes(parent: FastifyInstance, deps: AppDeps): void {
       // A HEAD response has no body, so there is nothing to wait for.
       if (request.method === "HEAD") return reply.type(contentType).send("");
       const fromRevision = parseResumeRevision(request.headers["last-event-id"]) ?? request.query.from_revision;
-      if (open >= config.current.tasks.keyValue.maxWatchers) {
-        const detail = `too many watches: ${open} are open, which is the limit (tasks.key_value.max_watchers)`;
+      if (open >= getKeyValueLimits(config.current).maxWatchers) {
+        const detail = `too many watches: ${open} are open, which is the limit (${keyValueSection}.max_watchers)`;
         throw tooManyOpen(detail);
       }
       const abort = new AbortController();

@@ -1,5 +1,6 @@
 /** Resolves a credential to its principal. */
 import { hash, randomBytes, timingSafeEqual } from "node:crypto";
+import { type AccessScope, getAccessScope } from "@quorumkit/schema/internal/workloads/limits.ts";
 import type { NodeConfig } from "@quorumkit/schema";
 import type { FastifyRequest } from "fastify";
 import { createNetworkCheck, type NetworkCheck } from "../../common/networks.ts";
@@ -11,20 +12,6 @@ export type CredentialKind = "admin-token" | "api-key" | "jwt" | "oauth2" | "joi
 
 /** The resources that have a daily quota. */
 export type QuotaKind = "documents" | "searches" | "tokens";
-
-export interface ModelLimits {
-  /** Model names, with `*` as a wildcard. Empty means all models. */
-  models: readonly string[];
-  /** The highest priority that requests may use. */
-  priority: "high" | "normal" | "low";
-}
-
-/** The data that a principal may access. An empty list means no restriction. */
-export interface DataLimits {
-  taskTypes: readonly string[];
-  keyValuePrefixes: readonly string[];
-  repositories: readonly string[];
-}
 
 export interface Principal {
   /** For logs: the key's name or the token's subject. */
@@ -39,10 +26,8 @@ export interface Principal {
   bucket: TokenBucket | undefined;
   /** Limits per UTC day. A missing entry means no limit. */
   quotas: Readonly<Partial<Record<QuotaKind, number>>>;
-  /** Undefined allows every model, at normal priority. */
-  modelLimits?: ModelLimits;
-  /** Undefined allows all data. */
-  dataLimits?: DataLimits;
+  /** Undefined allows all data and models, at normal priority. */
+  scope?: AccessScope;
 }
 
 interface Entry {
@@ -126,8 +111,7 @@ function toPrincipal(key: ApiKey, now: number): Principal {
       ...(searchesPerDay === undefined ? {} : { searches: searchesPerDay }),
       ...(tokensPerDay === undefined ? {} : { tokens: tokensPerDay }),
     },
-    modelLimits: key.inference,
-    dataLimits: { taskTypes: key.taskTypes, keyValuePrefixes: key.keyValuePrefixes, repositories: key.repositories },
+    scope: getAccessScope(key),
   };
 }
 

@@ -1,4 +1,5 @@
 /** Permissions (`data:write`, `cluster:*`) and the roles that bundle them. */
+import { workloads } from "@quorumkit/schema/internal/workloads.ts";
 
 interface Role {
   name: string;
@@ -26,18 +27,13 @@ export function grants(held: readonly string[], roles: readonly Role[], required
   });
 }
 
-/** Maps each narrow permission to the broader one that includes it. */
-const parentPermissions: Readonly<Record<string, string>> = {
-  "tasks:work": "data:write",
-  "tasks:submit": "data:write",
-  "tasks:read": "data:read",
-};
+const parentPermissions = new Map(workloads.flatMap(({ permissions = {} }) => Object.entries(permissions)));
 
 /** `*` covers everything, `data:*` every data action, and `read` reading in any area. */
 function covers(permission: string, required: string): boolean {
   if (permission === "*" || permission === required) return true;
   const [area, action] = required.split(":");
   if (permission === `${area}:*` || permission === action) return true;
-  const parent = parentPermissions[required];
+  const parent = parentPermissions.get(required);
   return parent !== undefined && covers(permission, parent);
 }

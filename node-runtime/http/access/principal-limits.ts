@@ -1,17 +1,15 @@
 /** Limits of a credential beyond its permissions. The routes enforce them. */
+import { type AccessScope, defaultScope } from "@quorumkit/schema/internal/workloads/limits.ts";
 import { ApiProblem } from "../problem.ts";
-import type { DataLimits, Principal, ModelLimits } from "./keyring.ts";
+import type { Principal } from "./keyring.ts";
 import type { Quota } from "./quotas.ts";
 
-export interface PrincipalLimits extends ModelLimits, DataLimits {
+export interface PrincipalLimits extends AccessScope {
   /** Counted after the response, so the route checks it. Undefined if there is no limit. */
   tokens: Quota | undefined;
   /** The amount depends on the request body, so the route takes it. Undefined if there is no limit. */
   documents: Quota | undefined;
 }
-
-const allModels: ModelLimits = { models: [], priority: "normal" };
-const allData: DataLimits = { taskTypes: [], keyValuePrefixes: [], repositories: [] };
 
 /** Cached per principal, because every request reads them. */
 const limits = new WeakMap<Principal, PrincipalLimits>();
@@ -19,12 +17,12 @@ const limits = new WeakMap<Principal, PrincipalLimits>();
 export function getPrincipalLimits(principal: Principal): PrincipalLimits {
   const cached = limits.get(principal);
   if (cached !== undefined) return cached;
-  const { name: key, quotas, modelLimits = allModels, dataLimits = allData } = principal;
+  const { name: key, quotas, scope = defaultScope } = principal;
   const [tokens, documents] = (["tokens", "documents"] as const).map((kind) => {
     const limit = quotas[kind];
     return limit === undefined ? undefined : { key, kind, limit };
   });
-  const created = { ...modelLimits, ...dataLimits, tokens, documents };
+  const created = { ...scope, tokens, documents };
   limits.set(principal, created);
   return created;
 }

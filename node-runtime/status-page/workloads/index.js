@@ -22,6 +22,7 @@ import { vectorsPanel } from "./vectors/panel.js";
  * @property {(context: PanelContext) => Promise<void>} refresh fetches its data if the node runs its workload
  * @property {(health: Health | undefined, poll: () => void) => void} show
  * @property {() => void} [clear] drops the data that a credential gave access to
+ * @property {import("../load-panel.js").ChartDefinition} [chart] shown after the charts of the node's load
  */
 
 /** @type {readonly WorkloadPanel[]} */

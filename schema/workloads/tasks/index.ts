@@ -13,6 +13,7 @@ export const tasksWorkload: TypedWorkload<typeof shape> = {
   ...shape,
   data,
   routes: { table, untimed: ["/api/(v1/)?tasks/claim"], openApiFile: "openapi.json" },
+  permissions: { "tasks:work": "data:write", "tasks:submit": "data:write", "tasks:read": "data:read" },
   rules,
   queue: { metric: taskMetrics.tasks, labels: { status: "pending" }, scope: "cluster" },
 };

@@ -12,8 +12,15 @@ let selectedState;
 /** @type {TasksActivity | undefined} */
 let latest;
 
+/** Counts of finished tasks only grow, so the chart shows these states. */
+const openStates = ["pending", "running", "scheduled"];
+
 /** @type {import("../index.js").WorkloadPanel} */
 export const tasksPanel = {
+  chart: {
+    shape: { title: "Open tasks", unit: "", least: 10, lines: openStates },
+    columns: ({ tasks }) => (tasks === null ? undefined : openStates.map((state) => tasks[state] ?? [])),
+  },
   async refresh({ client, health, take }) {
     if (getActivity(health) === undefined) return;
     /** @type {[ApiResult<Tasks>, ApiResult<Operations>]} */
