@@ -135,7 +135,7 @@ test("serves status page files with their content type and security headers, and
     assert.equal((await again(headers.get("etag") ?? "")).status, 304);
     assert.equal((await again('"of another release"')).status, 200);
   }
-  for (const path of ["/responses.d.ts", "/format.test.mjs"]) assert.equal((await call(url, path)).status, 404);
+  for (const path of ["/responses.ts", "/format.test.mjs"]) assert.equal((await call(url, path)).status, 404);
 });
 
 test("label-refusals: reports the limit if a label name or a body is too long", async (t) => {

@@ -31,7 +31,7 @@ const electionsResponse = z.object({
   next_before: z.int().nullable(),
 });
 
-const findingsResponse = z.object({
+export const findingsResponse = z.object({
   answered_by: z
     .string()
     .describe("The responding node. The leader runs all checks; other nodes report only a missing leader"),

@@ -1,8 +1,6 @@
 /** The API client. The credential stays in this object, never in a URL, a cookie or browser storage. */
 
-/**
- * @import { ClusterEvents, Conditions, Config, Health, Integrity, Load, Nodes, Ready, Replication, Status, Version } from "./responses.d.ts"
- */
+/** @import { Routes } from "./responses.ts" */
 
 /** The node did not respond, or the response did not come from the node. */
 export class NoResponseError extends Error {}
@@ -29,75 +27,25 @@ export class Client {
   }
 
   /**
-   * Needs no credential. A 503 response has the same body format.
-   * @returns {Promise<ApiResult<Ready>>}
+   * @template {keyof Routes} Path
+   * @param {Path} path
+   * @param {readonly number[]} [extraStatuses] non-2xx statuses with the same body format
+   * @returns {Promise<ApiResult<Routes[Path]>>}
+   * @throws {NoResponseError}
    */
-  ready() {
-    return this.get("/api/v1/ready", [503]);
-  }
-
-  /** @returns {Promise<ApiResult<Health>>} */
-  health() {
-    return this.get("/api/v1/health/detailed");
-  }
-
-  /** @returns {Promise<ApiResult<Load>>} */
-  load() {
-    return this.get("/api/v1/load");
-  }
-
-  /** @returns {Promise<ApiResult<Status>>} */
-  status() {
-    return this.get("/api/status");
-  }
-
-  /** @returns {Promise<ApiResult<Nodes>>} */
-  nodes() {
-    return this.get("/api/v1/nodes");
-  }
-
-  /** @returns {Promise<ApiResult<Version>>} */
-  version() {
-    return this.get("/api/v1/version");
-  }
-
-  /** @returns {Promise<ApiResult<Config>>} */
-  config() {
-    return this.get("/api/v1/config");
-  }
-
-  /** @returns {Promise<ApiResult<Replication>>} */
-  replication() {
-    return this.get("/api/v1/cluster/replication");
-  }
-
-  /** @returns {Promise<ApiResult<Conditions>>} */
-  conditions() {
-    return this.get("/api/v1/cluster/conditions");
+  read(path, extraStatuses = []) {
+    return this.#send(path, extraStatuses, undefined);
   }
 
   /**
-   * Reads the entire state of every member, so call it rarely.
-   * @returns {Promise<ApiResult<Integrity>>}
-   */
-  integrity() {
-    return this.get("/api/v1/cluster/integrity");
-  }
-
-  /** @returns {Promise<ApiResult<ClusterEvents>>} */
-  clusterEvents() {
-    return this.get("/api/v1/cluster/events?limit=20");
-  }
-
-  /**
+   * Like {@link read}, for a workload's route.
    * @template Body
    * @param {string} path
-   * @param {readonly number[]} [extraStatuses] non-2xx statuses with the same body format
    * @returns {Promise<ApiResult<Body>>}
    * @throws {NoResponseError}
    */
-  get(path, extraStatuses = []) {
-    return this.#send(path, extraStatuses, undefined);
+  get(path) {
+    return this.#send(path, [], undefined);
   }
 
   /**

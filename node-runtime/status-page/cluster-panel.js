@@ -4,7 +4,7 @@ import { formatDetail, formatName, formatNumber } from "./format.js";
 
 /**
  * @import { Client, ApiResult } from "./client.js"
- * @import { ClusterEvents, Conditions, Integrity, Replication } from "./responses.d.ts"
+ * @import { ClusterEvents, Conditions, Integrity, Replication } from "./responses.ts"
  */
 
 /** An integrity check reads the entire state of every member. */
@@ -28,11 +28,11 @@ export class ClusterPanel {
   async refresh() {
     const compare = Date.now() - this.#comparedAt > integrityIntervalMs;
     const [replication, conditions, events, integrity] = await Promise.all([
-      this.#client.replication(),
-      this.#client.conditions(),
-      this.#client.clusterEvents(),
+      this.#client.read("/api/v1/cluster/replication"),
+      this.#client.read("/api/v1/cluster/conditions"),
+      this.#client.read("/api/v1/cluster/events?limit=20"),
       // With a large state this request may time out although the node is responsive.
-      compare ? this.#client.integrity().catch(() => undefined) : undefined,
+      compare ? this.#client.read("/api/v1/cluster/integrity").catch(() => undefined) : undefined,
     ]);
     if (integrity?.ok) {
       this.#integrity = integrity.body;

@@ -3,7 +3,7 @@ import { byId, element, render, setText } from "./dom.js";
 import { flatten, matches } from "./flatten.js";
 
 /**
- * @import { Config } from "./responses.d.ts"
+ * @import { Config } from "./responses.ts"
  * @import { Option } from "./flatten.js"
  */
 

@@ -2,7 +2,7 @@
 import { byId, setText } from "./dom.js";
 import { formatClock, formatName, formatDuration } from "./format.js";
 
-/** @import { Health, Ready, Status } from "./responses.d.ts" */
+/** @import { Health, Ready, Status } from "./responses.ts" */
 
 /**
  * Returns the state as one word, with its color level.

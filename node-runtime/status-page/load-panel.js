@@ -6,7 +6,7 @@ import { chartWindow } from "./scale.js";
 import { workloadPanels } from "./workloads/index.js";
 
 /**
- * @import { Column, Load } from "./responses.d.ts"
+ * @import { Column, Load } from "./responses.ts"
  * @import { ChartSpec } from "./chart.js"
  */
 

@@ -11,7 +11,7 @@ import { workloadPanels } from "./workloads/index.js";
 
 /**
  * @import { ApiResult } from "./client.js"
- * @import { Config, Health, Nodes, Ready, Status, Version } from "./responses.d.ts"
+ * @import { Config, Health, Nodes, Ready, Status, Version } from "./responses.ts"
  */
 
 const client = new Client();
@@ -49,7 +49,7 @@ let errors = [];
  */
 async function refresh() {
   try {
-    const probe = await client.ready();
+    const probe = await client.read("/api/v1/ready", [503]);
     // Something else responded instead of the node, such as a proxy that cannot reach it.
     if (!probe.ok) throw new NoResponseError(probe.detail);
     latest.ready = probe.body;
@@ -69,14 +69,14 @@ async function refresh() {
 /** @param {Ready} ready */
 async function refreshDetails(ready) {
   // The node serves this route in every phase.
-  const health = await client.health();
+  const health = await client.read("/api/v1/health/detailed");
   latest.health = unwrap("health", health);
   if (latest.health === undefined) return;
   const serving = latest.health.phase === "ready" || latest.health.phase === "draining";
   const context = { client, ready, health: latest.health, take: unwrap };
   const [load, status] = await Promise.all([
-    client.load(),
-    serving ? client.status() : undefined,
+    client.read("/api/v1/load"),
+    serving ? client.read("/api/status") : undefined,
     serving ? refreshStaticData(ready) : undefined,
     serving ? cluster.refresh() : undefined,
     ...(serving ? workloadPanels.map((panel) => panel.refresh(context)) : []),
@@ -93,7 +93,11 @@ async function refreshDetails(ready) {
 async function refreshStaticData({ started_at: started, config }) {
   const origin = `${started} ${config.checksum} ${config.generation} ${config.last_reload?.at ?? ""}`;
   if (origin === latest.origin) return;
-  const [nodes, version, effective] = await Promise.all([client.nodes(), client.version(), client.config()]);
+  const [nodes, version, effective] = await Promise.all([
+    client.read("/api/v1/nodes"),
+    client.read("/api/v1/version"),
+    client.read("/api/v1/config"),
+  ]);
   latest.nodes = unwrap("nodes", nodes);
   latest.version = unwrap("version", version);
   latest.config = unwrap("config", effective);

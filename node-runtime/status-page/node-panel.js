@@ -2,7 +2,7 @@
 import { age, byId, element, render } from "./dom.js";
 import { formatDateTime, formatDetail, formatName, formatNumber } from "./format.js";
 
-/** @import { Check, Config, Health, Nodes, Ready, Status, Version } from "./responses.d.ts" */
+/** @import { Check, Config, Health, Nodes, Ready, Status, Version } from "./responses.ts" */
 
 /** @typedef {Record<string, unknown>} Section */
 

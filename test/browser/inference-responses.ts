@@ -1,5 +1,5 @@
 /** API responses for a fake fleet of model servers of any size. */
-import type { Backend, InferenceStats, Model } from "../../node-runtime/status-page/responses.d.ts";
+import type { Backend, InferenceStats, Model } from "../../node-runtime/status-page/workloads/responses.ts";
 import type { StubResponses } from "./stub-node.ts";
 
 const families = [
@@ -38,6 +38,7 @@ export function createFleet(nodes: number, models: number): { backends: Backend[
       name,
       digest: fakeDigest(name),
       size: Math.round((0.3 + ((index * 7) % 13)) * gibibyte),
+      details: {},
       wanted_copies: wanted,
       copies: holders.map((id, position) => ({
         backend: id,
@@ -58,6 +59,7 @@ export function createFleet(nodes: number, models: number): { backends: Backend[
       url: "http://127.0.0.1:11434",
       api: "ollama",
       tier: 1,
+      weight: 1,
       via: "node",
       version: "0.9.6",
       healthy: true,

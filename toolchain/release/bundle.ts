@@ -99,7 +99,10 @@ function isFile(input: string): boolean {
 }
 
 function copyStatusPage(directory: string): void {
-  cpSync(join(source, "status-page"), directory, { recursive: true, filter: (path) => !/\.test\.[^/]*$/.test(path) });
+  cpSync(join(source, "status-page"), directory, {
+    recursive: true,
+    filter: (path) => !/\.(test\.[^/]*|ts)$/.test(path),
+  });
 }
 
 /**

@@ -5,7 +5,7 @@ import { tasksPanel } from "./tasks/panel.js";
 import { vectorsPanel } from "./vectors/panel.js";
 
 /**
- * @import { Health, Ready } from "../responses.d.ts"
+ * @import { Health, Ready } from "../responses.ts"
  * @import { ApiResult, Client } from "../client.js"
  */
 

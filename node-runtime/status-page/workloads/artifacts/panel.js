@@ -5,7 +5,7 @@ import { PagedList } from "./paged-list.js";
 import { describeType, pullCommand } from "./versions.js";
 
 /** @import { Client } from "../../client.js" */
-/** @import { ArtifactVersion, Repository } from "../../responses.d.ts" */
+/** @import { ArtifactVersion, Repository } from "../responses.ts" */
 
 const basePath = "/api/v1/artifacts";
 

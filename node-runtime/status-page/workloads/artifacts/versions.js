@@ -1,6 +1,6 @@
 /** Describes a version: its type, and the command that gets it. Pure. */
 
-/** @import { ArtifactVersion } from "../../responses.d.ts" */
+/** @import { ArtifactVersion } from "../responses.ts" */
 
 /** @typedef {Pick<ArtifactVersion, "media_type" | "artifact_type">} Types */
 

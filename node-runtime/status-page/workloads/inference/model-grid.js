@@ -1,7 +1,7 @@
 /** The model placement grid: one row per model and one column per node. Pure. */
 
 /**
- * @import { Backend, Model } from "../../responses.d.ts"
+ * @import { Backend, Model } from "../responses.ts"
  */
 
 /**

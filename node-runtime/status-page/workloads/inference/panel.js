@@ -4,7 +4,7 @@ import { formatBytes, formatNumber } from "../../format.js";
 import { modelGrid, shortNames } from "./model-grid.js";
 
 /**
- * @import { Backend, Backends, InferenceStats, Models } from "../../responses.d.ts"
+ * @import { Backend, Backends, InferenceStats, Models } from "../responses.ts"
  * @import { ApiResult } from "../../client.js"
  * @import { Child } from "../../dom.js"
  * @import { Cell, Grid, Row } from "./model-grid.js"

@@ -2,7 +2,8 @@
 import { age, byId, element, render, setText, table } from "../../dom.js";
 import { formatClock, formatName, formatNumber, formatDuration, shortId } from "../../format.js";
 
-/** @import { Health, Operations, Task, Tasks, TasksActivity } from "../../responses.d.ts" */
+/** @import { Health } from "../../responses.ts" */
+/** @import { Operations, Task, Tasks, TasksActivity } from "../responses.ts" */
 /** @import { ApiResult } from "../../client.js" */
 
 const rows = 12;

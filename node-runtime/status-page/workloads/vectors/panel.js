@@ -3,7 +3,7 @@ import { byId, element, render, setText, table } from "../../dom.js";
 import { formatBytes, formatNumber } from "../../format.js";
 
 /** @import { ApiResult, Client } from "../../client.js" */
-/** @import { SearchResults, VectorsActivity } from "../../responses.d.ts" */
+/** @import { SearchResults, VectorsActivity } from "../responses.ts" */
 
 const previewLength = 300;
 

@@ -14,6 +14,10 @@ import { type VersionResponse, renderVersion, tagField, tags, versionField, vers
 
 const problems = problemResponses(400, 403, 404, 503);
 const deleted = { 204: noContent, ...problems };
+export const repository = z.object({
+  name: z.string(),
+  updated_at: z.iso.datetime().describe("The time of the last push"),
+});
 const cursor = z.string().nullable().describe("The `after` of the next page");
 
 /** The record of a manifest can have 300 KB. */
@@ -29,7 +33,6 @@ export function nameRoutes(app: FastifyInstance, deps: RouteDeps): void {
 
 function repositoryRoutes(parent: FastifyInstance, deps: RouteDeps): void {
   const app = parent.withTypeProvider<ZodTypeProvider>();
-  const repository = z.object({ name: z.string(), updated_at: z.iso.datetime().describe("The time of the last push") });
   app.get(
     base,
     {

@@ -26,7 +26,7 @@ const createBody = z.strictObject({
   embed: z.boolean().describe("Whether the node embeds text. Default: true if vectors.embedding is set").optional(),
 });
 
-const collectionResponse = z.object({
+export const collectionResponse = z.object({
   name: z.string(),
   dimension: z.int(),
   distance,
