@@ -4,22 +4,11 @@ import type { ClusterSpec } from "../cluster-spec.ts";
 import type { BackupCopy } from "../concerns/backup.ts";
 import type { NodeConfig } from "../node-config.ts";
 import { threeRegions } from "./region-examples.ts";
-import { eksRegion, withDns } from "./region-platform.ts";
-import type { Rule, Violation } from "./rule.ts";
+import { eksRegion, usesEks, withDns } from "./region-platform.ts";
+import { checkEach, type Rule, violationIf } from "./rule.ts";
 
 type Scope = ClusterSpec | NodeConfig;
 type Location = Pick<BackupCopy, "type" | "path" | "bucket" | "prefix" | "endpoint">;
-
-/** @param check returns a violation whose path is relative to the copy */
-function inEachCopy(
-  { backup: { copies = [] } }: Scope,
-  check: (copy: BackupCopy, earlier: readonly BackupCopy[]) => Violation | false,
-): Violation[] {
-  return copies.flatMap((copy, index) => {
-    const violation = check(copy, copies.slice(0, index));
-    return violation === false ? [] : [{ ...violation, path: `backup.copies.${index}.${violation.path}` }];
-  });
-}
 
 /** Returns a string that is the same for two spellings of one location; undefined if the location is incomplete. */
 function identify({ type, path, bucket, prefix, endpoint }: Location, cluster: string): string | undefined {
@@ -48,15 +37,10 @@ export const backupCopyRules: readonly Rule<Scope>[] = [
     description: "The names in backup.copies must be unique.",
     reads: ["backup.copies"],
     check: (scope) =>
-      inEachCopy(
-        scope,
-        ({ name }, earlier) =>
-          earlier.some((other) => other.name === name) && {
-            path: "name",
-            message: `backup.copies has two copies named ${name}`,
-            want: "a unique name",
-          },
-      ),
+      checkEach("backup.copies", scope.backup.copies ?? [], ({ name }, earlier) => {
+        const message = `backup.copies has two copies named ${name}`;
+        return earlier.some((other) => other.name === name) && { path: "name", message, want: "a unique name" };
+      }),
     counterexample: withCopies(offsite, { ...offsite, bucket: "orders-other" }),
   },
   {
@@ -65,7 +49,7 @@ export const backupCopyRules: readonly Rule<Scope>[] = [
     description: "A copy of type s3 requires a bucket, and one of type filesystem requires a path.",
     reads: ["backup.copies"],
     check: (scope) =>
-      inEachCopy(scope, (copy) => {
+      checkEach("backup.copies", scope.backup.copies ?? [], (copy) => {
         const [path, want] =
           copy.type === "s3" ? (["bucket", "a bucket name"] as const) : (["path", "an absolute path"] as const);
         const message = `the copy ${copy.name} has type ${copy.type}, which requires a ${path}`;
@@ -79,16 +63,13 @@ export const backupCopyRules: readonly Rule<Scope>[] = [
     description: "A copy's access_key_id and secret_access_key must be set together, and session_token requires both.",
     reads: ["backup.copies"],
     check: (scope) =>
-      inEachCopy(scope, ({ name, accessKeyId, secretAccessKey, sessionToken }) => {
+      checkEach("backup.copies", scope.backup.copies ?? [], ({ name, accessKeyId, secretAccessKey, sessionToken }) => {
         const hasAny = (accessKeyId ?? secretAccessKey ?? sessionToken) !== undefined;
-        return (
-          hasAny &&
-          (accessKeyId === undefined || secretAccessKey === undefined) && {
-            path: accessKeyId === undefined ? "accessKeyId" : "secretAccessKey",
-            message: `the credentials of the copy ${name} are incomplete`,
-            want: "both access_key_id and secret_access_key, or no credentials to use the host's IAM role",
-          }
-        );
+        return violationIf(hasAny && (accessKeyId === undefined || secretAccessKey === undefined), {
+          path: accessKeyId === undefined ? "accessKeyId" : "secretAccessKey",
+          message: `the credentials of the copy ${name} are incomplete`,
+          want: "both access_key_id and secret_access_key, or no credentials to use the host's IAM role",
+        });
       }),
     counterexample: withCopies({ ...offsite, access_key_id: "example" }),
   },
@@ -98,7 +79,7 @@ export const backupCopyRules: readonly Rule<Scope>[] = [
     description: "A copy must not be the same location as backup.storage or as a different copy.",
     reads: ["backup.copies", "backup.storage", "storage.dataDir"],
     check: (scope) =>
-      inEachCopy(scope, (copy, earlier) => {
+      checkEach("backup.copies", scope.backup.copies ?? [], (copy, earlier) => {
         const cluster = "name" in scope ? scope.name : scope.cluster.name;
         const own = identify(copy, cluster);
         const isSame = (other: Location): boolean => own !== undefined && identify(other, cluster) === own;
@@ -122,16 +103,12 @@ export const regionalBackupCopyRules: readonly Rule<ClusterSpec>[] = [
     description: "The IAM role of a region with platform: eks has no access to backup.copies until you grant it.",
     reads: ["backup.copies", "regions.list"],
     check: (spec) =>
-      inEachCopy(
-        spec,
-        ({ name, type, bucket = "", accessKeyId }) =>
-          type === "s3" &&
-          accessKeyId === undefined &&
-          spec.regions.list.some(({ platform }) => platform === "eks") && {
-            path: "accessKeyId",
-            message: `the global stack neither creates the bucket ${bucket} of the copy ${name} nor grants access to it`,
-            want: "access keys, or a bucket policy that grants each region's backup role s3:ListBucket, s3:GetObject, s3:PutObject, s3:DeleteObject, s3:AbortMultipartUpload and s3:ListBucketMultipartUploads",
-          },
+      checkEach("backup.copies", spec.backup.copies ?? [], ({ name, type, bucket = "", accessKeyId }) =>
+        violationIf(type === "s3" && accessKeyId === undefined && spec.regions.list.some(usesEks), {
+          path: "accessKeyId",
+          message: `the global stack neither creates the bucket ${bucket} of the copy ${name} nor grants access to it`,
+          want: "access keys, or a bucket policy that grants each region's backup role s3:ListBucket, s3:GetObject, s3:PutObject, s3:DeleteObject, s3:AbortMultipartUpload and s3:ListBucketMultipartUploads",
+        }),
       ),
     counterexample: threeRegions("standby", [eksRegion], { ...withCopies(offsite), regions: withDns }),
   },
@@ -147,14 +124,12 @@ export const regionalBackupCopyRules: readonly Rule<ClusterSpec>[] = [
       const allowed = list
         .filter(({ jurisdictions }) => jurisdictions.includes(jurisdiction))
         .map(({ name, machines }) => machines.region ?? name);
-      return inEachCopy(
-        spec,
-        ({ name, region = "" }) =>
-          !allowed.includes(region) && {
-            path: "region",
-            message: `the copy ${name} receives all data, but is not known to be in ${jurisdiction} (regions.jurisdiction)`,
-            want: `a location in ${jurisdiction}, such as ${allowed.join(" or ")}`,
-          },
+      return checkEach("backup.copies", spec.backup.copies ?? [], ({ name, region = "" }) =>
+        violationIf(!allowed.includes(region), {
+          path: "region",
+          message: `the copy ${name} receives all data, but is not known to be in ${jurisdiction} (regions.jurisdiction)`,
+          want: `a location in ${jurisdiction}, such as ${allowed.join(" or ")}`,
+        }),
       );
     },
     counterexample: {

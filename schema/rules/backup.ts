@@ -37,15 +37,12 @@ export const backupRules: readonly Rule<Scope>[] = [
     description: "access_key_id and secret_access_key must be set together.",
     reads: ["backup.storage.accessKeyId", "backup.storage.secretAccessKey"],
     check: ({ backup: { storage } }) => {
-      if ((storage.accessKeyId === undefined) === (storage.secretAccessKey === undefined)) return [];
       const missing = storage.accessKeyId === undefined ? "accessKeyId" : "secretAccessKey";
-      return [
-        {
-          path: `backup.storage.${missing}`,
-          message: "backup.storage.access_key_id and backup.storage.secret_access_key must be set together",
-          want: "both, or neither to use the host's IAM role",
-        },
-      ];
+      return violationIf((storage.accessKeyId === undefined) !== (storage.secretAccessKey === undefined), {
+        path: `backup.storage.${missing}`,
+        message: "backup.storage.access_key_id and backup.storage.secret_access_key must be set together",
+        want: "both, or neither to use the host's IAM role",
+      });
     },
     counterexample: { backup: { storage: { access_key_id: "example" } } },
   },

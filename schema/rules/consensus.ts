@@ -27,14 +27,11 @@ export const consensusRules: readonly Rule<SharedScope>[] = [
     reads: [`${base}.electionTimeout`, `${base}.heartbeatInterval`],
     check: ({ consensus: { electionTimeout, heartbeatInterval } }) => {
       const min = 5 * parseDuration(heartbeatInterval);
-      if (parseDuration(electionTimeout) >= min) return [];
-      return [
-        {
-          path: `${base}.electionTimeout`,
-          message: `consensus.election_timeout ${electionTimeout} must be at least 5x consensus.heartbeat_interval ${heartbeatInterval}`,
-          want: `at least ${formatDuration(min)}, or a shorter heartbeat_interval`,
-        },
-      ];
+      return violationIf(parseDuration(electionTimeout) < min, {
+        path: `${base}.electionTimeout`,
+        message: `consensus.election_timeout ${electionTimeout} must be at least 5x consensus.heartbeat_interval ${heartbeatInterval}`,
+        want: `at least ${formatDuration(min)}, or a shorter heartbeat_interval`,
+      });
     },
     counterexample: { consensus: { election_timeout: "4s", heartbeat_interval: "1s" } },
   },
@@ -44,16 +41,12 @@ export const consensusRules: readonly Rule<SharedScope>[] = [
     description:
       "A cluster must have 1, 3, 5 or 7 members. An even number tolerates no more failures than the next lower odd number.",
     reads: ["members"],
-    check: ({ members }) =>
-      members === undefined || members % 2 === 1
-        ? []
-        : [
-            {
-              path: "members",
-              message: `${members} members tolerate no more failures than ${members - 1}, and need a larger quorum`,
-              want: "1, 3, 5 or 7; add further nodes as gateways",
-            },
-          ],
+    check: ({ members = 1 }) =>
+      violationIf(members % 2 === 0, {
+        path: "members",
+        message: `${members} members tolerate no more failures than ${members - 1}, and need a larger quorum`,
+        want: "1, 3, 5 or 7; add further nodes as gateways",
+      }),
     counterexample: { members: 4 },
   },
   {
@@ -62,15 +55,11 @@ export const consensusRules: readonly Rule<SharedScope>[] = [
     description: "If consensus.cluster_size is set, it must equal members.",
     reads: [`${base}.clusterSize`, "members"],
     check: ({ consensus: { clusterSize }, members }) =>
-      clusterSize === undefined || members === undefined || clusterSize === members
-        ? []
-        : [
-            {
-              path: `${base}.clusterSize`,
-              message: `consensus.cluster_size expects ${clusterSize} members, but members is ${members}`,
-              want: `${members}, or members: ${clusterSize}`,
-            },
-          ],
+      violationIf(clusterSize !== undefined && members !== undefined && clusterSize !== members, {
+        path: `${base}.clusterSize`,
+        message: `consensus.cluster_size expects ${clusterSize} members, but members is ${members}`,
+        want: `${members}, or members: ${clusterSize}`,
+      }),
     counterexample: { consensus: { cluster_size: 3 } },
   },
   {

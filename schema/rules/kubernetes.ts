@@ -16,14 +16,11 @@ export const kubernetesRules: readonly Rule<ClusterSpec>[] = [
     reads: ["target.kind", `${base}.stopTimeout`, "api.drainTimeout"],
     check: ({ api, target: { kind, kubernetes } }) => {
       const min = parseDuration(api.drainTimeout) + (leastStopSeconds + stopPhasesSeconds) * 1_000;
-      if (kind !== "kubernetes" || parseDuration(kubernetes.stopTimeout) >= min) return [];
-      return [
-        {
-          path: `${base}.stopTimeout`,
-          message: `target.kubernetes.stop_timeout ${kubernetes.stopTimeout} is too short: a node may be killed while it is still shutting down`,
-          want: `at least ${formatDuration(min)}, or a shorter api.drain_timeout`,
-        },
-      ];
+      return violationIf(kind === "kubernetes" && parseDuration(kubernetes.stopTimeout) < min, {
+        path: `${base}.stopTimeout`,
+        message: `target.kubernetes.stop_timeout ${kubernetes.stopTimeout} is too short: a node may be killed while it is still shutting down`,
+        want: `at least ${formatDuration(min)}, or a shorter api.drain_timeout`,
+      });
     },
     counterexample: { target: { kind: "kubernetes", kubernetes: { stop_timeout: "1m" } } },
   },

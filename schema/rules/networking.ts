@@ -63,20 +63,11 @@ export const networkingRules: readonly Rule<SharedScope>[] = [
       "gateways",
     ],
     check: (scope) => {
-      const taken = new Map<number, string>();
-      return listPorts(scope).flatMap(({ path, port }): Violation[] => {
-        const owner = taken.get(port);
-        if (owner === undefined) {
-          taken.set(port, path);
-          return [];
-        }
-        return [
-          {
-            path,
-            message: `port ${port} of ${toWirePath(path)} is already used by ${toWirePath(owner)}`,
-            want: "an unused port",
-          },
-        ];
+      const ports = listPorts(scope);
+      return ports.flatMap(({ path, port }) => {
+        const owner = ports.find((other) => other.port === port)?.path ?? path;
+        const message = `port ${port} of ${toWirePath(path)} is already used by ${toWirePath(owner)}`;
+        return violationIf(owner !== path, { path, message, want: "an unused port" });
       });
     },
     counterexample: { monitoring: { metrics_port: 8080 } },
@@ -87,15 +78,11 @@ export const networkingRules: readonly Rule<SharedScope>[] = [
     description: "api.tls_port may be set only if api.tls is enabled.",
     reads: ["api.tlsPort", "api.tls.enabled"],
     check: ({ api }) =>
-      api.tlsPort === undefined || api.tls.enabled
-        ? []
-        : [
-            {
-              path: "api.tlsPort",
-              message: `nothing listens on api.tls_port ${api.tlsPort} while api.tls is disabled`,
-              want: "no tls_port, or api.tls.enabled: true",
-            },
-          ],
+      violationIf(api.tlsPort !== undefined && !api.tls.enabled, {
+        path: "api.tlsPort",
+        message: `nothing listens on api.tls_port ${api.tlsPort} while api.tls is disabled`,
+        want: "no tls_port, or api.tls.enabled: true",
+      }),
     counterexample: { api: { tls_port: 8443 } },
   },
   {
@@ -141,15 +128,11 @@ export const networkingRules: readonly Rule<SharedScope>[] = [
     description: "p2p.discovery.port must not be set if p2p is disabled.",
     reads: ["p2p.enabled", "p2p.discovery.port"],
     check: ({ p2p }) =>
-      p2p.enabled === false && p2p.discovery.port !== undefined
-        ? [
-            {
-              path: "p2p.discovery.port",
-              message: `nothing listens on p2p.discovery.port ${p2p.discovery.port} while p2p is disabled`,
-              want: "no port, or p2p.enabled: true",
-            },
-          ]
-        : [],
+      violationIf(p2p.enabled === false && p2p.discovery.port !== undefined, {
+        path: "p2p.discovery.port",
+        message: `nothing listens on p2p.discovery.port ${p2p.discovery.port} while p2p is disabled`,
+        want: "no port, or p2p.enabled: true",
+      }),
     counterexample: { p2p: { enabled: false, discovery: { port: 5001 } } },
   },
   {

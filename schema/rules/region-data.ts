@@ -3,8 +3,8 @@ import type { ClusterSpec } from "../cluster-spec.ts";
 import { firstPrimaryOf, type Region, regionsWithData } from "../regions.ts";
 import { regionsHaveOwnBuckets } from "./backup.ts";
 import { threeRegions } from "./region-examples.ts";
-import { inEachRegion, withMode } from "./region-modes.ts";
-import { type Rule, violationIf } from "./rule.ts";
+import { withMode } from "./region-modes.ts";
+import { checkEach, type Rule, violationIf } from "./rule.ts";
 
 const describeJurisdictions = ({ name, jurisdictions }: Region) =>
   `${name} (${jurisdictions.length === 0 ? "no jurisdiction" : jurisdictions.join(", ")})`;
@@ -38,7 +38,7 @@ export const regionDataRules: readonly Rule<ClusterSpec>[] = [
       if (mode !== "standby" || !enabled || storage.type !== "s3") return [];
       const getBucket = ({ role, backups }: Region) =>
         role === "witness" ? undefined : (backups.bucket ?? storage.bucket);
-      return inEachRegion(list, (region, earlier) => {
+      return checkEach("regions.list", list, (region, earlier) => {
         const bucket = getBucket(region);
         const duplicate = earlier.find((other) => bucket !== undefined && getBucket(other) === bucket);
         return (
@@ -99,18 +99,15 @@ export const regionDataRules: readonly Rule<ClusterSpec>[] = [
       const fits = (region: Region) =>
         mayReceiveData(region, primary, jurisdiction) &&
         (jurisdiction !== undefined || mayReceiveData(primary, region, undefined));
-      return inEachRegion(
-        list,
-        (region) =>
-          withData.includes(region) &&
-          !fits(region) && {
-            path: "jurisdictions",
-            message:
-              jurisdiction === undefined
-                ? `all data is replicated between ${describeJurisdictions(primary)} and ${describeJurisdictions(region)}`
-                : `data that must stay in ${jurisdiction} (regions.jurisdiction) is replicated to ${describeJurisdictions(region)}`,
-            want: `a region in the same jurisdiction${witness}; use a separate spec and host name for data in a different jurisdiction`,
-          },
+      return checkEach("regions.list", list, (region) =>
+        violationIf(withData.includes(region) && !fits(region), {
+          path: "jurisdictions",
+          message:
+            jurisdiction === undefined
+              ? `all data is replicated between ${describeJurisdictions(primary)} and ${describeJurisdictions(region)}`
+              : `data that must stay in ${jurisdiction} (regions.jurisdiction) is replicated to ${describeJurisdictions(region)}`,
+          want: `a region in the same jurisdiction${witness}; use a separate spec and host name for data in a different jurisdiction`,
+        }),
       );
     },
     counterexample: threeRegions("stretched", [{ jurisdictions: ["US"] }, { jurisdictions: ["US"] }, eu]),
@@ -120,7 +117,7 @@ export const regionDataRules: readonly Rule<ClusterSpec>[] = [
     description: "Backups may be copied only to regions in the same jurisdiction as their data.",
     reads: ["regions.list", "regions.jurisdiction"],
     check: ({ regions: { list, jurisdiction } }) =>
-      inEachRegion(list, (region) => {
+      checkEach("regions.list", list, (region) => {
         const target = list.find(({ name }) => name === region.backups.copyTo);
         return (
           target !== undefined &&

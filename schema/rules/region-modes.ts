@@ -5,7 +5,7 @@ import { failoverTimesOf, inSeconds } from "../failover.ts";
 import { formatDuration, parseDuration } from "../kit/duration.ts";
 import { type Region, regionsWithData, timingOf, witnessesOf } from "../regions.ts";
 import { threeRegions } from "./region-examples.ts";
-import { type Rule, type Violation, violationIf } from "./rule.ts";
+import { checkEach, type Rule, violationIf } from "./rule.ts";
 
 /** Returns an error rule that applies only to specs with a mode. */
 export function withMode(rule: Omit<Rule<ClusterSpec>, "severity">): Rule<ClusterSpec> {
@@ -15,18 +15,6 @@ export function withMode(rule: Omit<Rule<ClusterSpec>, "severity">): Rule<Cluste
     reads: ["regions.mode", ...rule.reads],
     check: (spec) => (spec.regions.mode === undefined ? [] : rule.check(spec)),
   };
-}
-
-/** Runs `check` on each region and prefixes the violation paths with its list item. `earlier` are the preceding regions. */
-export function inEachRegion(
-  list: readonly Region[],
-  check: (region: Region, earlier: readonly Region[]) => Violation | Violation[] | false,
-): Violation[] {
-  return list.flatMap((region, index) =>
-    [check(region, list.slice(0, index)) || []]
-      .flat()
-      .map((violation) => ({ ...violation, path: `regions.list.${index}.${violation.path}` })),
-  );
 }
 
 const joinNames = (list: readonly Region[]) => list.map(({ name }) => name).join(", ");
@@ -69,22 +57,12 @@ const topologyRules: readonly Rule<ClusterSpec>[] = [
         const message =
           "automatic failover requires at least three regions: with fewer, a region cannot tell an outage from " +
           "a network partition, so both would accept writes";
-        return [
-          {
-            path,
-            message,
-            want: "a third region; one with role: witness stores no data and needs only one small node",
-          },
-        ];
+        const want = "a third region; one with role: witness stores no data and needs only one small node";
+        return [{ path, message, want }];
       }
       if (withData < 2) {
-        return [
-          {
-            path,
-            message: "there is no standby region to fail over to",
-            want: "at least one region with role: secondary",
-          },
-        ];
+        const want = "at least one region with role: secondary";
+        return [{ path, message: "there is no standby region to fail over to", want }];
       }
       return violationIf(regions.list.length - withData > 3, {
         path,
@@ -111,14 +89,12 @@ const topologyRules: readonly Rule<ClusterSpec>[] = [
       return [
         ...(list.length === 3 ? [] : [count]),
         ...(members === 1 ? [tooFewMembers] : []),
-        ...inEachRegion(
-          list,
-          ({ role }) =>
-            role === "witness" && {
-              path: "role",
-              message: "stretched mode has no witnesses, because every voting member stores all data",
-              want: "secondary, or regions.mode: standby",
-            },
+        ...checkEach("regions.list", list, ({ role }) =>
+          violationIf(role === "witness", {
+            path: "role",
+            message: "stretched mode has no witnesses, because every voting member stores all data",
+            want: "secondary, or regions.mode: standby",
+          }),
         ),
       ];
     },
@@ -129,7 +105,7 @@ const topologyRules: readonly Rule<ClusterSpec>[] = [
     description: "round_trips and backups.copy_to must refer to other regions in regions.list.",
     reads: ["regions.list"],
     check: ({ regions: { list } }) =>
-      inEachRegion(list, (region) => {
+      checkEach("regions.list", list, (region) => {
         const others = list.filter((other) => other !== region);
         const { copyTo } = region.backups;
         return [
@@ -154,7 +130,7 @@ const connectivityRules: readonly Rule<ClusterSpec>[] = [
       "A region that other regions or DNS health checks connect to must have an https endpoint with a unique host name.",
     reads: ["regions.list", "regions.dns"],
     check: ({ regions: { mode, list, dns } }) =>
-      inEachRegion(list, ({ name, role, endpoint }, earlier) => {
+      checkEach("regions.list", list, ({ name, role, endpoint }, earlier) => {
         const violation = (message: string) => ({
           path: "endpoint",
           message,
@@ -165,8 +141,8 @@ const connectivityRules: readonly Rule<ClusterSpec>[] = [
           const called = role !== "witness" && (mode === "standby" || dns !== undefined);
           return called && violation(`${callers} need the URL of the load balancer of ${name}`);
         }
-        const url = URL.canParse(endpoint) ? new URL(endpoint) : undefined;
-        if (url === undefined) return violation("the endpoint is not a valid URL");
+        const url = URL.parse(endpoint);
+        if (url === null) return violation("the endpoint is not a valid URL");
         if (url.protocol !== "https:")
           return violation("plain HTTP would send the admin token and all data unencrypted");
         if (url.hostname === dns?.host)
@@ -183,15 +159,12 @@ const connectivityRules: readonly Rule<ClusterSpec>[] = [
     check: ({ regions }) => {
       const voting = regions.mode === "stretched" ? regions.list : witnessesOf(regions);
       const voters = regions.mode === "stretched" ? "members" : "witness";
-      return inEachRegion(
-        regions.list,
-        (region) =>
-          voting.includes(region) &&
-          region.domain === undefined && {
-            path: "domain",
-            message: `other regions must reach the ${voters} of ${region.name}, but Kubernetes DNS names resolve only inside their own cluster`,
-            want: `a domain that all regions can resolve, for example ${region.name}.internal.example.com`,
-          },
+      return checkEach("regions.list", regions.list, (region) =>
+        violationIf(voting.includes(region) && region.domain === undefined, {
+          path: "domain",
+          message: `other regions must reach the ${voters} of ${region.name}, but Kubernetes DNS names resolve only inside their own cluster`,
+          want: `a domain that all regions can resolve, for example ${region.name}.internal.example.com`,
+        }),
       );
     },
     counterexample: threeRegions("standby", [{ domain: undefined }]),
@@ -201,7 +174,7 @@ const connectivityRules: readonly Rule<ClusterSpec>[] = [
     description: "The networks of different regions must not overlap.",
     reads: ["regions.list"],
     check: ({ regions: { list } }) =>
-      inEachRegion(list, ({ networks }, earlier) =>
+      checkEach("regions.list", list, ({ networks }, earlier) =>
         networks.flatMap((network, index) =>
           earlier.flatMap(({ name, networks: others }) =>
             others
@@ -254,16 +227,13 @@ const timingRules: readonly Rule<ClusterSpec>[] = [
     check: (spec) => {
       const { mode, dns, disasterRecovery } = spec.regions;
       const { takeOver, detection, ttl, total } = failoverTimesOf(spec);
-      if (total <= parseDuration(disasterRecovery.rtoTarget)) return [];
       const parts = ` (failover ${inSeconds(takeOver)}, DNS health checks ${inSeconds(detection)}, TTL ${inSeconds(ttl)})`;
       const shorter = mode === "standby" ? "regions.disaster_recovery.lease" : "consensus.election_timeout";
-      return [
-        {
-          path: "regions.disasterRecovery.rtoTarget",
-          message: `after the loss of a region, writes take up to ${inSeconds(total)} to resume${dns === undefined ? "" : parts}`,
-          want: `at least that long, or a shorter ${shorter}${dns === undefined ? "" : ", or shorter times in regions.dns"}`,
-        },
-      ];
+      return violationIf(total > parseDuration(disasterRecovery.rtoTarget), {
+        path: "regions.disasterRecovery.rtoTarget",
+        message: `after the loss of a region, writes take up to ${inSeconds(total)} to resume${dns === undefined ? "" : parts}`,
+        want: `at least that long, or a shorter ${shorter}${dns === undefined ? "" : ", or shorter times in regions.dns"}`,
+      });
     },
     counterexample: threeRegions("standby", [], { regions: { disaster_recovery: { rto_target: "10s" } } }),
   }),

@@ -2,10 +2,10 @@
 import type { ClusterSpec } from "../cluster-spec.ts";
 import { type Region, regionsWithData } from "../regions.ts";
 import { threeRegions } from "./region-examples.ts";
-import { inEachRegion, withMode } from "./region-modes.ts";
-import { type Rule, type Violation, violationIf } from "./rule.ts";
+import { withMode } from "./region-modes.ts";
+import { checkEach, type Rule, type Violation, violationIf } from "./rule.ts";
 
-const usesEks = ({ platform }: Region) => platform === "eks";
+export const usesEks = ({ platform }: Region) => platform === "eks";
 
 export const eksRegion = {
   platform: "eks",
@@ -51,28 +51,29 @@ export const regionPlatformRules: readonly Rule<ClusterSpec>[] = [
     description:
       "platform: eks requires regions.mode and regions.dns, whose hosted zone gets the region's DNS records.",
     reads: ["regions.mode", "regions.list", "regions.dns"],
-    check: ({ regions: { mode, dns, list } }) =>
-      list.some(usesEks)
-        ? [
-            ...violationIf(mode === undefined, {
-              path: "regions.mode",
-              message: "platform: eks requires a multi-region cluster, because the global stack creates the VPC",
-              want: "standby or stretched; for a cluster without regions, use the EksCluster component",
-            }),
-            ...violationIf(dns === undefined, {
-              path: "regions.dns",
-              message: "platform: eks requires a hosted zone for the DNS records of the region",
-              want: "a host and its zone",
-            }),
-          ]
-        : [],
+    check: ({ regions: { mode, dns, list } }) => {
+      if (!list.some(usesEks)) return [];
+      return [
+        ...violationIf(mode === undefined, {
+          path: "regions.mode",
+          message: "platform: eks requires a multi-region cluster, because the global stack creates the VPC",
+          want: "standby or stretched; for a cluster without regions, use the EksCluster component",
+        }),
+        ...violationIf(dns === undefined, {
+          path: "regions.dns",
+          message: "platform: eks requires a hosted zone for the DNS records of the region",
+          want: "a host and its zone",
+        }),
+      ];
+    },
     counterexample: threeRegions("standby", [eksRegion]),
   },
   withMode({
     id: "eks-regions-describe-their-vpc",
     description: "A region with platform: eks must have an AWS region, three of its zones, and a /16 to /20 network.",
     reads: ["regions.list"],
-    check: ({ regions: { list } }) => inEachRegion(list, (region) => usesEks(region) && checkRegion(region)),
+    check: ({ regions: { list } }) =>
+      checkEach("regions.list", list, (region) => usesEks(region) && checkRegion(region)),
     counterexample: threeRegions("standby", [{ ...eksRegion, networks: ["10.1.0.0/24"] }], { regions: withDns }),
   }),
   withMode({

@@ -55,15 +55,14 @@ export const healthCheckRule: Rule<ClusterSpec> = {
   description:
     "With regions.dns, the endpoints must accept Route 53 health checkers: TLS 1.2, no client certificate, and their networks. The global stack rejects a violation.",
   reads: [
-    ...[
-      "regions.mode",
-      "regions.dns",
-      "loadBalancer.enabled",
-      "loadBalancer.serviceType",
-      "loadBalancer.tls",
-      "api.tls",
-    ],
-    ...["target.kubernetes.ingress.kind", "target.kubernetes.networkPolicies"],
+    "regions.mode",
+    "regions.dns",
+    "loadBalancer.enabled",
+    "loadBalancer.serviceType",
+    "loadBalancer.tls",
+    "api.tls",
+    "target.kubernetes.ingress.kind",
+    "target.kubernetes.networkPolicies",
   ],
   check: (spec) => {
     const { mode, dns } = spec.regions;

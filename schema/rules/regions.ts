@@ -3,7 +3,7 @@ import type { ClusterSpec } from "../cluster-spec.ts";
 import { parseDuration } from "../kit/duration.ts";
 import { valueAt } from "../kit/problems.ts";
 import { workloads } from "../workloads/index.ts";
-import { type Rule, violationIf } from "./rule.ts";
+import { checkUnique, type Rule, violationIf } from "./rule.ts";
 
 /** Paths of the options that hold lists of region names. */
 const regionOptions = workloads.flatMap((workload) => workload.regionOptions ?? []);
@@ -15,13 +15,7 @@ export const regionsRules: readonly Rule<ClusterSpec>[] = [
     description: "Region names must be unique.",
     reads: ["regions.list"],
     check: ({ regions: { list } }) =>
-      list.flatMap(({ name }, index) =>
-        violationIf(list.findIndex((region) => region.name === name) !== index, {
-          path: `regions.list.${index}.name`,
-          message: `there are two regions named ${JSON.stringify(name)}`,
-          want: "a unique name",
-        }),
-      ),
+      checkUnique("regions.list", list, "name", (name) => `there are two regions named ${name}`),
     counterexample: { regions: { list: [{ name: "us-east-1", role: "primary" }, { name: "us-east-1" }] } },
   },
   {
@@ -71,13 +65,8 @@ export const regionsRules: readonly Rule<ClusterSpec>[] = [
     check: ({ regions: { list }, loadBalancer: { geographic } }) => {
       if (!geographic.enabled) return [];
       if (list.length < 2) {
-        return [
-          {
-            path: "loadBalancer.geographic.enabled",
-            message: "geographic balancing requires at least two regions",
-            want: "false, or two regions in regions.list",
-          },
-        ];
+        const message = "geographic balancing requires at least two regions";
+        return [{ path: "loadBalancer.geographic.enabled", message, want: "false, or two regions in regions.list" }];
       }
       return list.flatMap((region, index) =>
         violationIf(region.location === undefined && region.role !== "witness", {

@@ -15,6 +15,32 @@ export function violationIf(violated: boolean, violation: Violation): Violation[
   return violated ? [violation] : [];
 }
 
+/** Checks each item of the list at `path`. `check` also gets the preceding items, and returns paths relative to its item. */
+export function checkEach<Item>(
+  path: string,
+  items: readonly Item[],
+  check: (item: Item, earlier: readonly Item[]) => Violation | Violation[] | false,
+): Violation[] {
+  return items.flatMap((item, index) =>
+    [check(item, items.slice(0, index)) || []]
+      .flat()
+      .map((violation) => ({ ...violation, path: `${path}.${index}.${violation.path}` })),
+  );
+}
+
+/** Rejects the items of the list at `path` whose `key` repeats that of an earlier one. `describe` gets the quoted name. */
+export function checkUnique<Key extends string>(
+  path: string,
+  items: readonly Record<Key, string>[],
+  key: Key,
+  describe = (name: string): string => `the name ${name} is used twice`,
+): Violation[] {
+  return checkEach(path, items, (item, earlier) => {
+    const isDuplicate = earlier.some((other) => other[key] === item[key]);
+    return isDuplicate && { path: key, message: describe(JSON.stringify(item[key])), want: "a unique name" };
+  });
+}
+
 /** A rule over the fields of `Value`. It may apply to both the cluster spec and the node config. */
 export interface Rule<Value> {
   /** A stable kebab-case ID: `election-timeout-at-least-five-heartbeats`. */

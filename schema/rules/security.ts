@@ -1,6 +1,6 @@
 /** Validation rules for credentials and roles. */
 import type { SharedConfig } from "../sections.ts";
-import { type Rule, type Violation, violationIf } from "./rule.ts";
+import { checkUnique, type Rule, violationIf } from "./rule.ts";
 import { tokenRules } from "./tokens.ts";
 
 type Security = SharedConfig["security"];
@@ -39,17 +39,6 @@ function listSecrets({ adminToken, apiKeys, auth }: Security): { path: string; s
       return [];
     }),
   ];
-}
-
-function duplicates<Key extends string>(path: string, key: Key, items: readonly Record<Key, string>[]): Violation[] {
-  const names = items.map((item) => item[key]);
-  return names.flatMap((name, index) =>
-    violationIf(names.indexOf(name) !== index, {
-      path: `${path}.${index}.${key}`,
-      message: `the name ${JSON.stringify(name)} is used twice`,
-      want: "a unique name",
-    }),
-  );
 }
 
 const formatRoles = (names: readonly string[]) =>
@@ -166,9 +155,9 @@ export const securityRules: readonly Rule<SharedConfig>[] = [
     description: "The names of users, of API keys and of roles must be unique.",
     reads: ["security.users", "security.apiKeys", "security.rbac.roles"],
     check: ({ security: { users, apiKeys, rbac } }) => [
-      ...duplicates("security.users", "username", users),
-      ...duplicates("security.apiKeys", "name", apiKeys),
-      ...duplicates("security.rbac.roles", "name", rbac.roles),
+      ...checkUnique("security.users", users, "username"),
+      ...checkUnique("security.apiKeys", apiKeys, "name"),
+      ...checkUnique("security.rbac.roles", rbac.roles, "name"),
     ],
     counterexample: {
       security: {
@@ -190,14 +179,11 @@ export const securityRules: readonly Rule<SharedConfig>[] = [
     check: ({ security: { users } }) =>
       users.flatMap(({ passwordHash }, index) => {
         const [, bcrypt, scrypt] = /^\$2[aby]\$(\d+)|^\$scrypt\$ln=(\d+)/.exec(passwordHash) ?? [];
-        if (Number(bcrypt ?? 10) >= 10 && Number(scrypt ?? 14) >= 14) return [];
-        return [
-          {
-            path: `security.users.${index}.passwordHash`,
-            message: `this hash is too weak to resist brute force: ${bcrypt === undefined ? `ln is ${scrypt ?? 0}` : `its cost is ${Number(bcrypt)}`}`,
-            want: "a hash from `quorumkit hash-password`",
-          },
-        ];
+        return violationIf(Number(bcrypt ?? 10) < 10 || Number(scrypt ?? 14) < 14, {
+          path: `security.users.${index}.passwordHash`,
+          message: `this hash is too weak to resist brute force: ${bcrypt === undefined ? `ln is ${scrypt ?? 0}` : `its cost is ${Number(bcrypt)}`}`,
+          want: "a hash from `quorumkit hash-password`",
+        });
       }),
     counterexample: {
       security: {

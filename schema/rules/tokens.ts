@@ -1,6 +1,13 @@
 /** Validation rules for token providers. */
 import type { SharedConfig } from "../sections.ts";
-import { type Rule, violationIf } from "./rule.ts";
+import { checkEach, type Rule, type Violation, violationIf } from "./rule.ts";
+
+type JwtProvider = Extract<SharedConfig["security"]["auth"]["providers"][number], { type: "jwt" }>;
+
+function eachJwtProvider(check: (provider: JwtProvider) => Violation[]): Rule<SharedConfig>["check"] {
+  return ({ security: { auth } }) =>
+    checkEach("security.auth.providers", auth.providers, (provider) => provider.type === "jwt" && check(provider));
+}
 
 export const tokenRules: readonly Rule<SharedConfig>[] = [
   {
@@ -9,22 +16,17 @@ export const tokenRules: readonly Rule<SharedConfig>[] = [
     description:
       "An RS256 JWT provider must have exactly one source of public keys, and an HS256 provider must have none.",
     reads: ["security.auth.providers"],
-    check: ({ security: { auth } }) =>
-      auth.providers.flatMap((provider, index) => {
-        if (provider.type !== "jwt") return [];
-        const given = [provider.publicKeyFile, provider.jwksUrl].filter((source) => source !== undefined).length;
-        if (given === (provider.algorithm === "RS256" ? 1 : 0)) return [];
-        return [
-          {
-            path: `security.auth.providers.${index}.publicKeyFile`,
-            message: `an ${provider.algorithm} jwt provider cannot have ${given} public key ${given === 1 ? "source" : "sources"}`,
-            want:
-              provider.algorithm === "RS256"
-                ? "either public_key_file or jwks_url"
-                : "neither public_key_file nor jwks_url",
-          },
-        ];
-      }),
+    check: eachJwtProvider((provider) => {
+      const given = [provider.publicKeyFile, provider.jwksUrl].filter((source) => source !== undefined).length;
+      return violationIf(given !== (provider.algorithm === "RS256" ? 1 : 0), {
+        path: "publicKeyFile",
+        message: `an ${provider.algorithm} jwt provider cannot have ${given} public key ${given === 1 ? "source" : "sources"}`,
+        want:
+          provider.algorithm === "RS256"
+            ? "either public_key_file or jwks_url"
+            : "neither public_key_file nor jwks_url",
+      });
+    }),
     counterexample: { security: { auth: { providers: [{ type: "jwt", algorithm: "RS256" }] } } },
   },
   {
@@ -32,14 +34,13 @@ export const tokenRules: readonly Rule<SharedConfig>[] = [
     severity: "error",
     description: "An HS256 JWT provider requires a secret to verify signatures.",
     reads: ["security.auth.providers"],
-    check: ({ security: { auth } }) =>
-      auth.providers.flatMap((provider, index) =>
-        violationIf(provider.type === "jwt" && provider.algorithm === "HS256" && provider.secret === undefined, {
-          path: `security.auth.providers.${index}.secret`,
-          message: "a jwt provider requires a secret to verify signatures",
-          want: "a random secret of at least 32 bytes",
-        }),
-      ),
+    check: eachJwtProvider((provider) =>
+      violationIf(provider.algorithm === "HS256" && provider.secret === undefined, {
+        path: "secret",
+        message: "a jwt provider requires a secret to verify signatures",
+        want: "a random secret of at least 32 bytes",
+      }),
+    ),
     counterexample: { security: { auth: { providers: [{ type: "jwt" }] } } },
   },
   {
@@ -48,19 +49,13 @@ export const tokenRules: readonly Rule<SharedConfig>[] = [
     description:
       "An HS256 secret must have at least 32 bytes (RFC 7518, section 3.2), because a shorter one can be guessed.",
     reads: ["security.auth.providers"],
-    check: ({ security: { auth } }) =>
-      auth.providers.flatMap((provider, index) =>
-        violationIf(
-          provider.type === "jwt" &&
-            provider.secret !== undefined &&
-            new TextEncoder().encode(provider.secret).length < 32,
-          {
-            path: `security.auth.providers.${index}.secret`,
-            message: "the secret of a jwt provider must have at least 32 bytes",
-            want: "a random secret of at least 32 bytes",
-          },
-        ),
-      ),
+    check: eachJwtProvider((provider) =>
+      violationIf(provider.secret !== undefined && Buffer.byteLength(provider.secret) < 32, {
+        path: "secret",
+        message: "the secret of a jwt provider must have at least 32 bytes",
+        want: "a random secret of at least 32 bytes",
+      }),
+    ),
     counterexample: { security: { auth: { providers: [{ type: "jwt", secret: "too-short" }] } } },
   },
   {
@@ -69,19 +64,17 @@ export const tokenRules: readonly Rule<SharedConfig>[] = [
     description:
       "A JWT provider with public keys should set audience or issuer. Otherwise it accepts tokens that were issued for other services.",
     reads: ["security.auth.providers"],
-    check: ({ security: { auth } }) =>
-      auth.providers.flatMap((provider, index) =>
-        violationIf(
-          provider.type === "jwt" &&
-            (provider.jwksUrl ?? provider.publicKeyFile) !== undefined &&
-            (provider.audience ?? provider.issuer) === undefined,
-          {
-            path: `security.auth.providers.${index}.audience`,
-            message: "this API accepts tokens that were issued for other services and signed with the same keys",
-            want: "the audience of the tokens for this cluster, or at least their issuer",
-          },
-        ),
+    check: eachJwtProvider((provider) =>
+      violationIf(
+        (provider.jwksUrl ?? provider.publicKeyFile) !== undefined &&
+          (provider.audience ?? provider.issuer) === undefined,
+        {
+          path: "audience",
+          message: "this API accepts tokens that were issued for other services and signed with the same keys",
+          want: "the audience of the tokens for this cluster, or at least their issuer",
+        },
       ),
+    ),
     counterexample: {
       security: {
         auth: { providers: [{ type: "jwt", algorithm: "RS256", jwks_url: "https://login.example.com/keys" }] },

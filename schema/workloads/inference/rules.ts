@@ -1,7 +1,7 @@
 /** Validation rules for the `inference` workload. */
 import type { ClusterSpec } from "../../cluster-spec.ts";
 import { parseDuration } from "../../kit/duration.ts";
-import { type Rule, violationIf } from "../../rules/rule.ts";
+import { checkUnique, type Rule, violationIf } from "../../rules/rule.ts";
 import type { SharedConfig } from "../../sections.ts";
 
 type Backend = SharedConfig["inference"]["backends"][number];
@@ -46,13 +46,7 @@ export const rules: readonly Rule<SharedConfig>[] = [
     description: "Model server names must be unique.",
     reads: ["inference.backends"],
     check: ({ inference: { backends } }) =>
-      backends.flatMap(({ name }, index) =>
-        violationIf(backends.findIndex((backend) => backend.name === name) !== index, {
-          path: `inference.backends.${index}.name`,
-          message: `there are two model servers named ${JSON.stringify(name)}`,
-          want: "a unique name",
-        }),
-      ),
+      checkUnique("inference.backends", backends, "name", (name) => `there are two model servers named ${name}`),
     counterexample: {
       inference: {
         backends: [
