@@ -19,17 +19,9 @@ export {
   readNodeConfig,
   restartChecksum,
 } from "./node-config.ts";
-export {
-  importConfig,
-  type Imported,
-  type ImportFormat,
-  type ImportLine,
-  type ImportNote,
-  type ImportOptions,
-  type ImportProblem,
-  type ImportReport,
-  reportImport,
-} from "./import/index.ts";
+export { importConfig, type ImportOptions } from "./import/import-config.ts";
+export { type ImportLine, type ImportReport, reportImport } from "./import/report.ts";
+export type { Imported, ImportFormat, ImportNote, ImportProblem } from "./import/types.ts";
 export { failoverTimesOf, inSeconds } from "./failover.ts";
 export { hostAndPortPattern, hostPattern } from "./kit/address.ts";
 export { canonicalJson, checksumOf } from "./kit/canonical.ts";
