@@ -40,20 +40,12 @@ export function enumMapping(table: Readonly<Record<string, unknown>>): Conversio
   };
 }
 
+const logLevels = { debug: "debug", info: "info", warn: "warn", warning: "warn", error: "error", critical: "error" };
+
 /** Maps the log levels of Python and the other systems. */
 export const logLevel: Conversion = {
   wants: "one of DEBUG, INFO, WARNING, ERROR, CRITICAL",
-  convert: (value) =>
-    typeof value === "string"
-      ? new Map([
-          ["debug", "debug"],
-          ["info", "info"],
-          ["warn", "warn"],
-          ["warning", "warn"],
-          ["error", "error"],
-          ["critical", "error"],
-        ]).get(value.toLowerCase())
-      : undefined,
+  convert: (value) => (typeof value === "string" ? enumMapping(logLevels).convert(value.toLowerCase()) : undefined),
 };
 
 export function fromBoolean(whenTrue: unknown, whenFalse: unknown): Conversion {

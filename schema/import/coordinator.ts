@@ -99,13 +99,7 @@ function finishMembers(draft: Draft): void {
   const host = valueAt(draft.source, ["host"]);
   if (host === undefined) return;
   if (isSingleNode) {
-    draft.set("api.host", host, ["host"]);
-    draft.note({
-      kind: "renamed",
-      from: "host",
-      to: "api.host",
-      reason: "the option has a different name in the spec",
-    });
+    draft.rename("host", "api.host", host, "the option has a different name in the spec");
   } else {
     const reason = "this is the address of one node, but api.host applies to all nodes";
     draft.note({ kind: "dropped", from: "host", reason, ruling: "import.node-addresses" });
@@ -116,14 +110,8 @@ function finishMembers(draft: Draft): void {
 function finishNodes(draft: Draft): void {
   const nodes = valueAt(draft.source, ["nodes"]);
   if (!Array.isArray(nodes) || nodes.length === 0) return;
-  draft.set("members", nodes.length, ["nodes"]);
-  draft.note({
-    kind: "converted",
-    from: "nodes",
-    to: "members",
-    reason: "converted to the number of nodes",
-    ruling: "import.members",
-  });
+  const reason = "converted to the number of nodes";
+  draft.convert("nodes", "members", nodes.length, { reason, ruling: "import.members" });
   importCommonValue(draft, nodes, { path: ["port"], to: "api.port", ruling: "import.node-addresses" });
   importCommonValue(draft, nodes, {
     path: ["data_dir"],

@@ -44,6 +44,24 @@ export class Draft {
     this.note({ kind: "added", from: "", to, reason, ruling });
   }
 
+  /** Sets an option from values that have a different form in the file. `sources` are their paths, if `from` is a pattern. */
+  convert(
+    from: string,
+    to: string,
+    value: unknown,
+    why: Pick<ImportNote, "reason" | "ruling">,
+    sources = [from],
+  ): void {
+    this.set(to, value, sources);
+    this.note({ kind: "converted", from, to, ...why });
+  }
+
+  /** Sets an option to the unchanged value of a key in the file. */
+  rename(from: string, to: string, value: unknown, reason: string, sources = [from]): void {
+    this.set(to, value, sources);
+    this.note({ kind: "renamed", from, to, reason });
+  }
+
   get(to: string): unknown {
     return valueAt(this.spec, parsePath(to));
   }

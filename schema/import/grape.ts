@@ -113,15 +113,9 @@ function finishQuantization(draft: Draft): void {
     return on === undefined ? [] : [{ name, from, on }];
   });
   const [chosen, second] = given.filter(({ on }) => on);
-  if (given.length === 0) return;
   const to = "vectors.index.quantization";
   const reason = "one option selects the kind of quantization";
-  draft.set(
-    to,
-    chosen?.name ?? "none",
-    given.map(({ from }) => from),
-  );
-  for (const { from } of given) draft.note({ kind: "converted", from, to, reason });
+  for (const { from } of given) draft.convert(from, to, chosen?.name ?? "none", { reason });
   if (second === undefined) return;
   draft.problem({
     path: second.from,
@@ -139,9 +133,7 @@ function finishConstruction(draft: Draft): void {
   const parallel = draft.readBoolean(from);
   if (parallel === undefined) return;
   if (!parallel) {
-    const to = "vectors.index.construction_threads";
-    draft.set(to, 1, [from]);
-    draft.note({ kind: "converted", from, to, reason: "serial construction means one thread" });
+    draft.convert(from, "vectors.index.construction_threads", 1, { reason: "serial construction means one thread" });
     return;
   }
   const reason = "parallel construction is expressed by construction_threads";

@@ -44,9 +44,8 @@ function finishBackupLocations(draft: Draft): void {
           "Google Cloud Storage is used through its S3-compatible API, which is untested: set access_key_id and secret_access_key to an HMAC key, and run backup-data --check";
         draft.note({ kind: "converted", from: source, to: `${to}.type`, reason, ruling });
       } else {
-        draft.set(`${to}.${name}`, value, [source]);
         const reason = "the first location is the primary one, and the others receive copies";
-        draft.note({ kind: "renamed", from: source, to: `${to}.${name}`, reason });
+        draft.rename(source, `${to}.${name}`, value, reason);
       }
     }
   });

@@ -46,32 +46,20 @@ const roles = ["primary", "secondary", "cache"] as const;
 function finishNodes(draft: Draft): void {
   const nodes = valueAt(draft.source, ["nodes"]);
   if (!Array.isArray(nodes) || nodes.length === 0) return;
-  const members: number[] = [];
-  const gateways: number[] = [];
+  const members: string[] = [];
+  const gateways: string[] = [];
   nodes.forEach((node: unknown, index) => {
     const role = valueAt(node, ["role"]) ?? "primary";
     if (!roles.some((known) => known === role)) {
       const want = `one of ${roles.join(", ")}`;
       draft.problem({ path: `nodes[${index}].role`, message: `role must be ${want}`, got: role, want, rule: "type" });
     }
-    (role === "cache" ? gateways : members).push(index);
+    (role === "cache" ? gateways : members).push(`nodes[${index}].role`);
   });
   const reason = "primary and secondary nodes become members, and cache nodes become gateways";
   const ruling = "maif.role_names_differ";
-  draft.set(
-    "members",
-    members.length,
-    members.map((index) => `nodes[${index}].role`),
-  );
-  draft.note({ kind: "converted", from: "nodes[].role", to: "members", reason, ruling });
-  if (gateways.length > 0) {
-    draft.set(
-      "gateways",
-      gateways.length,
-      gateways.map((index) => `nodes[${index}].role`),
-    );
-    draft.note({ kind: "converted", from: "nodes[].role", to: "gateways", reason, ruling });
-  }
+  draft.convert("nodes[].role", "members", members.length, { reason, ruling }, members);
+  if (gateways.length > 0) draft.convert("nodes[].role", "gateways", gateways.length, { reason, ruling }, gateways);
   const differing = { ruling: "import.node-resources" };
   importCommonValue(draft, nodes, { path: ["port"], to: "api.port", ruling: "import.node-addresses" });
   importCommonValue(draft, nodes, {

@@ -28,8 +28,7 @@ export function importCommonValue(
   const first = values[0];
   if (first !== undefined && values.every((value) => value === first)) {
     const from = nodes.map((_, index) => `nodes[${index}].${name}`);
-    draft.set(to, write(first), from);
-    draft.note({ kind: "renamed", from: `nodes[].${name}`, to, reason: "the value is the same on every node" });
+    draft.rename(`nodes[].${name}`, to, write(first), "the value is the same on every node", from);
   } else if (values.some((value) => value !== undefined)) {
     const reason = "the value differs between nodes, but a spec has one value for all of them";
     draft.note({ kind: "dropped", from: `nodes[].${name}`, reason, ruling });
@@ -42,10 +41,9 @@ export function countPeers(draft: Draft, path: readonly string[], enabled: boole
   const from = path.join(".");
   if (!Array.isArray(peers) || peers.length === 0) return { alone: true };
   const alone = enabled === false;
-  draft.set("members", alone ? 1 : peers.length + 1, [from]);
   const reason = alone
     ? "clustering is disabled, so the peers are not counted"
     : "counted as the peers plus the node itself";
-  draft.note({ kind: "converted", from, to: "members", reason, ruling: "import.members" });
+  draft.convert(from, "members", alone ? 1 : peers.length + 1, { reason, ruling: "import.members" });
   return { alone };
 }

@@ -24,7 +24,11 @@ const fragments = [
   "config_adaptation",
 ] as const;
 
-const singleNodeReason = "converted from one node's value to a list that is assigned to all nodes round-robin";
+const asList = {
+  conversion: toList,
+  reason: "converted from one node's value to a list that is assigned to all nodes round-robin",
+  ruling: "import.node-place",
+};
 
 export const ollamamax: Format = {
   name: "ollamamax",
@@ -32,16 +36,8 @@ export const ollamamax: Format = {
     dropped("node.id", "import.node-identity", identityReason),
     dropped("node.name", "import.node-identity", identityReason),
     option("node.region", "placement.region"),
-    option("node.zone", "placement.zones", {
-      conversion: toList,
-      reason: singleNodeReason,
-      ruling: "import.node-place",
-    }),
-    option("node.rack", "placement.racks", {
-      conversion: toList,
-      reason: singleNodeReason,
-      ruling: "import.node-place",
-    }),
+    option("node.zone", "placement.zones", asList),
+    option("node.rack", "placement.racks", asList),
     ...options("api", ["host", "port"]),
     ...options("api.tls", ["enabled", "cert_file", "key_file", "ca_file"]),
     option("p2p.listen_addr"),
@@ -96,13 +92,7 @@ export const ollamamax: Format = {
   finish: (draft) => {
     const peers = valueAt(draft.source, ["p2p", "bootstrap_peers"]);
     if (draft.get("members") !== undefined || !Array.isArray(peers) || peers.length === 0) return;
-    draft.set("members", peers.length + 1, ["p2p.bootstrap_peers"]);
-    draft.note({
-      kind: "converted",
-      from: "p2p.bootstrap_peers",
-      to: "members",
-      reason: "cluster_size is not set, so members is the bootstrap peers plus the node itself",
-      ruling: "import.members",
-    });
+    const reason = "cluster_size is not set, so members is the bootstrap peers plus the node itself";
+    draft.convert("p2p.bootstrap_peers", "members", peers.length + 1, { reason, ruling: "import.members" });
   },
 };
