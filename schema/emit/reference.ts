@@ -36,13 +36,11 @@ export function sectionPageName(section: string): string {
 
 /** Three columns, so that the descriptions stay readable on a narrow page. */
 function optionTable(options: readonly OptionNode[]): string {
-  const rows = options.map((option) =>
-    [
-      `\`${optionName(option)}\``,
-      defaultText(option),
-      `${describeOption(option.details, bold)} ${factsText(option)}`,
-    ].map(escapeCell),
-  );
+  const rows = options.map((option) => [
+    `\`${optionName(option)}\``,
+    defaultText(option),
+    `${describeOption(option.details, bold)} ${factsText(option)}`,
+  ]);
   return table(["Option", "Default", "Description"], rows);
 }
 
@@ -79,18 +77,19 @@ function rangeText(option: OptionNode): string {
 }
 
 export function rulesPage(rules: readonly Pick<Rule<never>, "id" | "severity" | "description">[]): string {
-  const rows = rules.map((rule) => [`\`${rule.id}\``, rule.severity, rule.description].map(escapeCell));
+  const rows = rules.map((rule) => [`\`${rule.id}\``, rule.severity, rule.description]);
   return `${notice}# Rules\n\nThese validation rules check combinations of options. An error rejects the spec. A warning is printed, and the deployment continues.\n\n${table(["Rule", "Severity", "Description"], rows)}`;
 }
 
 /** Returns the page of environment variables that override a node's config file. */
 export function environmentPage(options: readonly OptionNode[]): string {
   const rows = options.flatMap((option) =>
-    (option.details.env ?? []).map((name) =>
-      [`\`${name}\``, `\`${optionName(option)}\``, typeOf(option.schema), describeOption(option.details, bold)].map(
-        escapeCell,
-      ),
-    ),
+    (option.details.env ?? []).map((name) => [
+      `\`${name}\``,
+      `\`${optionName(option)}\``,
+      typeOf(option.schema),
+      describeOption(option.details, bold),
+    ]),
   );
   rows.sort((a, b) => ((a[0] ?? "") < (b[0] ?? "") ? -1 : 1));
   return `${notice}# Environment variables\n\nEnvironment variables override a node's config file. For the admin token and the join token, a variable also overrides the alternative option: \`QUORUMKIT_ADMIN_TOKEN\` overrides \`security.admin_token_file\`, with a warning if the tokens differ.\n\n${table(["Variable", "Option", "Type", "Description"], rows)}`;
@@ -114,7 +113,7 @@ export function indexPage(pages: readonly (readonly [file: string, title: string
 }
 
 export function table(head: readonly string[], rows: readonly (readonly string[])[]): string {
-  const line = (cells: readonly string[]) => `| ${cells.join(" | ")} |\n`;
+  const line = (cells: readonly string[]) => `| ${cells.map(escapeCell).join(" | ")} |\n`;
   return line(head) + line(head.map(() => "---")) + rows.map(line).join("");
 }
 
@@ -122,6 +121,6 @@ function bold(text: string): string {
   return `**${text}**`;
 }
 
-export function escapeCell(text: string): string {
+function escapeCell(text: string): string {
   return text.replaceAll("|", "\\|").replaceAll("\n", " ");
 }
