@@ -4,7 +4,7 @@ import { canonicalJson } from "./canonical.ts";
 import { wirePath } from "./naming.ts";
 import { applyOrder, type Apply } from "./option.ts";
 import { hidden, valueAt } from "./problems.ts";
-import { findDetails, listOptions, unionBranch, unwrap, getShape } from "./walk.ts";
+import { findDetails, getShape, listOptions, schemaAt, unionBranch, unwrap } from "./walk.ts";
 
 /** A changed option. */
 export interface Change {
@@ -100,21 +100,14 @@ export function holdsSecret(schema: z.core.$ZodType, value: unknown): boolean {
 export function withoutSecrets(schema: z.core.$ZodType, value: unknown): unknown {
   const details = findDetails(schema);
   if (details?.secret === true) return value === undefined || value === "" ? value : hidden;
-  const inner = unionBranch(unwrap(schema), value);
-  if (Array.isArray(value) && inner instanceof z.ZodArray) {
-    const element = inner.def.element;
-    return value.map((item) => withoutSecrets(element, item));
-  }
   if (typeof value !== "object" || value === null) return value;
-  if (inner instanceof z.ZodRecord) {
-    const valueType = inner.def.valueType;
-    return Object.fromEntries(Object.entries(value).map(([key, item]) => [key, withoutSecrets(valueType, item)]));
-  }
-  if (!(inner instanceof z.ZodObject)) return value;
-  const shape = getShape(inner);
+  const inner = unionBranch(unwrap(schema), value);
+  if (Array.isArray(value) && inner instanceof z.ZodArray)
+    return value.map((item) => withoutSecrets(inner.def.element, item));
+  if (!(inner instanceof z.ZodObject || inner instanceof z.ZodRecord)) return value;
   return Object.fromEntries(
     Object.entries(value).map(([key, item]) => {
-      const field = shape[key];
+      const field = schemaAt(inner, [key]);
       return [key, field === undefined ? item : withoutSecrets(field, item)];
     }),
   );
