@@ -4,10 +4,16 @@ import { httpUrl } from "../kit/address.ts";
 import { duration } from "../kit/duration.ts";
 import { option, section } from "../kit/option.ts";
 import { absolutePath } from "../kit/string-formats.ts";
+import { matching } from "../kit/matching.ts";
 
-const claim = () =>
-  z.string().regex(/^[A-Za-z0-9_./:-]{1,128}$/, "a claim name: up to 128 letters, digits and _ . / : -");
-const text = () => z.string().regex(/^[\x20-\x7e]{1,512}$/, "1 to 512 printable ASCII characters");
+const claim = () => matching(/^[A-Za-z0-9_./:-]{1,128}$/, "a claim name: up to 128 letters, digits and _ . / : -");
+const text = () => matching(/^[\x20-\x7e]{1,512}$/, "1 to 512 printable ASCII characters");
+
+const providerType = <Type extends string>(type: Type) =>
+  option(z.literal(type), {
+    description: "Type of the authentication provider: `jwt`, `oauth2` or `api_key`.",
+    apply: "hot",
+  });
 
 const rolesClaim = () =>
   option(claim().default("roles"), {
@@ -21,10 +27,7 @@ const jwtProvider = section(
     description: "Accepts bearer tokens that are signed with a shared secret (HS256) or a private key (RS256).",
   },
   {
-    type: option(z.literal("jwt"), {
-      description: "Type of the authentication provider: `jwt`, `oauth2` or `api_key`.",
-      apply: "hot",
-    }),
+    type: providerType("jwt"),
     secret: option(z.string().min(1).optional(), {
       description:
         "Shared secret for HS256 signatures, at least 32 bytes long. It also signs the tokens that users get when they log in.",
@@ -71,10 +74,7 @@ const oauth2Provider = section(
     description: "Accepts tokens from an OpenID Connect (OIDC) provider and verifies them with its published keys.",
   },
   {
-    type: option(z.literal("oauth2"), {
-      description: "Type of the authentication provider: `jwt`, `oauth2` or `api_key`.",
-      apply: "hot",
-    }),
+    type: providerType("oauth2"),
     clientId: option(text(), {
       description: "Client ID of this cluster at the OIDC provider.",
       apply: "hot",
@@ -98,18 +98,12 @@ const oauth2Provider = section(
 const apiKeyProvider = section(
   { title: "API key provider", description: "Accepts the keys in security.api_keys and security.api_keys_file." },
   {
-    type: option(z.literal("api_key"), {
-      description: "Type of the authentication provider: `jwt`, `oauth2` or `api_key`.",
-      apply: "hot",
-    }),
+    type: providerType("api_key"),
     header: option(
-      z
-        .string()
-        .regex(
-          /^[A-Za-z][A-Za-z0-9-]{0,63}$/,
-          "an HTTP header name: a letter, then up to 63 letters, digits and hyphens",
-        )
-        .default("X-API-Key"),
+      matching(
+        /^[A-Za-z][A-Za-z0-9-]{0,63}$/,
+        "an HTTP header name: a letter, then up to 63 letters, digits and hyphens",
+      ).default("X-API-Key"),
       { description: "HTTP header that carries the API key.", apply: "hot" },
     ),
   },

@@ -3,7 +3,7 @@ import { z } from "zod";
 import { duration } from "../kit/duration.ts";
 import { option, section } from "../kit/option.ts";
 import { size } from "../kit/size.ts";
-import { cpuQuantity } from "../kit/string-formats.ts";
+import { cpuQuantity, lowerCaseName } from "../kit/string-formats.ts";
 
 const percent = () => z.int().min(1).max(100);
 
@@ -34,15 +34,12 @@ const policy = section(
     description: "Adds a metric to the HorizontalPodAutoscaler (HPA), or tunes how it scales.",
   },
   {
-    name: option(
-      z.string().regex(/^[a-z][a-z0-9_-]{0,62}$/, "a lower-case name: a letter, then up to 62 letters, digits and _ -"),
-      {
-        description: "Name of the policy in warnings.",
-        apply: "hot",
-        onlyChecked: true,
-        example: "cpu_scaling",
-      },
-    ),
+    name: option(lowerCaseName(), {
+      description: "Name of the policy in warnings.",
+      apply: "hot",
+      onlyChecked: true,
+      example: "cpu_scaling",
+    }),
     metric: option(z.enum(["cpu_utilization", "memory_utilization", "requests_in_flight", "queue_depth"]), {
       description:
         "Metric of the policy, per gateway. `queue_depth` counts pending tasks (coordinator) or requests that wait for a model server (ollamamax). It and `requests_in_flight` need prometheus-adapter.",

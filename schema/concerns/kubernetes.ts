@@ -4,6 +4,7 @@ import { host, imageName } from "../kit/address.ts";
 import { duration } from "../kit/duration.ts";
 import { option, section } from "../kit/option.ts";
 import { absolutePath, cidr, dnsLabel, labelValue, objectName, port } from "../kit/string-formats.ts";
+import { matching } from "../kit/matching.ts";
 import { keepData, startTimeout } from "./target-lifecycle.ts";
 import { defaultImages } from "./default-images.ts";
 
@@ -25,12 +26,10 @@ export const leastStopSeconds = 5;
 export const stopPhasesSeconds = 145;
 
 const labelKey = () =>
-  z
-    .string()
-    .regex(
-      /^(?:[a-z0-9]([-a-z0-9.]*[a-z0-9])?\/)?[A-Za-z0-9]([-A-Za-z0-9_.]{0,61}[A-Za-z0-9])?$/,
-      "a label key: an optional domain and slash, then up to 63 letters (A to Z) and digits, with . _ - inside, for example team or example.com/team",
-    );
+  matching(
+    /^(?:[a-z0-9]([-a-z0-9.]*[a-z0-9])?\/)?[A-Za-z0-9]([-A-Za-z0-9_.]{0,61}[A-Za-z0-9])?$/,
+    "a label key: an optional domain and slash, then up to 63 letters (A to Z) and digits, with . _ - inside, for example team or example.com/team",
+  );
 const labels = () => z.record(labelKey(), labelValue());
 
 const mount = section(

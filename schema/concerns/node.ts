@@ -3,25 +3,22 @@ import { z } from "zod";
 import { host } from "../kit/address.ts";
 import { option, section } from "../kit/option.ts";
 import { dnsLabel, labelValue } from "../kit/string-formats.ts";
+import { matching } from "../kit/matching.ts";
 
 /** The name of a region, zone or rack: `us-west-2`, `us-west-2a`, `East US`, `rack-1`. */
 export const topologyName = () =>
-  z
-    .string()
-    .regex(
-      /^[A-Za-z0-9](?:[A-Za-z0-9 ._-]{0,62})$/,
-      "a letter or digit, then up to 62 letters (A to Z), digits, spaces and . _ -",
-    );
+  matching(
+    /^[A-Za-z0-9](?:[A-Za-z0-9 ._-]{0,62})$/,
+    "a letter or digit, then up to 62 letters (A to Z), digits, spaces and . _ -",
+  );
 
 /** Kubernetes-style labels, with names and values of at most 63 characters. */
 export const nodeLabels = () =>
   z.record(
-    z
-      .string()
-      .regex(
-        /^[A-Za-z0-9](?:[A-Za-z0-9._/-]{0,61}[A-Za-z0-9])?$/,
-        "a label name: up to 63 letters (A to Z) and digits, with . _ / - inside",
-      ),
+    matching(
+      /^[A-Za-z0-9](?:[A-Za-z0-9._/-]{0,61}[A-Za-z0-9])?$/,
+      "a label name: up to 63 letters (A to Z) and digits, with . _ / - inside",
+    ),
     labelValue(),
   );
 
@@ -36,18 +33,12 @@ export const node = section(
       env: ["NODE_ID", "GRAPE_NODE_ID", "MAIF_NODE_ID"],
       example: "node-1",
     }),
-    name: option(
-      z
-        .string()
-        .regex(/^[^\p{Cc}\p{Cs}]{1,128}$/u, "1 to 128 characters without control characters")
-        .optional(),
-      {
-        description: "Display name of the node. Defaults to the node ID.",
-        apply: "hot",
-        env: ["NODE_NAME"],
-        example: "primary-node",
-      },
-    ),
+    name: option(matching(/^[^\p{Cc}\p{Cs}]{1,128}$/u, "1 to 128 characters without control characters").optional(), {
+      description: "Display name of the node. Defaults to the node ID.",
+      apply: "hot",
+      env: ["NODE_NAME"],
+      example: "primary-node",
+    }),
     address: option(host().optional(), {
       description: "Host name or IP address at which other nodes reach this node. Defaults to api.host.",
       apply: "migrate",

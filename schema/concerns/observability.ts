@@ -1,10 +1,11 @@
 /** Options for Prometheus, alerts, Alertmanager, Grafana and the exporters. None of them is part of a node config. */
-import { nginxExporterImage } from "./default-images.ts";
 import { z } from "zod";
 import { host, httpUrl, imageName } from "../kit/address.ts";
 import { duration } from "../kit/duration.ts";
 import { option, section, serviceTargets, type TargetKind } from "../kit/option.ts";
 import { dnsLabel, port } from "../kit/string-formats.ts";
+import { matching } from "../kit/matching.ts";
+import { nginxExporterImage } from "./default-images.ts";
 
 const enabled = (defaultValue: boolean, description: string, decides: readonly TargetKind[] = serviceTargets) =>
   option(z.boolean().default(defaultValue), { description, apply: "hot", decides });
@@ -101,7 +102,7 @@ const objectives = section(
 
 const severity = () => z.enum(["critical", "warning", "info"]);
 const identifier = (what: string) =>
-  z.string().regex(/^[a-zA-Z_][a-zA-Z0-9_]*$/, `${what}: letters, digits and underscores, not starting with a digit`);
+  matching(/^[a-zA-Z_][a-zA-Z0-9_]*$/, `${what}: letters, digits and underscores, not starting with a digit`);
 const labelName = () => identifier("a Prometheus label name");
 const templates = () => z.record(labelName(), z.string().max(4_096)).default({});
 

@@ -6,18 +6,17 @@ import { z } from "zod";
 import { portPattern } from "../kit/address.ts";
 import { option, section } from "../kit/option.ts";
 import { absolutePath, multiaddr, port } from "../kit/string-formats.ts";
+import { matching } from "../kit/matching.ts";
 import { tls } from "./tls.ts";
 
 /** A local IP address and a TCP port. UDP is not supported. */
 const listenMultiaddr = () =>
-  z
-    .string()
-    .regex(
-      new RegExp(String.raw`^/(?:ip4/\d{1,3}(?:\.\d{1,3}){3}|ip6/[0-9A-Fa-f:]+)/tcp/${portPattern}$`),
-      "a TCP multiaddr of this host, for example /ip4/0.0.0.0/tcp/4001",
-    );
+  matching(
+    new RegExp(String.raw`^/(?:ip4/\d{1,3}(?:\.\d{1,3}){3}|ip6/[0-9A-Fa-f:]+)/tcp/${portPattern}$`),
+    "a TCP multiaddr of this host, for example /ip4/0.0.0.0/tcp/4001",
+  );
 
-const peerId = () => z.string().regex(/^(?:12D3KooW|Qm|16Uiu2HA)[1-9A-HJ-NP-Za-km-z]{38,60}$/, "a libp2p peer ID");
+const peerId = () => matching(/^(?:12D3KooW|Qm|16Uiu2HA)[1-9A-HJ-NP-Za-km-z]{38,60}$/, "a libp2p peer ID");
 
 const discovery = section(
   { title: "Discovery", description: "How nodes discover each other, in addition to p2p.bootstrap_peers." },

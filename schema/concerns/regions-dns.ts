@@ -3,6 +3,7 @@ import { z } from "zod";
 import { duration } from "../kit/duration.ts";
 import { option, section } from "../kit/option.ts";
 import { dnsLabel } from "../kit/string-formats.ts";
+import { matching } from "../kit/matching.ts";
 
 const domainName = () =>
   z
@@ -43,17 +44,11 @@ export const regionsDns = section(
         "Creates the hosted zone instead of looking it up. A new zone is empty, so use it only for a domain without DNS records.",
       apply: "hot",
     }),
-    zoneId: option(
-      z
-        .string()
-        .regex(/^Z[A-Z0-9]{1,31}$/, "a hosted zone ID, without /hostedzone/")
-        .optional(),
-      {
-        description: "ID of the public hosted zone for the records. If it is set, the zone is not looked up by name.",
-        apply: "hot",
-        example: "Z0123456789ABCDEFGHIJ",
-      },
-    ),
+    zoneId: option(matching(/^Z[A-Z0-9]{1,31}$/, "a hosted zone ID, without /hostedzone/").optional(), {
+      description: "ID of the public hosted zone for the records. If it is set, the zone is not looked up by name.",
+      apply: "hot",
+      example: "Z0123456789ABCDEFGHIJ",
+    }),
     certificate: option(z.enum(["kit", "acm"]).optional(), {
       description:
         "Issuer of the certificate that clients see. With acm, each region's Network Load Balancer presents a publicly trusted certificate, which AWS renews. That requires platform: eks. If unset or kit, load_balancer.tls applies.",

@@ -2,15 +2,13 @@
 import { z } from "zod";
 import { isMap, layer, mapAt } from "../kit/maps.ts";
 import { option, section } from "../kit/option.ts";
+import { matching } from "../kit/matching.ts";
 
 export const regionEks = section(
   { title: "EKS", description: "The EKS cluster of a region with `platform: eks`." },
   {
     version: option(
-      z
-        .string()
-        .regex(/^1\.(?:3[1-9]|[4-9]\d)$/, 'a minor version from 1.31 on, for example "1.35"')
-        .optional(),
+      matching(/^1\.(?:3[1-9]|[4-9]\d)$/, 'a minor version from 1.31 on, for example "1.35"').optional(),
       {
         description: "Kubernetes version. If unset, the cluster keeps the version that EKS chose at its creation.",
         apply: "rolling",
@@ -25,9 +23,7 @@ export const regionEks = section(
     }),
     adminRoles: option(
       z
-        .array(
-          z.string().regex(/^arn:aws:iam::\d{12}:role\/.+$/, "the ARN of an IAM role, not of an assumed-role session"),
-        )
+        .array(matching(/^arn:aws:iam::\d{12}:role\/.+$/, "the ARN of an IAM role, not of an assumed-role session"))
         .max(32)
         .default([]),
       {

@@ -5,6 +5,7 @@ import { duration } from "../kit/duration.ts";
 import { option, section } from "../kit/option.ts";
 import { size } from "../kit/size.ts";
 import { bucketName, cidr, dnsLabel, token } from "../kit/string-formats.ts";
+import { matching } from "../kit/matching.ts";
 import { disasterRecovery } from "./disaster-recovery.ts";
 import { regionModes } from "./multi-region.ts";
 import { topologyName } from "./node.ts";
@@ -12,14 +13,12 @@ import { regionsDns } from "./regions-dns.ts";
 import { regionEks } from "./regions-eks.ts";
 
 const resourceName = () =>
-  z
-    .string()
-    .regex(
-      /^[A-Za-z0-9][A-Za-z0-9 ._/-]{0,127}$/,
-      "a letter or digit, then up to 127 letters, digits, spaces and . _ / -",
-    );
+  matching(
+    /^[A-Za-z0-9][A-Za-z0-9 ._/-]{0,127}$/,
+    "a letter or digit, then up to 127 letters, digits, spaces and . _ / -",
+  );
 
-const jurisdiction = () => z.string().regex(/^[A-Z]{2}$/, "a code of two upper-case letters, for example EU or US");
+const jurisdiction = () => matching(/^[A-Z]{2}$/, "a code of two upper-case letters, for example EU or US");
 
 const location = section(
   { title: "Location", description: "Coordinates of the region's geoproximity record (load_balancer.geographic)." },

@@ -4,6 +4,7 @@ import { duration } from "../kit/duration.ts";
 import { option, section } from "../kit/option.ts";
 import { size } from "../kit/size.ts";
 import { cpuQuantity } from "../kit/string-formats.ts";
+import { matching } from "../kit/matching.ts";
 
 const memorySize = () => size({ min: "128Mi", max: "64Ti" });
 
@@ -68,13 +69,10 @@ const cpu = section(
       apply: "rolling",
     }),
     affinity: option(
-      z
-        .string()
-        .regex(
-          /^(?:numa-node-\d+|\d+(?:-\d+)?(?:,\d+(?:-\d+)?)*)$/,
-          "a NUMA node or a list of cores, for example numa-node-0 or 0-3,8",
-        )
-        .optional(),
+      matching(
+        /^(?:numa-node-\d+|\d+(?:-\d+)?(?:,\d+(?:-\d+)?)*)$/,
+        "a NUMA node or a list of cores, for example numa-node-0 or 0-3,8",
+      ).optional(),
       {
         description: "NUMA node or CPU cores to pin the node to. Defaults to all cores.",
         apply: "rolling",

@@ -2,6 +2,7 @@
 import { z } from "zod";
 import { option, section } from "../kit/option.ts";
 import { time, timeOrLatest } from "../kit/string-formats.ts";
+import { matching } from "../kit/matching.ts";
 
 /** Prefix of the readiness reason of a member whose restore has failed. The provider stops waiting when it sees it. */
 export const restoreFailure = "restore failed: ";
@@ -10,12 +11,10 @@ export const restoreFailure = "restore failed: ";
 export const backupConflict =
   "backups are stopped because the backup location holds another timeline: restore it (restore.from), or start a new history (an unused backup.storage.prefix)";
 
-const location = z
-  .string()
-  .regex(
-    /^(?:s3:\/\/[a-z0-9][a-z0-9.-]{1,61}[a-z0-9](?:\/[^\0]*)?|\/[^\0]*|[a-z0-9][a-z0-9-]*)$/,
-    "s3://bucket/prefix, an absolute path or the name of one of backup.copies",
-  );
+const location = matching(
+  /^(?:s3:\/\/[a-z0-9][a-z0-9.-]{1,61}[a-z0-9](?:\/[^\0]*)?|\/[^\0]*|[a-z0-9][a-z0-9-]*)$/,
+  "s3://bucket/prefix, an absolute path or the name of one of backup.copies",
+);
 
 export const restore = section(
   {
@@ -45,30 +44,18 @@ export const restore = section(
       apply: "hot",
       example: 4711,
     }),
-    timeline: option(
-      z
-        .string()
-        .regex(/^(?:[0-9a-f]{16}|legacy(?:-\d+)?)$/, "a timeline ID")
-        .optional(),
-      {
-        description:
-          "ID of the timeline to restore. Defaults to the newest timeline that reaches back to the restore target.",
-        apply: "hot",
-        example: "9f2c41d07a3b55e1",
-      },
-    ),
-    ignoreBackupsUpTo: option(
-      z
-        .string()
-        .regex(/^(?:full|delta)-\d{8}T\d{6}Z-\d+-[0-9a-f]{4}$/, "a backup ID")
-        .optional(),
-      {
-        description:
-          "Allows a restore although the cluster's own backup locations have newer data. Set it to the ID of the newest backup, which the refusal names. It stops applying once there is a newer one.",
-        apply: "hot",
-        example: "delta-20261121T085200Z-88310-9f2c",
-      },
-    ),
+    timeline: option(matching(/^(?:[0-9a-f]{16}|legacy(?:-\d+)?)$/, "a timeline ID").optional(), {
+      description:
+        "ID of the timeline to restore. Defaults to the newest timeline that reaches back to the restore target.",
+      apply: "hot",
+      example: "9f2c41d07a3b55e1",
+    }),
+    ignoreBackupsUpTo: option(matching(/^(?:full|delta)-\d{8}T\d{6}Z-\d+-[0-9a-f]{4}$/, "a backup ID").optional(), {
+      description:
+        "Allows a restore although the cluster's own backup locations have newer data. Set it to the ID of the newest backup, which the refusal names. It stops applying once there is a newer one.",
+      apply: "hot",
+      example: "delta-20261121T085200Z-88310-9f2c",
+    }),
     password: option(z.string().min(1).optional(), {
       description:
         "Password of the backups: the backupPassword output of the cluster that wrote them. If not set, this cluster's own backup password is used.",

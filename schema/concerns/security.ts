@@ -2,27 +2,22 @@
 import { z } from "zod";
 import { host } from "../kit/address.ts";
 import { option, section } from "../kit/option.ts";
-import { absolutePath, cidr, repositoryPatterns, time, token } from "../kit/string-formats.ts";
+import { absolutePath, cidr, lowerCaseName, repositoryPatterns, time, token } from "../kit/string-formats.ts";
+import { matching } from "../kit/matching.ts";
 import { authentication } from "./authentication.ts";
 
 const name = () =>
-  z
-    .string()
-    .regex(
-      /^[A-Za-z0-9](?:[A-Za-z0-9 ._@+-]{0,126}[A-Za-z0-9])?$/,
-      "up to 128 letters (A to Z) and digits, with spaces and . _ @ + - inside",
-    );
-const roleName = () =>
-  z.string().regex(/^[a-z][a-z0-9_-]{0,62}$/, "a lower-case name: a letter, then up to 62 letters, digits and _ -");
+  matching(
+    /^[A-Za-z0-9](?:[A-Za-z0-9 ._@+-]{0,126}[A-Za-z0-9])?$/,
+    "up to 128 letters (A to Z) and digits, with spaces and . _ @ + - inside",
+  );
 const permission = () =>
-  z
-    .string()
-    .regex(
-      /^(?:\*|[a-z][a-z0-9_-]{0,62}(?::(?:\*|[a-z][a-z0-9_-]{0,62}))?)$/,
-      "a permission or role in lower case, for example *, read, data:write or cluster:*",
-    );
+  matching(
+    /^(?:\*|[a-z][a-z0-9_-]{0,62}(?::(?:\*|[a-z][a-z0-9_-]{0,62}))?)$/,
+    "a permission or role in lower case, for example *, read, data:write or cluster:*",
+  );
 const taskType = () =>
-  z.string().regex(/^[A-Za-z0-9][A-Za-z0-9._:-]{0,62}$/, "a task type: up to 63 letters, digits and . _ : -");
+  matching(/^[A-Za-z0-9][A-Za-z0-9._:-]{0,62}$/, "a task type: up to 63 letters, digits and . _ : -");
 
 const rateLimit = () => ({
   requestsPerSecond: option(z.int().min(1).max(1_000_000).optional(), {
@@ -48,19 +43,17 @@ const user = section(
       example: "admin",
     }),
     passwordHash: option(
-      z
-        .string()
-        .regex(
-          /^(?:\$2[aby]\$\d{2}\$[./A-Za-z0-9]{53}|\$scrypt\$ln=\d{1,2},r=\d{1,3},p=\d{1,3}\$[A-Za-z0-9+/=]{16,}\$[A-Za-z0-9+/=]{32,})$/,
-          "a complete bcrypt ($2b$…) or scrypt ($scrypt$ln=…) hash of the password",
-        ),
+      matching(
+        /^(?:\$2[aby]\$\d{2}\$[./A-Za-z0-9]{53}|\$scrypt\$ln=\d{1,2},r=\d{1,3},p=\d{1,3}\$[A-Za-z0-9+/=]{16,}\$[A-Za-z0-9+/=]{32,})$/,
+        "a complete bcrypt ($2b$…) or scrypt ($scrypt$ln=…) hash of the password",
+      ),
       {
         description: "Hash of the user's password (bcrypt or scrypt). Generate it with `quorumkit hash-password`.",
         apply: "hot",
         secret: true,
       },
     ),
-    roles: option(z.array(roleName()).max(32).default([]), {
+    roles: option(z.array(lowerCaseName()).max(32).default([]), {
       description: "Roles of the user. A user without roles has no permissions.",
       apply: "hot",
       example: ["admin"],
@@ -71,7 +64,7 @@ const user = section(
 const role = section(
   { title: "Role", description: "A set of permissions." },
   {
-    name: option(roleName(), { description: "Name of the role.", apply: "hot", example: "writer" }),
+    name: option(lowerCaseName(), { description: "Name of the role.", apply: "hot", example: "writer" }),
     permissions: option(z.array(permission()).max(128), {
       description:
         "Permissions of the role. For example, `*` allows everything, `data:*` all data operations, `read` all reads, and `tasks:work` claiming and finishing tasks.",
@@ -89,18 +82,12 @@ const apiKey = section(
       apply: "hot",
       secret: true,
     }),
-    keyHash: option(
-      z
-        .string()
-        .regex(/^[0-9A-Fa-f]{64}$/, "the SHA-256 of the key, as 64 hexadecimal digits")
-        .optional(),
-      {
-        description:
-          "SHA-256 hash of the API key, instead of key, so that reading the config does not reveal the key. Use it only for random keys, such as those from `quorumkit hash-password --api-key`, because weak keys can be guessed from their hash.",
-        apply: "hot",
-        secret: true,
-      },
-    ),
+    keyHash: option(matching(/^[0-9A-Fa-f]{64}$/, "the SHA-256 of the key, as 64 hexadecimal digits").optional(), {
+      description:
+        "SHA-256 hash of the API key, instead of key, so that reading the config does not reveal the key. Use it only for random keys, such as those from `quorumkit hash-password --api-key`, because weak keys can be guessed from their hash.",
+      apply: "hot",
+      secret: true,
+    }),
     name: option(name(), {
       description: "Name that identifies the API key in logs and limits.",
       apply: "hot",
@@ -152,12 +139,10 @@ const apiKey = section(
         models: option(
           z
             .array(
-              z
-                .string()
-                .regex(
-                  /^[A-Za-z0-9*][A-Za-z0-9._/:*-]{0,254}$/,
-                  "a model name: up to 255 letters, digits and . _ / : -, with * as a wildcard",
-                ),
+              matching(
+                /^[A-Za-z0-9*][A-Za-z0-9._/:*-]{0,254}$/,
+                "a model name: up to 255 letters, digits and . _ / : -, with * as a wildcard",
+              ),
             )
             .max(256)
             .default([]),
@@ -272,9 +257,7 @@ const tls = section(
     ciphers: option(
       z
         .array(
-          z
-            .string()
-            .regex(/^[A-Z0-9][A-Z0-9_-]{2,63}$/, "an OpenSSL cipher name, for example ECDHE-RSA-AES256-GCM-SHA384"),
+          matching(/^[A-Z0-9][A-Z0-9_-]{2,63}$/, "an OpenSSL cipher name, for example ECDHE-RSA-AES256-GCM-SHA384"),
         )
         .max(64)
         .default([]),

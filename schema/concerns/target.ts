@@ -4,17 +4,16 @@ import { host, imageName } from "../kit/address.ts";
 import { duration } from "../kit/duration.ts";
 import { option, section, targetKinds } from "../kit/option.ts";
 import { absolutePath, cidr, port } from "../kit/string-formats.ts";
+import { matching } from "../kit/matching.ts";
 import { kubernetes } from "./kubernetes.ts";
 import { keepData, startTimeout, stopTimeout } from "./target-lifecycle.ts";
 import { defaultImages } from "./default-images.ts";
 
 const account = () =>
-  z
-    .string()
-    .regex(
-      /^[a-z_][a-z0-9_-]{0,31}$/,
-      "a user name: up to 32 lower-case letters, digits and _ -, starting with a letter or _",
-    );
+  matching(
+    /^[a-z_][a-z0-9_-]{0,31}$/,
+    "a user name: up to 32 lower-case letters, digits and _ -, starting with a letter or _",
+  );
 
 const container = section(
   { title: "Container", description: "Runs the node as a container on a Docker host, using @pulumi/docker." },
@@ -80,13 +79,10 @@ const systemd = section(
       apply: "rolling",
     }),
     memoryMax: option(
-      z
-        .string()
-        .regex(
-          /^(?:\d+(?:\.\d+)?[KMGT]?|(?:[1-9]\d?|100)%|infinity)$/,
-          "a size in systemd's format, for example 512M, 1.5G, 80% or infinity",
-        )
-        .default("infinity"),
+      matching(
+        /^(?:\d+(?:\.\d+)?[KMGT]?|(?:[1-9]\d?|100)%|infinity)$/,
+        "a size in systemd's format, for example 512M, 1.5G, 80% or infinity",
+      ).default("infinity"),
       {
         description: "Memory limit of the unit (MemoryMax).",
         apply: "rolling",

@@ -2,6 +2,8 @@
 import { z } from "zod";
 import { httpUrl } from "../kit/address.ts";
 import { option, section } from "../kit/option.ts";
+import { matching } from "../kit/matching.ts";
+import { pemCertificate } from "../kit/string-formats.ts";
 
 /** OpenTelemetry's parser treats a semicolon as the start of metadata, and drops the rest of the value. */
 const header = String.raw` *[\w.-]+ *=(?:[ !-$&-+\--:<-~]|%[2-7][\dA-Fa-f])+`;
@@ -31,13 +33,10 @@ export const tracing = section(
       env: ["OTEL_EXPORTER_OTLP_ENDPOINT"],
     }),
     headers: option(
-      z
-        .string()
-        .regex(
-          new RegExp(`^${header}(?:,${header})*$`),
-          "name=value pairs separated by commas, in which commas, semicolons and percent signs are percent-encoded",
-        )
-        .optional(),
+      matching(
+        new RegExp(`^${header}(?:,${header})*$`),
+        "name=value pairs separated by commas, in which commas, semicolons and percent signs are percent-encoded",
+      ).optional(),
       {
         description: "Headers for the collector, such as its API key, as name=value pairs separated by commas.",
         apply: "rolling",
@@ -46,16 +45,10 @@ export const tracing = section(
         example: "authorization=Bearer%20TOKEN",
       },
     ),
-    caCertificate: option(
-      z
-        .string()
-        .regex(/-----BEGIN CERTIFICATE-----/, "a certificate in PEM format")
-        .optional(),
-      {
-        description: "The CA certificate (PEM) of an https collector with a private CA.",
-        apply: "rolling",
-        example: "-----BEGIN CERTIFICATE-----…",
-      },
-    ),
+    caCertificate: option(pemCertificate().optional(), {
+      description: "The CA certificate (PEM) of an https collector with a private CA.",
+      apply: "rolling",
+      example: "-----BEGIN CERTIFICATE-----…",
+    }),
   },
 );

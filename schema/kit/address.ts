@@ -1,5 +1,6 @@
 /** Schemas for hosts and service addresses. Each error message describes the expected format. */
 import { z } from "zod";
+import { matching } from "./matching.ts";
 
 /** Underscores are not valid in hostnames, but resolvers and TLS accept them, and Compose service names often have them. */
 const label = String.raw`\w(?:[\w-]*\w)?`;
@@ -65,23 +66,19 @@ function describeUrlRequirement(text: string, options: UrlOptions): string {
 
 /** An etcd client URL. */
 export const etcdUrl = () =>
-  z
-    .string()
-    .regex(
-      anchored(`https?://${hostBeforePort}:${portPattern}`),
-      "a URL with only a scheme, host and port, for example https://etcd-1:2379",
-    );
+  matching(
+    anchored(`https?://${hostBeforePort}:${portPattern}`),
+    "a URL with only a scheme, host and port, for example https://etcd-1:2379",
+  );
 
 const imageHost = String.raw`[A-Za-z0-9-]+(?:\.[A-Za-z0-9-]+)+|localhost|\[${ipv6}\]|[A-Za-z0-9-]+(?=:)`;
 const imagePart = "[a-z0-9]+(?:(?:[._]|__|-+)[a-z0-9]+)*";
 
 /** A container image reference in the OCI distribution grammar: registry, repository, tag and digest. */
 export const imageName = () =>
-  z
-    .string()
-    .regex(
-      anchored(
-        String.raw`(?:(?:${imageHost})(?::\d+)?/)?${imagePart}(?:/${imagePart})*(?::\w[\w.-]{0,127})?(?:@[a-z0-9]+:[0-9a-f]{32,})?`,
-      ),
-      "an image name, [registry/]repository[:tag][@digest], without spaces and with a lower-case repository",
-    );
+  matching(
+    anchored(
+      String.raw`(?:(?:${imageHost})(?::\d+)?/)?${imagePart}(?:/${imagePart})*(?::\w[\w.-]{0,127})?(?:@[a-z0-9]+:[0-9a-f]{32,})?`,
+    ),
+    "an image name, [registry/]repository[:tag][@digest], without spaces and with a lower-case repository",
+  );

@@ -1,14 +1,14 @@
 /** The schema for age public keys. */
-import { z } from "zod";
+import { matching } from "./matching.ts";
 
 const expected = "a public key from age-keygen: age1 followed by 58 characters";
 
 /** An X25519 public key from `age-keygen`. Its checksum detects typos. */
 export const ageRecipient = () =>
-  z
-    .string()
-    .regex(/^age1[02-9ac-hj-np-z]{58}$/, expected)
-    .refine(hasChecksum, `${expected}; its checksum (the last six characters) does not match`);
+  matching(/^age1[02-9ac-hj-np-z]{58}$/, expected).refine(
+    hasChecksum,
+    `${expected}; its checksum (the last six characters) does not match`,
+  );
 
 const bech32Alphabet = "qpzry9x8gf2tvdw0s3jn54khce6mua7l";
 const generator = [0x3b6a57b2, 0x26508e6d, 0x1ea119fa, 0x3d4233dd, 0x2a1462b3];

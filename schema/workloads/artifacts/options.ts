@@ -5,6 +5,7 @@ import { duration } from "../../kit/duration.ts";
 import { option, section } from "../../kit/option.ts";
 import { size } from "../../kit/size.ts";
 import { absolutePath, bucketName, dnsLabel, repositoryPatterns } from "../../kit/string-formats.ts";
+import { matching } from "../../kit/matching.ts";
 
 const placementOption = (description: string) =>
   option(z.enum(["anywhere", "on_premises", "cloud", "nearest_cluster", "specific_region"]).default("anywhere"), {
@@ -24,10 +25,9 @@ const s3 = section(
       example: "maif-artifacts",
     }),
     region: option(
-      z
-        .string()
-        .regex(/^[a-z0-9][a-z0-9-]{0,62}$/, "a region name: up to 63 lower-case letters, digits and hyphens")
-        .default("us-east-1"),
+      matching(/^[a-z0-9][a-z0-9-]{0,62}$/, "a region name: up to 63 lower-case letters, digits and hyphens").default(
+        "us-east-1",
+      ),
       { description: "Region of the bucket.", apply: "rolling" },
     ),
     endpoint: option(httpUrl().optional(), {
@@ -36,13 +36,10 @@ const s3 = section(
       example: "https://s3.example.com",
     }),
     prefix: option(
-      z
-        .string()
-        .regex(
-          /^(?:[A-Za-z0-9._-]+\/)*$/,
-          "an empty string, or a relative path of letters, digits and . _ - that ends with a slash",
-        )
-        .default(""),
+      matching(
+        /^(?:[A-Za-z0-9._-]+\/)*$/,
+        "an empty string, or a relative path of letters, digits and . _ - that ends with a slash",
+      ).default(""),
       {
         description: "Prefix of all object keys.",
         apply: "migrate",

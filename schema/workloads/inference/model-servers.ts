@@ -7,6 +7,7 @@ import { imageName } from "../../kit/address.ts";
 import { option, section } from "../../kit/option.ts";
 import { size } from "../../kit/size.ts";
 import { cpuQuantity, objectName } from "../../kit/string-formats.ts";
+import { matching } from "../../kit/matching.ts";
 import { type EngineDeployment, isDeployed } from "../engine.ts";
 import type { SystemName } from "../index.ts";
 
@@ -19,13 +20,10 @@ const gpus = section(
       apply: "rolling",
     }),
     resource: option(
-      z
-        .string()
-        .regex(
-          /^[a-z0-9][a-z0-9.-]{0,200}\/[A-Za-z0-9][A-Za-z0-9._-]{0,62}$/,
-          "a Kubernetes resource name: a domain, a slash and a name",
-        )
-        .default("nvidia.com/gpu"),
+      matching(
+        /^[a-z0-9][a-z0-9.-]{0,200}\/[A-Za-z0-9][A-Za-z0-9._-]{0,62}$/,
+        "a Kubernetes resource name: a domain, a slash and a name",
+      ).default("nvidia.com/gpu"),
       {
         description: "Name of the Kubernetes extended resource that represents a GPU.",
         apply: "rolling",
@@ -33,10 +31,9 @@ const gpus = section(
       },
     ),
     driver: option(
-      z
-        .string()
-        .regex(/^[a-z0-9][a-z0-9.-]{0,62}$/, "a driver name: up to 63 lower-case letters, digits and . -")
-        .default("nvidia"),
+      matching(/^[a-z0-9][a-z0-9.-]{0,62}$/, "a driver name: up to 63 lower-case letters, digits and . -").default(
+        "nvidia",
+      ),
       {
         description: "Device driver for Docker's GPU request.",
         apply: "rolling",

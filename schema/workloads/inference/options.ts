@@ -8,22 +8,21 @@ import { duration } from "../../kit/duration.ts";
 import { option, section } from "../../kit/option.ts";
 import { size } from "../../kit/size.ts";
 import { absolutePath, dnsLabel, port, token } from "../../kit/string-formats.ts";
+import { matching } from "../../kit/matching.ts";
 
 /** An Ollama model name, for example `llama3.2:1b` or `hf.co/owner/model:Q4_K_M`. */
 const modelName = () =>
-  z.string().regex(/^[A-Za-z0-9][A-Za-z0-9._/:-]{0,254}$/, "a model name: up to 255 letters, digits and . _ / : -");
+  matching(/^[A-Za-z0-9][A-Za-z0-9._/:-]{0,254}$/, "a model name: up to 255 letters, digits and . _ / : -");
 
 /** A model as any server lists it. An OpenAI-compatible server may use a file path. */
 const listedName = () =>
-  z.string().regex(/^[\x21-\x7e]{1,512}$/, "a model name: up to 512 printable ASCII characters without spaces");
+  matching(/^[\x21-\x7e]{1,512}$/, "a model name: up to 512 printable ASCII characters without spaces");
 
 const origin = () =>
-  z
-    .string()
-    .regex(
-      /^(?:\*|[A-Za-z][A-Za-z0-9+.-]*:\/\/[A-Za-z0-9_.:[\]-]+)$/,
-      "an origin without a path, for example https://chat.example.com or *",
-    );
+  matching(
+    /^(?:\*|[A-Za-z][A-Za-z0-9+.-]*:\/\/[A-Za-z0-9_.:[\]-]+)$/,
+    "an origin without a path, for example https://chat.example.com or *",
+  );
 
 const backend = section(
   { title: "Model server", description: "An Ollama or an OpenAI-compatible server that the node sends requests to." },
@@ -138,12 +137,10 @@ const modelServer = section(
     environment: option(
       z
         .record(
-          z
-            .string()
-            .regex(
-              /^(?:OLLAMA|CUDA|ROCR|HIP|HSA|GGML|GPU)_[A-Z0-9_]{1,60}$/,
-              "an upper-case Ollama or GPU variable that starts with OLLAMA_, CUDA_, ROCR_, HIP_, HSA_, GGML_ or GPU_",
-            ),
+          matching(
+            /^(?:OLLAMA|CUDA|ROCR|HIP|HSA|GGML|GPU)_[A-Z0-9_]{1,60}$/,
+            "an upper-case Ollama or GPU variable that starts with OLLAMA_, CUDA_, ROCR_, HIP_, HSA_, GGML_ or GPU_",
+          ),
           z.string(),
         )
         .default({}),

@@ -4,7 +4,8 @@ import { httpUrl } from "../../kit/address.ts";
 import { duration } from "../../kit/duration.ts";
 import { option, section } from "../../kit/option.ts";
 import { size } from "../../kit/size.ts";
-import { absolutePath } from "../../kit/string-formats.ts";
+import { absolutePath, pemCertificate } from "../../kit/string-formats.ts";
+import { matching } from "../../kit/matching.ts";
 
 const cacheSize = () => size({ min: "1Mi", max: "1Ti" });
 
@@ -216,24 +217,16 @@ const embedding = section(
       apply: "hot",
       example: "all-minilm",
     }),
-    apiKey: option(
-      z
-        .string()
-        .regex(/^[!-~]+$/, "printable ASCII characters without spaces")
-        .optional(),
-      { description: "API key that is sent to the embedding endpoint as a bearer token.", apply: "hot", secret: true },
-    ),
-    caCertificate: option(
-      z
-        .string()
-        .regex(/-----BEGIN CERTIFICATE-----/, "a certificate in PEM format")
-        .optional(),
-      {
-        description: "The CA certificate (PEM) of an https endpoint with a private CA.",
-        apply: "hot",
-        example: "-----BEGIN CERTIFICATE-----…",
-      },
-    ),
+    apiKey: option(matching(/^[!-~]+$/, "printable ASCII characters without spaces").optional(), {
+      description: "API key that is sent to the embedding endpoint as a bearer token.",
+      apply: "hot",
+      secret: true,
+    }),
+    caCertificate: option(pemCertificate().optional(), {
+      description: "The CA certificate (PEM) of an https endpoint with a private CA.",
+      apply: "hot",
+      example: "-----BEGIN CERTIFICATE-----…",
+    }),
     batchSize: option(z.int().min(1).max(2_048).default(32), {
       description: "Maximum number of texts in one request to the endpoint.",
       unit: "documents",
