@@ -1,6 +1,6 @@
 /** Alertmanager inhibition rules: an alert is muted while the alert for its cause is firing. */
 import type { AlertName } from "./alert-rules.ts";
-import { inhibit, matchAlerts } from "./rule.ts";
+import { inhibit, inhibitIf, matchAlerts } from "./rule.ts";
 import { workloadAlerts } from "./workloads/index.ts";
 
 /** While a source alert fires, target alerts with the same values for the `equal` labels are muted. */
@@ -97,16 +97,8 @@ export const inhibitions: readonly Inhibition[] = [
   // Copies are read from the primary location.
   inhibit(["BackupTimelineConflict", "BackupChangesLate", "BackupMissing", "BackupTooOld"], ["BackupCopyBehind"]),
   // If a backup is overdue, the alert about its failed attempts is redundant.
-  {
-    sources: [matchAlerts("BackupChangesLate")],
-    targets: [matchAlerts("BackupFailing"), 'operation="delta"'],
-    equal: ["cluster"],
-  },
-  {
-    sources: [matchAlerts("BackupMissing", "BackupTooOld")],
-    targets: [matchAlerts("BackupFailing"), 'operation="full"'],
-    equal: ["cluster"],
-  },
+  inhibitIf(["BackupChangesLate"], "BackupFailing", 'operation="delta"'),
+  inhibitIf(["BackupMissing", "BackupTooOld"], "BackupFailing", 'operation="full"'),
   // If self-healing does not help a component, the more specific alert is sent.
   inhibit(["FaultToleranceFailure"], ["HealingRepeating"]),
   inhibit(["EngineRestarting", "NodeRestarting"], ["HealingRepeating"], ["cluster", "instance"]),
@@ -116,19 +108,11 @@ export const inhibitions: readonly Inhibition[] = [
     targets: [matchAlerts("NodeSuspected")],
     equal: ["cluster"],
   },
-  ...conditions.map(({ condition, toldBy }): Inhibition => ({
-    sources: [matchAlerts(...toldBy)],
-    targets: [matchAlerts("RecoveryConditionFound"), `condition=~"${condition}"`],
-    equal: ["cluster"],
-  })),
-  ...signals.map(({ signal, toldBy }): Inhibition => ({
-    sources: [matchAlerts(...toldBy)],
-    targets: [matchAlerts("TroublePredicted"), `signal="${signal}"`],
-    equal: ["cluster", "instance"],
-  })),
-  ...requestSignals.map(({ signal, toldBy }): Inhibition => ({
-    sources: [matchAlerts(...toldBy)],
-    targets: [matchAlerts("TroublePredicted"), `signal="${signal}"`],
-    equal: ["cluster"],
-  })),
+  ...conditions.map(({ condition, toldBy }) =>
+    inhibitIf(toldBy, "RecoveryConditionFound", `condition=~"${condition}"`),
+  ),
+  ...signals.map(({ signal, toldBy }) =>
+    inhibitIf(toldBy, "TroublePredicted", `signal="${signal}"`, ["cluster", "instance"]),
+  ),
+  ...requestSignals.map(({ signal, toldBy }) => inhibitIf(toldBy, "TroublePredicted", `signal="${signal}"`)),
 ];

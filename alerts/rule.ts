@@ -83,6 +83,16 @@ export function inhibit(sources: readonly AlertName[], targets: readonly AlertNa
   return { sources: [matchAlerts(...sources)], targets: [matchAlerts(...targets)], equal };
 }
 
+/** Mutes only those `target` alerts that also satisfy a matcher, such as `operation="full"`. */
+export function inhibitIf(
+  sources: readonly AlertName[],
+  target: AlertName,
+  matcher: string,
+  equal = ["cluster"],
+): Inhibition {
+  return { sources: [matchAlerts(...sources)], targets: [matchAlerts(target), matcher], equal };
+}
+
 /** Labels and links that are added to every alert. */
 export interface Surroundings {
   labels?: Readonly<Record<string, string>>;

@@ -1,4 +1,4 @@
-import { inhibit, matchAlerts } from "../../rule.ts";
+import { inhibit, inhibitIf, matchAlerts } from "../../rule.ts";
 import type { WorkloadAlerts } from "../definition.ts";
 import { artifactAlerts } from "./alerts.ts";
 
@@ -25,10 +25,6 @@ export const artifacts: WorkloadAlerts<typeof groups, never> = {
       equal: ["cluster"],
     },
     // By default, the blocks are on the disk of the data directory. Rejected uploads are always reported.
-    {
-      sources: [matchAlerts("DiskSpace")],
-      targets: [matchAlerts("ArtifactDiskSpace"), 'severity="warning"'],
-      equal: ["cluster", "instance"],
-    },
+    inhibitIf(["DiskSpace"], "ArtifactDiskSpace", 'severity="warning"', ["cluster", "instance"]),
   ],
 };
