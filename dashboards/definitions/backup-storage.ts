@@ -1,7 +1,7 @@
 /** The rows of the `backups` dashboard for storage and restore drills. */
 import { units, type DashboardContext, type Row } from "../definition.ts";
 import { stat, timeSeries } from "../kit/panel-kinds.ts";
-import { increase, maximum, minimum, orZero, sum } from "../kit/query.ts";
+import { counterBreakdown, maxBy, maximum, minBy, minimum } from "../kit/query.ts";
 import { badFrom, neutral, yesOrNo } from "../kit/thresholds.ts";
 
 const noBackup = "no backup has been taken yet";
@@ -10,7 +10,8 @@ const noDrill = "no restore drill has run yet";
 
 export function storageRow({ metrics: { node }, select: { nodes, chosen } }: DashboardContext): Row {
   // Every node reports the cluster-wide value.
-  const byKind = (metric: string) => [{ expression: maximum(nodes(metric), "kind"), legend: "{{kind}}" }];
+  const byKind = (metric: string) => [maxBy(nodes(metric), "kind")];
+  const hourlyBy = counterBreakdown(nodes, maximum(nodes(node.backupEnabled)), "1h");
   return {
     title: "Storage",
     panels: [
@@ -39,13 +40,7 @@ export function storageRow({ metrics: { node }, select: { nodes, chosen } }: Das
       timeSeries("Failures (1h)", {
         description: "Failures in the last hour, by operation. The leader logs the cause of each.",
         unit: units.count,
-        queries: ["full", "delta", "retention", "drill", "checkpoint"].map((operation) => ({
-          expression: orZero(
-            sum(increase(nodes(node.backupFailures, { operation: `=${operation}` }), "1h")),
-            maximum(nodes(node.backupEnabled)),
-          ),
-          legend: operation,
-        })),
+        queries: hourlyBy(node.backupFailures, "operation", ["full", "delta", "retention", "drill", "checkpoint"]),
         thresholds: badFrom(1),
         alerts: ["BackupFailing"],
       }),
@@ -62,7 +57,7 @@ export function storageRow({ metrics: { node }, select: { nodes, chosen } }: Das
       timeSeries("Failing copies", {
         description: "1 while backups cannot be copied to a location. The leader logs the cause.",
         unit: units.count,
-        queries: [{ expression: maximum(nodes(node.backupCopyFailing), "copy"), legend: "{{copy}}" }],
+        queries: [maxBy(nodes(node.backupCopyFailing), "copy")],
         thresholds: badFrom(1),
         mayBeEmpty: noCopies,
         alerts: ["BackupCopyBehind"],
@@ -70,7 +65,7 @@ export function storageRow({ metrics: { node }, select: { nodes, chosen } }: Das
       timeSeries("Checkpoints", {
         description: "Full backups that each node keeps locally, in addition to those in the backup storage.",
         unit: units.count,
-        queries: [{ expression: minimum(chosen(node.checkpoints), "instance"), legend: "{{instance}}" }],
+        queries: [minBy(chosen(node.checkpoints), "instance")],
         minimum: 0,
         mayBeEmpty: "recovery.enabled is false",
       }),

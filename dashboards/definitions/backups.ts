@@ -1,7 +1,7 @@
 /** The backups dashboard: whether backups exist, their age, and whether they can be restored. */
 import { units, type DashboardDefinition, type DashboardContext, type Row, type Threshold } from "../definition.ts";
 import { stat, table, timeSeries } from "../kit/panel-kinds.ts";
-import { maximum, minimum } from "../kit/query.ts";
+import { maximum, minBy } from "../kit/query.ts";
 import { badFrom, neutral, toSeconds, yesOrNo } from "../kit/thresholds.ts";
 import { drillRow, storageRow } from "./backup-storage.ts";
 
@@ -108,7 +108,7 @@ function ageRow({ metrics: { node }, select: { nodes, chosen }, alerts: { thresh
       timeSeries("Free disk space", {
         description: "Free space on each node's data disk. A backup is staged there before it is uploaded.",
         unit: units.bytes,
-        queries: [{ expression: minimum(chosen(node.diskFree), "instance"), legend: "{{instance}}" }],
+        queries: [minBy(chosen(node.diskFree), "instance")],
         alerts: ["DiskSpace"],
       }),
       table("Backups by node", {

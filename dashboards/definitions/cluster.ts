@@ -8,7 +8,19 @@ import {
 } from "../definition.ts";
 import { firingAlerts } from "../kit/annotations.ts";
 import { bars, stat, states, table, timeSeries } from "../kit/panel-kinds.ts";
-import { maximum, median, minimum, orZero, percentiles, quantile, rate, sum } from "../kit/query.ts";
+import {
+  maxBy,
+  maximum,
+  median,
+  minimum,
+  orZero,
+  percentiles,
+  quantile,
+  rate,
+  statusClasses,
+  sum,
+  sumBy,
+} from "../kit/query.ts";
 import { serverErrorStatus } from "../kit/requests.ts";
 import { badAbove, badBelow, badFrom, neutral, toSeconds, yesOrNo } from "../kit/thresholds.ts";
 
@@ -86,7 +98,7 @@ function stateRow({ metrics: { node, engine, exporter }, select: { nodes, chosen
       }),
       states("Node roles", {
         description: "The leader over time. Frequent changes indicate a slow disk or network.",
-        queries: [{ expression: maximum(chosen(node.leaderStatus), "instance"), legend: "{{instance}}" }],
+        queries: [maxBy(chosen(node.leaderStatus), "instance")],
         meanings: yesOrNo({ text: "follower", color: "blue" }, { text: "leader", color: "purple" }),
         alerts: ["LeaderFlapping"],
       }),
@@ -104,19 +116,13 @@ function requestRow({ metrics: { node }, select: { nodes, chosen }, alerts: { th
       timeSeries("Requests by node", {
         description: "Completed requests per second.",
         unit: units.requestsPerSecond,
-        queries: [{ expression: sum(rate(chosen(node.requests)), "instance"), legend: "{{instance}}" }],
+        queries: [sumBy(rate(chosen(node.requests)), "instance")],
       }),
       timeSeries("Responses by status", {
         description: "2xx: success. 4xx: client error or rate limit. 5xx: server error.",
         unit: units.requestsPerSecond,
         stacked: true,
-        queries: ["2", "3", "4", "5"].map((digit) => ({
-          expression: orZero(
-            sum(rate(nodes(node.requests, { status: `=~${digit}..` }))),
-            sum(rate(nodes(node.requests))),
-          ),
-          legend: `${digit}xx`,
-        })),
+        queries: statusClasses(node.requests, nodes),
         alerts: ["AvailabilityBudgetBurn"],
       }),
       timeSeries("Request latency", {
@@ -159,9 +165,7 @@ function requestRow({ metrics: { node }, select: { nodes, chosen }, alerts: { th
       bars("Database size by node", {
         description: "Size of each node's database.",
         unit: units.bytes,
-        queries: [
-          { expression: maximum(chosen(node.storeSize, { file: "=database" }), "instance"), legend: "{{instance}}" },
-        ],
+        queries: [maxBy(chosen(node.storeSize, { file: "=database" }), "instance")],
       }),
     ],
   };

@@ -1,9 +1,9 @@
 /** The consensus dashboard: leadership, the Raft log, disk latency and the peer network. */
 import { units, type DashboardDefinition, type DashboardContext, type Row } from "../definition.ts";
 import { stat, states, timeSeries } from "../kit/panel-kinds.ts";
-import { increase, maximum, percentiles, quantile, rate, sum } from "../kit/query.ts";
-import { databaseRow, engineRow } from "./engine.ts";
+import { increase, maxBy, maximum, percentiles, quantile, quantileBy, rate, sum } from "../kit/query.ts";
 import { badAbove, badFrom, neutral, toSeconds, yesOrNo } from "../kit/thresholds.ts";
+import { databaseRow, engineRow } from "./engine.ts";
 
 export function consensusDashboard(context: DashboardContext): DashboardDefinition {
   return {
@@ -40,7 +40,7 @@ function leadershipRow({ metrics: { node, engine }, select: { nodes, chosen }, a
       stat("Members by role", {
         description: "Voters form the quorum. Learners replicate the log but do not vote. Gateways have no log.",
         width: 6,
-        queries: [{ expression: maximum(nodes(node.clusterMembers), "role"), legend: "{{role}}" }],
+        queries: [maxBy(nodes(node.clusterMembers), "role")],
         thresholds: neutral("text"),
       }),
       stat("Members with a leader", {
@@ -52,7 +52,7 @@ function leadershipRow({ metrics: { node, engine }, select: { nodes, chosen }, a
       }),
       states("Leader history", {
         description: "The role of each member over time.",
-        queries: [{ expression: maximum(chosen(engine.isLeader), "instance"), legend: "{{instance}}" }],
+        queries: [maxBy(chosen(engine.isLeader), "instance")],
         meanings: yesOrNo({ text: "follower", color: "blue" }, { text: "leader", color: "purple" }),
         alerts: ["LeaderFlapping"],
       }),
@@ -77,7 +77,7 @@ function proposalRow({ metrics: { node, engine }, select: { nodes, chosen } }: D
       timeSeries("Proposals committed", {
         description: "Proposals committed per second. A follower with a lower rate than the leader is lagging.",
         unit: units.perSecond,
-        queries: [{ expression: maximum(rate(chosen(engine.proposalsCommitted)), "instance"), legend: "{{instance}}" }],
+        queries: [maxBy(rate(chosen(engine.proposalsCommitted)), "instance")],
       }),
       timeSeries("Proposals pending", {
         description: "Proposals that are waiting for a quorum, and committed proposals that are not applied yet.",
@@ -94,7 +94,7 @@ function proposalRow({ metrics: { node, engine }, select: { nodes, chosen } }: D
       timeSeries("Proposals failed", {
         description: "Proposals per second that failed because there was no leader or no quorum in time.",
         unit: units.perSecond,
-        queries: [{ expression: maximum(rate(chosen(engine.proposalsFailed)), "instance"), legend: "{{instance}}" }],
+        queries: [maxBy(rate(chosen(engine.proposalsFailed)), "instance")],
         alerts: ["NoLeader"],
       }),
       timeSeries("Transactions and commits", {
@@ -109,13 +109,13 @@ function proposalRow({ metrics: { node, engine }, select: { nodes, chosen } }: D
       timeSeries("Retained revisions", {
         description: "Revisions since the latest compaction. Watches can resume from any of them.",
         unit: units.count,
-        queries: [{ expression: maximum(chosen(node.logEntries), "instance"), legend: "{{instance}}" }],
+        queries: [maxBy(chosen(node.logEntries), "instance")],
       }),
       timeSeries("Learner lag", {
         description: "Log entries that a learner must still replicate before it can be promoted.",
         unit: units.count,
         mayBeEmpty: "no member is a learner",
-        queries: [{ expression: maximum(nodes(node.learnerLag), "node_id"), legend: "{{node_id}}" }],
+        queries: [maxBy(nodes(node.learnerLag), "node_id")],
         alerts: ["LearnerStuck"],
       }),
     ],
@@ -138,21 +138,21 @@ function latencyRow({
       timeSeries("WAL fsync latency (p99)", {
         description: "A slow disk slows down every write and causes missed heartbeats.",
         unit: units.seconds,
-        queries: [{ expression: quantile(0.99, engine.fsync, chosen, "instance"), legend: "{{instance}}" }],
+        queries: [quantileBy(0.99, engine.fsync, chosen, "instance")],
         thresholds: badFrom(toSeconds(thresholds.fsync)),
         alerts: ["SlowFsync"],
       }),
       timeSeries("Backend commit latency (p99)", {
         description: "Time that etcd takes to commit applied changes to its database file.",
         unit: units.seconds,
-        queries: [{ expression: quantile(0.99, engine.commit, chosen, "instance"), legend: "{{instance}}" }],
+        queries: [quantileBy(0.99, engine.commit, chosen, "instance")],
         thresholds: badFrom(toSeconds(thresholds.commit)),
         alerts: ["SlowCommit"],
       }),
       timeSeries("Peer round-trip time (p99)", {
         description: "Round-trip time between members. The election timeout must be at least ten times as long.",
         unit: units.seconds,
-        queries: [{ expression: quantile(0.99, engine.peerRoundTrip, chosen, "instance"), legend: "{{instance}}" }],
+        queries: [quantileBy(0.99, engine.peerRoundTrip, chosen, "instance")],
       }),
       timeSeries("Commit latency seen by nodes", {
         description: "Median, p99 and maximum of the last 1024 durable commits.",
@@ -162,7 +162,7 @@ function latencyRow({
       timeSeries("Clock skew", {
         description: "The largest offset that each node measures between its clock and another node's.",
         unit: units.seconds,
-        queries: [{ expression: maximum(`abs(${chosen(node.clockSkew)})`, "instance"), legend: "{{instance}}" }],
+        queries: [maxBy(`abs(${chosen(node.clockSkew)})`, "instance")],
         thresholds: badFrom(toSeconds(thresholds.clockSkew)),
         alerts: ["ClockSkew"],
       }),

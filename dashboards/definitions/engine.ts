@@ -1,7 +1,7 @@
 /** Rows for etcd: its database and its process. */
 import { units, type DashboardContext, type Row } from "../definition.ts";
 import { bars, stat, table, timeSeries } from "../kit/panel-kinds.ts";
-import { maximum, minimum, rate, sum } from "../kit/query.ts";
+import { maxBy, maximum, minimum, rate, sum, sumBy } from "../kit/query.ts";
 import { badBelow, badFrom, yesOrNo } from "../kit/thresholds.ts";
 
 export function databaseRow({
@@ -34,7 +34,7 @@ export function databaseRow({
         description: "Total size on disk, and the size in use. Defragmentation reclaims the difference.",
         unit: units.bytes,
         queries: [
-          { expression: maximum(chosen(engine.databaseSize), "instance"), legend: "{{instance}}" },
+          maxBy(chosen(engine.databaseSize), "instance"),
           { expression: maximum(chosen(engine.databaseSizeInUse), "instance"), legend: "{{instance}} in use" },
         ],
       }),
@@ -60,19 +60,19 @@ export function engineRow({ metrics: { engine }, select: { chosen } }: Dashboard
         description: "CPU cores in use.",
         decimals: 2,
         width: 6,
-        queries: [{ expression: sum(rate(chosen(engine.cpuSeconds)), "instance"), legend: "{{instance}}" }],
+        queries: [sumBy(rate(chosen(engine.cpuSeconds)), "instance")],
       }),
       timeSeries("etcd memory", {
         description: "Resident memory.",
         unit: units.bytes,
         width: 6,
-        queries: [{ expression: maximum(chosen(engine.residentMemory), "instance"), legend: "{{instance}}" }],
+        queries: [maxBy(chosen(engine.residentMemory), "instance")],
       }),
       timeSeries("etcd file descriptors", {
         description: "Open files and connections.",
         unit: units.count,
         width: 6,
-        queries: [{ expression: maximum(chosen(engine.openFiles), "instance"), legend: "{{instance}}" }],
+        queries: [maxBy(chosen(engine.openFiles), "instance")],
       }),
       table("etcd status", {
         description: "Whether each member's etcd is responding, and how often it has restarted.",

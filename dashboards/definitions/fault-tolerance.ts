@@ -1,7 +1,18 @@
 /** The fault tolerance dashboard: predictions, self-healing, and actions blocked by its limits. */
 import { units, type DashboardDefinition, type DashboardContext, type Row } from "../definition.ts";
 import { stat, states, timeSeries } from "../kit/panel-kinds.ts";
-import { increase, maximum, minimum, orZero, quantile, sum } from "../kit/query.ts";
+import {
+  counterBreakdown,
+  increase,
+  maxBy,
+  maximum,
+  minBy,
+  minimum,
+  quantile,
+  quantileBy,
+  sum,
+  sumBy,
+} from "../kit/query.ts";
 import { badAbove, badBelow, badFrom, neutral, yesOrNo } from "../kit/thresholds.ts";
 import { predictionRow } from "./prediction.ts";
 
@@ -78,7 +89,7 @@ function stateRow({ metrics: { node }, select: { nodes, chosen }, alerts: { thre
       states("Features", {
         description: "Which fault tolerance features are enabled. A feature is shown as off if it is off on any node.",
         width: 24,
-        queries: [{ expression: minimum(chosen(node.faultToleranceEnabled), "feature"), legend: "{{feature}}" }],
+        queries: [minBy(chosen(node.faultToleranceEnabled), "feature")],
         meanings: yesOrNo({ text: "off", color: "orange" }, { text: "on", color: "green" }),
         alerts: ["FaultToleranceOff"],
       }),
@@ -88,7 +99,7 @@ function stateRow({ metrics: { node }, select: { nodes, chosen }, alerts: { thre
 
 function healingRow({ metrics: { node }, select: { nodes, chosen } }: DashboardContext): Row {
   const hourly = (metric: string, ...by: string[]) => sum(increase(nodes(metric), "1h"), ...by);
-  const blockReasons = ["budget", "cooldown", "quorum", "attempts", "switched-off"];
+  const hourlyBy = counterBreakdown(nodes, maximum(nodes(node.faultToleranceEnabled)), "1h");
   const latency = (share: number, metric: string, legend: string) => ({
     expression: quantile(share, metric, nodes, "target"),
     legend: `{{target}} ${legend}`,
@@ -99,7 +110,7 @@ function healingRow({ metrics: { node }, select: { nodes, chosen } }: DashboardC
       timeSeries("Health score by node", {
         description: "100% is fully healthy.",
         unit: units.share,
-        queries: [{ expression: minimum(chosen(node.healthScore), "instance"), legend: "{{instance}}" }],
+        queries: [minBy(chosen(node.healthScore), "instance")],
         minimum: 0,
         maximum: 1,
         mayBeEmpty: "self-healing is disabled",
@@ -124,13 +135,7 @@ function healingRow({ metrics: { node }, select: { nodes, chosen } }: DashboardC
       timeSeries("Blocked attempts (1h)", {
         description: "Attempts in the last hour that a safety limit blocked, by limit.",
         unit: units.count,
-        queries: blockReasons.map((reason) => ({
-          expression: orZero(
-            sum(increase(nodes(node.healingRefused, { reason: `=${reason}` }), "1h")),
-            maximum(nodes(node.faultToleranceEnabled)),
-          ),
-          legend: reason,
-        })),
+        queries: hourlyBy(node.healingRefused, "reason", ["budget", "cooldown", "quorum", "attempts", "switched-off"]),
         minimum: 0,
         alerts: ["HealingRefused"],
       }),
@@ -157,7 +162,7 @@ function recoveryRow({ metrics: { node }, select: { nodes, chosen } }: Dashboard
       states("Recovery conditions", {
         description: "The ten recovery conditions, and loss of quorum. `quorumkit-node recover` suggests a fix.",
         height: 10,
-        queries: [{ expression: maximum(nodes(node.recoveryConditions), "condition"), legend: "{{condition}}" }],
+        queries: [maxBy(nodes(node.recoveryConditions), "condition")],
         meanings: yesOrNo({ text: "clear", color: "green" }, { text: "detected", color: "red" }),
         alerts: ["RecoveryConditionFound"],
       }),
@@ -167,9 +172,7 @@ function recoveryRow({ metrics: { node }, select: { nodes, chosen } }: Dashboard
         unit: units.count,
         width: 6,
         height: 10,
-        queries: [
-          { expression: maximum(increase(chosen(node.nodeFailures), "1h"), "instance"), legend: "{{instance}}" },
-        ],
+        queries: [maxBy(increase(chosen(node.nodeFailures), "1h"), "instance")],
         minimum: 0,
         thresholds: badFrom(1),
       }),
@@ -179,7 +182,7 @@ function recoveryRow({ metrics: { node }, select: { nodes, chosen } }: Dashboard
         width: 6,
         height: 10,
         queries: [
-          { expression: maximum(nodes(node.redundancyCopies), "component"), legend: "{{component}}" },
+          maxBy(nodes(node.redundancyCopies), "component"),
           { expression: maximum(nodes(node.redundancyWanted), "component"), legend: "{{component}} desired" },
         ],
         minimum: 0,
@@ -191,7 +194,7 @@ function recoveryRow({ metrics: { node }, select: { nodes, chosen } }: Dashboard
 }
 
 function adaptationRow({ metrics: { node }, select: { nodes } }: DashboardContext): Row {
-  const enabled = maximum(nodes(node.faultToleranceEnabled));
+  const hourlyBy = counterBreakdown(nodes, maximum(nodes(node.faultToleranceEnabled)), "1h");
   return {
     title: "Retries and adaptation",
     panels: [
@@ -199,22 +202,19 @@ function adaptationRow({ metrics: { node }, select: { nodes } }: DashboardContex
         description:
           "Retries of calls to other nodes and to storage in the last hour. Over-budget retries were not sent.",
         unit: units.count,
-        queries: ["succeeded", "failed", "over-budget"].map((outcome) => ({
-          expression: orZero(sum(increase(nodes(node.retries, { outcome: `=${outcome}` }), "1h")), enabled),
-          legend: outcome,
-        })),
+        queries: hourlyBy(node.retries, "outcome", ["succeeded", "failed", "over-budget"]),
         minimum: 0,
       }),
       timeSeries("Adapted options", {
         description: "Current values of the options that config adaptation can change.",
         unit: units.seconds,
-        queries: [{ expression: maximum(nodes(node.adaptedValue), "option"), legend: "{{option}}" }],
+        queries: [maxBy(nodes(node.adaptedValue), "option")],
         mayBeEmpty: "config adaptation is disabled",
       }),
       timeSeries("Adaptations (1d)", {
         description: "How often each option was changed in the last day, summed over all nodes.",
         unit: units.count,
-        queries: [{ expression: sum(increase(nodes(node.adaptations), "1d"), "option"), legend: "{{option}}" }],
+        queries: [sumBy(increase(nodes(node.adaptations), "1d"), "option")],
         minimum: 0,
         mayBeEmpty: "no option was adapted",
       }),
@@ -246,19 +246,14 @@ function costRow({ metrics: { node }, select: { chosen } }: DashboardContext): R
       timeSeries("Memory", {
         description: "Memory usage of the node and its engine.",
         unit: units.bytes,
-        queries: [{ expression: maximum(chosen(node.faultToleranceMemory), "instance"), legend: "{{instance}}" }],
+        queries: [maxBy(chosen(node.faultToleranceMemory), "instance")],
         minimum: 0,
         mayBeEmpty: "performance tracking is disabled",
       }),
       timeSeries("Prediction latency (p99)", {
         description: "Duration of one round of predictions.",
         unit: units.seconds,
-        queries: [
-          {
-            expression: quantile(0.99, node.predictionLatency, chosen, "instance"),
-            legend: "{{instance}}",
-          },
-        ],
+        queries: [quantileBy(0.99, node.predictionLatency, chosen, "instance")],
         thresholds: badAbove(0.1),
         mayBeEmpty: "predictive detection is disabled",
       }),

@@ -1,7 +1,18 @@
 /** The load balancer dashboard: backends, client requests and nginx. */
 import { units, type DashboardDefinition, type DashboardContext, type Row } from "../definition.ts";
 import { stat, states, timeSeries } from "../kit/panel-kinds.ts";
-import { increase, maximum, minimum, orZero, quantile, rate, sum } from "../kit/query.ts";
+import {
+  increase,
+  maxBy,
+  maximum,
+  minimum,
+  orZero,
+  quantileBy,
+  rate,
+  statusClasses,
+  sum,
+  sumBy,
+} from "../kit/query.ts";
 import { badAbove, badBelow, badFrom, neutral, toSeconds, yesOrNo } from "../kit/thresholds.ts";
 import { serverErrorStatus } from "../kit/requests.ts";
 
@@ -77,13 +88,13 @@ function backendRow({
       }),
       states("Backend status", {
         description: "A node that is out of rotation receives no traffic until it is ready again.",
-        queries: [{ expression: maximum(loadBalancer(names.backendReady), "node_id"), legend: "{{node_id}}" }],
+        queries: [maxBy(loadBalancer(names.backendReady), "node_id")],
         meanings: yesOrNo({ text: "out of rotation", color: "red" }, { text: "in rotation", color: "green" }),
         alerts: ["LoadBalancerBackendOut"],
       }),
       states("Write routing", {
         description: "The node that receives writes, which is the leader.",
-        queries: [{ expression: maximum(loadBalancer(names.backendLeads), "node_id"), legend: "{{node_id}}" }],
+        queries: [maxBy(loadBalancer(names.backendLeads), "node_id")],
         meanings: yesOrNo({ text: "no writes", color: "blue" }, { text: "writes", color: "purple" }),
       }),
     ],
@@ -91,30 +102,26 @@ function backendRow({
 }
 
 function requestRow({ metrics: { loadBalancer: names }, select: { loadBalancer }, alerts }: DashboardContext): Row {
-  const all = sum(rate(loadBalancer(names.requests)));
   return {
     title: "Requests",
     panels: [
       timeSeries("Requests by kind", {
         description: "Reads go to all nodes. Writes and admin requests go to the leader.",
         unit: units.requestsPerSecond,
-        queries: [{ expression: sum(rate(loadBalancer(names.requests)), "kind"), legend: "{{kind}}" }],
+        queries: [sumBy(rate(loadBalancer(names.requests)), "kind")],
       }),
       timeSeries("Responses by status", {
         description: "Responses per second.",
         unit: units.requestsPerSecond,
         stacked: true,
-        queries: ["2", "3", "4", "5"].map((digit) => ({
-          expression: orZero(sum(rate(loadBalancer(names.requests, { status: `=~${digit}..` }))), all),
-          legend: `${digit}xx`,
-        })),
+        queries: statusClasses(names.requests, loadBalancer),
         alerts: ["BalancerAvailabilityBudgetBurn"],
       }),
       timeSeries("Request latency (p95)", {
         description:
           "Time from the first byte of the request to the last byte of the response, by kind, excluding streams.",
         unit: units.seconds,
-        queries: [{ expression: quantile(0.95, names.requestDuration, loadBalancer, "kind"), legend: "{{kind}}" }],
+        queries: [quantileBy(0.95, names.requestDuration, loadBalancer, "kind")],
         thresholds: badFrom(toSeconds(alerts.thresholds.requestLatency)),
         alerts: ["BalancerLatencyBudgetBurn"],
       }),
@@ -138,13 +145,13 @@ function activityRow({ metrics: { loadBalancer: names }, select: { loadBalancer 
       timeSeries("Health checks", {
         description: "Checks per second, by outcome.",
         unit: units.perSecond,
-        queries: [{ expression: sum(rate(loadBalancer(names.checks)), "outcome"), legend: "{{outcome}}" }],
+        queries: [sumBy(rate(loadBalancer(names.checks)), "outcome")],
       }),
       timeSeries("Config reloads (5m)", {
         description: "nginx config reloads in the last five minutes, by outcome.",
         unit: units.count,
         decimals: 0,
-        queries: [{ expression: sum(increase(loadBalancer(names.reloads), "5m"), "outcome"), legend: "{{outcome}}" }],
+        queries: [sumBy(increase(loadBalancer(names.reloads), "5m"), "outcome")],
         alerts: ["LoadBalancerReloadRefused"],
       }),
     ],

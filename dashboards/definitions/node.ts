@@ -7,7 +7,7 @@ import {
   type Row,
 } from "../definition.ts";
 import { bars, stat, table, timeSeries } from "../kit/panel-kinds.ts";
-import { increase, maximum, mean, orZero, quantile, rate, sum } from "../kit/query.ts";
+import { increase, maxBy, maximum, mean, orZero, quantileBy, rate, sum, sumBy } from "../kit/query.ts";
 import { badAbove, badBelow, badFrom, neutral, toSeconds } from "../kit/thresholds.ts";
 import { hostRow } from "./host.ts";
 
@@ -165,7 +165,7 @@ function diskRow({ metrics: { node, process }, select: { chosen }, alerts }: Das
       timeSeries("Disk size", {
         description: "Size of the disk that contains the data directory. A step up is a volume expansion.",
         unit: units.bytes,
-        queries: [{ expression: maximum(chosen(node.diskTotal), "instance"), legend: "{{instance}}" }],
+        queries: [maxBy(chosen(node.diskTotal), "instance")],
         alerts: ["VolumeExpansionAdvised"],
       }),
       timeSeries("File descriptors", {
@@ -221,12 +221,12 @@ function peerPanels({ metrics: { p2p }, select: { chosen } }: DashboardContext):
     timeSeries("Gossip messages", {
       description: "Load reports that the nodes exchange, by direction.",
       unit: units.perSecond,
-      queries: [{ expression: sum(rate(chosen(p2p.gossipMessages)), "direction"), legend: "{{direction}}" }],
+      queries: [sumBy(rate(chosen(p2p.gossipMessages)), "direction")],
     }),
     timeSeries("Block transfers", {
       description: "Block traffic between nodes, by direction.",
       unit: units.bytesPerSecond,
-      queries: [{ expression: sum(rate(chosen(p2p.blockBytes)), "direction"), legend: "{{direction}}" }],
+      queries: [sumBy(rate(chosen(p2p.blockBytes)), "direction")],
     }),
     timeSeries("Rejected and failed connections", {
       description: "Failed dials, rejected peers, and restarts of the libp2p worker.",
@@ -275,7 +275,7 @@ function healingRow({ metrics: { node }, select: { chosen }, alerts }: Dashboard
         description: "Time from the failure of a component until it was healthy again.",
         unit: units.seconds,
         mayBeEmpty: "nothing failed in this time range",
-        queries: [{ expression: quantile(0.95, node.recoveryTime, chosen, "target"), legend: "{{target}}" }],
+        queries: [quantileBy(0.95, node.recoveryTime, chosen, "target")],
         thresholds: badAbove(60),
       }),
     ],

@@ -1,7 +1,7 @@
 /** The row of the `fault-tolerance` dashboard for fault predictions and suspected nodes. */
 import { units, type DashboardContext, type Row } from "../definition.ts";
 import { timeSeries } from "../kit/panel-kinds.ts";
-import { increase, maximum, orZero, sum } from "../kit/query.ts";
+import { counterBreakdown, increase, maxBy, maximum, sumBy } from "../kit/query.ts";
 import { badAbove, badFrom } from "../kit/thresholds.ts";
 
 const detectionOff = "predictive detection is disabled";
@@ -10,6 +10,7 @@ const detectionOff = "predictive detection is disabled";
 const [defaultConfidence, phiThreshold] = [0.8, 8];
 
 export function predictionRow({ metrics: { node }, select: { nodes, chosen } }: DashboardContext): Row {
+  const dailyBy = counterBreakdown(nodes, maximum(nodes(node.faultToleranceEnabled)), "1d");
   return {
     title: "Fault prediction",
     panels: [
@@ -17,7 +18,7 @@ export function predictionRow({ metrics: { node }, select: { nodes, chosen } }: 
         description: "The highest confidence of any node that a signal is abnormal or soon will be.",
         unit: units.share,
         width: 12,
-        queries: [{ expression: maximum(chosen(node.predictionConfidence), "signal"), legend: "{{signal}}" }],
+        queries: [maxBy(chosen(node.predictionConfidence), "signal")],
         minimum: 0,
         maximum: 1,
         thresholds: badAbove(defaultConfidence),
@@ -28,7 +29,7 @@ export function predictionRow({ metrics: { node }, select: { nodes, chosen } }: 
         description:
           "The highest suspicion level (phi) that a peer has for each node. At 8, the chance of a false positive is 1 in 100 million.",
         width: 12,
-        queries: [{ expression: maximum(nodes(node.suspicion), "peer"), legend: "{{peer}}" }],
+        queries: [maxBy(nodes(node.suspicion), "peer")],
         minimum: 0,
         thresholds: badFrom(phiThreshold),
         mayBeEmpty: "the cluster has a single node",
@@ -37,32 +38,21 @@ export function predictionRow({ metrics: { node }, select: { nodes, chosen } }: 
       timeSeries("Predictions (1h)", {
         description: "Predictions in the last hour, by signal and detector (anomaly, trend or pattern).",
         unit: units.count,
-        queries: [
-          {
-            expression: sum(increase(nodes(node.predictions), "1h"), "signal", "detector"),
-            legend: "{{signal}} {{detector}}",
-          },
-        ],
+        queries: [sumBy(increase(nodes(node.predictions), "1h"), "signal", "detector")],
         minimum: 0,
         mayBeEmpty: "nothing was predicted",
       }),
       timeSeries("Prediction outcomes (1d)", {
         description: "Confirmed predictions, false alarms and missed faults in the last day.",
         unit: units.count,
-        queries: ["confirmed", "false-alarm", "missed"].map((outcome) => ({
-          expression: orZero(
-            sum(increase(nodes(node.predictionOutcomes, { outcome: `=${outcome}` }), "1d")),
-            maximum(nodes(node.faultToleranceEnabled)),
-          ),
-          legend: outcome,
-        })),
+        queries: dailyBy(node.predictionOutcomes, "outcome", ["confirmed", "false-alarm", "missed"]),
         minimum: 0,
         alerts: ["PredictionsUnreliable"],
       }),
       timeSeries("Accuracy by node", {
         description: "Percentage of predictions that were confirmed in the performance tracking window.",
         unit: units.share,
-        queries: [{ expression: maximum(chosen(node.predictionAccuracy), "instance"), legend: "{{instance}}" }],
+        queries: [maxBy(chosen(node.predictionAccuracy), "instance")],
         minimum: 0,
         maximum: 1,
         mayBeEmpty: "no prediction has been evaluated",

@@ -1,6 +1,6 @@
 import { type DashboardContext, type PanelDefinition, units } from "../definition.ts";
 import { timeSeries } from "./panel-kinds.ts";
-import { maximum } from "./query.ts";
+import { maxBy } from "./query.ts";
 
 /** For the workloads that store data outside the Raft log. */
 export function missingCopiesPanel({ metrics, select }: DashboardContext): PanelDefinition {
@@ -9,6 +9,6 @@ export function missingCopiesPanel({ metrics, select }: DashboardContext): Panel
     description: "Copies that a member should hold and does not. No other member may stop until it has them.",
     unit: units.count,
     minimum: 0,
-    queries: [{ expression: maximum(select.chosen(metrics.node.missingCopies), "instance"), legend: "{{instance}}" }],
+    queries: [maxBy(select.chosen(metrics.node.missingCopies), "instance")],
   });
 }

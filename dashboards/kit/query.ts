@@ -103,3 +103,42 @@ export function mean(metric: string, series: Selector, ...by: readonly string[])
 export function orZero(expression: string, present: string): string {
   return `(${expression} or 0 * ${present})`;
 }
+
+/** Returns a query with one series for each combination of the labels, named after their values. */
+function seriesBy(expression: string, ...labels: readonly string[]): Query {
+  return { expression, legend: labels.map((label) => `{{${label}}}`).join(" ") };
+}
+
+export const sumBy = (expression: string, ...by: readonly string[]): Query => seriesBy(sum(expression, ...by), ...by);
+export const maxBy = (expression: string, ...by: readonly string[]): Query =>
+  seriesBy(maximum(expression, ...by), ...by);
+export const minBy = (expression: string, ...by: readonly string[]): Query =>
+  seriesBy(minimum(expression, ...by), ...by);
+
+export function quantileBy(fraction: number, metric: string, series: Selector, label: string): Query {
+  return seriesBy(quantile(fraction, metric, series, label), label);
+}
+
+/** Returns the request rate of each class of HTTP status. */
+export function statusClasses(requests: string, series: Selector): Query[] {
+  return ["2", "3", "4", "5"].map((digit) => ({
+    expression: orZero(sum(rate(series(requests, { status: `=~${digit}..` }))), sum(rate(series(requests)))),
+    legend: `${digit}xx`,
+  }));
+}
+
+/**
+ * Returns a function that gives a counter one query for each value of a label, even before its first event.
+ * @param present see {@link orZero}
+ * @param window counts the events in this window, instead of per second
+ */
+export function counterBreakdown(series: Selector, present: string, window?: string) {
+  return (metric: string, label: string, values: readonly string[]): Query[] =>
+    values.map((value) => {
+      const counter = series(metric, { [label]: `=${value}` });
+      return {
+        expression: orZero(sum(window === undefined ? rate(counter) : increase(counter, window)), present),
+        legend: value,
+      };
+    });
+}

@@ -1,15 +1,8 @@
 /** The dashboard of the `artifacts` workload: traffic, capacity and the integrity of blocks. */
-import {
-  units,
-  type DashboardDefinition,
-  type DashboardContext,
-  type Query,
-  type Row,
-  type StatPanel,
-} from "../../definition.ts";
+import { units, type DashboardDefinition, type DashboardContext, type Row, type StatPanel } from "../../definition.ts";
 import { missingCopiesPanel } from "../../kit/missing-copies.ts";
 import { stat, timeSeries } from "../../kit/panel-kinds.ts";
-import { maximum, minimum, rate, sum } from "../../kit/query.ts";
+import { maxBy, maximum, minimum, rate, sum, sumBy } from "../../kit/query.ts";
 import { badFrom, neutral, yesOrNo } from "../../kit/thresholds.ts";
 
 export function artifactsDashboard(context: DashboardContext): DashboardDefinition {
@@ -28,10 +21,6 @@ export function artifactsDashboard(context: DashboardContext): DashboardDefiniti
 }
 
 const bucketIsUsed = "the blocks are in a bucket";
-
-function perNode(expression: string): Query[] {
-  return [{ expression: maximum(expression, "instance"), legend: "{{instance}}" }];
-}
 
 function overviewRow({ metrics: { artifacts }, select: { nodes } }: DashboardContext): Row {
   // Every node reports the totals of the cluster.
@@ -93,7 +82,7 @@ function trafficRow({ metrics: { artifacts }, select: { chosen } }: DashboardCon
       timeSeries("Throughput", {
         description: "Content that clients upload and download.",
         unit: units.bytesPerSecond,
-        queries: [{ expression: sum(rate(chosen(artifacts.transferred)), "direction"), legend: "{{direction}}" }],
+        queries: [sumBy(rate(chosen(artifacts.transferred)), "direction")],
       }),
       timeSeries("Pushes", {
         description: "Manifests and versions pushed per second, and rejected uploads by reason.",
@@ -106,7 +95,7 @@ function trafficRow({ metrics: { artifacts }, select: { chosen } }: DashboardCon
       timeSeries("Block reads", {
         description: "Verified blocks per second, by source. Reads from a peer or the bucket use the network.",
         unit: units.perSecond,
-        queries: [{ expression: sum(rate(chosen(artifacts.blockReads)), "source"), legend: "{{source}}" }],
+        queries: [sumBy(rate(chosen(artifacts.blockReads)), "source")],
       }),
     ],
   };
@@ -122,7 +111,7 @@ function capacityRow({ metrics: { artifacts }, select: { nodes, chosen }, alerts
         unit: units.share,
         minimum: 0,
         maximum: 1,
-        queries: perNode(`1 - ${chosen(artifacts.diskFree)} / ${chosen(artifacts.diskSize)}`),
+        queries: [maxBy(`1 - ${chosen(artifacts.diskFree)} / ${chosen(artifacts.diskSize)}`, "instance")],
         thresholds: badFrom(alerts.thresholds.diskUsage),
         mayBeEmpty: bucketIsUsed,
         alerts: ["ArtifactDiskSpace"],
@@ -140,7 +129,7 @@ function capacityRow({ metrics: { artifacts }, select: { nodes, chosen }, alerts
         width: 6,
         description: "Storage that each node releases per second.",
         unit: units.bytesPerSecond,
-        queries: perNode(rate(chosen(artifacts.collectedBytes))),
+        queries: [maxBy(rate(chosen(artifacts.collectedBytes)), "instance")],
       }),
       timeSeries("Cache usage", {
         width: 6,
@@ -148,7 +137,7 @@ function capacityRow({ metrics: { artifacts }, select: { nodes, chosen }, alerts
         unit: units.share,
         minimum: 0,
         maximum: 1,
-        queries: perNode(`${chosen(artifacts.cacheBytes)} / (${chosen(artifacts.cacheLimit)} > 0)`),
+        queries: [maxBy(`${chosen(artifacts.cacheBytes)} / (${chosen(artifacts.cacheLimit)} > 0)`, "instance")],
         mayBeEmpty: "no node has a cache",
       }),
     ],
@@ -184,7 +173,7 @@ function integrityRow({ metrics: { artifacts }, select: { nodes, chosen } }: Das
         width: 6,
         description: "Blocks per second that could not be read from any source, or stored with enough copies.",
         unit: units.perSecond,
-        queries: [{ expression: sum(rate(chosen(artifacts.storageErrors)), "operation"), legend: "{{operation}}" }],
+        queries: [sumBy(rate(chosen(artifacts.storageErrors)), "operation")],
         alerts: ["ArtifactStorageErrors"],
       }),
       timeSeries("Overdue maintenance", {

@@ -1,7 +1,7 @@
 /** The dashboard of the `inference` workload: requests, latency and model servers. */
 import { units, type DashboardDefinition, type DashboardContext, type Row } from "../../definition.ts";
 import { gauge, stat, table, timeSeries } from "../../kit/panel-kinds.ts";
-import { maximum, mean, orZero, percentiles, quantile, rate, sum } from "../../kit/query.ts";
+import { maxBy, maximum, mean, orZero, percentiles, quantile, quantileBy, rate, sum, sumBy } from "../../kit/query.ts";
 import { serverErrorStatus } from "../../kit/requests.ts";
 import { badAbove, badBelow, badFrom, neutral, toSeconds } from "../../kit/thresholds.ts";
 import { rejectionRow } from "./rejections.ts";
@@ -110,7 +110,7 @@ function requestRow({ metrics: { inference }, select: { nodes } }: DashboardCont
       timeSeries("Requests by serving node", {
         description: "Requests per second served by each node's model servers, regardless of which node received them.",
         unit: units.requestsPerSecond,
-        queries: [{ expression: sum(rate(nodes(inference.requests, { node: "!=" })), "node"), legend: "{{node}}" }],
+        queries: [sumBy(rate(nodes(inference.requests, { node: "!=" })), "node")],
       }),
       table("Models", {
         description: "The busiest models, with request rate, time to first token and 5xx error rate.",
@@ -158,14 +158,14 @@ function latencyRow({
       timeSeries("Time to first token (p95)", {
         description: "Time from the request to the first token, by model. The line marks the alert threshold.",
         unit: units.seconds,
-        queries: [{ expression: quantile(0.95, inference.firstTokenSeconds, nodes, "model"), legend: "{{model}}" }],
+        queries: [quantileBy(0.95, inference.firstTokenSeconds, nodes, "model")],
         thresholds: badFrom(toSeconds(thresholds.requestLatency)),
         alerts: ["InferenceFirstTokenSlow"],
       }),
       timeSeries("Inter-token latency (p95)", {
         description: "Time between consecutive tokens of a response, by model.",
         unit: units.seconds,
-        queries: [{ expression: quantile(0.95, inference.tokenSeconds, nodes, "model"), legend: "{{model}}" }],
+        queries: [quantileBy(0.95, inference.tokenSeconds, nodes, "model")],
       }),
       timeSeries("Request duration", {
         description: "Time from the request to the end of the response. It depends on the response length.",
@@ -175,22 +175,20 @@ function latencyRow({
       timeSeries("Queue time (p95)", {
         description: "Time that requests waited for a model server, by priority.",
         unit: units.seconds,
-        queries: [{ expression: quantile(0.95, inference.queueSeconds, nodes, "priority"), legend: "{{priority}}" }],
+        queries: [quantileBy(0.95, inference.queueSeconds, nodes, "priority")],
         alerts: ["InferenceQueueFilling"],
       }),
       timeSeries("Queued requests", {
         description: "Requests that are waiting for a model server, by the node that received them.",
         unit: units.count,
-        queries: [{ expression: maximum(chosen(inference.queued), "instance"), legend: "{{instance}}" }],
+        queries: [maxBy(chosen(inference.queued), "instance")],
         alerts: ["InferenceQueueFilling", "InferenceRequestsRefused"],
       }),
       timeSeries("Gateway overhead (p99)", {
         description:
           "Latency that a node adds before it forwards a request, excluding queue time. It is usually below 5 ms.",
         unit: units.seconds,
-        queries: [
-          { expression: quantile(0.99, inference.overheadSeconds, chosen, "instance"), legend: "{{instance}}" },
-        ],
+        queries: [quantileBy(0.99, inference.overheadSeconds, chosen, "instance")],
         thresholds: badFrom(maxOverheadSeconds),
         alerts: ["InferenceOverheadHigh"],
       }),
@@ -206,13 +204,13 @@ function tokenRow({ metrics: { inference }, select: { nodes } }: DashboardContex
         description: "Tokens generated per second, as reported by the model servers.",
         unit: units.perSecond,
         stacked: true,
-        queries: [{ expression: sum(rate(nodes(inference.outputTokens)), "model"), legend: "{{model}}" }],
+        queries: [sumBy(rate(nodes(inference.outputTokens)), "model")],
       }),
       timeSeries("Input tokens", {
         description: "Prompt tokens per second, as reported by the model servers.",
         unit: units.perSecond,
         stacked: true,
-        queries: [{ expression: sum(rate(nodes(inference.inputTokens)), "model"), legend: "{{model}}" }],
+        queries: [sumBy(rate(nodes(inference.inputTokens)), "model")],
       }),
       timeSeries("Mean inter-token latency", {
         description: "Time between consecutive tokens of a response, across all models.",

@@ -1,7 +1,7 @@
 /** The rows of the `inference` dashboard for model servers and model replicas. */
 import { units, type DashboardContext, type Row } from "../../definition.ts";
 import { bars, states, table, timeSeries } from "../../kit/panel-kinds.ts";
-import { maximum, orZero, rate, sum } from "../../kit/query.ts";
+import { counterBreakdown, maxBy, maximum, orZero, rate, sum, sumBy } from "../../kit/query.ts";
 import { badFrom, yesOrNo } from "../../kit/thresholds.ts";
 
 export function serversRow({ metrics: { inference }, select: { nodes, chosen } }: DashboardContext): Row {
@@ -28,7 +28,7 @@ export function serversRow({ metrics: { inference }, select: { nodes, chosen } }
       }),
       states("Circuit breakers", {
         description: "The worst circuit breaker state for each model server among the selected nodes.",
-        queries: [{ expression: maximum(chosen(inference.breakerOpen), "backend"), legend: "{{backend}}" }],
+        queries: [maxBy(chosen(inference.breakerOpen), "backend")],
         meanings: {
           ...yesOrNo({ text: "closed", color: "green" }, { text: "open", color: "red" }),
           "0.5": { text: "half-open", color: "orange" },
@@ -39,23 +39,18 @@ export function serversRow({ metrics: { inference }, select: { nodes, chosen } }
         description: "Requests that each model server is processing, summed over all nodes.",
         unit: units.count,
         stacked: true,
-        queries: [{ expression: sum(nodes(inference.inFlight), "backend"), legend: "{{backend}}" }],
+        queries: [sumBy(nodes(inference.inFlight), "backend")],
       }),
       bars("Models loaded", {
         description: "Models in the memory of each model server.",
         unit: units.count,
         mayBeEmpty: "no model is loaded",
-        queries: [
-          {
-            expression: sum(maximum(nodes(inference.modelLoaded), "backend", "model"), "backend"),
-            legend: "{{backend}}",
-          },
-        ],
+        queries: [sumBy(maximum(nodes(inference.modelLoaded), "backend", "model"), "backend")],
       }),
       states("GPU expected", {
         description: "Whether each model server has used a GPU or has the option gpu. Other servers are not shown.",
         mayBeEmpty: "no model server has used a GPU",
-        queries: [{ expression: maximum(nodes(inference.backendGpuExpected), "backend"), legend: "{{backend}}" }],
+        queries: [maxBy(nodes(inference.backendGpuExpected), "backend")],
         meanings: yesOrNo({ text: "no", color: "blue" }, { text: "yes", color: "green" }),
       }),
       timeSeries("Models on the CPU", {
@@ -63,15 +58,13 @@ export function serversRow({ metrics: { inference }, select: { nodes, chosen } }
           "Percentage of each loaded model that is not in GPU memory. It should be 0% on a server with a GPU, and is 100% on a server without one.",
         unit: units.share,
         mayBeEmpty: "no model is loaded",
-        queries: [
-          { expression: maximum(nodes(inference.modelCpuRatio), "backend", "model"), legend: "{{backend}} {{model}}" },
-        ],
+        queries: [maxBy(nodes(inference.modelCpuRatio), "backend", "model")],
         alerts: ["InferenceCpuFallback"],
       }),
       timeSeries("Model server restarts", {
         description: "Restarts per second of the model server that each node manages.",
         unit: units.perSecond,
-        queries: [{ expression: sum(rate(chosen(inference.modelServerRestarts)), "instance"), legend: "{{instance}}" }],
+        queries: [sumBy(rate(chosen(inference.modelServerRestarts)), "instance")],
         alerts: ["ModelServerRestarting"],
       }),
     ],
@@ -81,8 +74,7 @@ export function serversRow({ metrics: { inference }, select: { nodes, chosen } }
 export function replicasRow({ metrics: { inference }, select: { nodes, chosen } }: DashboardContext): Row {
   const copies = maximum(nodes(inference.modelCopies), "model");
   const wanted = maximum(nodes(inference.modelCopiesWanted), "model");
-  const transfers = (outcome: string): string =>
-    orZero(sum(rate(nodes(inference.transfers, { outcome: `=${outcome}` }))), sum(nodes(inference.queueLimit)));
+  const ratesBy = counterBreakdown(nodes, sum(nodes(inference.queueLimit)));
   return {
     title: "Models",
     panels: [
@@ -112,22 +104,19 @@ export function replicasRow({ metrics: { inference }, select: { nodes, chosen } 
           "Loads per second, by model. Constant loading means that the model keeps being evicted from memory.",
         unit: units.perSecond,
         mayBeEmpty: "no model was loaded",
-        queries: [{ expression: sum(rate(nodes(inference.modelLoads)), "model"), legend: "{{model}}" }],
+        queries: [sumBy(rate(nodes(inference.modelLoads)), "model")],
         alerts: ["InferenceModelThrashing"],
       }),
       timeSeries("Model transfers", {
         description: "Models per second that nodes fetched from each other or from a registry.",
         unit: units.perSecond,
-        queries: [
-          { expression: transfers("done"), legend: "done" },
-          { expression: transfers("failed"), legend: "failed" },
-        ],
+        queries: ratesBy(inference.transfers, "outcome", ["done", "failed"]),
         alerts: ["ModelTransferFailing"],
       }),
       timeSeries("Transfer throughput", {
         description: "Bytes per second of models that each node fetched from other nodes.",
         unit: units.bytesPerSecond,
-        queries: [{ expression: sum(rate(chosen(inference.transferBytes)), "instance"), legend: "{{instance}}" }],
+        queries: [sumBy(rate(chosen(inference.transferBytes)), "instance")],
       }),
     ],
   };

@@ -1,7 +1,7 @@
 /** The row of the `inference` dashboard for rejected, retried and aborted requests. */
 import { units, type DashboardContext, type Row } from "../../definition.ts";
 import { timeSeries } from "../../kit/panel-kinds.ts";
-import { orZero, rate, sum } from "../../kit/query.ts";
+import { counterBreakdown, orZero, rate, sum } from "../../kit/query.ts";
 import { badAbove, badFrom } from "../../kit/thresholds.ts";
 
 /** The alert thresholds from alerts/workloads/inference/requests.ts. */
@@ -9,11 +9,7 @@ const [maxRejectedRatio, maxAbortedRatio] = [0.01, 0.01];
 
 export function rejectionRow({ metrics: { inference }, select: { nodes } }: DashboardContext): Row {
   const all = sum(rate(nodes(inference.requests)));
-  const byReason = (name: string, reasons: readonly string[], label = "reason") =>
-    reasons.map((reason) => ({
-      expression: orZero(sum(rate(nodes(name, { [label]: `=${reason}` }))), all),
-      legend: reason,
-    }));
+  const ratesBy = counterBreakdown(nodes, all);
   const ratio = (part: string): string => `${orZero(sum(rate(part)), all)} / ${all}`;
   return {
     title: "Rejections and retries",
@@ -22,13 +18,19 @@ export function rejectionRow({ metrics: { inference }, select: { nodes } }: Dash
         description:
           "Requests per second rejected because the queue was full, the wait timed out, or no model server was available.",
         unit: units.perSecond,
-        queries: byReason(inference.refused, ["queue-full", "queue-timeout", "no-backend"]),
+        queries: ratesBy(inference.refused, "reason", ["queue-full", "queue-timeout", "no-backend"]),
         alerts: ["InferenceRequestsRefused"],
       }),
       timeSeries("Rejected: client errors", {
         description: "Requests per second rejected because they were invalid or exceeded the client's limits.",
         unit: units.perSecond,
-        queries: byReason(inference.refused, ["unknown-model", "quota", "not-allowed", "too-large", "invalid"]),
+        queries: ratesBy(inference.refused, "reason", [
+          "unknown-model",
+          "quota",
+          "not-allowed",
+          "too-large",
+          "invalid",
+        ]),
       }),
       timeSeries("Rejection rate", {
         description: "Percentage of requests rejected because no model server had capacity.",
@@ -48,7 +50,7 @@ export function rejectionRow({ metrics: { inference }, select: { nodes } }: Dash
           "Requests per second retried on another model server. Retries are denied if the retry budget is exhausted.",
         unit: units.perSecond,
         queries: [
-          ...byReason(inference.retries, ["unreachable", "error-answer", "busy"]),
+          ...ratesBy(inference.retries, "reason", ["unreachable", "error-answer", "busy"]),
           { expression: orZero(sum(rate(nodes(inference.retriesDenied))), all), legend: "denied" },
         ],
         alerts: ["InferenceRetryBudgetSpent"],
@@ -70,7 +72,7 @@ export function rejectionRow({ metrics: { inference }, select: { nodes } }: Dash
       timeSeries("Hedged embeddings", {
         description: "Hedged embedding requests per second, by which of the two requests finished first.",
         unit: units.perSecond,
-        queries: byReason(inference.hedges, ["first", "second"], "won"),
+        queries: ratesBy(inference.hedges, "won", ["first", "second"]),
       }),
     ],
   };

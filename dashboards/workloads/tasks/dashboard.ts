@@ -1,7 +1,7 @@
 /** The dashboard of the `tasks` workload: the queue, task outcomes and durations. */
 import { units, type DashboardDefinition, type DashboardContext, type Row } from "../../definition.ts";
 import { gauge, stat, timeSeries } from "../../kit/panel-kinds.ts";
-import { maximum, orZero, percentiles, quantile, rate, sum } from "../../kit/query.ts";
+import { counterBreakdown, maxBy, maximum, percentiles, quantileBy, rate, sum, sumBy } from "../../kit/query.ts";
 import { badAbove, badFrom, neutral, toSeconds, yesOrNo } from "../../kit/thresholds.ts";
 
 export function tasksDashboard(context: DashboardContext): DashboardDefinition {
@@ -75,7 +75,7 @@ function flowRow({ metrics: { tasks }, select: { nodes, chosen } }: DashboardCon
         description: "All tasks in the cluster, including finished tasks that are still retained.",
         unit: units.count,
         stacked: true,
-        queries: [{ expression: maximum(nodes(tasks.tasks), "status"), legend: "{{status}}" }],
+        queries: [maxBy(nodes(tasks.tasks), "status")],
       }),
       timeSeries("Throughput", {
         description: "Tasks per second. The lines overlap if the workers keep up.",
@@ -89,7 +89,7 @@ function flowRow({ metrics: { tasks }, select: { nodes, chosen } }: DashboardCon
       timeSeries("Claims by node", {
         description: "Claims per second that each node granted.",
         unit: units.perSecond,
-        queries: [{ expression: sum(rate(chosen(tasks.claimed)), "instance"), legend: "{{instance}}" }],
+        queries: [sumBy(rate(chosen(tasks.claimed)), "instance")],
       }),
     ],
   };
@@ -109,37 +109,32 @@ function latencyRow({ metrics: { tasks }, select: { nodes }, alerts: { threshold
       timeSeries("Run time (p95)", {
         description: "Time from the start of a claim to its end, by outcome.",
         unit: units.seconds,
-        queries: [{ expression: quantile(0.95, tasks.runSeconds, nodes, "outcome"), legend: "{{outcome}}" }],
+        queries: [quantileBy(0.95, tasks.runSeconds, nodes, "outcome")],
       }),
       timeSeries("Claim outcomes", {
         description: "Finished claims per second, by outcome.",
         unit: units.perSecond,
-        queries: [{ expression: sum(rate(nodes(`${tasks.runSeconds}_count`)), "outcome"), legend: "{{outcome}}" }],
+        queries: [sumBy(rate(nodes(`${tasks.runSeconds}_count`)), "outcome")],
       }),
     ],
   };
 }
 
 function failureRow({ metrics: { tasks }, select: { nodes, chosen } }: DashboardContext): Row {
-  const accepted = sum(rate(nodes(tasks.submitted)));
-  const reasons = (name: string, names: readonly string[]) =>
-    names.map((reason) => ({
-      expression: orZero(sum(rate(nodes(name, { reason: `=${reason}` }))), accepted),
-      legend: reason,
-    }));
+  const ratesBy = counterBreakdown(nodes, sum(rate(nodes(tasks.submitted))));
   return {
     title: "Failures",
     panels: [
       timeSeries("Permanently failed tasks", {
         description: "Per second, by reason.",
         unit: units.perSecond,
-        queries: reasons(tasks.failed, ["error", "claim-expired", "deadline-exceeded"]),
+        queries: ratesBy(tasks.failed, "reason", ["error", "claim-expired", "deadline-exceeded"]),
         alerts: ["TasksFailing"],
       }),
       timeSeries("Rejected submissions", {
         description: "Per second, by reason.",
         unit: units.perSecond,
-        queries: reasons(tasks.rejected, ["queue-full", "maintenance"]),
+        queries: ratesBy(tasks.rejected, "reason", ["queue-full", "maintenance"]),
         alerts: ["QueueFull"],
       }),
       timeSeries("Failed attempts and lost claims", {
@@ -168,7 +163,7 @@ function failureRow({ metrics: { tasks }, select: { nodes, chosen } }: Dashboard
       timeSeries("Idle workers by node", {
         description: "Claim requests that are waiting for a task.",
         unit: units.count,
-        queries: [{ expression: maximum(chosen(tasks.claimsWaiting), "instance"), legend: "{{instance}}" }],
+        queries: [maxBy(chosen(tasks.claimsWaiting), "instance")],
       }),
     ],
   };

@@ -2,7 +2,7 @@
 import { units, type DashboardDefinition, type DashboardContext, type Row } from "../../definition.ts";
 import { missingCopiesPanel } from "../../kit/missing-copies.ts";
 import { gauge, stat, timeSeries } from "../../kit/panel-kinds.ts";
-import { maximum, percentiles, rate, sum } from "../../kit/query.ts";
+import { maxBy, maximum, percentiles, rate, sum, sumBy } from "../../kit/query.ts";
 import { badAbove, badFrom, neutral, toSeconds, yesOrNo } from "../../kit/thresholds.ts";
 
 export function vectorsDashboard(context: DashboardContext): DashboardDefinition {
@@ -80,7 +80,7 @@ function searchRow({ metrics: { vectors }, select: { nodes }, alerts: { threshol
         description: "Successful searches per second by mode, and how many of them the result cache served.",
         unit: units.perSecond,
         queries: [
-          { expression: sum(rate(nodes(vectors.searches)), "mode"), legend: "{{mode}}" },
+          sumBy(rate(nodes(vectors.searches)), "mode"),
           { expression: sum(rate(nodes(vectors.cacheHits))), legend: "cached" },
         ],
       }),
@@ -96,7 +96,7 @@ function searchRow({ metrics: { vectors }, select: { nodes }, alerts: { threshol
         width: 12,
         description: "Requests per second to the embedding endpoint, by result.",
         unit: units.perSecond,
-        queries: [{ expression: sum(rate(nodes(vectors.embeddings)), "result"), legend: "{{result}}" }],
+        queries: [sumBy(rate(nodes(vectors.embeddings)), "result")],
         alerts: ["EmbeddingFailing"],
       }),
       timeSeries("Embedding latency", {
@@ -124,12 +124,12 @@ function storageRow({ metrics: { vectors }, select: { nodes, chosen } }: Dashboa
       timeSeries("Rejected writes", {
         description: "Requests per second that got 507, by the limit that they reached.",
         unit: units.perSecond,
-        queries: [{ expression: sum(rate(nodes(vectors.rejected)), "reason"), legend: "{{reason}}" }],
+        queries: [sumBy(rate(nodes(vectors.rejected)), "reason")],
       }),
       timeSeries("Index backlog", {
         description: "Vectors that are not in a node's graph yet. Searches scan them, which is slower.",
         unit: units.count,
-        queries: [{ expression: maximum(chosen(vectors.indexBacklog), "instance"), legend: "{{instance}}" }],
+        queries: [maxBy(chosen(vectors.indexBacklog), "instance")],
       }),
     ],
   };
@@ -142,7 +142,7 @@ function resourceRow({ metrics: { vectors }, select: { chosen } }: DashboardCont
       timeSeries("Disk usage", {
         description: "The size of the store and the search index on each node.",
         unit: units.bytes,
-        queries: [{ expression: maximum(chosen(vectors.diskUsage), "instance"), legend: "{{instance}}" }],
+        queries: [maxBy(chosen(vectors.diskUsage), "instance")],
       }),
       timeSeries("Disk I/O", {
         description: "Bytes per second that the node processes read from and write to disk, without etcd and Weaviate.",
@@ -155,7 +155,7 @@ function resourceRow({ metrics: { vectors }, select: { chosen } }: DashboardCont
       timeSeries("Graph rebuilds", {
         description: "Graphs that each node has rebuilt since it started.",
         unit: units.count,
-        queries: [{ expression: maximum(chosen(vectors.indexRebuilds), "instance"), legend: "{{instance}}" }],
+        queries: [maxBy(chosen(vectors.indexRebuilds), "instance")],
       }),
     ],
   };
