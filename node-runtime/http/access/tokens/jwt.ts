@@ -5,13 +5,14 @@ import type { errors as JoseErrors, JWTPayload, JWTVerifyGetKey } from "jose";
 import { getCurrentRoles, type User } from "./login-token.ts";
 import {
   clockToleranceSeconds,
-  maxTokenCacheMs,
   looksLikeJwt,
-  ProviderUnavailableError,
+  maxTokenCacheMs,
   parseRoles,
   pickSubject,
+  ProviderUnavailableError,
   type TokenProvider,
   TokenRefusedError,
+  type VerifiedToken,
 } from "./token.ts";
 
 /** Loaded on first use, to save memory on nodes that see no tokens. */
@@ -51,6 +52,10 @@ export async function verifyJwt(token: string, rules: JwtRules): Promise<Expirin
     if (error instanceof TokenRefusedError || error instanceof ProviderUnavailableError) throw error;
     throw new TokenRefusedError(describeJwtError(error, errors));
   }
+}
+
+export function toVerifiedToken({ sub, jti, exp }: ExpiringPayload, roles: readonly string[]): VerifiedToken {
+  return { subject: pickSubject(sub), id: jti, roles, expiresAt: exp * 1000, goodForMilliseconds: maxTokenCacheMs };
 }
 
 function describeJwtError(error: unknown, errors: typeof JoseErrors): string {
@@ -114,13 +119,7 @@ export function createJwtProvider(
     verify: async (token) => {
       const payload = await verifyJwt(token, rules);
       const loginRoles = secret === undefined ? undefined : getCurrentRoles(payload, users, secret);
-      return {
-        subject: pickSubject(payload.sub),
-        id: payload.jti,
-        roles: loginRoles ?? parseRoles(payload, rolesClaim),
-        expiresAt: payload.exp * 1000,
-        goodForMilliseconds: maxTokenCacheMs,
-      };
+      return toVerifiedToken(payload, loginRoles ?? parseRoles(payload, rolesClaim));
     },
   };
 }
@@ -129,13 +128,9 @@ function getVerificationKey(
   { algorithm, secret, publicKeyFile, jwksUrl }: JwtProviderConfig,
   publicKeys: ReadonlyMap<string, KeyObject>,
 ): KeyObject | JWTVerifyGetKey {
-  if (algorithm === "HS256" && secret !== undefined) return hmacKey(secret);
+  if (algorithm === "HS256" && secret !== undefined) return createSecretKey(secret, "utf8");
   const key = publicKeyFile === undefined ? undefined : publicKeys.get(publicKeyFile);
   if (key !== undefined) return key;
   if (jwksUrl !== undefined) return remoteJwks(jwksUrl);
   throw new Error("a jwt provider has no key; config validation should have rejected this");
-}
-
-function hmacKey(secret: string): KeyObject {
-  return createSecretKey(Buffer.from(secret, "utf8"));
 }

@@ -1,11 +1,10 @@
 /** The oauth2 provider: verifies JWTs with the provider's JWKS, and opaque tokens by introspection. */
-import type { NodeConfig } from "@quorumkit/schema";
+import { isMap, type NodeConfig } from "@quorumkit/schema";
 import type { JWTVerifyGetKey } from "jose";
 import { parseJson } from "@quorumkit/schema/internal/kit/json.ts";
-import { remoteJwks, verifyJwt } from "./jwt.ts";
+import { remoteJwks, toVerifiedToken, verifyJwt } from "./jwt.ts";
 import {
   clockToleranceSeconds,
-  maxTokenCacheMs,
   looksLikeJwt,
   ProviderUnavailableError,
   parseRoles,
@@ -38,10 +37,8 @@ async function fetchJson(url: string, init: RequestInit = {}): Promise<Record<st
   const value = parseJson(text);
   // The text may contain token claims, so it is not reported.
   if (value === undefined) throw unavailable("sent a response that is not JSON");
-  if (typeof value !== "object" || value === null || Array.isArray(value)) {
-    throw unavailable("sent a response that is not a JSON object");
-  }
-  return value as Record<string, unknown>;
+  if (!isMap(value)) throw unavailable("sent a response that is not a JSON object");
+  return value;
 }
 
 async function readLimitedText({ body }: Response): Promise<string> {
@@ -219,13 +216,7 @@ export function createOAuth2Provider(config: OAuth2Config, now: () => number): T
   const verifySigned = async (token: string): Promise<VerifiedToken> => {
     const { issuer, keys, algorithms } = await discovery.metadata();
     const payload = await verifyJwt(token, { key: keys, algorithms, issuer, audience: clientId, now });
-    return {
-      subject: pickSubject(payload.sub),
-      id: payload.jti,
-      roles: parseRoles(payload, rolesClaim),
-      expiresAt: payload.exp * 1000,
-      goodForMilliseconds: maxTokenCacheMs,
-    };
+    return toVerifiedToken(payload, parseRoles(payload, rolesClaim));
   };
 
   const verifyOpaque = async (token: string, secret: string): Promise<VerifiedToken> => {
