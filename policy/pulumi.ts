@@ -6,9 +6,9 @@ import type {
   ResourceValidationArgs,
   StackValidationArgs,
 } from "@pulumi/policy";
+import { isMap } from "@quorumkit/schema";
 import { policies } from "./policies.ts";
 import type { Finding, Policy, PolicyOptions } from "./policy.ts";
-import { isMap } from "@quorumkit/schema";
 import { unknownValue, type Resource, type Values } from "./resource.ts";
 
 /**
@@ -31,22 +31,18 @@ function toPulumiPolicy(policy: Policy): Policies[number] {
     severity: severity === "error" ? "high" : "low",
     tags: ["quorumkit"],
     ...(options === undefined ? {} : { configSchema: { properties: options } }),
-    ...(each === undefined
-      ? {}
-      : {
-          validateResource: (args: ResourceValidationArgs, report: ReportViolation) => {
-            const { type, name: resource, urn, props, opts } = args;
-            const validated = { type, name: resource, urn, props: readProps(props), protect: opts.protect };
-            reportFindings(each(validated, args.getConfig<PolicyOptions>()), report);
-          },
-        }),
-    ...(all === undefined
-      ? {}
-      : {
-          validateStack: (args: StackValidationArgs, report: ReportViolation) => {
-            reportFindings(all(args.resources.map(toResource), args.getConfig<PolicyOptions>()), report);
-          },
-        }),
+    ...(each && {
+      validateResource: (args: ResourceValidationArgs, report: ReportViolation) => {
+        const { type, name: resource, urn, props, opts } = args;
+        const validated = { type, name: resource, urn, props: readProps(props), protect: opts.protect };
+        reportFindings(each(validated, args.getConfig<PolicyOptions>()), report);
+      },
+    }),
+    ...(all && {
+      validateStack: (args: StackValidationArgs, report: ReportViolation) => {
+        reportFindings(all(args.resources.map(toResource), args.getConfig<PolicyOptions>()), report);
+      },
+    }),
   };
 }
 

@@ -3,12 +3,9 @@ import { isSystemName, mapAt } from "@quorumkit/schema";
 import { type KubernetesObject, listKubernetesObjects, describeObject } from "../kubernetes/object.ts";
 import { type Resource, stringAt, stringMapAt, type Values } from "../resource.ts";
 import { type DiscoveredConfig, secretOptions, withoutUnknown } from "./node-configs.ts";
-import { type InvalidConfigFile, findPodConfigs, readConfigFile } from "./pods.ts";
+import { findPodConfigs, type PodConfigs, readConfigFile } from "./pods.ts";
 
-interface KubernetesConfigs {
-  configs: DiscoveredConfig[];
-  bad: InvalidConfigFile[];
-}
+type KubernetesConfigs = Omit<PodConfigs, "read">;
 
 const cache = new WeakMap<readonly Resource[], KubernetesConfigs>();
 

@@ -12,16 +12,12 @@ import {
   type KubernetesObject,
 } from "../kubernetes/object.ts";
 import { listAt, stringAt, stringMapAt, type Values } from "../resource.ts";
+import type { Finding } from "../policy.ts";
 import { type ConfigPart, type DiscoveredConfig, secretOptions, withoutUnknown } from "./node-configs.ts";
 
-export interface InvalidConfigFile {
-  urn: string;
-  message: string;
-}
-
-interface PodConfigs {
+export interface PodConfigs {
   configs: DiscoveredConfig[];
-  bad: InvalidConfigFile[];
+  bad: Finding[];
   /** The objects that a pod reads its config from. */
   read: ReadonlySet<KubernetesObject>;
 }
@@ -29,9 +25,17 @@ interface PodConfigs {
 /** The origin of a path in a container. */
 type FileSource = { object: KubernetesObject; key: string } | { unseen: "secret" | "other" };
 
+/** A container, with everything that is needed to resolve its files. */
+interface ContainerScope {
+  container: Values;
+  template: Values;
+  workload: KubernetesObject;
+  objects: readonly KubernetesObject[];
+}
+
 export function findPodConfigs(objects: readonly KubernetesObject[]): PodConfigs {
   const configs: DiscoveredConfig[] = [];
-  const bad = new Map<string, InvalidConfigFile>();
+  const bad = new Map<string, Finding>();
   const read = new Set<KubernetesObject>();
   for (const workload of objects) {
     const template = getPodTemplate(workload);
@@ -39,12 +43,11 @@ export function findPodConfigs(objects: readonly KubernetesObject[]): PodConfigs
     for (const container of getContainers(template)) {
       const files = getConfigArguments(workload, container);
       if (files.length === 0) continue;
-      for (const pod of listPodNames(workload, container, template, files, objects)) {
-        const sources = files.map((file) =>
-          resolveFileSource(expandVariables(file, container, pod), container, template, workload, objects),
-        );
+      const scope = { container, template, workload, objects };
+      for (const pod of listPodNames(scope, files)) {
+        const sources = files.map((file) => resolveFileSource(scope, expandVariables(file, container, pod)));
         for (const source of sources) if ("object" in source) read.add(source.object);
-        const config = mergeConfigFiles(workload, pod ?? describeObject(workload), container, sources, bad);
+        const config = mergeConfigFiles(scope, pod ?? describeObject(workload), sources, bad);
         if (config !== undefined) configs.push(config);
       }
     }
@@ -69,13 +72,8 @@ function getConfigArguments(workload: KubernetesObject, container: Values): stri
 }
 
 /** Returns the pod names. Undefined represents pods that all read the same files. */
-function listPodNames(
-  workload: KubernetesObject,
-  container: Values,
-  template: Values,
-  files: readonly string[],
-  objects: readonly KubernetesObject[],
-): (string | undefined)[] {
+function listPodNames(scope: ContainerScope, files: readonly string[]): (string | undefined)[] {
+  const { workload, container } = scope;
   const { kind, name, manifest } = workload;
   if (kind === "Pod") return [name];
   const varying = files.filter((file) => expandVariables(file, container, "") !== file);
@@ -85,7 +83,7 @@ function listPodNames(
   const named = Array.from({ length: getReplicas(workload) ?? 0 }, (_, index) => `${name}-${first + index}`);
   // With autoscaling, there may be as many pods as there are files.
   const podsWithFiles = varying.flatMap((file) => {
-    const source = resolveFileSource(expandVariables(file, container, "*"), container, template, workload, objects);
+    const source = resolveFileSource(scope, expandVariables(file, container, "*"));
     if (!("object" in source)) return [];
     const [before = "", after = ""] = source.key.split("*");
     return Object.keys(mapAt(source.object.manifest, "data"))
@@ -105,13 +103,7 @@ function expandVariables(file: string, container: Values, pod: string | undefine
   });
 }
 
-function resolveFileSource(
-  file: string,
-  container: Values,
-  template: Values,
-  workload: KubernetesObject,
-  objects: readonly KubernetesObject[],
-): FileSource {
+function resolveFileSource({ container, template, workload, objects }: ContainerScope, file: string): FileSource {
   const mounts = listAt(container, "volumeMounts").filter((mount) => isInDirectory(stringAt(mount, "mountPath"), file));
   const depth = (mount: unknown) => (stringAt(mount, "mountPath") ?? "").length;
   const [mount] = mounts.sort((one, other) => depth(other) - depth(one));
@@ -165,11 +157,10 @@ export function getKeyContent({ manifest, kind }: KubernetesObject, key: string)
 
 /** Merges the files. Returns undefined if a file that is not from a Secret is unavailable. */
 function mergeConfigFiles(
-  workload: KubernetesObject,
+  { workload, container }: ContainerScope,
   node: string,
-  container: Values,
   sources: readonly FileSource[],
-  bad: Map<string, InvalidConfigFile>,
+  bad: Map<string, Finding>,
 ): DiscoveredConfig | undefined {
   const parts: ConfigPart[] = [];
   const unseen: string[] = listOptionsSetByEnv(container);

@@ -1,6 +1,7 @@
 /** The Kubernetes objects among a stack's resources. */
 import { isMap, mapAt } from "@quorumkit/schema";
 import { at, containsUnknown, listAt, stringAt, stringMapAt, type Resource, type Values } from "../resource.ts";
+import type { Finding, PolicyOptions } from "../policy.ts";
 
 export interface KubernetesObject {
   resource: Resource;
@@ -13,7 +14,7 @@ export interface KubernetesObject {
 }
 
 /** Returns undefined if the resource is not a Kubernetes object. */
-export function toKubernetesObject(resource: Resource): KubernetesObject | undefined {
+function toKubernetesObject(resource: Resource): KubernetesObject | undefined {
   if (!/^kubernetes:[^:]+\/[^:]+:[A-Za-z]+$/.test(resource.type)) return undefined;
   const { props: manifest } = resource;
   return {
@@ -23,6 +24,15 @@ export function toKubernetesObject(resource: Resource): KubernetesObject | undef
     namespace: stringAt(manifest, "metadata", "namespace") ?? "default",
     labels: stringMapAt(manifest, "metadata", "labels"),
     manifest,
+  };
+}
+
+/** Returns a policy's `each` for the Kubernetes objects of clusters. `check` returns the messages of its findings. */
+export function eachKitObject(check: (object: KubernetesObject, options: PolicyOptions) => string[]) {
+  return (resource: Resource, options: PolicyOptions): Finding[] => {
+    const object = toKubernetesObject(resource);
+    if (object === undefined || !isKitObject(object)) return [];
+    return check(object, options).map((message) => ({ urn: resource.urn, message }));
   };
 }
 
@@ -47,16 +57,9 @@ export function describeObject({ kind, name, resource }: KubernetesObject): stri
 /** Returns a workload's pod template, or the manifest itself for a Pod. */
 export function getPodTemplate({ kind, manifest }: KubernetesObject): Values | undefined {
   if (kind === "Pod") return manifest;
-  const templatePaths: Readonly<Record<string, readonly string[]>> = {
-    StatefulSet: ["spec", "template"],
-    Deployment: ["spec", "template"],
-    DaemonSet: ["spec", "template"],
-    ReplicaSet: ["spec", "template"],
-    Job: ["spec", "template"],
-    CronJob: ["spec", "jobTemplate", "spec", "template"],
-  };
-  const path = templatePaths[kind];
-  return path === undefined ? undefined : mapAt(manifest, ...path);
+  if (kind === "CronJob") return mapAt(manifest, "spec", "jobTemplate", "spec", "template");
+  const isWorkload = ["StatefulSet", "Deployment", "DaemonSet", "ReplicaSet", "Job"].includes(kind);
+  return isWorkload ? mapAt(manifest, "spec", "template") : undefined;
 }
 
 /** Returns whether a preview cannot determine which selectors match a workload's pods. */

@@ -2,17 +2,18 @@
 import { isMap, mapAt, show } from "@quorumkit/schema";
 import { managedRollout } from "@quorumkit/components/internal/plan/kubernetes-names.ts";
 import { matchesSelector } from "@quorumkit/components/internal/plan/label-selector.ts";
+import { quorumSize } from "@quorumkit/schema/internal/stop-rule.ts";
 import type { Finding, Policy, PolicyOptions } from "../policy.ts";
 import { at, containsUnknown, listAt, stringMapAt, unknownValue } from "../resource.ts";
 import {
+  describeObject,
+  eachKitObject,
+  findMemberSets,
   getClusterName,
   hasUnknownPodLabels,
   isMemberSet,
-  findMemberSets,
-  toKubernetesObject,
-  listKubernetesObjects,
-  describeObject,
   type KubernetesObject,
+  listKubernetesObjects,
 } from "./object.ts";
 
 const disruptionBudget: Policy = {
@@ -35,7 +36,7 @@ function checkDisruptionBudgets(
   members: number,
   objects: readonly KubernetesObject[],
 ): Finding[] {
-  const quorum = Math.floor(members / 2) + 1;
+  const quorum = quorumSize(members);
   const labels = stringMapAt(set.manifest, "spec", "template", "metadata", "labels");
   const budgets = objects.filter(
     ({ kind, namespace, manifest }) =>
@@ -80,12 +81,10 @@ const rollingUpdate: Policy = {
   description:
     "Members must run in a StatefulSet that is updated one pod at a time, by RollingUpdate or by KubernetesCluster. A new pod must never run next to the old one: two processes on one volume, or a lost quorum, can lose data.",
   severity: "error",
-  each: (resource) => {
-    const object = toKubernetesObject(resource);
-    if (object === undefined) return [];
+  each: eachKitObject((object) => {
     if (object.kind === "Deployment" && isMemberSet({ ...object, kind: "StatefulSet" })) {
       const message = `${describeObject(object)} runs members, but a Deployment starts the new pod before it stops the old one; use a StatefulSet`;
-      return [{ urn: resource.urn, message }];
+      return [message];
     }
     if (!isMemberSet(object)) return [];
     const strategy = at(object.manifest, "spec", "updateStrategy");
@@ -93,17 +92,17 @@ const rollingUpdate: Policy = {
     const unavailable = at(strategy, "rollingUpdate", "maxUnavailable") ?? 1;
     const rollout = at(object.manifest, "metadata", "annotations", managedRollout.key);
     const managed = type === "OnDelete" && (rollout === managedRollout.value || rollout === unknownValue);
-    const findings: Finding[] = [];
+    const messages: string[] = [];
     if (type !== "RollingUpdate" && type !== unknownValue && !managed) {
       const message = `spec.updateStrategy.type of ${describeObject(object)} is ${show(type)}, so no controller would update its pods; set RollingUpdate`;
-      findings.push({ urn: resource.urn, message });
+      messages.push(message);
     }
     if (unavailable !== 1 && unavailable !== unknownValue) {
       const message = `spec.updateStrategy.rollingUpdate.maxUnavailable of ${describeObject(object)} is ${show(unavailable)}, so several members would be down at once; set it to 1 or omit it`;
-      findings.push({ urn: resource.urn, message });
+      messages.push(message);
     }
-    return findings;
-  },
+    return messages;
+  }),
 };
 
 const disposableClustersOption = "clusters_that_may_lose_their_data";
@@ -121,21 +120,18 @@ const retainedVolumes: Policy = {
       description: "Names of the clusters whose data may be deleted with them.",
     },
   },
-  each: (resource, options) => {
-    const object = toKubernetesObject(resource);
-    return object === undefined || !isMemberSet(object) ? [] : checkVolumes(object, options);
-  },
+  each: eachKitObject((object, options) => (isMemberSet(object) ? checkVolumes(object, options) : [])),
 };
 
-function checkVolumes(set: KubernetesObject, options: PolicyOptions): Finding[] {
-  const { manifest, resource } = set;
+function checkVolumes(set: KubernetesObject, options: PolicyOptions): string[] {
+  const { manifest } = set;
   const retention = mapAt(manifest, "spec", "persistentVolumeClaimRetentionPolicy");
   const cluster = getClusterName(set) ?? "";
   const isDisposable = listAt(options, disposableClustersOption).includes(cluster);
   const suffix = `of ${describeObject(set)} is Delete`;
   const field = "spec.persistentVolumeClaimRetentionPolicy";
   const claims = at(manifest, "spec", "volumeClaimTemplates");
-  const messages = [
+  return [
     ...(retention["whenDeleted"] === "Delete" && !isDisposable
       ? [
           `${field}.whenDeleted ${suffix}, so its data would be deleted with it; set Retain (target.kubernetes.keep_data: true), or list ${cluster} in this policy's ${disposableClustersOption}`,
@@ -150,7 +146,6 @@ function checkVolumes(set: KubernetesObject, options: PolicyOptions): Finding[] 
           `${describeObject(set)} has no volumeClaimTemplates, so its members would lose their data with their pods; add one for the data directory`,
         ]),
   ];
-  return messages.map((message) => ({ urn: resource.urn, message }));
 }
 
 /** Returns whether the pods share a claim that was created outside the StatefulSet. */

@@ -3,17 +3,17 @@ import { isMap, mapAt, snakeCase } from "@quorumkit/schema";
 import { matchesSelector } from "@quorumkit/components/internal/plan/label-selector.ts";
 import { secretPaths } from "../configs/node-configs.ts";
 import { getKeyContent, readConfigFile } from "../configs/pods.ts";
-import type { Finding, Policy } from "../policy.ts";
+import type { Policy } from "../policy.ts";
 import { at, containsUnknown, listAt, stringAt, stringMapAt, unknownValue, type Values } from "../resource.ts";
 import {
+  describeObject,
+  eachKitObject,
   getClusterName,
+  getPodTemplate,
   hasUnknownPodLabels,
   isKitObject,
   type KubernetesObject,
-  toKubernetesObject,
   listKubernetesObjects,
-  getPodTemplate,
-  describeObject,
 } from "./object.ts";
 
 /** The volume types that restricted pod security allows. */
@@ -33,15 +33,9 @@ export const restrictedPods: Policy = {
   description:
     "Every pod of a cluster must meet the restricted Pod Security Standard and have a read-only root filesystem: no root user, privileges, capabilities or host access.",
   severity: "error",
-  each: (resource) => {
-    const object = toKubernetesObject(resource);
-    const template = object === undefined ? undefined : getPodTemplate(object);
-    if (object === undefined || template === undefined || !isKitObject(object)) return [];
-    return checkPod(template).map((problem) => ({
-      urn: resource.urn,
-      message: `${describeObject(object)}: ${problem}`,
-    }));
-  },
+  each: eachKitObject((object) =>
+    checkPod(getPodTemplate(object) ?? {}).map((problem) => `${describeObject(object)}: ${problem}`),
+  ),
 };
 
 function checkPod(template: Values): string[] {
@@ -121,15 +115,13 @@ export const noSecretsInConfigMaps: Policy = {
   description:
     "A cluster's ConfigMaps must not contain a secret option, a private key, or a value from one of the stack's Secrets.",
   severity: "error",
-  each: (resource) => {
-    const object = toKubernetesObject(resource);
-    return object === undefined || !isKitConfigMap(object)
-      ? []
-      : Object.keys(stringMapAt(object.manifest, "data")).flatMap((key) => findExposedSecrets(object, key));
-  },
+  each: eachKitObject((object) => {
+    const keys = object.kind === "ConfigMap" ? Object.keys(stringMapAt(object.manifest, "data")) : [];
+    return keys.flatMap((key) => findExposedSecrets(object, key));
+  }),
   all: (resources) => {
     const objects = listKubernetesObjects(resources);
-    const configMaps = objects.filter(isKitConfigMap);
+    const configMaps = objects.filter((object) => object.kind === "ConfigMap" && isKitObject(object));
     const secrets = objects.filter(({ kind }) => kind === "Secret");
     const contents = secrets.flatMap((secret) => listSecretValues(secret).map((entry) => ({ ...entry, secret })));
     return configMaps.flatMap((object) =>
@@ -145,28 +137,15 @@ export const noSecretsInConfigMaps: Policy = {
   },
 };
 
-function isKitConfigMap(object: KubernetesObject): boolean {
-  return object.kind === "ConfigMap" && isKitObject(object);
-}
-
 /** Finds the secrets in a file that are recognizable by their format or option name. */
-function findExposedSecrets(object: KubernetesObject, key: string): Finding[] {
+function findExposedSecrets(object: KubernetesObject, key: string): string[] {
   const text = getKeyContent(object, key) ?? "";
-  const location = `${describeObject(object)}, ${key}`;
-  const fix = "move it to a Secret that the pod mounts";
-  const { urn } = object.resource;
   const values = readConfigFile(key, text);
+  const options = secretPaths.filter((path) => collectValuesAt(values, path).length > 0);
   return [
-    ...(/-----BEGIN [A-Z ]*PRIVATE KEY-----/.test(text)
-      ? [{ urn, message: `${location} contains a private key; ${fix}` }]
-      : []),
-    ...secretPaths
-      .filter((path) => collectValuesAt(values, path).length > 0)
-      .map((path) => ({
-        urn,
-        message: `${location} contains the secret option ${path.map(snakeCase).join(".")}; ${fix}`,
-      })),
-  ];
+    ...(/-----BEGIN [A-Z ]*PRIVATE KEY-----/.test(text) ? ["a private key"] : []),
+    ...options.map((path) => `the secret option ${path.map(snakeCase).join(".")}`),
+  ].map((secret) => `${describeObject(object)}, ${key} contains ${secret}; move it to a Secret that the pod mounts`);
 }
 
 /** Returns the values at a path. `[]` matches any list item and `*` any map key. */
