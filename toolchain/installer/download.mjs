@@ -35,15 +35,11 @@ function describeFetchError(error) {
 async function get(url, read) {
   const controller = new AbortController();
   const onTimeout = () => controller.abort(new Error(`no response for ${idleTimeoutMs / 1000} s`));
-  let timer = setTimeout(onTimeout, idleTimeoutMs);
-  const resetTimeout = () => {
-    clearTimeout(timer);
-    timer = setTimeout(onTimeout, idleTimeoutMs);
-  };
+  const timer = setTimeout(onTimeout, idleTimeoutMs);
   try {
     const response = await fetch(url, { signal: controller.signal });
     if (!response.ok) throw new Error(`the server returned ${response.status} ${response.statusText}`);
-    await read(response, resetTimeout);
+    await read(response, () => timer.refresh());
   } catch (error) {
     const reason = describeFetchError(controller.signal.aborted ? controller.signal.reason : error);
     throw new Error(`${url}: ${reason}`, { cause: error });

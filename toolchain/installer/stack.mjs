@@ -139,11 +139,10 @@ const credentialSuffixes = ["-certificates", "-token", "-admin-token", "-backup-
 export async function replaceKeys({ project, stack, yes = false }) {
   const pulumi = await openStack(stack, project);
   const state = await readState(pulumi, stack);
+  const step = `Rotating the keys of stack "${stack}"`;
   const urns = findCredentialUrns({ deployment: state });
   if (urns.length === 0) {
-    throw new Problem(`Rotating the keys of stack "${stack}"`, "the stack has no quorumkit cluster", [
-      "choose a different stack with --stack",
-    ]);
+    throw new Problem(step, "the stack has no quorumkit cluster", ["choose a different stack with --stack"]);
   }
   // Such a resource has the same key after its replacement.
   const derived = state.resources.filter(
@@ -151,14 +150,10 @@ export async function replaceKeys({ project, stack, yes = false }) {
   );
   if (derived.length > 0) {
     const title = "Nothing was changed. quorumkit did not generate these keys, so it cannot rotate them:";
-    throw new Problem(
-      `Rotating the keys of stack "${stack}"`,
-      section(title, derived.map(describeResource)).join("\n"),
-      [
-        "change them at their source: the override that sets them, or regions.secret (read docs/key-rotation.md first)",
-        "rotate the other keys individually: pulumi up --replace URN",
-      ],
-    );
+    throw new Problem(step, section(title, derived.map(describeResource)).join("\n"), [
+      "change them at their source: the override that sets them, or regions.secret (read docs/key-rotation.md first)",
+      "rotate the other keys individually: pulumi up --replace URN",
+    ]);
   }
   await confirmUpdate(pulumi, stack, state, yes);
   const replaced = urns.flatMap((urn) => ["--replace", urn]);
