@@ -47,14 +47,8 @@ export function requireNode(version: string): void {
 async function execRuntime(words: readonly string[], { exitWith }: CliContext): Promise<void> {
   const { node, entry } = locateRuntime(undefined);
   const args = [...process.execArgv, entry, ...words];
-  if (process.platform !== "win32") process.execve?.(node, [node, ...args], omitUndefined(process.env));
+  if (process.platform !== "win32") process.execve?.(node, [node, ...args], { ...process.env });
   const { loadScript } = await import("./toolchain.ts");
   const { runInForeground } = await loadScript("process.mjs");
   exitWith(await runInForeground(node, args));
-}
-
-function omitUndefined(environment: NodeJS.ProcessEnv): Record<string, string> {
-  return Object.fromEntries(
-    Object.entries(environment).flatMap(([name, value]) => (value === undefined ? [] : [[name, value]])),
-  );
 }

@@ -7,6 +7,11 @@ export function parseStackName(text: string): string {
   return text;
 }
 
+/** Parses a `--stack` option that can be repeated. */
+export function collectStackNames(text: string, earlier: readonly string[] = []): string[] {
+  return [...earlier, parseStackName(text)];
+}
+
 export function withStack(command: Command): Command {
   return command.option("--stack <stack>", "the stack name, as in Pulumi.<stack>.yaml", parseStackName, "dev");
 }

@@ -31,11 +31,6 @@ export interface OutputDirectory {
   before: string[];
 }
 
-/** The directory cannot be used, for a reason that the user can fix. */
-class ForeignDirectory extends Error {
-  override readonly name = "ForeignDirectory";
-}
-
 /**
  * Claims a directory for a cluster before anything else is written, so that an interrupted run can be repeated. `kept` is a
  * private subdirectory for the materials that are generated once.
@@ -59,11 +54,11 @@ async function inspectDirectory(path: string, purpose: DirectoryPurpose): Promis
   const name = names.includes(kubernetesMarkerName) ? kubernetesMarkerName : markerName;
   const known = parseMarker(await readIfExists(join(path, name)));
   if (known === undefined) {
-    throw new ForeignDirectory(`${path} contains files that this command did not write: use an empty or new directory`);
+    throw new Error(`${path} contains files that this command did not write: use an empty or new directory`);
   }
   if (known.cluster !== purpose.cluster || known.kind !== purpose.kind) {
     const [holds, wanted] = [known, purpose].map(({ cluster, kind }) => `the ${kind} files of cluster ${cluster}`);
-    throw new ForeignDirectory(`${path} contains ${holds ?? ""}, not ${wanted ?? ""}: use a different directory`);
+    throw new Error(`${path} contains ${holds ?? ""}, not ${wanted ?? ""}: use a different directory`);
   }
   return { path, purpose, before: known.files };
 }
@@ -139,7 +134,7 @@ async function listNames(path: string): Promise<string[]> {
   } catch (error) {
     const { code } = error as NodeJS.ErrnoException;
     if (code === "ENOENT") return [];
-    if (code === "ENOTDIR") throw new ForeignDirectory(`${path} is a file, not a directory`);
+    if (code === "ENOTDIR") throw new Error(`${path} is a file, not a directory`);
     throw error;
   }
 }

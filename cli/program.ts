@@ -56,16 +56,13 @@ function formatChoices(title: string, meanings: Readonly<Record<string, string>>
 }
 
 function addOutputCommands(program: Command, context: CliContext): void {
+  const outputHelp = "a new or empty directory, or the output of an earlier run";
   const render = program.command("render");
   withStack(render)
     .description(
       "Generate plain Kubernetes manifests for a stack (target.kind: kubernetes): the objects that `pulumi up` would create.",
     )
-    .requiredOption(
-      "--output <directory>",
-      "a new or empty directory, or the output of an earlier run",
-      parseDirectoryName,
-    )
+    .requiredOption("--output <directory>", outputHelp, parseDirectoryName)
     .option("--discover", "query the Kubernetes cluster to resolve options that are set to auto", false)
     .option("--json", "print the result as JSON", false)
     .addHelpText(
@@ -82,11 +79,7 @@ function addOutputCommands(program: Command, context: CliContext): void {
       "Generate DIRECTORY/compose.yaml and the files that it mounts for a stack (target.kind: compose). Tokens and " +
         `certificates are generated once and kept in the directory. See ${docsPath("compose-file.md")}`,
     )
-    .requiredOption(
-      "--output <directory>",
-      "a new or empty directory, or the output of an earlier run",
-      parseDirectoryName,
-    )
+    .requiredOption("--output <directory>", outputHelp, parseDirectoryName)
     .option("--swarm", "write DIRECTORY/stack.yaml for Docker Swarm (docker stack deploy) instead", false)
     .option("--json", "print the result as JSON", false)
     .addHelpText("after", examples(["compose-file --stack prod --output /srv/orders"]))

@@ -2,7 +2,7 @@
 import { Option, type Command } from "commander";
 import type { ImageTarget } from "@quorumkit/toolchain/image/names.ts";
 import type { ImagesOptions } from "./images.ts";
-import { type CliContext, examples, parseStackName, withStack } from "./options.ts";
+import { type CliContext, collectStackNames, examples, withStack } from "./options.ts";
 import type { Scripts } from "./toolchain.ts";
 
 interface StackOptions {
@@ -18,7 +18,12 @@ const imageTargets: readonly ImageTarget[] = ["node", "load-balancer"];
 /** Adds `start`, `stop`, `replace-keys`, `tools` and `images`. */
 export function addToolCommands(program: Command, { directory, print, warn }: CliContext): void {
   const printResult = async (work: () => Promise<string>) => {
-    print(`${await withErrorHints(work)}\n`);
+    try {
+      print(`${await work()}\n`);
+    } catch (error) {
+      const { withRemedies } = await import("@quorumkit/toolchain/installer/scripts.ts");
+      throw withRemedies(error);
+    }
   };
 
   withConfirmation(withStack(program.command("start")))
@@ -87,11 +92,7 @@ export function addToolCommands(program: Command, { directory, print, warn }: Cl
       "--push <registry>",
       "push to <registry>/node and <registry>/load-balancer with Docker's credentials, and print the digests",
     )
-    .option(
-      "--stack <stack>",
-      "with --push: set the images in Pulumi.<stack>.yaml; can be repeated",
-      (name, previous: string[] | undefined) => [...(previous ?? []), parseStackName(name)],
-    )
+    .option("--stack <stack>", "with --push: set the images in Pulumi.<stack>.yaml; can be repeated", collectStackNames)
     .addOption(
       new Option(
         "--architecture <architecture>",
@@ -149,13 +150,4 @@ async function ensureImages(project: string, stack: string): Promise<void> {
 async function script<Name extends keyof Scripts>(name: Name): Promise<Scripts[Name]> {
   const { loadScript } = await import("./toolchain.ts");
   return loadScript(name);
-}
-
-async function withErrorHints<Result>(work: () => Promise<Result>): Promise<Result> {
-  try {
-    return await work();
-  } catch (error) {
-    const { withRemedies } = await import("@quorumkit/toolchain/installer/scripts.ts");
-    throw withRemedies(error);
-  }
 }

@@ -1,7 +1,6 @@
 /** `quorumkit validate`: reports all errors in stack files and node config files at once. */
 import { basename, relative, resolve } from "node:path";
 import { describeProblem, dialectOf, readLocated, readNodeConfig, show } from "@quorumkit/schema";
-import { describePlan, openStack, readStack, type StackSource, loadStackSource } from "./stack.ts";
 import { clusterKey } from "@quorumkit/components/internal/plan/stack-file/config.ts";
 import {
   listStacks,
@@ -14,6 +13,7 @@ import {
   type StackFileProblem,
   syntaxProblem,
 } from "@quorumkit/components/internal/plan/stack-file/shared-spec.ts";
+import { describePlan, openStack, readStack, type StackSource, loadStackSource } from "./stack.ts";
 import { count, type CliContext } from "./options.ts";
 
 export interface ValidateOptions {
@@ -54,28 +54,22 @@ export async function validateCommand(
 /** `explicit` means that the user named the file, in which case it must define a cluster. */
 async function checkFile(directory: string, file: string, explicit: boolean): Promise<CheckedFile> {
   const path = resolve(directory, file);
-  const fileError = (message: string, want: string): StackFileProblem[] => [
-    { severity: "error", path: "", message, want, rule: "file", line: 1, column: 1 },
-  ];
+  const unreadable = (message: string, want: string): CheckedFile => {
+    const problem: StackFileProblem = { severity: "error", path: "", message, want, rule: "file", line: 1, column: 1 };
+    return { file, kind: "unreadable", problems: [problem], encrypted: [] };
+  };
   let text: string;
   try {
     text = readTextFile(path);
   } catch (error) {
-    const problems = fileError(`cannot read the file: ${whyUnreadable(error)}`, "a readable file");
-    return { file, kind: "unreadable", problems, encrypted: [] };
+    return unreadable(`cannot read the file: ${whyUnreadable(error)}`, "a readable file");
   }
   try {
     return isStackFile(path, text)
       ? await checkStack(file, loadStackSource(file, text, directory), explicit)
       : checkNode(file, text);
   } catch (error) {
-    const { message } = error as Error;
-    return {
-      file,
-      kind: "unreadable",
-      problems: fileError(message, "a stack file or a node config file"),
-      encrypted: [],
-    };
+    return unreadable((error as Error).message, "a stack file or a node config file");
   }
 }
 

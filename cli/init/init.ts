@@ -103,12 +103,7 @@ export function toProjectName(directory: string, reserved: readonly string[] = [
     .slice(0, maxNameLength)
     .replace(/^-+|-+$/g, "");
   // Some DNS names must not start with a digit.
-  const name = /^[a-z]/.test(plain)
-    ? plain
-    : ["cluster", plain]
-        .filter((part) => part !== "")
-        .join("-")
-        .slice(0, maxNameLength);
+  const name = /^[a-z]/.test(plain) ? plain : `cluster-${plain}`.slice(0, maxNameLength);
   return reserved.includes(name) ? `${name}-cluster` : name.replace(/-+$/, "");
 }
 
@@ -141,12 +136,15 @@ function init(directory: string, { target, system }: InitOptions, from: string):
   const stack = stackFiles(plan);
   requireNoStack(directory, Object.keys(stack));
   const exists = (name: string) => existsSync(join(directory, name));
-  const others = { "tsconfig.json": compilerOptions, "README.md": readme(plan) };
-  const kept = Object.keys(others).filter(exists);
-  const created = Object.entries({ ...stack, ...others }).filter(([name]) => !kept.includes(name));
-  const manifest = planManifestUpdate(directory, plan.name);
-  const ignored = planGitignoreUpdate(directory);
-  const files = Object.fromEntries([...manifest.changed, ...ignored.changed, ...created]);
+  // The new content of each file, or undefined if it is kept as it is.
+  const planned = Object.entries<string | undefined>({
+    "package.json": planManifestUpdate(join(directory, "package.json"), plan.name),
+    ".gitignore": planGitignoreUpdate(join(directory, ".gitignore")),
+    ...stack,
+    "tsconfig.json": exists("tsconfig.json") ? undefined : compilerOptions,
+    "README.md": exists("README.md") ? undefined : readme(plan),
+  });
+  const files = Object.fromEntries(planned.flatMap(([name, text]) => (text === undefined ? [] : [[name, text]])));
 
   mkdirSync(directory, { recursive: true });
   const completed = Object.keys(files).filter(exists);
@@ -156,7 +154,7 @@ function init(directory: string, { target, system }: InitOptions, from: string):
     ...plan,
     written: Object.keys(files).filter((name) => !completed.includes(name)),
     completed,
-    kept: [...manifest.kept, ...ignored.kept, ...kept],
+    kept: planned.map(([name]) => name).filter((name) => !(name in files)),
     next: nextCommands(relative(from, directory)),
   };
 }
@@ -173,20 +171,12 @@ function requireNoStack(directory: string, names: readonly string[]): void {
   );
 }
 
-/** The outcome for a file that may already exist: its new content, or its name in `kept` if unchanged. */
-interface FileUpdate {
-  changed: [name: string, text: string][];
-  kept: string[];
-}
-
-function planManifestUpdate(directory: string, name: string): FileUpdate {
-  const file = "package.json";
-  const path = join(directory, file);
+function planManifestUpdate(path: string, name: string): string | undefined {
   const text = existsSync(path) ? readTextFile(path) : undefined;
-  const { manifest, added } = completeManifest(parseManifest(path, text), name, getQuorumkitSpec(directory));
-  if (text !== undefined && added.length === 0) return { changed: [], kept: [file] };
+  const { manifest, added } = completeManifest(parseManifest(path, text), name, getQuorumkitSpec(dirname(path)));
+  if (text !== undefined && added.length === 0) return undefined;
   const indent = /^[\t ]+(?=")/m.exec(text ?? "")?.[0] ?? "  ";
-  return { changed: [[file, `${JSON.stringify(manifest, null, indent)}\n`]], kept: [] };
+  return `${JSON.stringify(manifest, null, indent)}\n`;
 }
 
 function parseManifest(path: string, text: string | undefined): Manifest | undefined {
@@ -196,12 +186,10 @@ function parseManifest(path: string, text: string | undefined): Manifest | undef
   throw new Error(`${path} is not a valid package.json: fix or remove it. Nothing was written`);
 }
 
-function planGitignoreUpdate(directory: string): FileUpdate {
-  const file = ".gitignore";
-  const path = join(directory, file);
+function planGitignoreUpdate(path: string): string | undefined {
   const text = existsSync(path) ? readTextFile(path) : "";
-  if (/^\/?node_modules\/?\s*$/m.test(text)) return { changed: [], kept: [file] };
-  return { changed: [[file, `${text}${text === "" || text.endsWith("\n") ? "" : "\n"}node_modules/\n`]], kept: [] };
+  if (/^\/?node_modules\/?\s*$/m.test(text)) return undefined;
+  return `${text}${text === "" || text.endsWith("\n") ? "" : "\n"}node_modules/\n`;
 }
 
 function nextCommands(directory: string): string[] {

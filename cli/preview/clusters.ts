@@ -56,16 +56,11 @@ export function evaluateClusters(clusters: readonly ClusterChange[]): ClusterEva
 
 function evaluateNodes(cluster: ClusterChange): Finding[] {
   const { name, nodes } = cluster;
-  const withFate = (fate: NodeChange["fate"]) => nodes.filter((node) => node.fate === fate);
+  const byFate = Object.groupBy(nodes, ({ fate }) => fate);
   const before = nodes.filter(({ fate }) => fate !== "starts");
   const hot = (some: readonly NodeChange[], one: string, several: string): Finding[] =>
     some.length === 0 ? [] : [{ verdict: "hot", reason: `${formatIds(some)} ${verb(some, one, several)}.` }];
-  const [joining, leaving, restarting, reloading] = [
-    withFate("starts"),
-    withFate("leaves"),
-    withFate("restarts"),
-    withFate("reloads"),
-  ];
+  const { starts: joining = [], leaves: leaving = [], restarts: restarting = [], reloads: reloading = [] } = byFate;
   if (before.length === 0) {
     return hot(joining, "starts", "start").map(({ verdict, reason }) => ({
       verdict,
@@ -78,7 +73,7 @@ function evaluateNodes(cluster: ClusterChange): Finding[] {
   }
   const changed = [...new Set(reloading.flatMap(({ options }) => options.map(({ option }) => option)))];
   const reload = `Nodes reload ${changed.length > 0 ? formatList(changed) : "their config"} without a restart.`;
-  const unknown = Map.groupBy(withFate("unknown"), ({ cause }) => cause);
+  const unknown = Map.groupBy(byFate.unknown ?? [], ({ cause }) => cause);
   return [
     ...unknownFindings(
       [...unknown].map(([cause, some]) => `The effect on ${formatIds(some)} is unknown: ${cause ?? ""}.`),
@@ -87,7 +82,7 @@ function evaluateNodes(cluster: ClusterChange): Finding[] {
     ...hot(joining, "joins", "join"),
     ...hot(leaving, "leaves", "leave"),
     ...hot(
-      withFate("unmanaged"),
+      byFate.unmanaged ?? [],
       "is only removed from the state, and keeps running unmanaged",
       "are only removed from the state, and keep running unmanaged",
     ),
@@ -168,10 +163,7 @@ function describeOrder(cluster: ClusterChange): string[] {
   if (cluster.kubernetes === true) return kubernetesOrder(nodes);
   const last = nodes.findLast(({ fate, member }) => fate === "restarts" && member);
   const several = nodes.filter(({ fate, member }) => fate === "restarts" && member).length > 1;
-  const words: Readonly<Record<NodeChange["fate"], string | undefined>> = {
-    stays: undefined,
-    unmanaged: undefined,
-    unknown: undefined,
+  const words: Partial<Record<NodeChange["fate"], string>> = {
     reloads: "reloads its config",
     restarts: "restarts",
     starts: "starts",

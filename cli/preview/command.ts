@@ -1,15 +1,21 @@
 /** `quorumkit preview`: shows the effect of a change on running clusters, as text, JSON or a pull request comment. */
 import { resolve } from "node:path";
-import { setTimeout as wait } from "node:timers/promises";
 import type { Project } from "@quorumkit/components/internal/plan/stack-file/project.ts";
 import type { CliContext } from "../options.ts";
 import { readStackAtCommit, type StackFile } from "./changed.ts";
-import { type Forge, openForge, writeSummary } from "./forge/index.ts";
+import { type Forge, writeSummary } from "./forge/index.ts";
 import { describeWithoutFile, type PreviewResult, previewStackFile } from "./preview-stack.ts";
 import { formatList } from "./clusters.ts";
 import { type Baseline, compareFiles } from "./plans.ts";
 import { sortByVerdict, type Preview, type StackPreview, type Verdict, verdicts, worstVerdict } from "./report.ts";
-import { type SelectedStacks, selectStacks, preparePreview, openProject, getScope, type Selection } from "./setup.ts";
+import {
+  openProject,
+  preparePreview,
+  type SelectedStacks,
+  selectForge,
+  type Selection,
+  selectStacks,
+} from "./setup.ts";
 import { mapConcurrent } from "./map-concurrent.ts";
 import { abortedPreview, previewMarkdown } from "./text/markdown.ts";
 import { previewText } from "./text/plain.ts";
@@ -21,7 +27,6 @@ export interface PreviewOptions extends Selection {
   policyPackConfig?: readonly string[];
   format: "text" | "markdown" | "json";
   look: boolean;
-  comment?: "github" | "gitlab";
   failOn?: Verdict;
 }
 
@@ -31,8 +36,7 @@ const failingVerdict: Verdict = "refused";
 export async function previewCommand(options: PreviewOptions, context: CliContext): Promise<void> {
   const { directory, exitWith, now } = context;
   const project = openProject(directory);
-  const forge =
-    options.comment && openForge(options.comment, await getScope(options, project), { env: process.env, now, wait });
+  const forge = await selectForge(options, project, now);
   const started = await forge?.begin();
   if (started?.written === false && forge?.trusted === true) context.warn(started.reason);
   const run = { options, project, forge, surroundings: context };

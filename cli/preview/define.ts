@@ -1,6 +1,6 @@
 /** Defines `quorumkit preview`. */
 import { type Command, Option } from "commander";
-import { examples, parseStackName, type CliContext } from "../options.ts";
+import { type CliContext, collectStackNames, examples } from "../options.ts";
 import type { PreviewOptions } from "./command.ts";
 import { verdicts } from "./report.ts";
 
@@ -11,7 +11,9 @@ export function addPreviewCommand(program: Command, context: CliContext): void {
       "Show how a change will affect running clusters, most disruptive stack first. Changes nothing, and contacts nodes " +
         "only with --look or --drift. Previews every stack of the project by default.",
     )
-    .addOption(new Option("--stack <stack...>", "the stack names, as in Pulumi.<stack>.yaml").argParser(collect))
+    .addOption(
+      new Option("--stack <stack...>", "the stack names, as in Pulumi.<stack>.yaml").argParser(collectStackNames),
+    )
     .option("--since <commit>", "preview only the stacks affected by files changed since this commit")
     .option("--ignore <glob...>", "with --since: ignore changes to these files (relative to the project)")
     .option("--policy-pack <path...>", "check the change against these policy packs, as pulumi up does")
@@ -53,8 +55,4 @@ export function addPreviewCommand(program: Command, context: CliContext): void {
         ? (await import("./drift-command.ts")).driftCommand(options, context)
         : (await import("./command.ts")).previewCommand(options, context),
     );
-}
-
-function collect(text: string, before: readonly string[] | undefined): string[] {
-  return [...(before ?? []), parseStackName(text)];
 }

@@ -1,11 +1,10 @@
 /** `quorumkit preview --drift`: checks whether clusters still match their declaration. */
-import { setTimeout as wait } from "node:timers/promises";
 import type { CliContext } from "../options.ts";
 import type { PreviewOptions } from "./command.ts";
-import { type Forge, openForge } from "./forge/index.ts";
+import type { Forge } from "./forge/index.ts";
 import { describeWithoutFile, detectDrift } from "./preview-stack.ts";
 import type { Drift, StackDrift } from "./report.ts";
-import { selectStacks, preparePreview, openProject, getScope } from "./setup.ts";
+import { openProject, preparePreview, selectForge, selectStacks } from "./setup.ts";
 import { mapConcurrent } from "./map-concurrent.ts";
 import { driftMarkdown } from "./text/markdown.ts";
 import { driftText } from "./text/plain.ts";
@@ -17,8 +16,7 @@ const statusOrder: readonly StackDrift["answer"][] = ["differs", "unseen", "same
 export async function driftCommand(options: PreviewOptions, context: CliContext): Promise<void> {
   const { directory, now, print, warn, style, exitWith } = context;
   const project = openProject(directory);
-  const forge =
-    options.comment && openForge(options.comment, await getScope(options, project), { env: process.env, now, wait });
+  const forge = await selectForge(options, project, now);
   const chosen = await selectStacks(options, project);
   const {
     lookout: previewContext,

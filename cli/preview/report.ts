@@ -171,9 +171,7 @@ export function worstVerdict(stacks: readonly Pick<StackPreview, "verdict">[]): 
 }
 
 /** Worst first, then by name. */
-export function sortByVerdict<Stack extends Pick<StackPreview, "stack" | "verdict">>(
-  stacks: readonly Stack[],
-): Stack[] {
-  const rank = ({ verdict }: Stack): number => verdicts.indexOf(verdict);
+export function sortByVerdict(stacks: readonly StackPreview[]): StackPreview[] {
+  const rank = ({ verdict }: StackPreview): number => verdicts.indexOf(verdict);
   return stacks.toSorted((one, other) => rank(one) - rank(other) || one.stack.localeCompare(other.stack));
 }

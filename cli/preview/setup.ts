@@ -1,6 +1,7 @@
 /** Selects the stacks to preview, and sets up Pulumi. */
 import { existsSync } from "node:fs";
 import { relative } from "node:path";
+import { setTimeout as wait } from "node:timers/promises";
 import { isMap } from "@quorumkit/schema";
 import { findProject, listStacks, type Project } from "@quorumkit/components/internal/plan/stack-file/project.ts";
 import type { Need } from "@quorumkit/toolchain/installer/provide.mjs";
@@ -9,6 +10,12 @@ import { findDeletedReferences, type Git, openGit, type StackFile, findAffectedS
 import { queryPulumi, type Pulumi, quietEnvironment } from "./engine/pulumi.ts";
 import { describeDeleted, type PreviewContext, readStackFiles } from "./preview-stack.ts";
 import type { StackPreview } from "./report.ts";
+import { type Forge, openForge } from "./forge/index.ts";
+
+const { getConfiguredBackend, passphraseFile } = await loadScript("backend.mjs");
+const { toolEnvironment } = await loadScript("environment.mjs");
+const { detectNeeds } = await loadScript("project.mjs");
+const { ensureTools } = await loadScript("provide.mjs");
 
 export function openProject(directory: string): Project {
   const project = findProject(directory);
@@ -16,8 +23,15 @@ export function openProject(directory: string): Project {
   throw new Error(`no Pulumi project found: there is no Pulumi.yaml in ${directory} or its parent directories`);
 }
 
+/** Opens the forge that `--comment` names, if any. */
+export async function selectForge(options: Selection, project: Project, now: () => number): Promise<Forge | undefined> {
+  return (
+    options.comment && openForge(options.comment, await getScope(options, project), { env: process.env, now, wait })
+  );
+}
+
 /** Identifies a preview by the project, its directory in the repository, and the given stacks and key. */
-export async function getScope({ stack = [], key }: Selection, { name = "", directory }: Project): Promise<string> {
+async function getScope({ stack = [], key }: Selection, { name = "", directory }: Project): Promise<string> {
   const prefix = await openGit(directory).prefix();
   const project = prefix === "" || prefix === name ? name : `${name} in ${prefix}`;
   return [project, stack.toSorted().join(","), key].filter(Boolean).join(" ");
@@ -28,6 +42,7 @@ export interface Selection {
   since?: string;
   ignore?: readonly string[];
   key?: string;
+  comment?: "github" | "gitlab";
 }
 
 export interface SelectedStacks {
@@ -78,36 +93,30 @@ export async function selectStacks({ stack, since, ignore }: Selection, project:
   };
 }
 
+/** Sets up Pulumi. Creates neither a login nor a passphrase, because new ones would only give an empty state. */
+export async function openPulumi({ directory }: Project, needs: readonly Need[] = []): Promise<Pulumi> {
+  const tools = await ensureTools({ needs });
+  const env = quietEnvironment(toolEnvironment(tools, process.env, directory));
+  return { cli: tools.cli, env: { ...env, ...getPassphraseEnv(env, passphraseFile(env)) }, project: directory };
+}
+
 /**
- * Sets up Pulumi and determines the stacks to preview. Creates neither a login nor a passphrase, because new ones would only
- * give an empty state. `skipped` stacks have a file but do not exist in the backend; `deployed` stacks have resources there.
+ * Determines the stacks to preview. `skipped` stacks have a file but do not exist in the backend; `deployed` stacks have
+ * resources there.
  */
 export async function preparePreview(
   { files, meant }: Pick<SelectedStacks, "files" | "meant">,
   project: Project,
   options: Pick<PreviewContext, "look" | "policyArgs">,
 ): Promise<{ lookout: PreviewContext; files: StackFile[]; skipped: string[]; deployed: string[] | undefined }> {
-  const [{ ensureTools }, { toolEnvironment }, { detectNeeds }, { getConfiguredBackend, passphraseFile }] =
-    await Promise.all([
-      loadScript("provide.mjs"),
-      loadScript("environment.mjs"),
-      loadScript("project.mjs"),
-      loadScript("backend.mjs"),
-    ]);
-  const open = async (needs: readonly Need[]): Promise<Pulumi> => {
-    const tools = await ensureTools({ needs });
-    const env = quietEnvironment(toolEnvironment(tools, process.env, project.directory));
-    return {
-      cli: tools.cli,
-      env: { ...env, ...getPassphraseEnv(env, passphraseFile(env)) },
-      project: project.directory,
-    };
-  };
-  const known = await listBackendStacks(await open([]));
+  const known = await listBackendStacks(await openPulumi(project));
   const existing = files.filter(({ stack }) => known?.has(stack) !== false || meant.includes(stack));
   // Plugins are slow to download, so install only those that these stacks need.
   const needs = existing.flatMap(({ text }) => detectNeeds(text));
-  const pulumi = await open([...new Set(needs)].filter((need) => need === "docker" || need === "kubernetes"));
+  const pulumi = await openPulumi(
+    project,
+    [...new Set(needs)].filter((need) => need === "docker" || need === "kubernetes"),
+  );
   const lookout = { pulumi, project: project.name ?? "", backend: getConfiguredBackend(pulumi.env), ...options };
   // A backend that has none of the project's stacks is probably the wrong one, which must not pass as "nothing changes".
   const previewed = existing.length === 0 ? files : existing;

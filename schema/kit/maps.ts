@@ -11,6 +11,11 @@ export function mapAt(value: unknown, ...path: readonly string[]): Record<string
   return isMap(found) ? found : {};
 }
 
+/** Returns the items of a list that are maps, or none if the value is not a list. */
+export function listMaps(value: unknown): Record<string, unknown>[] {
+  return Array.isArray(value) ? value.filter(isMap) : [];
+}
+
 /** Returns a copy without the value at a path. */
 export function without(value: unknown, [first, ...rest]: readonly PropertyKey[]): unknown {
   if (Array.isArray(value)) return value.map((item: unknown, at) => (at === first ? without(item, rest) : item));

@@ -2,10 +2,10 @@
 import { canonicalJson, isMap } from "@quorumkit/schema";
 import type { EngineEvent } from "@pulumi/pulumi/automation/index.js";
 import { typeToKind } from "@quorumkit/toolchain/installer/stored-data.mjs";
-import { formatList } from "../clusters.ts";
-import type { Difference } from "../report.ts";
 import { onChangeProperty } from "@quorumkit/components/internal/provider/node/on-change.ts";
 import { uncheckedNote } from "@quorumkit/components/internal/provider/kubernetes/drift-repair.ts";
+import { formatList } from "../clusters.ts";
+import type { Difference } from "../report.ts";
 import { getChangedOptions } from "./cluster-changes.ts";
 import { collectNotes } from "./planned-changes.ts";
 import { isCustomResource, type Step, toSteps } from "./steps.ts";
@@ -21,30 +21,21 @@ export function findDifferences(events: readonly EngineEvent[], stack: string, a
     .filter((step) => isCustomResource(step) && step.becomes !== "same" && !isDerivedChange(step))
     .map((step): Difference => {
       const notes = [...new Set(infos.filter(({ urn }) => urn === step.urn).map(({ text }) => text))];
-      const identity = { resource: step.name, kind: typeToKind(step.type) };
-      if (drifted.has(step.urn)) {
-        return {
-          ...identity,
-          what: describeDifference(step, notes),
-          right: "hand",
-          remedy: `Run \`pulumi up --refresh --stack ${stack}\` to revert the change, or add it to the stack file to keep it.`,
-        };
-      }
-      if (applied.before || step.changes.some(({ input }) => !input)) {
-        return {
-          ...identity,
-          what: describeDifference(step, notes),
-          right: "program",
-          remedy: `Run \`pulumi up --stack ${stack}\` to apply the program.`,
-        };
-      }
-      return {
-        ...identity,
-        what: describeDifference(step, notes),
-        right: "state",
-        remedy: `Merge commit ${applied.commit.slice(0, 10)}: the stack was deployed from it, but it is not in this branch.`,
-      };
+      const what = describeDifference(step, notes);
+      return { resource: step.name, kind: typeToKind(step.type), what, ...findRemedy(step) };
     });
+
+  function findRemedy({ urn, changes }: Step): Pick<Difference, "right" | "remedy"> {
+    if (drifted.has(urn)) {
+      const remedy = `Run \`pulumi up --refresh --stack ${stack}\` to revert the change, or add it to the stack file to keep it.`;
+      return { right: "hand", remedy };
+    }
+    if (applied.before || changes.some(({ input }) => !input)) {
+      return { right: "program", remedy: `Run \`pulumi up --stack ${stack}\` to apply the program.` };
+    }
+    const remedy = `Merge commit ${applied.commit.slice(0, 10)}: the stack was deployed from it, but it is not in this branch.`;
+    return { right: "state", remedy };
+  }
 }
 
 /** Returns the warnings about objects that could not be compared. */

@@ -1,19 +1,15 @@
 /** Finds changed alerts and dashboards in the files and objects of a cluster's monitoring services. */
-import { canonicalJson, isMap, readLocated } from "@quorumkit/schema";
+import { canonicalJson, isMap, mapAt, readLocated } from "@quorumkit/schema";
+import { listMaps } from "@quorumkit/schema/internal/kit/maps.ts";
 import type { NamedChanges } from "../report.ts";
 import type { Step } from "./steps.ts";
 
-interface MonitoringChanges {
-  alerts: NamedChanges;
-  dashboards: NamedChanges;
-}
-
-export function findMonitoringChanges(steps: readonly Pick<Step, "old" | "new" | "becomes">[]): MonitoringChanges {
+export function findMonitoringChanges(
+  steps: readonly Pick<Step, "old" | "new" | "becomes">[],
+): Record<"alerts" | "dashboards", NamedChanges> {
   const changed = steps.filter(({ becomes }) => becomes !== "same");
-  const [before, after] = [
-    changed.flatMap((step) => findDefinitions(step.old)),
-    changed.flatMap((step) => (step.becomes === "delete" ? [] : findDefinitions(step.new))),
-  ];
+  const before = changed.flatMap((step) => findDefinitions(step.old));
+  const after = changed.flatMap((step) => (step.becomes === "delete" ? [] : findDefinitions(step.new)));
   const compare = (kind: Definition["kind"]) => compareNamed(indexByName(before, kind), indexByName(after, kind));
   return { alerts: compare("alert"), dashboards: compare("dashboard") };
 }
@@ -46,7 +42,7 @@ function indexByName(definitions: readonly Definition[], kind: Definition["kind"
 function findDefinitions({ files, data, spec }: Step["old"]): Definition[] {
   const texts = [files, data].filter(isMap).flatMap((map) => Object.entries(map));
   return [
-    ...(isMap(spec) ? extractAlerts(spec) : []),
+    ...extractAlerts(spec),
     ...texts.flatMap(([name, text]) => (typeof text === "string" ? parseDefinitions(name, text) : [])),
   ];
 }
@@ -60,13 +56,9 @@ function parseDefinitions(name: string, text: string): Definition[] {
     : [];
 }
 
-function extractAlerts(rules: unknown): Definition[] {
-  const groups = isMap(rules) && Array.isArray(rules["groups"]) ? rules["groups"].filter(isMap) : [];
-  return groups
-    .flatMap(({ rules: inner }) => (Array.isArray(inner) ? inner.filter(isMap) : []))
-    .flatMap((rule) =>
-      typeof rule["alert"] === "string"
-        ? [{ kind: "alert" as const, name: rule["alert"], text: canonicalJson(rule) }]
-        : [],
-    );
+function extractAlerts(file: unknown): Definition[] {
+  const rules = listMaps(mapAt(file)["groups"]).flatMap((group) => listMaps(group["rules"]));
+  return rules.flatMap((rule) =>
+    typeof rule["alert"] === "string" ? [{ kind: "alert", name: rule["alert"], text: canonicalJson(rule) }] : [],
+  );
 }

@@ -67,17 +67,15 @@ export function collectNotes(events: readonly EngineEvent[]) {
       severity === "warning" && !own.some((note) => note.urn === urn) && !pluginNote.test(message),
   );
   const infos = own.filter(({ severity }) => severity === "info");
+  const withoutPrefix = (notes: typeof own, prefix: string): string[] =>
+    notes.flatMap(({ text }) => (text.startsWith(prefix) ? [text.slice(prefix.length)] : []));
   return {
     infos,
     unchecked: infos.flatMap(({ text }) =>
       text.endsWith(pullNoteSuffix) ? [`Whether the image exists: ${text}`] : [],
     ),
-    refusals: infos.flatMap(({ text }) =>
-      text.startsWith(rejectionNotePrefix) ? [text.slice(rejectionNotePrefix.length)] : [],
-    ),
-    deletions: own.flatMap(({ text }) =>
-      text.startsWith(dataDeletionPrefix) ? [text.slice(dataDeletionPrefix.length)] : [],
-    ),
+    refusals: withoutPrefix(infos, rejectionNotePrefix),
+    deletions: withoutPrefix(own, dataDeletionPrefix),
     warnings: [
       ...new Set([
         ...own

@@ -2,11 +2,12 @@
 import { existsSync, readdirSync, readFileSync } from "node:fs";
 import { dirname, join } from "node:path";
 import { fileURLToPath } from "node:url";
-import { isMap } from "@quorumkit/schema";
+import { isMap, mapAt, valueAt } from "@quorumkit/schema";
 import { hasEncrypted, isEncrypted, parseStackText } from "@quorumkit/components/internal/plan/stack-file/config.ts";
 import { secretSignature, signatureKey, collectStrings } from "@quorumkit/components/internal/provider/core/values.ts";
 import { parseUrn, type StateResource } from "@quorumkit/toolchain/installer/deletion.mjs";
 import { typeToKind } from "@quorumkit/toolchain/installer/stored-data.mjs";
+import { listMaps } from "@quorumkit/schema/internal/kit/maps.ts";
 import { queryPulumi, type Pulumi } from "./pulumi.ts";
 
 export interface RecordedState {
@@ -23,17 +24,15 @@ export interface RecordedState {
 /** Reads the state. `file` is the text of the stack file, and `project` the project name. */
 export async function readState(pulumi: Pulumi, stack: string, file: string, project?: string): Promise<RecordedState> {
   const exported = await queryPulumi(pulumi, ["stack", "export", "--stack", stack, "--show-secrets"]);
-  const deployment = isMap(exported) && isMap(exported["deployment"]) ? exported["deployment"] : {};
+  const deployment = mapAt(exported, "deployment");
   const given = parseStackText(file, project).config;
   const decrypted = hasEncrypted(given)
     ? await queryPulumi(pulumi, ["config", "--stack", stack, "--show-secrets", "--json"])
     : undefined;
-  const values = isMap(decrypted)
-    ? Object.entries(decrypted).map(([key, value]) => [
-        key,
-        isMap(value) ? (value["objectValue"] ?? value["value"]) : value,
-      ])
-    : [];
+  const values = Object.entries(mapAt(decrypted)).map(([key, value]) => [
+    key,
+    isMap(value) ? (value["objectValue"] ?? value["value"]) : value,
+  ]);
   return {
     elsewhere: runsElsewhere(deployment),
     resources: isMap(exported) ? ((deployment["resources"] ?? []) as StateResource[]) : undefined,
@@ -44,18 +43,14 @@ export async function readState(pulumi: Pulumi, stack: string, file: string, pro
 
 /** Checks for the nodes' files, which remain even if a node is stopped. */
 function runsElsewhere({ resources }: Readonly<Record<string, unknown>>): boolean {
-  const processes = Array.isArray(resources)
-    ? resources.filter(isMap).filter(({ type }) => type === "quorumkit:host:NodeProcess")
-    : [];
+  const processes = listMaps(resources).filter(({ type }) => type === "quorumkit:host:NodeProcess");
   const files = processes.map(({ inputs }) => (isMap(inputs) ? String(inputs["configFile"]) : ""));
   return files.length > 0 && !files.some((file) => existsSync(dirname(file)));
 }
 
 /** Describes the operations that were in progress when an update was killed. */
 function describePendingOperations(deployment: Readonly<Record<string, unknown>>): string[] {
-  const pending = deployment["pending_operations"];
-  const operations = Array.isArray(pending) ? pending.filter(isMap) : [];
-  return operations.map(({ type, resource }) => {
+  return listMaps(deployment["pending_operations"]).map(({ type, resource }) => {
     const { type: token, name } = parseUrn(isMap(resource) ? String(resource["urn"]) : "");
     return `An update was interrupted while ${String(type)} ${typeToKind(token)} ${name}. Check that resource, then run \`pulumi up\`.`;
   });
@@ -83,9 +78,7 @@ export function findSecrets(deployment: unknown): string[] {
 function findDecryptedValues(given: unknown, decrypted: unknown): string[] {
   if (isEncrypted(given)) return collectStrings(decrypted);
   if (typeof given !== "object" || given === null || typeof decrypted !== "object" || decrypted === null) return [];
-  return Object.entries(given).flatMap(([key, value]) =>
-    findDecryptedValues(value, (decrypted as Record<string, unknown>)[key]),
-  );
+  return Object.entries(given).flatMap(([key, value]) => findDecryptedValues(value, valueAt(decrypted, [key])));
 }
 
 /** Describes the locks of running or killed updates. Works only with a local file backend. */

@@ -108,14 +108,15 @@ function singleStackSection(stack: StackPreview): Section {
 
 function multiStackSections(stacks: readonly StackPreview[], limit: number): Section[] {
   const notable = stacks.filter((stack) => !isQuiet(stack));
-  const verdict = verdictFormatter(stacks);
+  const common = commonBasis(stacks);
   const renderVerdicts = (maxLength: number) =>
     list(
       "",
       notable.map((stack) => {
         const [why = ""] = getReasonLines(stack);
         const warnings = stack.warnings.map((warning) => `\n  - **Warning**: ${sentence(warning, maxLength)}`);
-        return `${`${verdict(stack)} ${sentence(why, maxLength)}`.trimEnd()}${warnings.join("")}`;
+        const verdict = `**${plainName(stack.stack)}: ${verdictTitles[stack.verdict]}**${formatBasis(stack, common)}.`;
+        return `${`${verdict} ${sentence(why, maxLength)}`.trimEnd()}${warnings.join("")}`;
       }),
     );
   // Truncate sentences until half of the limit remains for the details, which repeat the long sentences.
@@ -133,12 +134,6 @@ function multiStackSections(stacks: readonly StackPreview[], limit: number): Sec
       ],
     })),
   ];
-}
-
-/** Returns a formatter for `**prod: rolling restart**.` */
-function verdictFormatter(stacks: readonly StackPreview[]): (stack: StackPreview) => string {
-  const common = commonBasis(stacks);
-  return (stack) => `**${plainName(stack.stack)}: ${verdictTitles[stack.verdict]}**${formatBasis(stack, common)}.`;
 }
 
 /** Renders everything below the reason's first line and the warnings, most disruptive first. */

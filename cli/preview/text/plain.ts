@@ -82,13 +82,9 @@ export function driftText({ stacks }: Drift, style: Style): string {
 
 function renderDetails(stack: StackPreview, style: Style): string[] {
   const { options, resources, order, alerts, dashboards, warnings, unchecked } = stack;
-  const monitoring = [
-    ["alerts", alerts],
-    ["dashboards", dashboards],
-  ] as const;
   const changes = [
     ...resources.map((resource) => describeResource(resource, show)),
-    ...monitoring
+    ...Object.entries({ alerts, dashboards })
       .map(([title, names]) => [title, describeNamed(names, Infinity, show)] as const)
       .filter(([, text]) => text !== "")
       .map((parts) => parts.join(" ")),
