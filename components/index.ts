@@ -7,8 +7,12 @@ export type { Children as KubernetesClusterChildren } from "./targets/kubernetes
 export {
   discoverKubernetes,
   type DiscoveredKubernetes,
-  discoverOrPreviewUnseen,
-  type KubernetesSight,
+  discoverOrPreviewOffline,
+  /** @deprecated Use `discoverOrPreviewOffline`. */
+  discoverOrPreviewOffline as discoverOrPreviewUnseen,
+  type KubernetesDiscovery,
+  /** @deprecated Use `KubernetesDiscovery`. */
+  type KubernetesDiscovery as KubernetesSight,
 } from "./targets/kubernetes/discover.ts";
 export type { Discovered } from "./targets/kubernetes/plan.ts";
 export { LocalCluster } from "./targets/local-cluster/local-cluster.ts";
@@ -33,8 +37,12 @@ export {
 export {
   ClusterMembers,
   type ClusterMembersArgs,
-  ClusterPlace,
-  type ClusterPlaceArgs,
+  ClusterPlacement,
+  /** @deprecated Use `ClusterPlacement`. */
+  ClusterPlacement as ClusterPlace,
+  type ClusterPlacementArgs,
+  /** @deprecated Use `ClusterPlacementArgs`. */
+  type ClusterPlacementArgs as ClusterPlaceArgs,
 } from "./resources/host/cluster.ts";
 export {
   NodeConfigFile,
@@ -47,14 +55,27 @@ export {
   type NodeUnitArgs,
 } from "./resources/host/nodes.ts";
 export { Provider } from "./resources/provider.ts";
-export { tellLosses } from "./resources/losses.ts";
+export {
+  logFailureImpact,
+  /** @deprecated Use `logFailureImpact`. */
+  logFailureImpact as tellLosses,
+} from "./resources/losses.ts";
 export * from "./functions.ts";
 export type { Plan, PlannedFile, PlannedNode } from "./plan/plan.ts";
 export type { ClusterArgs } from "./generated/args.ts";
-export type { PrometheusOptions, WatcherPlace } from "./services/prometheus/service.ts";
+export type {
+  PrometheusOptions,
+  MonitoringPlacement,
+  /** @deprecated Use `MonitoringPlacement`. */
+  MonitoringPlacement as WatcherPlace,
+} from "./services/prometheus/service.ts";
 export type { AlertmanagerOptions } from "./services/alertmanager.ts";
 export type { GrafanaOptions } from "./services/grafana.ts";
-export type { LoadBalancerPlace } from "./services/load-balancer/load-balancer.ts";
+export type {
+  LoadBalancerPlacement,
+  /** @deprecated Use `LoadBalancerPlacement`. */
+  LoadBalancerPlacement as LoadBalancerPlace,
+} from "./services/load-balancer/load-balancer.ts";
 export type { PrometheusConfig, ScrapeJob } from "./services/prometheus/config.ts";
 export type {
   PlannedService,

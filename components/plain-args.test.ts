@@ -2,9 +2,9 @@ import assert from "node:assert/strict";
 import { test } from "node:test";
 import * as pulumi from "@pulumi/pulumi";
 import { readClusterArgs } from "@quorumkit/schema";
+import { recordResources } from "../test/engine/mocks.ts";
 import * as aws from "./aws/index.ts";
 import * as kit from "./index.ts";
-import { recordResources } from "../test/engine/mocks.ts";
 import { getRejection } from "./aws/testing/pulumi-mocks.ts";
 import { structuralArgs } from "./plan/args/plain.ts";
 
@@ -115,7 +115,7 @@ test("members-as-output: reports all such args at once", async () => {
 test("members-as-output: planning functions report an Output in their input", async () => {
   const spec = { ...readClusterArgs(cluster("compose")).value, members: pulumi.output(3) };
   const names = Object.keys(kit).filter((name) => /^(?:plan|discover)|(?:Service|Config)$/.test(name));
-  assert.equal(names.length, 13);
+  assert.equal(names.length, 14);
   for (const name of names) {
     const lines = await getRejection(() => (kit[name as keyof typeof kit] as (given: unknown) => unknown)(spec));
     assert.match(lines.join("\n"), /^members: .*must be a plain value/, name);

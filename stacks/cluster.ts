@@ -3,12 +3,12 @@ import * as pulumi from "@pulumi/pulumi";
 import {
   ComposeCluster,
   discoverKubernetes,
-  discoverOrPreviewUnseen,
+  discoverOrPreviewOffline,
   KubernetesCluster,
   LocalCluster,
   SingleNode,
   type StackArgs,
-  tellLosses,
+  logFailureImpact,
 } from "@quorumkit/components";
 import { FixedOptions } from "@quorumkit/components/internal/resources/host/cloud.ts";
 import { loadAws } from "./aws.ts";
@@ -26,7 +26,7 @@ export async function createCluster(name: string, args: StackArgs): Promise<Reco
 async function createForTarget(name: string, args: StackArgs): Promise<Record<string, unknown>> {
   const { mode, here } = getRegions(args);
   if (mode !== undefined && here === undefined) {
-    tellLosses("kubernetes", args);
+    logFailureImpact("kubernetes", args);
     return { ...(await (await loadAws()).joinRegions(name, args)) };
   }
   const outputs = await createNodes(name, args);
@@ -63,7 +63,7 @@ async function createOnKubernetes(name: string, args: StackArgs): Promise<Kubern
   }
   const region = withRegionsSecret(args);
   // A region can be previewed before its Kubernetes cluster exists.
-  const discovery = await discoverOrPreviewUnseen(connection);
+  const discovery = await discoverOrPreviewOffline(connection);
   return new KubernetesCluster(name, { ...region, ...discovery.args }, discovery.options);
 }
 

@@ -5,7 +5,7 @@ import { planLosses } from "../plan/planner/planner.ts";
 import { describeLosses } from "../plan/planner/table.ts";
 
 /** Logs the failure planner's table, in previews only. It uses the args, because a region's plan covers only that region. */
-export function tellLosses(kind: ClusterSpec["target"]["kind"], args: object, component?: pulumi.Resource): void {
+export function logFailureImpact(kind: ClusterSpec["target"]["kind"], args: object, component?: pulumi.Resource): void {
   if (!pulumi.runtime.isDryRun()) return;
   const resolved: pulumi.Output<unknown> = pulumi.output<unknown>(args);
   resolved.apply((known) => {

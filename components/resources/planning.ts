@@ -1,12 +1,12 @@
 /** Turns a component's args into its plan: immediately if all args are plain, otherwise once they resolve. */
 import * as pulumi from "@pulumi/pulumi";
 import type { Validation } from "@quorumkit/schema";
-import { unsecretPlan } from "./cluster-component.ts";
-import { ClusterPlace } from "./host/cluster.ts";
 import { checkOverrides, overrideProblem } from "../plan/args/overrides.ts";
 import { findOutputs, problemsError } from "../plan/args/problems.ts";
-import { stateDirectory } from "./state-directory.ts";
 import { argsPath } from "../plan/args/wire.ts";
+import { unsecretPlan } from "./cluster-component.ts";
+import { ClusterPlacement } from "./host/cluster.ts";
+import { stateDirectory } from "./state-directory.ts";
 
 interface PlanResult<Plan> {
   /** The plan, if all args are plain. */
@@ -38,15 +38,15 @@ export function planArgs<Plan>(
   return { known, plan: unsecretPlan(component, args, plan as pulumi.Output<Plan>) };
 }
 
-/** Creates a cluster's ClusterPlace. `directory` is used if the cluster has none yet. */
+/** Creates a cluster's ClusterPlacement. `directory` is used if the cluster has none yet. */
 export function createPlacement(
   component: pulumi.ComponentResource,
   name: string,
   cluster: string,
   directory = stateDirectory(pulumi.getProject(), pulumi.getStack(), name),
-): ClusterPlace {
+): ClusterPlacement {
   const stack = `${pulumi.getProject()}/${pulumi.getStack()}`;
-  return new ClusterPlace(`${name}-place`, { cluster, directory, stack, origin: stack }, { parent: component });
+  return new ClusterPlacement(`${name}-place`, { cluster, directory, stack, origin: stack }, { parent: component });
 }
 
 /**
@@ -57,7 +57,7 @@ export function planWithPlacement<Plan>(
   { component, name, subject }: { component: pulumi.ComponentResource; name: string; subject: string },
   args: { readonly name: string },
   check: (args: Record<string, unknown>, directory: string) => Validation<Plan>,
-): PlanResult<Plan> & { place: ClusterPlace } {
+): PlanResult<Plan> & { place: ClusterPlacement } {
   const assumed = stateDirectory(pulumi.getProject(), pulumi.getStack(), name);
   let resolved: Record<string, unknown> = {};
   const { known, plan } = planArgs(component, subject, args, (value) => {

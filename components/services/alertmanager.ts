@@ -4,7 +4,7 @@ import { toPromDuration } from "@quorumkit/alerts/internal/promql.ts";
 import { type ClusterSpec, parseDuration, writeYaml } from "@quorumkit/schema";
 import { escapeGoTemplate } from "../plan/go-template.ts";
 import type { PlannedService } from "../plan/service.ts";
-import { metricsPorts, publishedAt, type WatcherPlace } from "./prometheus/service.ts";
+import { metricsPorts, publishedAt, type MonitoringPlacement } from "./prometheus/service.ts";
 import {
   externalUrlFlags,
   httpHealthCheck,
@@ -188,7 +188,7 @@ function retentionFlags(repeatInterval = "4h"): string[] {
 export function planAlertmanager(
   { observability }: Pick<ClusterSpec, "observability">,
   config: AlertmanagerConfig,
-  placement: WatcherPlace,
+  placement: MonitoringPlacement,
 ): PlannedService {
   const { image, port, repeatInterval } = observability.alertmanager;
   return alertmanagerService({

@@ -3,7 +3,7 @@ import { runbookBase } from "@quorumkit/alerts";
 import { type Dashboard, dashboardsFor, datasourceUid } from "@quorumkit/dashboards";
 import { type ClusterSpec, usesP2p, writeYaml } from "@quorumkit/schema";
 import type { PlannedService, ServiceFile } from "../plan/service.ts";
-import { publishedAt, type WatcherPlace } from "./prometheus/service.ts";
+import { publishedAt, type MonitoringPlacement } from "./prometheus/service.ts";
 import { httpHealthCheck, publishedUrl, type WebServiceOptions, monitoringService } from "./monitoring.ts";
 
 /**
@@ -189,7 +189,7 @@ export function planGrafana(
   spec: GrafanaSpec,
   sources: Omit<GrafanaSources, "scrapeInterval"> & { after?: readonly string[]; runbooks?: string },
   password: ServiceFile["content"],
-  placement: WatcherPlace,
+  placement: MonitoringPlacement,
 ): PlannedService {
   const { system, observability, monitoring, loadBalancer, p2p } = spec;
   const { image, port, adminUser, hostName } = observability.grafana;

@@ -122,10 +122,15 @@ export class BackupBucket extends pulumi.ComponentResource {
   }
 
   /** Grants a role read access to the replica, so that nodes in its region can restore from it. `reader` names the child. */
-  letReadCopy(reader: string, roleName: pulumi.Input<string>): void {
+  grantReplicaRead(reader: string, roleName: pulumi.Input<string>): void {
     if (this.#copy === undefined)
       throw new Error(`${this.#parent.name} has no replica bucket to read: set the copy argument`);
     const policy = toPolicyDocument(readStatements(this.#copy, this.#keyPrefix));
     createChild(this.#parent, RolePolicy, ["reader-policy", reader], { role: roleName, policy });
+  }
+
+  /** @deprecated Use {@link grantReplicaRead}. */
+  letReadCopy(reader: string, roleName: pulumi.Input<string>): void {
+    this.grantReplicaRead(reader, roleName);
   }
 }

@@ -81,7 +81,7 @@ export async function joinRegions(
   });
   for (const { copyTo, component } of created) {
     const replicaRegion = created.find(({ of }) => of === copyTo);
-    if (replicaRegion !== undefined) component.letReadCopy(replicaRegion.of, replicaRegion.component.roleName);
+    if (replicaRegion !== undefined) component.grantReplicaRead(replicaRegion.of, replicaRegion.component.roleName);
   }
   const backups = Object.fromEntries(
     created.map(({ of, args: { region, writer, copy }, component: { bucket, roleArn, alarmTopicArns } }) => {

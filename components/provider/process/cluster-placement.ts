@@ -7,7 +7,7 @@ import { dirname, join } from "node:path";
 import { mapAt, readLocated } from "@quorumkit/schema";
 import { z } from "zod";
 import { formatNodeId } from "../../plan/plan.ts";
-import { clusterPlaceInputs } from "../../resources/host/inputs/cluster.ts";
+import { clusterPlacementInputs } from "../../resources/host/inputs/cluster.ts";
 import { rejectClusterRename } from "../cluster/cluster-rename.ts";
 import type { CheckFailure, Handler } from "../core/handler.ts";
 import { Claims } from "../core/ownership.ts";
@@ -127,7 +127,7 @@ async function listDirectories(directory: string): Promise<string[]> {
 
 /** Creates the handler for one provider run. */
 export function clusterPlacement(claims = new Claims()): Handler {
-  return createHandler(clusterPlaceInputs, {
+  return createHandler(clusterPlacementInputs, {
     getId: ({ directory }) => directory,
 
     async checkLive(_context, olds, news) {
@@ -142,10 +142,10 @@ export function clusterPlacement(claims = new Claims()): Handler {
     completeInputs: (_context, olds) => pickPreviousInputs(olds, "directory", "origin"),
 
     async completeInputsLive({ urn }, olds, news) {
-      const parsed = clusterPlaceInputs.safeParse(news);
+      const parsed = clusterPlacementInputs.safeParse(news);
       // Local names and directories are never unknown.
       if (!parsed.success) return {};
-      const recorded = clusterPlaceInputs.safeParse(olds);
+      const recorded = clusterPlacementInputs.safeParse(olds);
       const isTaken = (directory: string) => ![undefined, urn].includes(claims.getHolder(directory));
       const placement = recorded.success
         ? recorded.data
@@ -170,7 +170,7 @@ export function clusterPlacement(claims = new Claims()): Handler {
     },
 
     async delete(_context, _id, old) {
-      const { directory } = readInputs(clusterPlaceInputs, old);
+      const { directory } = readInputs(clusterPlacementInputs, old);
       const entries = (await readdir(directory).catch(ignoreMissing)) ?? [];
       // If data remains, keep the record so that the directory is found again by cluster name.
       if (entries.some((name) => name !== placementFile)) return;

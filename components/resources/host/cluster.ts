@@ -1,7 +1,7 @@
 /** Cluster-level resources: membership, file location, and leadership during a rollout. */
 import type * as pulumi from "@pulumi/pulumi";
 import { createGetter, createInstanceCheck, type Get, KitResource, type ResourceArgs } from "./resource-class.ts";
-import type { clusterMembersInputs, clusterPlaceInputs, leaderLastInputs } from "./inputs/cluster.ts";
+import type { clusterMembersInputs, clusterPlacementInputs, leaderLastInputs } from "./inputs/cluster.ts";
 
 /** Arguments of {@link ClusterMembers}. */
 export type ClusterMembersArgs = ResourceArgs<typeof clusterMembersInputs>;
@@ -24,17 +24,17 @@ export class ClusterMembers extends KitResource {
   }
 }
 
-/** Arguments of {@link ClusterPlace}. */
-export type ClusterPlaceArgs = ResourceArgs<typeof clusterPlaceInputs>;
+/** Arguments of {@link ClusterPlacement}. */
+export type ClusterPlacementArgs = ResourceArgs<typeof clusterPlacementInputs>;
 
 /**
  * Chooses once the directory of a cluster's files and the stack name in its container names. Both are kept if the component,
  * the stack, the project or the account that runs Pulumi is renamed.
  */
-export class ClusterPlace extends KitResource {
+export class ClusterPlacement extends KitResource {
   static readonly __pulumiType = "quorumkit:host:ClusterPlace";
-  static readonly get: Get<ClusterPlace, ClusterPlaceArgs> = createGetter(ClusterPlace);
-  static override readonly isInstance = createInstanceCheck<ClusterPlace>(ClusterPlace.__pulumiType);
+  static readonly get: Get<ClusterPlacement, ClusterPlacementArgs> = createGetter(ClusterPlacement);
+  static override readonly isInstance = createInstanceCheck<ClusterPlacement>(ClusterPlacement.__pulumiType);
 
   /** The name of the cluster. */
   declare readonly cluster: pulumi.Output<string>;
@@ -43,12 +43,12 @@ export class ClusterPlace extends KitResource {
   /** `<project>/<stack>` at creation, with a numeric suffix if another cluster still uses those names. */
   declare readonly origin: pulumi.Output<string>;
 
-  constructor(name: string, args: ClusterPlaceArgs, opts?: pulumi.CustomResourceOptions) {
-    super(ClusterPlace.__pulumiType, name, { ...args }, opts);
+  constructor(name: string, args: ClusterPlacementArgs, opts?: pulumi.CustomResourceOptions) {
+    super(ClusterPlacement.__pulumiType, name, { ...args }, opts);
   }
 }
 
-export type PlacementOutputs = Pick<ClusterPlace, "directory" | "origin">;
+export type PlacementOutputs = Pick<ClusterPlacement, "directory" | "origin">;
 
 /** Arguments of {@link LeaderLast}. */
 export type LeaderLastArgs = ResourceArgs<typeof leaderLastInputs>;

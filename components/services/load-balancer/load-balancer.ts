@@ -88,7 +88,7 @@ const maxOpenFiles = 1_048_576;
 const bodyMebibytes = { least: 64, most: 1_024 };
 
 /** The target-specific settings of the service. */
-export interface LoadBalancerPlace extends Partial<BalancerLayout> {
+export interface LoadBalancerPlacement extends Partial<BalancerLayout> {
   /** Host address on which HTTP and HTTPS are published. If omitted, only other services can reach them. */
   publishAddress?: string;
   /** Whether it watches its files for changes, for targets that cannot send it a signal. Default: false. */
@@ -102,7 +102,7 @@ export interface LoadBalancerPlace extends Partial<BalancerLayout> {
 export function planLoadBalancer(
   inputSpec: ClusterSpec,
   nodes: readonly BalancedNode[],
-  placement: LoadBalancerPlace = {},
+  placement: LoadBalancerPlacement = {},
 ): PlannedService {
   const { pages = [], watches = false } = placement;
   const issued = needsIssuedCertificate(inputSpec, pages);

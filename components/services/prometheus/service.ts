@@ -94,7 +94,7 @@ const supportingServices = Object.keys(jobs) as (keyof typeof jobs)[];
 const configDirectory = "/etc/prometheus";
 
 /** The target-specific settings of a service that has a web UI and data. */
-export interface WatcherPlace {
+export interface MonitoringPlacement {
   /** Host address on which the web UI is published. If omitted, only other services can reach it. */
   publishAddress?: string;
   /** URL of the web UI, for links. Defaults to the published address. */
@@ -161,7 +161,7 @@ export function planPrometheus(
   spec: ClusterSpec,
   targets: ClusterTargets,
   rules: readonly ServiceFile[],
-  placement: WatcherPlace,
+  placement: MonitoringPlacement,
 ): PlannedService {
   const { alertmanager } = targets.around;
   return prometheusService({
@@ -197,7 +197,11 @@ export function getMetricsCa({ monitoring, api }: ClusterSpec): { option: string
   return api.tls.certFile === undefined ? undefined : { option: "api.tls.cert_file", path: api.tls.certFile };
 }
 
-export function publishedAt({ publishAddress }: WatcherPlace, port: number, option: string): { publish?: Published } {
+export function publishedAt(
+  { publishAddress }: MonitoringPlacement,
+  port: number,
+  option: string,
+): { publish?: Published } {
   return publishAddress === undefined ? {} : { publish: { address: publishAddress, port, option } };
 }
 

@@ -18,7 +18,7 @@ import {
   type ServiceShape,
 } from "../../resources/docker/index.ts";
 import type { ClusterCertificates, ClusterCertificatesArgs, RandomToken } from "../../resources/host/keys.ts";
-import type { ClusterMembers, ClusterPlace } from "../../resources/host/cluster.ts";
+import type { ClusterMembers, ClusterPlacement } from "../../resources/host/cluster.ts";
 import { backupPassword, defaultBackupFolder } from "../../plan/backups.ts";
 import { dockerName } from "../../plan/docker-host.ts";
 import { adminToken as adminTokenKey, balancerSubject, clientNames } from "../../plan/credentials.ts";
@@ -32,7 +32,7 @@ import type { OrderedShape } from "./compose-cluster.ts";
 
 /** The resources of a cluster on a Docker host. */
 export interface Children extends CommonChildren, NodesChildren {
-  place: ClusterPlace;
+  place: ClusterPlacement;
   host: Host;
   network: docker.Network;
   /** The join token that the nodes share. */
@@ -48,7 +48,7 @@ export interface Children extends CommonChildren, NodesChildren {
 
 interface ComposeContext extends TargetContext<ChildName, ComposePlan> {
   /** Location of the files that containers read. */
-  place: ClusterPlace;
+  place: ClusterPlacement;
   /** The services to create, nodes first. */
   shapes: readonly OrderedShape[];
   /** Whether the spec provides its own certificates. */

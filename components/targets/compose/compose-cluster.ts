@@ -5,7 +5,7 @@ import { getServiceListeners } from "../../plan/access.ts";
 import { accessOutputs } from "../../resources/access.ts";
 import { ClusterComponent } from "../../resources/cluster-component.ts";
 import { fixOptions } from "../../resources/fixed-options.ts";
-import { tellLosses } from "../../resources/losses.ts";
+import { logFailureImpact } from "../../resources/losses.ts";
 import { structuralArgs, requirePlain } from "../../plan/args/plain.ts";
 import { withoutDefaults } from "../../plan/args/recorded.ts";
 import { hideSecrets, recordedArgs } from "../../plan/args/secrets.ts";
@@ -138,7 +138,7 @@ export class ComposeCluster extends ClusterComponent {
       configChecksums: readyNodes.apply((list) => list.map(({ node }) => node.checksum)),
       ...accessOutputs(this, plan, this.nodes, ({ spec, services }) => getServiceListeners(spec, services.services)),
     } satisfies Partial<ComposeCluster>);
-    tellLosses("compose", cluster, this);
+    logFailureImpact("compose", cluster, this);
   }
 }
 

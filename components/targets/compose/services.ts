@@ -6,7 +6,7 @@ import {
   planAlertRules,
   planPrometheus,
   targetsByName,
-  type WatcherPlace,
+  type MonitoringPlacement,
 } from "../../services/prometheus/service.ts";
 import { planNginxExporter, planNodeExporter } from "../../services/exporters.ts";
 import { grafanaPassword, grafanaPort, planGrafana } from "../../services/grafana.ts";
@@ -77,7 +77,7 @@ function planMonitoring(spec: ClusterSpec, { nodes }: Plan): PlannedService[] {
   const present = getEnabledServices(spec);
   const { keepData } = spec.target.compose;
   const address = pagesAddress(spec);
-  const getPagePlacement = (name: WebUi["name"]): WatcherPlace => {
+  const getPagePlacement = (name: WebUi["name"]): MonitoringPlacement => {
     if (isLoopback(address)) return { publishAddress: address, keepData };
     const own = name === "grafana" ? spec.observability.grafana.hostName : undefined;
     const host = own ?? clientNames(spec, address)[0] ?? "localhost";

@@ -33,7 +33,7 @@ export async function discoverKubernetes(connection: KubernetesConnection): Prom
 }
 
 /** Args and options for a `KubernetesCluster`. */
-export interface KubernetesSight {
+export interface KubernetesDiscovery {
   /** Empty if the Kubernetes cluster was unreachable. */
   args: { discovered?: DiscoveredKubernetes };
   options: pulumi.ComponentResourceOptions;
@@ -43,8 +43,8 @@ export interface KubernetesSight {
  * Like {@link discoverKubernetes}, but a preview logs a warning and continues if it cannot connect to a cluster: `new
  * KubernetesCluster(name, { ...spec, ...args }, options)`. An update still fails.
  */
-export async function discoverOrPreviewUnseen(connection: KubernetesConnection): Promise<KubernetesSight> {
-  requirePlain("discoverOrPreviewUnseen", connection, [anyArg]);
+export async function discoverOrPreviewOffline(connection: KubernetesConnection): Promise<KubernetesDiscovery> {
+  requirePlain("discoverOrPreviewOffline", connection, [anyArg]);
   try {
     return { args: { discovered: await queryCluster(connection) }, options: {} };
   } catch (error) {

@@ -5,7 +5,7 @@ import { generatedGrafanaPassword, afterReady } from "../../resources/children.t
 import { accessOutputs } from "../../resources/access.ts";
 import { ClusterComponent } from "../../resources/cluster-component.ts";
 import { fixOptions } from "../../resources/fixed-options.ts";
-import { tellLosses } from "../../resources/losses.ts";
+import { logFailureImpact } from "../../resources/losses.ts";
 import { structuralArgs, requirePlain } from "../../plan/args/plain.ts";
 import { withoutDefaults } from "../../plan/args/recorded.ts";
 import { hideSecrets, recordedArgs } from "../../plan/args/secrets.ts";
@@ -155,7 +155,7 @@ export class KubernetesCluster extends ClusterComponent {
       configChecksums: afterReady(ready, checksums),
       ...accessOutputs(this, plan, this.resources, getPublicListeners),
     } satisfies Partial<KubernetesCluster>);
-    tellLosses("kubernetes", cluster, this);
+    logFailureImpact("kubernetes", cluster, this);
   }
 }
 

@@ -6,7 +6,7 @@ import { nodeFiles } from "../../resources/node-files.ts";
 import type { ClusterCertificates, ClusterCertificatesArgs, RandomToken } from "../../resources/host/keys.ts";
 import {
   type ClusterMembers,
-  type ClusterPlace,
+  type ClusterPlacement,
   LeaderLast,
   type LeaderLastArgs,
 } from "../../resources/host/cluster.ts";
@@ -19,7 +19,7 @@ import { type ChildName, type LocalClusterPlan, nodeDirectory } from "./spec.ts"
 
 /** The resources of a cluster of processes. */
 export interface Children extends CommonChildren {
-  place: ClusterPlace;
+  place: ClusterPlacement;
   /** The join token that the nodes share. */
   token: RandomToken;
   /** Undefined if the spec provides its own certificates (`p2p.tls`). */
@@ -33,7 +33,7 @@ export interface Children extends CommonChildren {
 
 interface LocalClusterContext extends TargetContext<ChildName, LocalClusterPlan> {
   /** Location of the nodes' files. */
-  place: ClusterPlace;
+  place: ClusterPlacement;
   /** The node ids determine which resources exist, so they are never Outputs. */
   ids: readonly string[];
   /** Whether the spec provides its own certificates. */

@@ -5,7 +5,7 @@ import { getNodeListeners } from "../../plan/access.ts";
 import { accessOutputs } from "../../resources/access.ts";
 import { ClusterComponent } from "../../resources/cluster-component.ts";
 import { fixOptions } from "../../resources/fixed-options.ts";
-import { tellLosses } from "../../resources/losses.ts";
+import { logFailureImpact } from "../../resources/losses.ts";
 import { structuralArgs, requirePlain } from "../../plan/args/plain.ts";
 import { withoutDefaults } from "../../plan/args/recorded.ts";
 import { hideSecrets, recordedArgs } from "../../plan/args/secrets.ts";
@@ -105,6 +105,6 @@ export class LocalCluster extends ClusterComponent {
       configChecksums: eachAfterReady(({ checksum }) => checksum),
       ...accessOutputs(this, plan, this.nodes, ({ plan: { nodes } }) => getNodeListeners(nodes)),
     } satisfies Partial<LocalCluster>);
-    tellLosses("local-cluster", cluster, this);
+    logFailureImpact("local-cluster", cluster, this);
   }
 }

@@ -15,7 +15,7 @@ import { getCopiedFiles, hostMounts } from "../../resources/docker/files.ts";
 import { isCopied } from "../../resources/docker/host.ts";
 import { getDockerName, type Host, getImageId, checkHost } from "../../resources/docker/index.ts";
 import type { MemberStorage } from "../../resources/host/backup.ts";
-import type { ClusterPlace } from "../../resources/host/cluster.ts";
+import type { ClusterPlacement } from "../../resources/host/cluster.ts";
 import type { DockerHost } from "../../resources/host/docker.ts";
 import type { ClusterCertificates, ClusterCertificatesArgs } from "../../resources/host/keys.ts";
 import {
@@ -35,7 +35,7 @@ import { type ChildName, getPublishHost, type SingleNodePlan } from "./spec.ts";
 /** The child resources, which depend on how the node runs. */
 export interface Children extends CommonChildren, Partial<ContainerChildren> {
   /** Location of the node's local files. */
-  place?: ClusterPlace;
+  place?: ClusterPlacement;
   /** For clients on other hosts, and for the node's own etcd. */
   certificates: ClusterCertificates;
   process?: NodeProcess;
@@ -62,7 +62,7 @@ interface SingleNodeContext extends TargetContext<ChildName, SingleNodePlan> {
   /** Whether data outlives the resources. */
   keepData: boolean;
   /** Location of the node's local files. Undefined if it runs on another host. */
-  place: ClusterPlace | undefined;
+  place: ClusterPlacement | undefined;
   /** Whether the node runs in a local container. */
   contained: boolean;
 }
@@ -127,7 +127,7 @@ function runArgs({ plan, runtime, keepData }: SingleNodeContext) {
 function createProcess(
   context: SingleNodeContext,
   config: Config,
-  place: ClusterPlace,
+  place: ClusterPlacement,
   dependsOn: pulumi.Resource[],
 ): NodeProcess {
   const args: NodeProcessArgs = {
@@ -172,7 +172,7 @@ function getHostMounts({ config }: PlannedNode) {
 }
 
 /** Checks the Docker host before anything is created. */
-function checkContainerHost(context: SingleNodeContext, place: ClusterPlace): Host {
+function checkContainerHost(context: SingleNodeContext, place: ClusterPlacement): Host {
   const option = "target.single_node.container";
   const container = context.plan.apply(({ spec }) => spec.target.singleNode.container);
   const loneNode = getDockerName(place, context.plan.node.id);
@@ -196,7 +196,7 @@ function createContainer(
   context: SingleNodeContext,
   nodeConfig: Config,
   node: pulumi.Output<PlannedNode>,
-  place: ClusterPlace,
+  place: ClusterPlacement,
   host: Host,
   checked: readonly pulumi.Resource[],
 ): ContainerChildren {

@@ -5,7 +5,7 @@ import { afterReady } from "../../resources/children.ts";
 import { accessOutputs } from "../../resources/access.ts";
 import { ClusterComponent } from "../../resources/cluster-component.ts";
 import { fixOptions } from "../../resources/fixed-options.ts";
-import { tellLosses } from "../../resources/losses.ts";
+import { logFailureImpact } from "../../resources/losses.ts";
 import { structuralArgs, requirePlain } from "../../plan/args/plain.ts";
 import { withoutDefaults } from "../../plan/args/recorded.ts";
 import { hideSecrets, recordedArgs } from "../../plan/args/secrets.ts";
@@ -123,7 +123,7 @@ export class SingleNode extends ClusterComponent {
         .apply(([reported, { checksum }]) => (reported as string | undefined) ?? checksum),
       ...accessOutputs(this, plan, this.nodes, getSingleNodeListeners),
     } satisfies Partial<SingleNode>);
-    tellLosses("single-node", cluster, this);
+    logFailureImpact("single-node", cluster, this);
   }
 }
 

@@ -12,7 +12,7 @@ export const clusterMembersInputs = z.object({
   readyTimeout: durationInput.default("60s"),
 });
 
-export const clusterPlaceInputs = z.object({
+export const clusterPlacementInputs = z.object({
   /** Name of the cluster. A new resource uses it to find the cluster's existing directory. */
   cluster: z.string().min(1),
   /** The directory to use if the cluster has none yet. */
