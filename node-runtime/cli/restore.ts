@@ -1,5 +1,6 @@
 /** `restore-data` replaces a stopped node's data with a backup. `drill` tests that a restore would succeed. */
 import { type NodeConfig, shellQuote } from "@quorumkit/schema";
+import type { RestoreNotice } from "../workloads/module.ts";
 import type { BackupRepository } from "../backup/repository/repository.ts";
 import { type DrillReport, runDrill } from "../backup/restore/drill.ts";
 import { BackupError } from "../backup/errors.ts";
@@ -14,7 +15,6 @@ import { getErrorDetail } from "../cluster/node-api-client.ts";
 import { requestNode } from "../cluster/local-node-client.ts";
 import { CommandError, count, exitCode, type Output, printResult } from "../common/command-output.ts";
 import { workloadModules } from "../workloads/registry.ts";
-import { claimPrefix } from "../workloads/tasks/layout.ts";
 import { useDeployedPrograms } from "../process/deployed-programs.ts";
 import { printProgress } from "../common/progress.ts";
 import { isConflict, listBackups, type SourceFlags } from "./backups.ts";
@@ -61,6 +61,8 @@ export interface RestoreDataCommand extends SourceFlags, RestoreRequest {
   force: boolean;
 }
 
+type CountedNotice = RestoreNotice & { keys: number };
+
 const probeTimeoutMilliseconds = 2_000;
 
 /** @throws ConfigError, CommandError */
@@ -69,9 +71,12 @@ export async function restoreDataCommand(options: RestoreDataCommand, output: Ou
   if (roundDown === true && at === undefined) throw new CommandError("--round-down requires --at", exitCode.usage);
   const { config, joinToken } = await loadConfig({ file: files, environment: process.env });
   await useDeployedPrograms(files);
-  let claimedTasks = 0;
+  const notices: CountedNotice[] = [];
+  for (const { loadRestoreNotice } of workloadModules) {
+    if (loadRestoreNotice !== undefined) notices.push({ ...(await loadRestoreNotice()), keys: 0 });
+  }
   const onPage = (page: readonly StateEntry[]): void => {
-    claimedTasks += page.filter(({ key }) => key.startsWith(claimPrefix)).length;
+    for (const notice of notices) notice.keys += page.filter(({ key }) => key.startsWith(notice.prefix)).length;
   };
   const report = await withCommandErrors(async () => {
     requireState(config);
@@ -81,11 +86,7 @@ export async function restoreDataCommand(options: RestoreDataCommand, output: Ou
       restoreData({ ...options, config, repository, joinToken, signal, onPage, onProgress: output.err }),
     );
   });
-  printResult(
-    output,
-    toRestoreDocument(report, claimedTasks, config),
-    formatRestoreReport(report, claimedTasks, config, files),
-  );
+  printResult(output, toRestoreDocument(report, notices, config), formatRestoreReport(report, notices, config, files));
 }
 
 /**
@@ -102,7 +103,11 @@ async function requireStopped(config: NodeConfig): Promise<void> {
   );
 }
 
-function toRestoreDocument(report: RestoreReport, claimedTasks: number, config: NodeConfig): Record<string, unknown> {
+function toRestoreDocument(
+  report: RestoreReport,
+  notices: CountedNotice[],
+  config: NodeConfig,
+): Record<string, unknown> {
   const { point, built, engine, dataDirectory, replaced, tookMilliseconds } = report;
   return {
     ok: true,
@@ -116,7 +121,7 @@ function toRestoreDocument(report: RestoreReport, claimedTasks: number, config: 
     digest: built.digest,
     revision: built.revision,
     revision_before: point.revision,
-    claimed_tasks: claimedTasks,
+    ...Object.fromEntries(notices.map(({ field, keys }) => [field, keys])),
     engine,
     data_directory: dataDirectory,
     replaced,
@@ -127,7 +132,7 @@ function toRestoreDocument(report: RestoreReport, claimedTasks: number, config: 
 
 function formatRestoreReport(
   report: RestoreReport,
-  claimedTasks: number,
+  notices: CountedNotice[],
   config: NodeConfig,
   files: readonly string[],
 ): string {
@@ -139,11 +144,7 @@ function formatRestoreReport(
       `${built.keys} keys as of ${point.at.toISOString()}, all verified (${built.digest})`,
     `this is revision ${point.revision} of timeline ${point.full.timeline}; the cluster starts a new timeline`,
     ...(replaced === null ? [] : [`the old data is in ${replaced}`]),
-    ...(claimedTasks === 0
-      ? []
-      : [
-          `running tasks in the backup: ${claimedTasks}; they may run twice if their workers do not renew their claims`,
-        ]),
+    ...notices.filter(({ keys }) => keys > 0).map(({ describe, keys }) => describe(keys)),
     `next: ${start}`,
     ...(others.length === 0
       ? []

@@ -32,6 +32,15 @@ export interface RestoredData {
  */
 export type RestoreVerifier = (restored: RestoredData) => Promise<string>;
 
+/** Keys that `restore-data` counts, because the operator should know that the backup had them. */
+export interface RestoreNotice {
+  prefix: string;
+  /** The name of the count in the JSON report, which has the same fields for every system. */
+  field: string;
+  /** Returns the line for a count above zero. */
+  describe: (count: number) => string;
+}
+
 /** `proxy` relays many small bodies and occasional large ones. `blobs` streams and caches large ones. */
 export type MemoryProfile = "default" | "proxy" | "blobs";
 
@@ -52,6 +61,7 @@ export interface WorkloadModule {
   /** Routes under `/admin` that the nodes of every system serve, also in a standby region. */
   loadAdminRoutes?: () => Promise<(app: FastifyInstance, context: AdminContext) => void>;
   commands?: readonly WorkloadCommand[];
+  loadRestoreNotice?: () => Promise<RestoreNotice>;
   verifyRestore?: RestoreVerifier;
   /** Selects the V8 and malloc settings in cli/tuned-process.ts. */
   memoryProfile?: MemoryProfile;

@@ -292,3 +292,10 @@ test("a corrupted switch journal prevents a node from starting, and the error ex
     /restore\.json records the pending steps of a restore, but cannot be read .*repair it/,
   );
 });
+
+test("reports the claimed tasks in a backup", async (t) => {
+  const folder = await createBackupFolder(t);
+  const { file } = await createSingleNode(t, folder);
+  await backUpMap(folder, new Map([...state(4), ["tasks/claim/a", "{}"]]));
+  assert.equal((await expectRestore("--config", file))["claimed_tasks"], 1);
+});

@@ -1,7 +1,7 @@
 /**
  * Speeds up reading a page of a large range. etcd scans all keys of a range regardless of the limit, and for
  * descending order it also reads and sorts their values (measured with 100,000 keys: 11 ms and 150 ms). If the same page is
- * requested again, such as the head of a queue or the latest tasks, the range is therefore narrowed to end at a key slightly
+ * requested again, such as the head of a queue or the latest items, the range is therefore narrowed to end at a key slightly
  * past the previous page. The result always comes from one call, and a narrowed result is used only if more keys follow
  * within it, so it equals the result for the whole range.
  */

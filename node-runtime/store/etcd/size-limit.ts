@@ -14,7 +14,7 @@ import type { MemberMonitor, MemberView } from "./monitor.ts";
 const burstShare = 1 / 8;
 /** etcd updates its size when it commits to its database, at this interval. */
 const commitMilliseconds = 100;
-/** Values that may grow in a full store, such as tasks with their results, may use only a part of the reserve. */
+/** Values that may grow in a full store, such as records that get results, may use only a part of the reserve. */
 const updateShare = 0.88;
 /** Enough for a change of status. */
 const negligibleGrowthBytes = 256;
