@@ -2,6 +2,7 @@
 import { connect } from "node:net";
 import { setTimeout as delay } from "node:timers/promises";
 import { once } from "node:events";
+import { readFileSync, writeFileSync } from "node:fs";
 import type { Logger } from "pino";
 import { type ChildProcess, startProcess } from "../process/child-process.ts";
 import { EtcdClient, type EtcdTls } from "../store/etcd/client.ts";
@@ -10,7 +11,6 @@ import type { EtcdBinary } from "./binary.ts";
 import { EtcdError } from "./errors.ts";
 import { metricsSocket } from "./metrics.ts";
 import type { EtcdPlan } from "./plan.ts";
-import { withTimerSlack } from "./timer-slack.ts";
 
 /**
  * Spawns etcd with only PATH in its environment. It gets its own process group, because Ctrl+C in a terminal is meant for
@@ -98,5 +98,32 @@ async function probeStatus(plan: EtcdPlan, signal: AbortSignal): Promise<string 
     }
   } catch (error) {
     return error instanceof Error ? error.message : String(error);
+  }
+}
+
+/**
+ * Whenever an idle etcd gets work, Go's monitor thread wakes every 20 µs for a while (golang/go#18236). A Linux timer slack
+ * of 1 ms avoids most of these wake-ups (measured with 64 clients: saves a fifth of etcd's CPU time per write, and a single
+ * client's latency is unchanged).
+ */
+const slackNanoseconds = 1_000_000;
+const slackFile = "/proc/self/timerslack_ns";
+
+/**
+ * Processes that `start` spawns synchronously inherit the slack. Setting it later would require CAP_SYS_NICE. On systems
+ * without this setting, they start without it.
+ */
+function withTimerSlack<Started>(start: () => Started): Started {
+  let previous: string;
+  try {
+    previous = readFileSync(slackFile, "utf8");
+    if (Number(previous) < slackNanoseconds) writeFileSync(slackFile, String(slackNanoseconds));
+  } catch {
+    return start();
+  }
+  try {
+    return start();
+  } finally {
+    writeFileSync(slackFile, previous);
   }
 }

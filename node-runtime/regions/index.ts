@@ -13,7 +13,6 @@ import { fencedStore } from "./fenced-store.ts";
 import { createMarkers } from "./markers.ts";
 import type { Overview } from "./schemas.ts";
 import { createRemoteRegions } from "./remote-regions.ts";
-import { startProbes } from "./probes.ts";
 import { runFailoverDrill } from "./procedures.ts";
 import { Region, type RegionDeps } from "./region.ts";
 import { getRegionSettings } from "./settings.ts";
@@ -38,6 +37,7 @@ interface RegionsDeps extends Required<Pick<RegionDeps, "store" | "log" | "isLea
 }
 
 const drillPollMilliseconds = 10_000;
+const probeMilliseconds = 5_000;
 const markerMilliseconds = 3_600_000;
 
 export async function createRegions(deps: RegionsDeps): Promise<Regions> {
@@ -195,4 +195,30 @@ function registerGauges(metrics: Metrics, region: Region): void {
   });
   gauge(nodeMetrics.regionDrillRecoveryTime, () => region.drill?.rto_seconds);
   gauge(nodeMetrics.regionDrillRecoveryPoint, () => region.drill?.rpo_seconds);
+}
+
+/**
+ * Probes the witnesses and the other regions for metrics. A region's Prometheus scrapes only that region's nodes, so they
+ * must report everything else.
+ * It probes in the background, so that an unreachable region does not delay a scrape.
+ */
+function startProbes(metrics: Metrics, region: Region): Loop {
+  const { witnesses, others, log } = region.parts;
+  const witnessUp = metrics.gauge(nodeMetrics.regionWitnessUp);
+  const primaries = metrics.gauge(nodeMetrics.regionPrimaries);
+  return new Loop({
+    round: async () => {
+      const [reachable, statuses] = await Promise.all([witnesses.probe(), others.statuses()]);
+      // A reload may have changed the list of witnesses.
+      witnessUp.reset();
+      for (const { url, up } of reachable) witnessUp.set({ witness: url }, Number(up));
+      // A deposed primary keeps its role until it reaches the witnesses, but it rejects writes and is harmless.
+      const own = region.standing.primaryRevision() === undefined ? 0 : 1;
+      primaries.set(own + statuses.filter(({ writable }) => writable).length);
+      return probeMilliseconds;
+    },
+    onError: (error) => {
+      log.warn({ reason: (error as Error).message }, "probing the witnesses and the other regions failed");
+    },
+  });
 }

@@ -4,6 +4,7 @@ import { mkdir } from "node:fs/promises";
 import { join } from "node:path";
 import { engineOfNode, type NodeConfig } from "@quorumkit/schema";
 import { getWorkload } from "@quorumkit/schema/internal/workloads.ts";
+import { formatReference, importDirectory, importKey, offloadedStore } from "../../store/offloaded-store.ts";
 import { EventLog } from "../../cluster/events/event-log.ts";
 import type { ClusterEvent } from "../../cluster/events/event.ts";
 import { eventIdsPrefix } from "../../cluster/keys.ts";
@@ -20,7 +21,6 @@ import { allEntries, type StateSummary, StateSummarizer, summarizeState } from "
 import type { RestoredState, StateEntry } from "../types.ts";
 import { discardWork } from "./switch.ts";
 import { buildEtcd } from "./build-etcd.ts";
-import { buildOffloaded } from "./build-offloaded.ts";
 
 export interface BuildTarget {
   /** Config of the node that will start on the data. It selects the engine. */
@@ -172,4 +172,44 @@ export function toRestoreError(error: unknown): BackupError {
   }
   const part = error instanceof EtcdError ? "etcd: " : error instanceof StoreError ? "the store: " : "";
   return new BackupError("restore-failed", `the data could not be restored: ${part}${reason}`, { cause: error });
+}
+
+/**
+ * Builds the data of a member whose workload keeps values outside etcd, where they might not fit. They go into an embedded
+ * store next to etcd's data, and etcd gets references. The workload imports them into its engine before the cluster serves.
+ */
+async function buildOffloaded(request: BuildRequest, prefix: string): Promise<void> {
+  const { config, revisionBeyond } = request;
+  const directory = join(request.directory, importDirectory);
+  await mkdir(directory, { recursive: true, mode: 0o700 });
+  const seed = new EmbeddedSeed(join(directory, "store.sqlite"), revisionBeyond);
+  async function* withReferences(): AsyncGenerator<readonly StateEntry[], void> {
+    for await (const page of request.entries) {
+      seed.add(page.filter(({ key }) => key.startsWith(prefix)));
+      yield page.map(({ key, value }) => ({
+        key,
+        value: key.startsWith(prefix) ? formatReference(revisionBeyond, value) : value,
+      }));
+    }
+    seed.finish();
+  }
+  const finish = async (store: Store): Promise<void> => {
+    const values = await openEmbeddedStore({ directory });
+    try {
+      await request.finish(
+        offloadedStore(store, prefix, {
+          read: (wanted) => Promise.all(wanted.map(async ({ key }) => (await values.get(key))?.value)),
+          admit: () => Promise.resolve(),
+        }),
+      );
+    } finally {
+      await values.close();
+    }
+    await store.txn({ then: [{ operation: "put", key: importKey, value: config.node.id }] });
+  };
+  try {
+    await buildEtcd({ ...request, entries: withReferences(), finish });
+  } finally {
+    seed.close();
+  }
 }
