@@ -5,7 +5,6 @@ import { Retrier } from "../common/retrier.ts";
 import { slow, peerReportMilliseconds } from "./reconciler/plan/peers.ts";
 import { ConfigAdapter, type StabilityFacts } from "./adaptation.ts";
 import { Detection, detectionSettings, getDetectionSources } from "./detection/detection.ts";
-import { RemediationActions } from "./reconciler/actions/remediation-actions.ts";
 import { SelfHealing } from "./reconciler/self-healing.ts";
 import { FactsReader, isLoopSlow } from "./reconciler/state/health-facts.ts";
 import { CheckpointFile } from "./learning.ts";
@@ -16,6 +15,7 @@ import type { FaultToleranceSources, FaultToleranceContext } from "./types.ts";
 import { PassiveMonitors } from "./monitors.ts";
 import { Reporter, registerGauges } from "./reports.ts";
 import { listJobs } from "./jobs.ts";
+import { runInNode } from "./reconciler/actions/remediation-actions.ts";
 
 export class FaultTolerance {
   readonly overrides = new Overrides();
@@ -56,7 +56,7 @@ export class FaultTolerance {
       budget: this.budget,
       detection: this.detection,
       facts: new FactsReader(context, this.detection),
-      actions: new RemediationActions(context),
+      execute: (step, signal) => runInNode(context, step, signal),
     });
     this.adapter = new ConfigAdapter({ ...context, reporter, overrides: this.overrides });
 

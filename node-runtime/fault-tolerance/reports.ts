@@ -10,7 +10,7 @@ import { signalNames, type FaultToleranceContext, detectorNames } from "./types.
 import type { FaultTolerance } from "./fault-tolerance.ts";
 import type { PerformanceTracker } from "./performance.ts";
 import { UsageMeter } from "./detection/usage.ts";
-import { actionKinds } from "./reconciler/actions/table.ts";
+import { healingActions } from "./reconciler/actions/table.ts";
 
 type FaultToleranceEvent = Extract<
   ClusterEvent,
@@ -119,7 +119,7 @@ function registerInstruments({ metrics, engines }: FaultToleranceContext) {
   for (const outcome of ["confirmed", "false-alarm", "missed"]) outcomes.inc({ outcome }, 0);
   const predictionLatency = metrics.histogram(nodeMetrics.predictionLatency);
   const healingLatency = metrics.histogram(nodeMetrics.healingLatency);
-  for (const { target } of Object.values(actionKinds)) healingLatency.zero({ target });
+  for (const { target } of Object.values(healingActions)) healingLatency.zero({ target });
   for (const { name } of engines) healingLatency.zero({ target: name });
   const refused = metrics.counter(nodeMetrics.healingRefused);
   for (const reason of rejectionReasons) refused.inc({ reason }, 0);

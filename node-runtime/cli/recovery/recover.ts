@@ -63,7 +63,7 @@ function maskNumbers(text: string): string {
 
 function report(result: RecoveryResult, act: boolean, output: Output): void {
   const unresolved = result.outcomes.filter(({ done }) => done?.ok !== true);
-  const names = unresolved.map(({ step }) => nameFinding(step.finding)).join(", ");
+  const names = unresolved.map(({ finding }) => nameFinding(finding)).join(", ");
   const isUnknown = result.outcomes.length === 0 && listUnchecked(result.facts).length > 0;
   const failed = unresolved.length > 0 || isUnknown;
   const found = isUnknown
@@ -101,13 +101,13 @@ function toRecoveryDocument({ facts, outcomes, pending }: RecoveryResult): Recor
       term,
       raft_index: raftIndex,
     })),
-    findings: outcomes.map(({ step: { finding, action, reason, guide }, done }) => ({
+    findings: outcomes.map(({ finding, action, reason, guide, done }) => ({
       condition: finding.condition,
       node: finding.node,
       confidence: finding.confidence,
       since: new Date(finding.since).toISOString(),
       evidence: finding.evidence,
-      action: action?.kind ?? null,
+      action,
       reason,
       guide,
       done,
@@ -150,8 +150,8 @@ function formatResult({ facts, outcomes, pending }: RecoveryResult, act: boolean
   );
 }
 
-function formatOutcome({ step, done }: StepOutcome, act: boolean, paint: Output["style"]): string[] {
-  const { finding, action, reason, guide } = step;
+function formatOutcome(outcome: StepOutcome, act: boolean, paint: Output["style"]): string[] {
+  const { finding, action, reason, guide, done } = outcome;
   const confidence = finding.confidence >= 1 ? "" : ` (${Math.round(finding.confidence * 100)} % sure)`;
   const status =
     done !== null

@@ -1,11 +1,9 @@
 /** `recover corrupted` and `recover replace`: make a member rejoin without its data. */
-import { decideStop, type StopDecision } from "@quorumkit/schema/internal/stop-rule.ts";
 import { removeNode } from "../../fault-tolerance/reconciler/actions/catch-up.ts";
 import { replaceLocalData, type LocalNode } from "../../fault-tolerance/reconciler/actions/local-node.ts";
 import { diagnose } from "../../fault-tolerance/reconciler/diagnosis/diagnosis.ts";
-import { getRemainingVoters } from "../../fault-tolerance/reconciler/guards.ts";
+import { getRemainingVoters, checkReplacement } from "../../fault-tolerance/reconciler/guards.ts";
 import {
-  getMemberViews,
   getVoters,
   type ClusterFacts,
   getNodeIds,
@@ -38,8 +36,9 @@ export async function replaceCommand(
     requireCluster(config);
     const { facts } = await observeUntil(node, ({ facts: current }) => {
       // A running node may be ready soon: it has just started or is too busy to respond in time.
-      const couldBe = decideReplacement(options.node, current, getNodeIds(runningNodes(current)));
-      return decideReplacement(options.node, current).allowed || !couldBe.allowed;
+      const running = getNodeIds(runningNodes(current));
+      const staysUnsafe = checkReplacement(current, options.node, running) !== undefined;
+      return staysUnsafe || checkReplacement(current, options.node) === undefined;
     });
     const problem = findProblem(why, options.node, facts);
     if (problem === undefined && !options.force) {
@@ -127,24 +126,14 @@ function describeNodeState(nodeId: string, facts: ClusterFacts): string {
   return `${nodeId} is not ready: ${node.reasons.join("; ")}`;
 }
 
-/** @param assumedHealthy the IDs of members that count as ready and complete, whatever they report */
-function decideReplacement(nodeId: string, facts: ClusterFacts, assumedHealthy: readonly string[] = []): StopDecision {
-  const members = getMemberViews(facts).map((view) =>
-    assumedHealthy.includes(view.id) ? { id: view.id, voter: view.voter, state: "ready" as const } : view,
-  );
-  // The discarded copy may be the only other one, so the check also applies to a node that was already removed.
-  const views = members.map((view) => (view.id === nodeId && !view.voter ? { ...view, voter: true } : view));
-  return decideStop(views, [nodeId], getVoters(facts).some((id) => id !== nodeId) ? "unavoidable" : "planned");
-}
-
 /** @throws CommandError */
 function requireRemainingQuorum(nodeId: string, facts: ClusterFacts): void {
-  const decision = decideReplacement(nodeId, facts);
-  if (decision.allowed) return;
+  const reason = checkReplacement(facts, nodeId);
+  if (reason === undefined) return;
   const problems = getRemainingVoters(facts, nodeId).unhealthy.map((id) => describeNodeState(id, facts));
   const advice =
     problems.length === 0
       ? ". Run this command again when the cluster is healthy"
       : ` (${problems.join("; ")}). Bring the other members back first. If they are permanently lost, use quorumkit-node recover force-single`;
-  throw new CommandError(`cannot replace ${nodeId} now: without it, ${decision.reason}${advice}`, exitCode.failure);
+  throw new CommandError(`cannot replace ${nodeId} now: without it, ${reason}${advice}`, exitCode.failure);
 }

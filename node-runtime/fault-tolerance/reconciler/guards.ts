@@ -1,5 +1,5 @@
 /** The guards of the reconciler: retry limits, the quorum, and the cluster's disruption budget. */
-import { decideStop } from "@quorumkit/schema/internal/stop-rule.ts";
+import { decideStop, type MemberView } from "@quorumkit/schema/internal/stop-rule.ts";
 import type { Logger } from "pino";
 import type { BudgetStore, DisruptionBudget } from "../../cluster/disruption-budget.ts";
 import { toMemberViews } from "../../cluster/membership/member-views.ts";
@@ -8,9 +8,9 @@ import type { Cluster } from "../../cluster/cluster.ts";
 import { raceAbort } from "../../common/race-abort.ts";
 import type { FaultToleranceContext } from "../types.ts";
 import { RefusedError } from "./reconciler.ts";
-import { type ClusterFacts, healthyVoters, getVoters } from "./state/cluster-facts.ts";
+import { type ClusterFacts, healthyVoters, getVoters, getMemberViews, getReachability } from "./state/cluster-facts.ts";
 import type { Candidate } from "./types.ts";
-import { getActionKind } from "./actions/table.ts";
+import { getActionKind, type ActionKind, recoveryActions } from "./actions/table.ts";
 
 /** Durations are in milliseconds. */
 interface RetryLimits {
@@ -30,15 +30,49 @@ export function checkRetryLimits(
   return { exhausted: attempts >= maxAttempts && !reset, wait: Math.max(0, cooldown - elapsed) };
 }
 
-/** The voters that remain if a node is taken out of service. */
-interface RemainingVoters {
-  readonly healthy: readonly string[];
-  readonly unhealthy: readonly string[];
-}
-
-export function getRemainingVoters(facts: ClusterFacts, nodeId: string): RemainingVoters {
+/** Returns the voters that remain if a node is taken out of service. */
+export function getRemainingVoters(facts: ClusterFacts, nodeId: string): { healthy: string[]; unhealthy: string[] } {
   const healthy = healthyVoters(facts).filter((id) => id !== nodeId);
   return { healthy, unhealthy: getVoters(facts).filter((id) => id !== nodeId && !healthy.includes(id)) };
+}
+
+/**
+ * Applies the stop rule with the action's policy.
+ * @returns why the cluster cannot do without the node's member now
+ */
+function checkStop({ stopPolicy }: ActionKind, nodeId: string, members: readonly MemberView[]): string | undefined {
+  if (stopPolicy === undefined) return undefined;
+  const otherVoters = members.filter(({ id, voter }) => voter && id !== nodeId).length;
+  const decision = decideStop(members, [nodeId], stopPolicy(otherVoters));
+  return decision.allowed ? undefined : decision.reason;
+}
+
+/** @returns why the node must not be stopped */
+export function checkRestart(facts: ClusterFacts, nodeId: string): string | undefined {
+  // If no peer can reach its etcd, its vote is already lost.
+  const { reachedBy, missedBy } = getReachability(facts, nodeId);
+  const isDown = missedBy.length > 0 && reachedBy.length === 0 && getRemainingVoters(facts, nodeId).healthy.length > 0;
+  const members = getMemberViews(facts).map((view): MemberView =>
+    isDown && view.id === nodeId ? { ...view, state: "down" } : view,
+  );
+  return checkStop(recoveryActions["restart-node"], nodeId, members);
+}
+
+/**
+ * @param assumedHealthy the IDs of members that count as ready and complete, whatever they report
+ * @returns why the node's data must not be discarded
+ */
+export function checkReplacement(
+  facts: ClusterFacts,
+  nodeId: string,
+  assumedHealthy: readonly string[] = [],
+): string | undefined {
+  const members = getMemberViews(facts).map((view): MemberView => {
+    // The discarded copy may be the only other one, so the check also applies to a node that was already removed.
+    const voter = view.voter || view.id === nodeId;
+    return assumedHealthy.includes(view.id) ? { id: view.id, voter, state: "ready" } : { ...view, voter };
+  });
+  return checkStop(recoveryActions["replace-data"], nodeId, members);
 }
 
 export interface DisruptionGuardOptions extends Pick<FaultToleranceContext, "nodeId" | "engine" | "settings"> {
@@ -127,10 +161,10 @@ function requireQuorum(nodeId: string, { action, cause }: Candidate, poll: Membe
   // A single voter could otherwise never be defragmented, and a nearly empty database takes only a short pause.
   if (cause === "fragmented" && poll.quorum.voters === 1) return;
   const { ok, healthy, voters, needed } = poll.quorum;
-  if (getActionKind(action).costs === "member") {
-    const decision = decideStop(toMemberViews(poll.reports), [nodeId], "planned");
-    if (!decision.allowed) throw new RefusedError("quorum", `without ${nodeId}, ${decision.reason}`);
-  } else if (!ok) {
+  const kind = getActionKind(action);
+  const problem = checkStop(kind, nodeId, toMemberViews(poll.reports));
+  if (problem !== undefined) throw new RefusedError("quorum", `without ${nodeId}, ${problem}`);
+  if (kind.stopPolicy === undefined && !ok) {
     throw new RefusedError("quorum", `${healthy} of ${voters} voters are healthy, and a quorum needs ${needed}`);
   }
 }

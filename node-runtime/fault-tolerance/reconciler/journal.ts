@@ -7,7 +7,8 @@ import { recoveryDirectory } from "../../backup/settings.ts";
 import { writeJsonDurably } from "../../cluster/durable-file.ts";
 import { tryReadJson } from "../../common/files.ts";
 import { nameFinding } from "./diagnosis/conditions.ts";
-import { type Finding } from "./diagnosis/diagnosis.ts";
+import type { Finding } from "./diagnosis/diagnosis.ts";
+import { type RecoveryAction, recoveryActionNames, recoveryActions } from "./actions/table.ts";
 
 /** An event sent to `POST /api/v1/cluster/recovery-events`. */
 export const recoveryEvent = z.strictObject({
@@ -27,7 +28,7 @@ export type RecoveryEvent = z.output<typeof recoveryEvent>;
 
 /** Creates the event for a finding, an action on it, or its resolution. Every writer derives the same ID. */
 export function createRecoveryEvent(
-  finding: Pick<Finding, "condition" | "node" | "since">,
+  finding: Journal["open"][number],
   entry: { action: string; outcome: RecoveryEvent["outcome"]; detail: string; at: number },
 ): RecoveryEvent {
   const { condition, node, since } = finding;
@@ -45,14 +46,17 @@ export function createRecoveryEvent(
   };
 }
 
+/** A past action. `node` is `*` for an action on the whole cluster. */
+const recoveryAttempt = z.object({ node: z.string(), kind: z.enum(recoveryActionNames), at: z.number() });
+export type RecoveryAttempt = z.output<typeof recoveryAttempt>;
+
+export function getAttemptSubject(action: RecoveryAction, { node }: Finding): string {
+  return recoveryActions[action].scope === "node" && node !== null ? node : "*";
+}
+
 const journalSchema = z.object({
-  attempts: z.array(
-    z.object({
-      node: z.string(),
-      kind: z.enum(["restart-node", "replace-data", "move-leadership", "free-space"]),
-      at: z.number(),
-    }),
-  ),
+  /** Oldest first. */
+  attempts: z.array(recoveryAttempt),
   /** Findings that have been recorded and are not yet resolved. */
   open: z.array(z.object({ condition: z.string(), node: z.string().nullable(), since: z.number() })),
   unsent: z.array(recoveryEvent),

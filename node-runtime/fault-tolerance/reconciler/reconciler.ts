@@ -4,6 +4,15 @@
  */
 import type { RejectionReason } from "./types.ts";
 
+/** What a planner selects: an action of `actions/table.ts`, and the reason for it. */
+export interface Step<Action> {
+  readonly action: Action;
+  /** One sentence. */
+  readonly reason: string;
+  /** The member that is to become the leader. */
+  readonly successor?: string | undefined;
+}
+
 /** A guard rejected an action before it changed anything. */
 export class RefusedError extends Error {
   override readonly name = "RefusedError";

@@ -11,32 +11,29 @@ import {
 } from "./actions/local-node.ts";
 import { nameFinding } from "./diagnosis/conditions.ts";
 import type { Diagnosis, Finding } from "./diagnosis/diagnosis.ts";
-import { createRecoveryEvent, journalPath, readJournal, type RecoveryEvent, writeJournal } from "./journal.ts";
 import {
-  getRecoveryLimits,
+  createRecoveryEvent,
+  journalPath,
+  readJournal,
+  type RecoveryEvent,
+  writeJournal,
   type RecoveryAttempt,
-  planRecovery,
-  type RecoveryAction,
-  type RecoveryStep,
-} from "./plan/recovery.ts";
+  getAttemptSubject,
+} from "./journal.ts";
+import { getRecoveryLimits, planRecovery, type RecoveryStep } from "./plan/recovery.ts";
 import { type ActionOutcome, type AdmittedAction, Reconciler } from "./reconciler.ts";
 import { respondingNodes, type ClusterFacts } from "./state/cluster-facts.ts";
 import { observeUntil } from "./state/gather.ts";
+import type { RecoveryAction } from "./actions/table.ts";
 
-export interface StepOutcome {
-  readonly step: RecoveryStep;
+export interface StepOutcome extends RecoveryStep {
   /** Null if no action ran. */
   readonly done: { readonly ok: boolean; readonly detail: string } | null;
 }
 
-interface ClusterState {
-  readonly facts: ClusterFacts;
-  readonly steps: readonly RecoveryStep[];
-  /** Symptoms that have not lasted long enough to count. */
-  readonly pending: Diagnosis["pending"];
-}
+type ClusterState = Diagnosis & { readonly steps: readonly RecoveryStep[] };
 
-export type RecoveryResult = Omit<ClusterState, "steps"> & { readonly outcomes: readonly StepOutcome[] };
+export type RecoveryResult = Diagnosis & { readonly outcomes: readonly StepOutcome[] };
 
 type ActionStep = RecoveryStep & { readonly action: RecoveryAction };
 
@@ -48,6 +45,17 @@ interface SessionOptions extends LocalNode {
 /** The cluster is polled until every symptom has either disappeared or lasted long enough to count. In milliseconds. */
 const polling = { interval: 1_500, timeout: 30_000 };
 const keptAttempts = 200;
+
+const executors: Readonly<Record<RecoveryAction, (node: LocalNode, step: ActionStep) => Promise<unknown>>> = {
+  "restart-node": async (node) => {
+    await requirePrograms(node.config);
+    await stopLocal(node, true);
+    return startLocal(node, "waiting");
+  },
+  "replace-data": (node) => replaceLocalData(node),
+  "move-leadership": ({ asker }, { successor }) => moveLeadership(asker, successor),
+  "free-space": ({ config, report }) => freeEngineSpace(config, report),
+};
 
 export class RecoverySession extends Reconciler<ClusterState, ActionStep> {
   readonly #options: SessionOptions;
@@ -65,7 +73,7 @@ export class RecoverySession extends Reconciler<ClusterState, ActionStep> {
     const { state, outcome: pending } = await this.reconcile({ dryRun: !act, signal });
     const outcome = await pending;
     const done = outcome === undefined ? null : { ok: outcome.status === "succeeded", detail: outcome.detail };
-    return { ...state, outcomes: state.steps.map((step) => ({ step, done: step.action === null ? null : done })) };
+    return { ...state, outcomes: state.steps.map((step) => ({ ...step, done: step.action === null ? null : done })) };
   }
 
   protected async observe(signal: AbortSignal | undefined): Promise<ClusterState> {
@@ -83,7 +91,7 @@ export class RecoverySession extends Reconciler<ClusterState, ActionStep> {
     await this.#recordFindings(facts, findings).catch((error: unknown) => {
       report(`cannot write the recovery journal: ${(error as Error).message}`);
     });
-    return { facts, pending, steps: planRecovery({ findings, facts, limits, attempts }) };
+    return { facts, findings, pending, steps: planRecovery({ findings, facts, limits, attempts }) };
   }
 
   protected plan({ steps }: ClusterState): ActionStep | undefined {
@@ -91,37 +99,20 @@ export class RecoverySession extends Reconciler<ClusterState, ActionStep> {
   }
 
   /** The attempt is recorded first, so that the retry limits also apply if this process is killed. */
-  protected async admit({ finding, action, reason }: ActionStep): Promise<AdmittedAction> {
+  protected async admit(step: ActionStep): Promise<AdmittedAction> {
+    const { finding, action, reason } = step;
     const journal = await readJournal(this.#journalPath);
-    const attempt = { node: "node" in action ? action.node : "*", kind: action.kind, at: this.#options.now() };
+    const attempt = { node: getAttemptSubject(action, finding), kind: action, at: this.#options.now() };
     await writeJournal(this.#journalPath, {
       ...journal,
       attempts: [...journal.attempts.slice(-keptAttempts), attempt],
     });
     this.#options.report(`${nameFinding(finding)}: ${reason}`);
-    return { run: () => this.#execute(action).then(() => reason) };
+    return { run: () => executors[action](this.#options, step).then(() => reason) };
   }
 
   protected record({ finding, action }: ActionStep, { status, detail }: ActionOutcome): Promise<void> {
-    return this.#send([
-      createRecoveryEvent(finding, { action: action.kind, outcome: status, detail, at: this.#options.now() }),
-    ]);
-  }
-
-  async #execute(action: RecoveryAction): Promise<unknown> {
-    const node = this.#options;
-    switch (action.kind) {
-      case "restart-node":
-        await requirePrograms(node.config);
-        await stopLocal(node, true);
-        return startLocal(node, "waiting");
-      case "replace-data":
-        return replaceLocalData(node);
-      case "move-leadership":
-        return moveLeadership(node.asker, action.to);
-      case "free-space":
-        return freeEngineSpace(node.config, node.report);
-    }
+    return this.#send([createRecoveryEvent(finding, { action, outcome: status, detail, at: this.#options.now() })]);
   }
 
   #isRecent({ at }: RecoveryAttempt): boolean {
@@ -132,29 +123,18 @@ export class RecoverySession extends Reconciler<ClusterState, ActionStep> {
   /** Writes one event when a finding appears, and one when it is resolved. */
   async #recordFindings(facts: ClusterFacts, findings: readonly Finding[]): Promise<void> {
     const journal = await readJournal(this.#journalPath);
-    const same = (left: { condition: string; node: string | null }, right: typeof left): boolean =>
-      left.condition === right.condition && left.node === right.node;
-    const fresh = findings.filter((finding) => !journal.open.some((known) => same(known, finding)));
-    const resolved = journal.open.filter((known) => !findings.some((finding) => same(known, finding)));
+    const fresh = findings.filter((finding) => !journal.open.map(nameFinding).includes(nameFinding(finding)));
+    const resolved = journal.open.filter((known) => !findings.map(nameFinding).includes(nameFinding(known)));
     const recovered = new Set(
       resolved.map(({ node }) => node).filter((node) => !findings.some((each) => each.node === node)),
     );
+    const check = { action: "look", at: facts.at };
     const events = [
-      ...fresh.map((finding) =>
-        createRecoveryEvent(finding, {
-          action: "look",
-          outcome: "found",
-          detail: finding.evidence.join("; "),
-          at: facts.at,
-        }),
+      ...fresh.map((each) =>
+        createRecoveryEvent(each, { ...check, outcome: "found", detail: each.evidence.join("; ") }),
       ),
-      ...resolved.map((known) =>
-        createRecoveryEvent(known as Finding, {
-          action: "look",
-          outcome: "over",
-          detail: "it is no longer detected",
-          at: facts.at,
-        }),
+      ...resolved.map((each) =>
+        createRecoveryEvent(each, { ...check, outcome: "over", detail: "it is no longer detected" }),
       ),
     ];
     if (events.length > 0 || journal.unsent.length > 0) {

@@ -15,8 +15,8 @@ import type { ActionName } from "./actions/table.ts";
 const etcdHangs: HealthFacts = {
   at: 0,
   storeProblem: null,
-  engine: { state: "silent", milliseconds: 6_000 },
-  p2p: { state: "rests" },
+  engine: 6_000,
+  p2p: 0,
   engines: {},
   loop: { meanMilliseconds: 0, maximumMilliseconds: 0 },
   commitMilliseconds: null,
@@ -32,7 +32,7 @@ const etcdHangs: HealthFacts = {
 };
 
 /** Changes of `etcdHangs` that lead to a different action. */
-const healthy = { engine: { state: "answers" } } as const;
+const healthy = { engine: 0 } as const;
 const needsCompaction = { ...healthy, leads: true, signals: { quota_used_share: 0.95 } };
 const needsDefragmentation = { ...healthy, reclaimable: 0.5, signals: { quota_used_share: 0.95 } };
 
@@ -105,11 +105,9 @@ function setUp({
   const healing = new SelfHealing({
     nodeId: "node-1",
     facts: { read: () => Promise.resolve(facts), awaitPeers: () => Promise.resolve(options.laterPeers ?? facts.peers) },
-    actions: {
-      run: ({ action }) => {
-        done.push(action);
-        return run();
-      },
+    execute: ({ action }) => {
+      done.push(action);
+      return run();
     },
     budget: new DisruptionBudget({ nodeId: "node-1", now: () => 0 }),
     cluster: () => ({
@@ -330,7 +328,7 @@ test("a rejected action is retried in every round, but logged once until the com
 
 test("an engine's name determines its check, its action and its target", async () => {
   const { healing, round, results } = setUp();
-  await round(0, { ...healthy, engines: { search_index: { state: "silent", milliseconds: 6_000 } } });
+  await round(0, { ...healthy, engines: { search_index: 6_000 } });
   assert.equal(healing.health?.checks.find(({ name }) => name === "search_index")?.score, 0);
   assert.deepEqual([results[0]?.action, results[0]?.target], ["restart-search-index", "search_index"]);
 });

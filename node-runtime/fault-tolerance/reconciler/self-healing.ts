@@ -7,16 +7,15 @@ import type { Detection } from "../detection/detection.ts";
 import type { Reporter } from "../reports.ts";
 import { findBetterPeer, listProblems } from "./plan/peers.ts";
 import { acquireDisruption, type DisruptionGuardOptions } from "./guards.ts";
-import { findCandidates, planHealing, type TargetHistory } from "./plan/healing.ts";
-import { type ActionOutcome, type AdmittedAction, Reconciler, RefusedError } from "./reconciler.ts";
+import { findCandidates, planHealing, type TargetHistory, rejectionDetails } from "./plan/healing.ts";
+import { type ActionOutcome, type AdmittedAction, Reconciler, RefusedError, type Step } from "./reconciler.ts";
 import { healthScore, type FactsReader } from "./state/health-facts.ts";
-import type { Candidate, HealingResult, HealthFacts, HealthScore, PlanRejection, RejectionReason } from "./types.ts";
-import type { RemediationActions } from "./actions/remediation-actions.ts";
+import type { Candidate, HealingResult, HealthFacts, HealthScore, RejectionReason } from "./types.ts";
 import { type ActionName, getActionKind } from "./actions/table.ts";
 
 interface SelfHealingOptions extends DisruptionGuardOptions, Pick<FaultToleranceContext, "meter" | "now" | "elapsed"> {
   readonly facts: Pick<FactsReader, "read" | "awaitPeers">;
-  readonly actions: Pick<RemediationActions, "run">;
+  readonly execute: (step: Step<ActionName>, signal: AbortSignal) => Promise<string>;
   readonly reporter: Pick<Reporter, "healingRefused" | "healingResult">;
   readonly detection: Pick<Detection, "averted">;
 }
@@ -28,13 +27,6 @@ interface NodeState {
 
 /** A candidate, with the signals whose predictions caused it. */
 type HealingAction = Candidate & { readonly signals: readonly SignalName[] };
-
-const rejectionDetails: Readonly<Record<PlanRejection, string>> = {
-  "switched-off": "its strategy is off in fault_tolerance.self_healing",
-  cooldown: "the latest attempt was less than fault_tolerance.self_healing.healing_interval ago",
-  attempts:
-    "earlier attempts failed or the problem returned: no further attempt until fault_tolerance.recovery_timeout has passed since the last one",
-};
 
 /** The targets whose supervisors restart them after a crash, and report that to the meter. */
 const supervised: Readonly<Partial<Record<string, ActionName>>> = { etcd: "restart-etcd", p2p: "restart-p2p" };
@@ -146,7 +138,7 @@ export class SelfHealing extends Reconciler<NodeState, HealingAction> {
   }
 
   protected async admit(candidate: Candidate): Promise<AdmittedAction> {
-    const { settings, meter, actions } = this.#options;
+    const { settings, meter, execute } = this.#options;
     const { target, disruptive } = getActionKind(candidate.action);
     const stop = this.#stop.signal;
     const successor = target === "leadership" ? await this.#chooseSuccessor(stop) : undefined;
@@ -160,12 +152,10 @@ export class SelfHealing extends Reconciler<NodeState, HealingAction> {
       const record = target in supervised ? undefined : meter.track(target);
       record?.recordFailure();
       record?.recordStart();
-      const detail = await raceAbort(actions.run({ ...candidate, successor }, signal), signal).catch(
-        (error: unknown) => {
-          if (stop.aborted) throw new Error("the node is stopping, or self-healing was switched off");
-          throw signal.aborted ? new Error("it took longer than fault_tolerance.recovery_timeout") : error;
-        },
-      );
+      const detail = await raceAbort(execute({ ...candidate, successor }, signal), signal).catch((error: unknown) => {
+        if (stop.aborted) throw new Error("the node is stopping, or self-healing was switched off");
+        throw signal.aborted ? new Error("it took longer than fault_tolerance.recovery_timeout") : error;
+      });
       record?.recordServing();
       return detail;
     };

@@ -3,6 +3,7 @@ import type { LoopDelay } from "../../common/event-loop.ts";
 import type { Strategy } from "../settings.ts";
 import type { Prediction, SignalName, Suspicion } from "../types.ts";
 import type { ActionName } from "./actions/table.ts";
+import type { Step } from "./reconciler.ts";
 
 /** The built-in health checks. Each is scored from 0 to 1. */
 export type CheckName =
@@ -36,20 +37,17 @@ export interface HealthScore {
   readonly checks: readonly CheckScore[];
 }
 
-/** `silent`: running but unresponsive for `milliseconds`. `rests`: absent, or being started automatically. */
-export type ComponentState =
-  | { readonly state: "answers" }
-  | { readonly state: "rests" }
-  | { readonly state: "silent"; readonly milliseconds: number };
+/** For how many milliseconds a running component has not responded. 0 if it responds, is absent or is being started. */
+type UnresponsiveTime = number;
 
 export interface HealthFacts {
   readonly at: number;
-  /** Why the store rejects writes; null if it accepts them, undefined until it is open. */
-  readonly storeProblem: { readonly code: string; readonly message: string } | null | undefined;
-  readonly engine: ComponentState;
-  readonly p2p: ComponentState;
+  /** Why the store rejects writes; null if it accepts them, and until it is open. */
+  readonly storeProblem: string | null;
+  readonly engine: UnresponsiveTime;
+  readonly p2p: UnresponsiveTime;
   /** The workload's engines, by name. */
-  readonly engines: Readonly<Record<string, ComponentState>>;
+  readonly engines: Readonly<Record<string, UnresponsiveTime>>;
   readonly loop: LoopDelay;
   /** Mean latency of recent commits in ms, if they are consistently slow; null if there were none. */
   readonly commitMilliseconds: number | null;
@@ -72,31 +70,14 @@ export interface HealthFacts {
 }
 
 /** An action that could run now. */
-export interface Candidate {
-  readonly action: ActionName;
+export interface Candidate extends Step<ActionName> {
   /** `health`: a check is below the threshold; `limit`: above its soft limit; `fragmented`: see `HealthFacts.fragmented`. */
   readonly cause: "health" | "limit" | "prediction" | "fragmented";
   readonly score: number;
-  readonly reason: string;
-  /** The member that is to become the leader. */
-  readonly successor?: string | undefined;
 }
 
-/** Rejections by the node's own planner. */
-export type PlanRejection = "cooldown" | "attempts" | "switched-off";
 export const rejectionReasons = ["budget", "cooldown", "quorum", "attempts", "switched-off"] as const;
 export type RejectionReason = (typeof rejectionReasons)[number];
-
-export interface Rejection {
-  readonly candidate: Candidate;
-  readonly reason: PlanRejection;
-}
-
-export interface HealingPlan {
-  /** At most one, so that its effect is observed before the next attempt. */
-  readonly attempt: Candidate | null;
-  readonly refused: readonly Rejection[];
-}
 
 export interface HealingResult {
   readonly at: number;

@@ -48,8 +48,8 @@ export class NotAMemberError extends ActionError {}
 export class MemberDrainingError extends ActionError {}
 
 /** @throws ActionError */
-export async function moveLeadership(asker: NodeApiClient, to: string): Promise<void> {
-  const targets = [...asker.targets].filter(({ gateway }) => !gateway);
+export async function moveLeadership(asker: NodeApiClient, to: string | undefined): Promise<void> {
+  const targets = asker.targets.filter(({ gateway }) => !gateway);
   const request = { method: "POST", path: "/api/v1/cluster/transfer-leadership", body: { target_node: to } } as const;
   await requestAny(asker, targets, request);
 }

@@ -18,7 +18,7 @@ export const conditionNames = [
 export type ConditionName = (typeof conditionNames)[number];
 
 /** Returns a name such as `slow-follower of node-3`, which identifies a problem across checks. */
-export function nameFinding({ condition, node }: Pick<Symptom, "condition" | "node">): string {
+export function nameFinding({ condition, node }: { condition: string; node: string | null }): string {
   return node === null ? condition : `${condition} of ${node}`;
 }
 

@@ -5,14 +5,14 @@ import type { Strategy } from "../../settings.ts";
 import type { Prediction } from "../../types.ts";
 import type { Candidate, HealthFacts } from "../types.ts";
 import { healthScore } from "../state/health-facts.ts";
-import { type ActionName, actionKinds, getActionKind } from "../actions/table.ts";
+import { type ActionName, healingActions, getActionKind } from "../actions/table.ts";
 import { findCandidates, planHealing, type PlanInput, type TargetHistory } from "./healing.ts";
 
 const calm: HealthFacts = {
   at: 0,
   storeProblem: null,
-  engine: { state: "answers" },
-  p2p: { state: "answers" },
+  engine: 0,
+  p2p: 0,
   engines: {},
   loop: { meanMilliseconds: 1, maximumMilliseconds: 10 },
   commitMilliseconds: 5,
@@ -46,12 +46,10 @@ test("plans nothing for a healthy node", () => {
 });
 
 test("maps each problem to its remedy", () => {
-  assert.deepEqual(getActions({ engine: { state: "silent", milliseconds: 6_000 } }), ["restart-etcd"]);
-  assert.deepEqual(getActions({ engine: { state: "silent", milliseconds: 4_000 } }), []);
-  assert.deepEqual(getActions({ p2p: { state: "silent", milliseconds: 6_000 } }), ["restart-p2p"]);
-  assert.deepEqual(getActions({ engines: { model_server: { state: "silent", milliseconds: 6_000 } } }), [
-    "restart-model-server",
-  ]);
+  assert.deepEqual(getActions({ engine: 6_000 }), ["restart-etcd"]);
+  assert.deepEqual(getActions({ engine: 4_000 }), []);
+  assert.deepEqual(getActions({ p2p: 6_000 }), ["restart-p2p"]);
+  assert.deepEqual(getActions({ engines: { model_server: 6_000 } }), ["restart-model-server"]);
   assert.deepEqual(getActions({ noSpace: true }), ["reclaim-space"]);
   assert.deepEqual(getActions({ noSpace: true, leads: false }), []);
   const stalled = { loop: { meanMilliseconds: 10, maximumMilliseconds: 4_500 } };
@@ -65,7 +63,7 @@ test("takes nothing out of service for problems that may affect all nodes", () =
     loop: { meanMilliseconds: 900, maximumMilliseconds: 4_500 },
     commitMilliseconds: 5_000,
     signals: { memory_used_share: 0.99, cpu_share: 1, latency_p95_ms: 30_000 },
-    storeProblem: { code: "no_leader", message: "no member leads" },
+    storeProblem: "no member leads",
   };
   assert.deepEqual(getActions({ ...busy, leads: false }), ["collect-garbage"]);
   const stopping: ActionName[] = ["restart-etcd", "restart-model-server", "defragment"];
@@ -137,7 +135,7 @@ test("does not repeat a disruption that helped only temporarily until recovery_t
 test("always plans at most one attempt, respects switches and cooldowns, and gives a reason for each rejection", () => {
   const candidates = fc.uniqueArray(
     fc.record({
-      action: fc.constantFrom(...(Object.keys(actionKinds) as ActionName[])),
+      action: fc.constantFrom(...(Object.keys(healingActions) as ActionName[])),
       cause: fc.constantFrom("health", "limit", "prediction"),
       score: fc.double({ min: 0, max: 1, noNaN: true }),
       reason: fc.constant(""),
@@ -145,7 +143,7 @@ test("always plans at most one attempt, respects switches and cooldowns, and giv
     { selector: ({ action }) => action },
   );
   const history = fc.dictionary(
-    fc.constantFrom(...new Set(Object.values(actionKinds).map(({ target }) => target))),
+    fc.constantFrom(...new Set(Object.values(healingActions).map(({ target }) => target))),
     fc.record({ endedAt: fc.integer({ min: 0, max: 1_000_000 }), failures: fc.integer({ min: 0, max: 6 }) }),
   );
   const switches = fc.record(
@@ -181,7 +179,7 @@ test("moves the leader or restarts an engine only if another member is doing bet
   assert.deepEqual(getActions({ predictions: [prediction], peers: peers(["slow"], ["slow"]) }), []);
   assert.deepEqual(getActions({ ...stalled, peers: peers(["slow"], []) }), ["move-leadership"]);
   const silentFor = (milliseconds: number) => ({
-    engines: { model_server: { state: "silent" as const, milliseconds } },
+    engines: { model_server: milliseconds },
   });
   const overloaded = peers(["slow"], ["model_server"]);
   assert.deepEqual(getActions({ ...silentFor(6_000), peers: overloaded }), []);

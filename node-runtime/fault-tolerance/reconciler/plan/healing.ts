@@ -1,28 +1,27 @@
 /** Finds candidate actions for unhealthy components and selects one within the node's own limits. Pure. */
-import type { Strategy } from "../../settings.ts";
-import type { SignalName } from "../../types.ts";
+import type { FaultToleranceSettings } from "../../settings.ts";
 import { checkRetryLimits } from "../guards.ts";
-import type {
-  Candidate,
-  CheckName,
-  CheckScore,
-  HealingPlan,
-  HealthFacts,
-  HealthScore,
-  PlanRejection,
-  Rejection,
-} from "../types.ts";
-import { type ActionName, getActionKind, restartAction } from "../actions/table.ts";
-import { findBetterPeer, isShared, listProblems, slow } from "./peers.ts";
+import type { Candidate, HealthFacts, HealthScore } from "../types.ts";
+import { getActionKind, restartAction, getRemedies } from "../actions/table.ts";
+import { listProblems } from "./peers.ts";
 
-interface PlanSettings {
-  /** Minimum time between attempts on one target, in ms. */
-  readonly interval: number;
+type HealingSettings = FaultToleranceSettings["healing"];
+
+interface PlanSettings extends Pick<HealingSettings, "interval" | "strategies"> {
   /** After this many consecutive failures, a target is skipped for `recoveryTimeout`. At least 1. */
   readonly attempts: number;
   readonly recoveryTimeout: number;
-  readonly strategies: Readonly<Record<Strategy, boolean>>;
 }
+
+/** Why the node's own limits reject an action. */
+export const rejectionDetails = {
+  "switched-off": "its strategy is off in fault_tolerance.self_healing",
+  cooldown: "the latest attempt was less than fault_tolerance.self_healing.healing_interval ago",
+  attempts:
+    "earlier attempts failed or the problem returned: no further attempt until fault_tolerance.recovery_timeout has passed since the last one",
+};
+
+type PlanRejection = keyof typeof rejectionDetails;
 
 /** Times are monotonic. */
 export interface TargetHistory {
@@ -41,11 +40,13 @@ export interface PlanInput {
   readonly now: number;
 }
 
-export function planHealing({ candidates, settings, history, rate, now }: PlanInput): HealingPlan {
-  const refused: Rejection[] = [];
+/** Selects at most one attempt, so that its effect is observed before the next one. */
+export function planHealing(input: PlanInput) {
+  const { candidates, rate } = input;
+  const refused: { candidate: Candidate; reason: PlanRejection }[] = [];
   const possible: Candidate[] = [];
   for (const candidate of candidates) {
-    const reason = findRejection(candidate, settings, history, now);
+    const reason = findRejection(candidate, input);
     if (reason === undefined) possible.push(candidate);
     else refused.push({ candidate, reason });
   }
@@ -53,17 +54,13 @@ export function planHealing({ candidates, settings, history, rate, now }: PlanIn
     (left, right) =>
       left.score - right.score ||
       rate(right.action) - rate(left.action) ||
-      Number(getActionKind(left.action).disruptive) - Number(getActionKind(right.action).disruptive),
+      Number(getActionKind(left.action).disruptive ?? false) - Number(getActionKind(right.action).disruptive ?? false),
   );
   return { attempt, refused };
 }
 
-function findRejection(
-  { action }: Candidate,
-  { interval, attempts, recoveryTimeout, strategies }: PlanSettings,
-  history: PlanInput["history"],
-  now: number,
-): PlanRejection | undefined {
+function findRejection({ action }: Candidate, { settings, history, now }: PlanInput): PlanRejection | undefined {
+  const { interval, attempts, recoveryTimeout, strategies } = settings;
   const { target, strategy, disruptive } = getActionKind(action);
   if (!strategies[strategy]) return "switched-off";
   const known = history.get(target);
@@ -76,41 +73,7 @@ function findRejection(
   return exhausted ? "attempts" : undefined;
 }
 
-interface CandidateSettings {
-  readonly threshold: number;
-  readonly proactive: boolean;
-  readonly predictive: boolean;
-}
-
-/** Below this fraction of free space, a defragmentation is not worth its cost. */
-const minReclaimableRatio = 0.2;
-
-/** The actions for each failing check, in order of preference until success rates are learned. */
-const remedies: Readonly<Record<CheckName, readonly ActionName[]>> = {
-  store: [],
-  engine: ["restart-etcd"],
-  p2p: ["restart-p2p"],
-  // Model requests are routed by latency, so draining a server would not help while all nodes are busy.
-  event_loop: ["move-leadership"],
-  commits: ["move-leadership"],
-  memory: ["collect-garbage"],
-  disk: ["compact", "defragment"],
-  quota: ["reclaim-space", "compact", "defragment"],
-  predictions: [],
-  suspicions: [],
-};
-
-/** The actions for each predicted problem. */
-const precautions: Readonly<Partial<Record<SignalName, readonly ActionName[]>>> = {
-  latency_p95_ms: ["fail-over"],
-  event_loop_delay_ms: ["fail-over"],
-  commit_p99_ms: ["fail-over"],
-  cpu_share: ["fail-over"],
-  memory_used_share: ["collect-garbage", "fail-over"],
-  disk_used_share: ["compact", "defragment", "fail-over"],
-  quota_used_share: ["compact", "defragment"],
-  restarts: ["fail-over"],
-};
+type CandidateSettings = Pick<HealingSettings, "threshold" | "proactive" | "predictive">;
 
 /** Returns all applicable actions without duplicates, most urgent first. */
 export function findCandidates(facts: HealthFacts, health: HealthScore, settings: CandidateSettings): Candidate[] {
@@ -118,14 +81,15 @@ export function findCandidates(facts: HealthFacts, health: HealthScore, settings
   const found: Candidate[] = health.checks.flatMap((check) => {
     const cause = check.score < threshold ? "health" : proactive && check.overLimit ? "limit" : undefined;
     if (cause === undefined) return [];
-    const actions = check.name in facts.engines ? [restartAction(check.name)] : remedies[check.name as CheckName];
-    return actions.map((action) => ({ action, cause, score: check.score, reason: describeCheck(check) }));
+    const actions = check.name in facts.engines ? [restartAction(check.name)] : getRemedies(check.name);
+    const reason = check.reason ?? `${check.name} is unhealthy`;
+    return actions.map((action) => ({ action, cause, score: check.score, reason }));
   });
   if (predictive) {
     for (const { signal, confidence, reason } of facts.predictions) {
       // The problem is already present, so the health checks handle it. If it has passed, no action is needed.
       if (confidence === 1) continue;
-      for (const action of precautions[signal] ?? []) {
+      for (const action of getRemedies(signal)) {
         found.push({ action, cause: "prediction", score: 1 - confidence * 0.5, reason });
       }
     }
@@ -139,36 +103,7 @@ export function findCandidates(facts: HealthFacts, health: HealthScore, settings
     });
   }
   const problems = listProblems(facts, health, threshold);
-  const usable = found.filter(({ action }) => applies(action, facts, problems));
+  const usable = found.filter(({ action }) => getActionKind(action).applies?.(facts, problems) ?? true);
   usable.sort((left, right) => left.score - right.score);
   return usable.filter(({ action }, index) => usable.findIndex((other) => other.action === action) === index);
-}
-
-function applies(action: ActionName, facts: HealthFacts, problems: readonly string[]): boolean {
-  switch (action) {
-    case "move-leadership":
-    case "fail-over":
-      return facts.leads && facts.otherVoters > 0 && findBetterPeer(problems, facts.peers) !== undefined;
-    case "reclaim-space":
-      return facts.noSpace && facts.leads;
-    case "compact":
-      // Compaction is cluster-wide, so only the leader requests it.
-      return !facts.noSpace && facts.leads;
-    case "defragment":
-      return !facts.noSpace && (facts.reclaimable ?? 0) >= minReclaimableRatio;
-    default:
-      return !isEngineOverloaded(getActionKind(action).target, facts);
-  }
-}
-
-/** After this long, an unresponsive engine counts as hung even if the other members are no better. */
-const maxOverloadMilliseconds = 120_000;
-
-function isEngineOverloaded(name: string, { engines, peers }: HealthFacts): boolean {
-  const engine = engines[name];
-  return engine?.state === "silent" && engine.milliseconds < maxOverloadMilliseconds && isShared([name, slow], peers);
-}
-
-function describeCheck({ name, reason }: CheckScore): string {
-  return reason ?? `${name} is unhealthy`;
 }

@@ -6,7 +6,8 @@ import { conditionNames, type ConditionName } from "../diagnosis/conditions.ts";
 import type { Finding } from "../diagnosis/diagnosis.ts";
 import { healthyVoters, type ClusterFacts } from "../state/cluster-facts.ts";
 import { clusterFacts, observedMember, unresponsive } from "../testing/facts.ts";
-import { getRecoveryLimits, planRecovery, type RecoveryAttempt, type RecoveryLimits } from "./recovery.ts";
+import type { RecoveryAttempt } from "../journal.ts";
+import { getRecoveryLimits, planRecovery, type RecoveryLimits } from "./recovery.ts";
 
 function configure(recovery: object = {}): RecoveryLimits {
   const { value } = readNodeConfig({ system: "coordinator", node: { id: "node-1" }, recovery });
@@ -45,7 +46,10 @@ function planOne(
 const crashed = clusterFacts(3, { "node-3": unresponsive("down") }, onHost("node-3"));
 
 test("restarts a crashed local node within the attempt limit and cooldown, unless it is supervised", () => {
-  assert.deepEqual(planOne("process-crash", "node-3", crashed).action, { kind: "restart-node", node: "node-3" });
+  assert.partialDeepStrictEqual(planOne("process-crash", "node-3", crashed), {
+    action: "restart-node",
+    finding: { node: "node-3" },
+  });
   const tried = (ago: number): RecoveryAttempt => ({ node: "node-3", kind: "restart-node", at: crashed.at - ago });
   const cool = planOne("process-crash", "node-3", crashed, {}, [tried(10_000)]);
   assert.deepEqual([cool.action, cool.reason], [null, "the next attempt is in 50 s (recovery.restart_cooldown)"]);
@@ -72,7 +76,7 @@ test("does not stop a hung node whose vote the quorum needs", () => {
     /without node-3, 1 of 3 members would be ready, but a quorum needs 2/,
   );
   const enough = clusterFacts(3, { "node-3": unresponsive("hung") }, onHost("node-3", 7));
-  assert.equal(planOne("deadlock", "node-3", enough).action?.kind, "restart-node");
+  assert.equal(planOne("deadlock", "node-3", enough).action, "restart-node");
 });
 
 test("takes no action on a lost quorum and reports how many members must return", () => {
@@ -91,15 +95,15 @@ test("takes no action on a lost quorum and reports how many members must return"
 test("does not restart a responding node, however slow", () => {
   const facts = clusterFacts(3, { "node-3": { loopDelayMilliseconds: 9_000 } }, onHost("node-3", 7));
   for (const condition of ["deadlock", "slow-follower", "term-divergence", "resource-exhaustion"] as const) {
-    assert.equal(planOne(condition, "node-3", facts).action?.kind === "restart-node", false, condition);
+    assert.equal(planOne(condition, "node-3", facts).action === "restart-node", false, condition);
   }
   const members = [observedMember("node-1"), observedMember("node-2"), observedMember("node-3", { reachable: false })];
   const hangs = clusterFacts(3, { "node-3": { ready: false, members } }, onHost("node-3", 7));
-  assert.equal(planOne("deadlock", "node-3", hangs).action?.kind, "restart-node", "its etcd answers nothing");
+  assert.equal(planOne("deadlock", "node-3", hangs).action, "restart-node", "its etcd answers nothing");
 });
 
 test("replaces corrupted data only if all other copies are healthy, and moves it aside", () => {
-  assert.equal(planOne("log-corruption", "node-3", crashed).action?.kind, "replace-data");
+  assert.equal(planOne("log-corruption", "node-3", crashed).action, "replace-data");
   const two = clusterFacts(
     3,
     { "node-2": unresponsive("unreachable"), "node-3": unresponsive("down") },
@@ -117,10 +121,10 @@ test("replaces corrupted data only if all other copies are healthy, and moves it
 test("moves leadership off a diverged leader first, and ignores an alarm that no comparison confirms", () => {
   const integrity = { status: "divergent", differing: ["node-1"], revision: 9, reason: null } as const;
   const facts = clusterFacts(3, {}, { ...onHost("node-1", 7), integrity });
-  assert.deepEqual(planOne("state-divergence", "node-1", facts).action, {
-    kind: "move-leadership",
-    from: "node-1",
-    to: "node-2",
+  assert.partialDeepStrictEqual(planOne("state-divergence", "node-1", facts), {
+    action: "move-leadership",
+    finding: { node: "node-1" },
+    successor: "node-2",
   });
   const alone = planOne("state-divergence", "node-1", { ...facts, integrity: null });
   assert.deepEqual([alone.action, /could not be compared/.test(alone.reason)], [null, true]);
@@ -148,9 +152,8 @@ test("always plans at most one action, never risks the quorum or data, and gives
         if (action === null && !reason.startsWith("waiting until"))
           assert.ok(guide.length > 0, `${about.condition}: ${reason}`);
         if (about.condition === "quorum-lost" || about.condition === "split-brain") assert.equal(action, null);
-        if (action?.kind === "replace-data")
-          assert.equal(healthyVoters(facts).filter((id) => id !== action.node).length, 2);
-        if (action?.kind === "restart-node" || action?.kind === "replace-data") assert.equal(action.node, "node-3");
+        if (action === "replace-data") assert.equal(healthyVoters(facts).filter((id) => id !== about.node).length, 2);
+        if (action === "restart-node" || action === "replace-data") assert.equal(about.node, "node-3");
       }
     }),
     { numRuns: 500 },

@@ -8,7 +8,7 @@ import { type FaultToleranceSources, type SignalName, signalNames, type SignalSa
 import type { Detection } from "../../detection/detection.ts";
 import type { SignalCollector } from "../../detection/signals.ts";
 import { getPeerProblems, peerReportMilliseconds } from "../plan/peers.ts";
-import type { CheckName, CheckScore, HealthFacts, HealthScore, ComponentState } from "../types.ts";
+import type { CheckName, CheckScore, HealthFacts, HealthScore } from "../types.ts";
 
 interface FactSources extends Pick<FaultToleranceSources, "nodeId" | "engine" | "engines" | "loop" | "now"> {
   store: () => Pick<Store, "status"> | undefined;
@@ -25,7 +25,7 @@ const recentSamples = 3;
 export class FactsReader {
   readonly #sources: FactSources;
   readonly #detection: DetectionSource;
-  readonly #silentSince = new Map<string, number>();
+  readonly #unresponsiveSince = new Map<string, number>();
   /** The database's in-use bytes at the previous check. */
   #inUse = Infinity;
   /** Commit totals at the previous check, and the mean latency of its new commits. */
@@ -51,7 +51,7 @@ export class FactsReader {
       at: now(),
       storeProblem,
       commitMilliseconds,
-      engine: engine.state === "ended" ? { state: "rests" } : engine,
+      engine: "milliseconds" in engine ? engine.milliseconds : 0,
       p2p,
       engines: Object.fromEntries(
         engines.map((each) => [
@@ -83,17 +83,14 @@ export class FactsReader {
 
   async #store(): Promise<Pick<HealthFacts, "storeProblem" | "commitMilliseconds">> {
     const store = this.#sources.store();
-    if (store === undefined) return { storeProblem: undefined, commitMilliseconds: null };
+    if (store === undefined) return { storeProblem: null, commitMilliseconds: null };
     try {
       const { healthy, lastError, commitLatency } = await withTimeout(store.status(), timeoutMilliseconds);
-      const { code = "unknown", message = "the store rejects writes" } = lastError ?? {};
-      return {
-        storeProblem: healthy ? null : { code, message },
-        commitMilliseconds: this.#commitTime(commitLatency),
-      };
+      const storeProblem = healthy ? null : (lastError?.message ?? "the store rejects writes");
+      return { storeProblem, commitMilliseconds: this.#commitTime(commitLatency) };
     } catch (error) {
       const message = `the store does not respond: ${(error as Error).message}`;
-      return { storeProblem: { code: "silent", message }, commitMilliseconds: null };
+      return { storeProblem: message, commitMilliseconds: null };
     }
   }
 
@@ -108,20 +105,20 @@ export class FactsReader {
   }
 
   /** A running worker reports its listen addresses. A hung one reports none. */
-  async #p2p(): Promise<ComponentState> {
+  async #p2p(): Promise<number> {
     const status = await this.#sources.p2p.status().catch(() => undefined);
     return this.#track("p2p", status?.worker?.phase === "running", status?.listening.length === 0);
   }
 
   /** Measures how long a running component has been unresponsive. */
-  #track(name: string, running: boolean, unresponsive: boolean): ComponentState {
-    const since = this.#silentSince.get(name) ?? performance.now();
+  #track(name: string, running: boolean, unresponsive: boolean): number {
+    const since = this.#unresponsiveSince.get(name) ?? performance.now();
     if (!running || !unresponsive) {
-      this.#silentSince.delete(name);
-      return { state: running ? "answers" : "rests" };
+      this.#unresponsiveSince.delete(name);
+      return 0;
     }
-    this.#silentSince.set(name, since);
-    return { state: "silent", milliseconds: performance.now() - since };
+    this.#unresponsiveSince.set(name, since);
+    return performance.now() - since;
   }
 
   async #database(maintenance: EtcdMaintenance | undefined): Promise<Pick<HealthFacts, "reclaimable" | "fragmented">> {
@@ -163,17 +160,23 @@ interface Scale {
   readonly from: number;
   readonly to: number;
   readonly soft: number;
+  readonly describe: (value: number) => string;
 }
 
 const scales = {
   /** Mean delay over a window, in ms. */
-  loopMean: { from: 100, to: 1_000, soft: 200 },
+  loopMean: {
+    from: 100,
+    to: 1_000,
+    soft: 200,
+    describe: (value) => `the event loop is delayed by ${ms(value)} on average`,
+  },
   /** Longest single stall, in ms. One second is incidental; five seconds are an election timeout. */
-  loopMaximum: { from: 1_000, to: 5_000, soft: 2_000 },
-  commits: { from: 200, to: 2_000, soft: 500 },
-  memory: { from: 0.85, to: 1, soft: 0.85 },
-  disk: { from: 0.9, to: 1, soft: 0.9 },
-  quota: { from: 0.8, to: 1, soft: 0.8 },
+  loopMaximum: { from: 1_000, to: 5_000, soft: 2_000, describe: (value) => `the event loop stalled for ${ms(value)}` },
+  commits: { from: 200, to: 2_000, soft: 500, describe: (value) => `commits take ${ms(value)} on average` },
+  memory: { from: 0.85, to: 1, soft: 0.85, describe: (value) => `${percent(value)} of its memory is used` },
+  disk: { from: 0.9, to: 1, soft: 0.9, describe: (value) => `${percent(value)} of its disk is used` },
+  quota: { from: 0.8, to: 1, soft: 0.8, describe: (value) => `${percent(value)} of the store's quota is used` },
 } satisfies Record<string, Scale>;
 
 /** A running component that is unresponsive for this long is stuck. */
@@ -187,81 +190,36 @@ export function isLoopSlow({ meanMilliseconds, maximumMilliseconds }: HealthFact
 }
 
 export function healthScore(facts: HealthFacts): HealthScore {
-  const { loop, commitMilliseconds, signals, predictions, suspicions } = facts;
+  const { storeProblem, noSpace, loop, commitMilliseconds, signals, predictions, suspicions } = facts;
   const checks: CheckScore[] = [
-    storeCheck(facts),
+    storeProblem === null || noSpace ? passingCheck("store") : failingCheck("store", storeProblem),
     componentCheck("engine", "its etcd", facts.engine),
     componentCheck("p2p", "the peer-to-peer worker", facts.p2p),
-    ...Object.entries(facts.engines).map(([name, component]) =>
-      componentCheck(name, `its ${name.replaceAll("_", " ")}`, component),
+    ...Object.entries(facts.engines).map(([name, time]) =>
+      componentCheck(name, `its ${name.replaceAll("_", " ")}`, time),
     ),
     worse(
-      scaledCheck(
-        "event_loop",
-        loop.meanMilliseconds,
-        scales.loopMean,
-        (value) => `the event loop is delayed by ${ms(value)} on average`,
-      ),
-      scaledCheck(
-        "event_loop",
-        loop.maximumMilliseconds,
-        scales.loopMaximum,
-        (value) => `the event loop stalled for ${ms(value)}`,
-      ),
+      scaledCheck("event_loop", loop.meanMilliseconds, scales.loopMean),
+      scaledCheck("event_loop", loop.maximumMilliseconds, scales.loopMaximum),
     ),
-    scaledCheck(
-      "commits",
-      commitMilliseconds ?? undefined,
-      scales.commits,
-      (value) => `commits take ${ms(value)} on average`,
-    ),
-    scaledCheck(
-      "memory",
-      signals.memory_used_share,
-      scales.memory,
-      (value) => `${percent(value)} of its memory is used`,
-    ),
-    scaledCheck("disk", signals.disk_used_share, scales.disk, (value) => `${percent(value)} of its disk is used`),
-    quotaCheck(facts),
+    scaledCheck("commits", commitMilliseconds ?? undefined, scales.commits),
+    scaledCheck("memory", signals.memory_used_share, scales.memory),
+    scaledCheck("disk", signals.disk_used_share, scales.disk),
+    noSpace
+      ? failingCheck("quota", "the store's quota is exhausted: writes are rejected")
+      : scaledCheck("quota", signals.quota_used_share, scales.quota),
     warningCheck("predictions", predictions[0]?.confidence ?? 0, predictions[0]?.reason),
     suspicionCheck(suspicions),
   ];
   return { at: facts.at, score: Math.min(...checks.map(({ score }) => score)), checks };
 }
 
-function storeCheck({ storeProblem, noSpace }: HealthFacts): CheckScore {
-  if (storeProblem === null || storeProblem === undefined || noSpace) return passingCheck("store");
-  return { name: "store", score: 0, overLimit: true, reason: storeProblem.message };
+function componentCheck(name: string, label: string, unresponsiveMilliseconds: number): CheckScore {
+  if (unresponsiveMilliseconds < stuckMilliseconds) return passingCheck(name);
+  return failingCheck(name, `${label} is running but has not responded for ${ms(unresponsiveMilliseconds)}`);
 }
 
-function quotaCheck({ signals, noSpace }: HealthFacts): CheckScore {
-  if (noSpace) {
-    return { name: "quota", score: 0, overLimit: true, reason: "the store's quota is exhausted: writes are rejected" };
-  }
-  return scaledCheck(
-    "quota",
-    signals.quota_used_share,
-    scales.quota,
-    (value) => `${percent(value)} of the store's quota is used`,
-  );
-}
-
-function componentCheck(name: string, label: string, component: ComponentState): CheckScore {
-  if (component.state !== "silent" || component.milliseconds < stuckMilliseconds) return passingCheck(name);
-  return {
-    name,
-    score: 0,
-    overLimit: true,
-    reason: `${label} is running but has not responded for ${ms(component.milliseconds)}`,
-  };
-}
-
-function scaledCheck(
-  name: CheckName,
-  value: number | undefined,
-  { from, to, soft }: Scale,
-  describe: (value: number) => string,
-): CheckScore {
+function scaledCheck(name: CheckName, value: number | undefined, { from, to, soft, describe }: Scale): CheckScore {
   if (value === undefined || value <= from) return passingCheck(name);
   const score = Math.max(0, 1 - (value - from) / (to - from));
   return { name, score, overLimit: value > soft, reason: describe(value) };
@@ -289,6 +247,10 @@ function worse(left: CheckScore, right: CheckScore): CheckScore {
 
 function passingCheck(name: string): CheckScore {
   return { name, score: 1, overLimit: false, reason: null };
+}
+
+function failingCheck(name: string, reason: string): CheckScore {
+  return { name, score: 0, overLimit: true, reason };
 }
 
 function ms(value: number): string {
