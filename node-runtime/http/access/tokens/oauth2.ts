@@ -2,6 +2,7 @@
 import { isMap, type NodeConfig } from "@quorumkit/schema";
 import type { JWTVerifyGetKey } from "jose";
 import { parseJson } from "@quorumkit/schema/internal/kit/json.ts";
+import { readLimited } from "../../../common/http-client-helpers.ts";
 import { remoteJwks, toVerifiedToken, verifyJwt } from "./jwt.ts";
 import {
   clockToleranceSeconds,
@@ -29,7 +30,9 @@ async function fetchJson(url: string, init: RequestInit = {}): Promise<Record<st
       await response.body?.cancel();
       throw unavailable(`responded with status ${response.status}`);
     }
-    text = await readLimitedText(response);
+    const tooLarge = () =>
+      new ProviderUnavailableError(`the provider's response is larger than ${maxResponseBytes} bytes`);
+    text = response.body === null ? "" : await readLimited(response.body, maxResponseBytes, tooLarge);
   } catch (error) {
     if (error instanceof ProviderUnavailableError) throw error;
     throw unavailable("did not respond", error);
@@ -39,19 +42,6 @@ async function fetchJson(url: string, init: RequestInit = {}): Promise<Record<st
   if (value === undefined) throw unavailable("sent a response that is not JSON");
   if (!isMap(value)) throw unavailable("sent a response that is not a JSON object");
   return value;
-}
-
-async function readLimitedText({ body }: Response): Promise<string> {
-  const chunks: Uint8Array[] = [];
-  let bytes = 0;
-  if (body === null) return "";
-  for await (const chunk of body as AsyncIterable<Uint8Array>) {
-    bytes += chunk.byteLength;
-    if (bytes > maxResponseBytes)
-      throw new ProviderUnavailableError(`the provider's response is larger than ${maxResponseBytes} bytes`);
-    chunks.push(chunk);
-  }
-  return Buffer.concat(chunks).toString("utf8");
 }
 
 /** The result of OpenID Connect discovery. */
