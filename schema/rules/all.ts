@@ -23,7 +23,6 @@ import { restoreRules } from "./restore.ts";
 import type { Rule } from "./rule.ts";
 import { securityRules } from "./security.ts";
 import { storageRules } from "./storage.ts";
-import { tracingRules } from "./tracing.ts";
 import { createDatasetRules, createSingleMemberRules } from "./datasets.ts";
 
 const datasetRules = workloads.map(({ system, data }) => createDatasetRules(system.name, data));
@@ -65,6 +64,5 @@ export const clusterRules: readonly Rule<ClusterSpec>[] = [
   ...workloads.flatMap(({ system, data }) => createSingleMemberRules(system.name, data)),
   ...loadBalancerRules,
   ...observabilityRules,
-  ...tracingRules,
   ...kubernetesRules,
 ];
