@@ -105,7 +105,7 @@ export async function openPulumi({ directory }: Project, needs: readonly Need[] 
  * resources there.
  */
 export async function preparePreview(
-  { files, meant }: Pick<SelectedStacks, "files" | "meant">,
+  { files, meant }: SelectedStacks,
   project: Project,
   options: Pick<PreviewContext, "look" | "policyArgs">,
 ): Promise<{ lookout: PreviewContext; files: StackFile[]; skipped: string[]; deployed: string[] | undefined }> {

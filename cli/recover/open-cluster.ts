@@ -1,6 +1,6 @@
 /** Connects to the cluster of a stack. Pulumi only reads the state. */
 import { capture } from "@quorumkit/toolchain/installer/scripts.ts";
-import { preparePreview, openProject } from "../preview/setup.ts";
+import { openProject, openPulumi } from "../preview/setup.ts";
 import { dockerPlatform } from "./docker.ts";
 import { kubernetesPlatform } from "./kubernetes.ts";
 import type { ClusterHandle } from "./members.ts";
@@ -17,11 +17,7 @@ export async function openCluster(
   { stack, cluster }: ClusterSelector,
   options: WaitOptions,
 ): Promise<ClusterHandle> {
-  const { lookout } = await preparePreview({ files: [], meant: [] }, openProject(directory), {
-    look: false,
-    policyArgs: [],
-  });
-  const { cli, env, project } = lookout.pulumi;
+  const { cli, env, project } = await openPulumi(openProject(directory));
   // The secrets include the join token, which authenticates the health checks.
   const args = ["stack", "export", `--stack=${stack}`, "--show-secrets", "--non-interactive"];
   const { code, stdout, stderr } = await capture(cli, args, { cwd: project, env });
