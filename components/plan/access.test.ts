@@ -8,8 +8,8 @@ function compose(more: Record<string, unknown>): { access: string[]; told: strin
   const { value, errors } = planCompose({ name: "orders", system: "coordinator", members: 3, ...more });
   assert.deepEqual(errors, []);
   assert.ok(value);
-  const openings = getServiceListeners(value.spec, value.services.services);
-  return { access: describeListeners(openings), told: describeExposure(value.spec, openings) };
+  const listeners = getServiceListeners(value.spec, value.services.services);
+  return { access: describeListeners(listeners), told: describeExposure(value.spec, listeners) };
 }
 
 test("a Compose cluster is reachable only from this host", () => {

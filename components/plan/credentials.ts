@@ -66,6 +66,6 @@ export function getTryItCommand(
 ): string {
   if (node === undefined || address === "") return "";
   // Runs in the project directory. Needs --stack if the stack is not selected.
-  const authority = clientsTrustKitCa(spec) ? "pulumi stack output caCertificate" : undefined;
-  return formatTryItCommand(node.config, address, { ...options, authority });
+  const caCommand = clientsTrustKitCa(spec) ? "pulumi stack output caCertificate" : undefined;
+  return formatTryItCommand(node.config, address, { ...options, caCommand });
 }

@@ -83,8 +83,8 @@ test("path-in-try-it: curl receives the certificate path unchanged, locally and 
   const path = "/srv/Clés d'été; $HOME `id`/node.crt";
   const config = parseConfig({ api: { host: "::1", tls: { ...tls, cert_file: path } } });
   for (const login of [undefined, "ssh db-1"]) {
-    const words = (authority?: string) =>
-      runWithFakeCurl(formatTryItCommand(config, apiAddress(config), { login, authority }));
+    const words = (caCommand?: string) =>
+      runWithFakeCurl(formatTryItCommand(config, apiAddress(config), { login, caCommand }));
     assert.deepEqual(words(), ["-sS", "--cacert", path, "https://[::1]:8443/api/health"]);
     assert.equal(words("echo the-authority")[2], "the-authority");
   }

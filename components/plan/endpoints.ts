@@ -124,7 +124,7 @@ interface TryItOptions {
   /** An ssh command, if the node is reachable only from its own host. */
   login?: string | undefined;
   /** A command that prints the CA certificate. Default: trust the node's own certificate. */
-  authority?: string | undefined;
+  caCommand?: string | undefined;
   /** The name in the certificate, if it differs from the address. */
   name?: string | undefined;
 }
@@ -133,7 +133,7 @@ interface TryItOptions {
 export function formatTryItCommand(
   config: NodeConfig,
   address: string,
-  { login, authority, name }: TryItOptions = {},
+  { login, caCommand, name }: TryItOptions = {},
 ): string {
   const secure = address.startsWith("https:");
   const { host, port } = new URL(address);
@@ -149,10 +149,10 @@ export function formatTryItCommand(
     ].join(" ");
   const { certFile } = config.api.tls;
   const own = certFile === undefined ? undefined : shellQuote(certFile);
-  if (login === undefined) return curl(authority === undefined ? own : `<(${authority})`);
+  if (login === undefined) return curl(caCommand === undefined ? own : `<(${caCommand})`);
   // The CA certificate is local, so it has to be piped through ssh.
-  const piped = secure && authority !== undefined;
+  const piped = secure && caCommand !== undefined;
   const remoteCommand = curl(piped ? "/dev/stdin" : own);
   // The remote shell parses the command a second time.
-  return `${piped ? `${authority} | ` : ""}${login} ${remoteCommand.includes("'") ? shellQuote(remoteCommand) : remoteCommand}`;
+  return `${piped ? `${caCommand} | ` : ""}${login} ${remoteCommand.includes("'") ? shellQuote(remoteCommand) : remoteCommand}`;
 }

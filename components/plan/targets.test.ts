@@ -99,11 +99,11 @@ function readPodFile(
   return (parse(text) ?? {}) as WireMap;
 }
 
-function madeObjects(plan: KubernetesPlan) {
+function renderObjects(plan: KubernetesPlan) {
   const names = [...JSON.stringify(plan.objects).matchAll(/"(\$\{quorumkit:[^}"]+\})"/g)];
   const texts = names.flatMap(([, whole = ""]) => deferredName(whole) ?? []).map((name) => [name, `made for ${name}`]);
-  const made = Object.fromEntries(texts) as Record<string, string>;
-  return resolveObjects(plan, { "name-key": "a key", ...made });
+  const generated = Object.fromEntries(texts) as Record<string, string>;
+  return resolveObjects(plan, { "name-key": "a key", ...generated });
 }
 
 test("merging a pod's config files yields the planned config", () => {
@@ -111,7 +111,7 @@ test("merging a pod's config files yields the planned config", () => {
     fc.property(specs, fc.boolean(), (spec, scaled) => {
       const autoscaling = { enabled: scaled && spec.members > 1, minGateways: 1, maxGateways: 3 };
       const plan = unwrap(planKubernetes({ ...spec, autoscaling, target: { kind: "kubernetes" } }));
-      const objects = madeObjects(plan);
+      const objects = renderObjects(plan);
       for (const { id, config } of plan.plan.nodes) {
         const merged = [
           readPodFile(objects, "secret", "node.yaml"),

@@ -18,7 +18,7 @@ import { imagePreflight, pushedImages } from "./images/pushed-images.ts";
 import { connectKubernetes } from "./kubernetes/connection.ts";
 import { driftRepair } from "./kubernetes/drift-repair.ts";
 import { membersBefore } from "./kubernetes/members-before.ts";
-import { membersReady, pace } from "./kubernetes/members-ready.ts";
+import { membersReady, timings } from "./kubernetes/members-ready.ts";
 import { withForwards } from "./kubernetes/members.ts";
 import { preflight } from "./kubernetes/preflight.ts";
 import { withRetries } from "./kubernetes/retries.ts";
@@ -65,7 +65,7 @@ export const handlers: ReadonlyMap<string, Handler> = new Map([
   ],
   [
     "quorumkit:kubernetes:MembersReady",
-    withRetries(membersReady({ connect: connectKubernetes, withNodes: withForwards, api: nodeApi, pace })),
+    withRetries(membersReady({ connect: connectKubernetes, withNodes: withForwards, api: nodeApi, timings })),
   ],
   ["quorumkit:kubernetes:ServiceAddress", withRetries(serviceAddress(connectKubernetes))],
 ]);

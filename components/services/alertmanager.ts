@@ -20,7 +20,7 @@ interface AlertmanagerSpec {
 type Receiver = ClusterSpec["observability"]["alertmanager"]["receivers"][number];
 
 /** These cannot collide with receivers in a spec, whose names are DNS labels. */
-export const builtInReceivers = { nobody: "quorumkit/nobody", watchdog: "quorumkit/watchdog" } as const;
+export const builtInReceivers = { discard: "quorumkit/nobody", watchdog: "quorumkit/watchdog" } as const;
 
 /** How often the dead man's switch is called while alerting works. */
 const watchdogInterval = "1m";
@@ -39,7 +39,7 @@ export function alertmanagerConfig({ observability }: AlertmanagerSpec): { text:
   const { groupBy, groupWait, groupInterval, repeatInterval, inhibition, receivers, watchdogUrl } = alertmanager;
   const config = {
     route: {
-      receiver: builtInReceivers.nobody,
+      receiver: builtInReceivers.discard,
       // Group by severity, because a notification with mixed severities would not page. Labels must be unique.
       group_by: [...new Set([...groupBy, "severity"])],
       group_wait: toPromDuration(groupWait),
@@ -55,7 +55,7 @@ export function alertmanagerConfig({ observability }: AlertmanagerSpec): { text:
         }))
       : [],
     receivers: [
-      { name: builtInReceivers.nobody },
+      { name: builtInReceivers.discard },
       ...(watchdogUrl === undefined
         ? []
         : [{ name: builtInReceivers.watchdog, webhook_configs: [{ url: watchdogUrl, send_resolved: false }] }]),
@@ -71,7 +71,7 @@ export function alertmanagerConfig({ observability }: AlertmanagerSpec): { text:
 /** Routes the Watchdog alert only to the dead man's switch, or discards it if there is none. */
 function watchdogRoute(hasSwitch: boolean): Record<string, unknown> {
   return {
-    receiver: hasSwitch ? builtInReceivers.watchdog : builtInReceivers.nobody,
+    receiver: hasSwitch ? builtInReceivers.watchdog : builtInReceivers.discard,
     matchers: ['alertname="Watchdog"'],
     group_wait: "0s",
     group_interval: watchdogInterval,

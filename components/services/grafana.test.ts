@@ -75,8 +75,8 @@ describe("a cluster's Grafana", () => {
     assert.ok(!JSON.stringify(given.environment).includes(secret));
     assert.equal(given.environment["GF_SECURITY_ADMIN_USER"]?.text, "root");
     assert.ok(given.environment["GF_SECURITY_ADMIN_PASSWORD__FILE"]?.text.endsWith("/secrets/admin-password"));
-    const made = createPlan(createSpec()).files.flatMap(({ files }) => files);
-    assert.deepEqual(made.find(({ name }) => name === "admin-password")?.content, { from: "grafana-password" });
+    const planned = createPlan(createSpec()).files.flatMap(({ files }) => files);
+    assert.deepEqual(planned.find(({ name }) => name === "admin-password")?.content, { from: "grafana-password" });
   });
 
   test("disables sign-up and outbound calls", () => {

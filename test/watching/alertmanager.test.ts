@@ -79,7 +79,7 @@ describe("amtool config routes test", () => {
     [{ alertname: "DiskSpace", severity: "warning" }, "team"],
     [{ alertname: "MaintenanceForgotten", severity: "info" }, "log"],
     [{ alertname: "Watchdog", severity: "none" }, builtInReceivers.watchdog],
-    [{ alertname: "Other", severity: "unheard-of" }, builtInReceivers.nobody],
+    [{ alertname: "Other", severity: "unheard-of" }, builtInReceivers.discard],
   ] as const) {
     test(`sends ${labels.alertname} (${labels.severity}) to ${receivers}`, async () => {
       using folder = temporaryFolder();

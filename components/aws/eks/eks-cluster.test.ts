@@ -160,11 +160,11 @@ test("attaches the policies that each role needs", () => {
   assert.deepEqual(getResource("e-aws-ebs-csi-driver-addon").inputs["podIdentityAssociations"], [
     { roleArn: "e-volumes-role-arn", serviceAccount: "ebs-csi-controller-sa" },
   ]);
-  for (const who of ["deploy", "emergency"]) {
-    assert.deepEqual(getResource(`e-${who}-access-policy`).inputs, {
+  for (const purpose of ["deploy", "emergency"]) {
+    assert.deepEqual(getResource(`e-${purpose}-access-policy`).inputs, {
       region,
       clusterName: "prod",
-      principalArn: roleArn(who),
+      principalArn: roleArn(purpose),
       policyArn: "arn:aws:eks::aws:cluster-access-policy/AmazonEKSClusterAdminPolicy",
       accessScope: { type: "cluster" },
     });
@@ -194,8 +194,8 @@ test("creates network, cluster, access, core add-ons, node groups, other add-ons
 });
 
 test("can allow public access from listed networks and disable deletion protection", async () => {
-  const made = await deploy({ publicAccessCidrs: ["203.0.113.0/24"], deletionProtection: false });
-  assert.partialDeepStrictEqual(made.getResource("e-cluster"), {
+  const program = await deploy({ publicAccessCidrs: ["203.0.113.0/24"], deletionProtection: false });
+  assert.partialDeepStrictEqual(program.getResource("e-cluster"), {
     protect: false,
     inputs: {
       deletionProtection: false,
@@ -252,13 +252,14 @@ test("requests tokens with the profile and the role of the AWS provider", async 
 });
 
 test("updates the add-ons with the cluster, unless their version is set, and the machine image on request", async () => {
-  const made = await deploy({ addonVersions: { coredns: "v1.12.0-eksbuild.2" }, machineRelease: "latest" });
-  const addons = made.resources.filter(({ type }) => type.endsWith(":Addon"));
+  const program = await deploy({ addonVersions: { coredns: "v1.12.0-eksbuild.2" }, machineRelease: "latest" });
+  const addons = program.resources.filter(({ type }) => type.endsWith(":Addon"));
   assert.deepEqual(Object.fromEntries(addons.map(({ inputs }) => [inputs["addonName"], inputs["addonVersion"]])), {
     ...Object.fromEntries(addonNames.map((name) => [name, "v1.35.0-eksbuild.1"])),
     coredns: "v1.12.0-eksbuild.2",
   });
-  for (const name of inZones("nodes")) assert.equal(made.getResource(name).inputs["releaseVersion"], "1.35.0-20260101");
+  for (const name of inZones("nodes"))
+    assert.equal(program.getResource(name).inputs["releaseVersion"], "1.35.0-20260101");
   const pinned = await deploy({ machineRelease: "1.35.0-20251201" });
   assert.equal(pinned.getResource("e-us-west-2a-nodes").inputs["releaseVersion"], "1.35.0-20251201");
 });
@@ -272,24 +273,24 @@ test("in Auto Mode, creates neither add-ons nor node groups, and makes the creat
     autoMode: true,
     adminRoleArns: [roleArn("team/oncall")],
   };
-  const made = await run(() => new EksCluster("e", auto), eksLookup());
+  const program = await run(() => new EksCluster("e", auto), eksLookup());
   assert.deepEqual(
-    made.list.filter((line) => /(Addon|NodeGroup|LaunchTemplate|AccessEntry)$/.test(line)),
+    program.list.filter((line) => /(Addon|NodeGroup|LaunchTemplate|AccessEntry)$/.test(line)),
     ["e-111122223333-oncall-access AccessEntry"],
   );
-  assert.partialDeepStrictEqual(made.getResource("e-cluster").inputs, {
+  assert.partialDeepStrictEqual(program.getResource("e-cluster").inputs, {
     accessConfig: { bootstrapClusterCreatorAdminPermissions: true },
     bootstrapSelfManagedAddons: false,
     computeConfig: { enabled: true, nodePools: ["general-purpose"], nodeRoleArn: "e-nodes-role-arn" },
     kubernetesNetworkConfig: { elasticLoadBalancing: { enabled: true } },
     storageConfig: { blockStorage: { enabled: true } },
   });
-  assert.partialDeepStrictEqual(made.statements("e-cluster-role", "assumeRolePolicy"), [
+  assert.partialDeepStrictEqual(program.statements("e-cluster-role", "assumeRolePolicy"), [
     { Action: ["sts:AssumeRole", "sts:TagSession"] },
   ]);
   // EKS needs the policies to delete its instances and load balancers.
   const policies = ["Cluster", "Compute", "BlockStorage", "LoadBalancing", "Networking", "WorkerNodeMinimal"];
-  made.assertDependsOn(
+  program.assertDependsOn(
     "e-cluster",
     policies.map((policy) => `e-AmazonEKS${policy}Policy-role-policy`),
   );

@@ -261,10 +261,10 @@ test("passes overrides to the component that owns the child", async () => {
 
 test("creates nothing and needs no account if no region is on AWS", async () => {
   const own = list.map(({ name }) => ({ provider: "on_premises", backups: { bucket: `orders-${name}` } }));
-  const { list: made } = await run(() =>
+  const { list: program } = await run(() =>
     joinRegions("g", createArgs(own, { dns: undefined }), { config: {}, env: {}, home }),
   );
-  assert.deepEqual(made, []);
+  assert.deepEqual(program, []);
 });
 
 test("reports an invalid configuration with the option's path", () => {

@@ -47,15 +47,15 @@ export interface GlobalOutputs {
 export async function joinRegions(
   name: string,
   args: StackArgs,
-  surroundings: StackOptions = {},
+  stackOptions: StackOptions = {},
 ): Promise<GlobalOutputs> {
-  const context = completeOptions(surroundings);
+  const context = completeOptions(stackOptions);
   const { providers } = context;
   const subject = `the global stack ${pulumi.getStack()}`;
   requirePlain(subject, args, structuralArgs.global);
   const { overrides = {}, ...cluster } = args;
   requireOverrides(subject, overrides, [...bucketChildren, ...recordChildren]);
-  const { buckets, records, places, spec } = await resolvePlan(subject, cluster, "check" in overrides);
+  const { buckets, records, awsRegions, spec } = await resolvePlan(subject, cluster, "check" in overrides);
   if (buckets.length === 0 && records === undefined) return { backups: {} };
   reportProblems(subject, checkAwsAccount(context));
   reportProblems(subject, await checkFoundation(spec, context));
@@ -67,7 +67,10 @@ export async function joinRegions(
   const fixed = new FixedOptions(
     `${name}-fixed`,
     {
-      values: { ...(providers.aws === undefined && { "aws:region": context.config["aws:region"] ?? "" }), ...places },
+      values: {
+        ...(providers.aws === undefined && { "aws:region": context.config["aws:region"] ?? "" }),
+        ...awsRegions,
+      },
       way: "To move, add a region with a new name and its own stack, switch over to it, and destroy the old one.",
     },
     withProvider(providers.quorumkit),
@@ -125,7 +128,7 @@ async function resolvePlan(
   return { ...value, spec: read.value };
 }
 
-function describeGlobalCosts(spec: ClusterSpec, { buckets, records }: Omit<GlobalPlan, "places">): string {
+function describeGlobalCosts(spec: ClusterSpec, { buckets, records }: Omit<GlobalPlan, "awsRegions">): string {
   const regions = listEksRegions(spec);
   const checksPerRegion = records?.readHost !== undefined && records.mode === "standby" ? 2 : 1;
   const own = describeCosts("The global stack", {

@@ -19,7 +19,7 @@ export interface GlobalPlan {
   buckets: { of: string; copyTo: string | undefined; args: BackupBucketArgs }[];
   records: RegionRecordsArgs | undefined;
   /** The AWS regions of the buckets, keyed by the option that sets them. */
-  places: Record<string, string>;
+  awsRegions: Record<string, string>;
 }
 
 interface PlanContext {
@@ -44,14 +44,14 @@ export function planGlobal(spec: ClusterSpec): Validation<GlobalPlan> {
   const regionsWithBuckets = list.filter(({ name }) =>
     buckets.some(({ of, copyTo }) => name === of || name === copyTo),
   );
-  const places = Object.fromEntries(
+  const awsRegions = Object.fromEntries(
     regionsWithBuckets.map((one) => [`machines.region of ${one.name}`, getAwsRegion(context, one)]),
   );
   // Deduplicate: a region is validated once for each of its resources.
   const problems = [...new Map(context.problems.map((found) => [found.path + found.message, found])).values()];
   const errors = problems.filter(({ severity }) => severity === "error");
   const warnings = problems.filter(({ severity }) => severity === "warning");
-  return { value: errors.length === 0 ? { buckets, records, places } : undefined, errors, warnings };
+  return { value: errors.length === 0 ? { buckets, records, awsRegions } : undefined, errors, warnings };
 }
 
 function validateAwsRegion({ reject }: PlanContext, path: string, awsRegionName: string): string {

@@ -18,12 +18,12 @@ const { getResource, assertDependsOn, resources } = west;
 const digest = `sha256:${"1".repeat(64)}`;
 
 /** Returns each DNS name with the Service whose address it gets. */
-function listRecords(made: ProgramRun<unknown>): Record<string, unknown> {
-  const records = made.resources.filter(({ type }) => type === "aws:route53/record:Record");
+function listRecords(program: ProgramRun<unknown>): Record<string, unknown> {
+  const records = program.resources.filter(({ type }) => type === "aws:route53/record:Record");
   return Object.fromEntries(
     records.map(({ name, inputs }) => {
-      const [address = ""] = made.getResource(name).needs;
-      return [String(inputs["name"]), made.getResource(address).inputs["service"]];
+      const [address = ""] = program.getResource(name).needs;
+      return [String(inputs["name"]), program.getResource(address).inputs["service"]];
     }),
   );
 }
@@ -169,9 +169,9 @@ test("points the endpoint and the witness's name at their load balancers, withou
 });
 
 test("a witness region gets only the witness's record, and no backup role", async () => {
-  const made = await deploy(createEksArgs({ here: "eu" }, [{}, {}, { role: "witness" }]));
-  assert.deepEqual(listRecords(made), { "orders-witness-eu-1.eu.internal.kit.home.arpa": "orders-witness-eu-1" });
-  assert.ok(!made.list.some((line) => line.endsWith("PodIdentityAssociation")));
+  const program = await deploy(createEksArgs({ here: "eu" }, [{}, {}, { role: "witness" }]));
+  assert.deepEqual(listRecords(program), { "orders-witness-eu-1.eu.internal.kit.home.arpa": "orders-witness-eu-1" });
+  assert.ok(!program.list.some((line) => line.endsWith("PodIdentityAssociation")));
 });
 
 test("in stretched mode, each member gets a record", async () => {
@@ -188,9 +188,9 @@ test("stops before it creates anything if the global stack is missing or outdate
     await getError(args, eksLookup()),
     /cannot read the secret quorumkit\/orders-west in us-west-2.*global stack first/,
   );
-  const damaged = await getError(args, eksLookup({ "us-west-2/quorumkit/orders-west": regionsSecret }));
-  assert.match(damaged, /has an unknown format/);
-  assert.ok(!damaged.includes(regionsSecret));
+  const corrupted = await getError(args, eksLookup({ "us-west-2/quorumkit/orders-west": regionsSecret }));
+  assert.match(corrupted, /has an unknown format/);
+  assert.ok(!corrupted.includes(regionsSecret));
   const renamed = createEksArgs({ here: "west" }, [{ backups: { bucket: "other" } }]);
   assert.match(
     await getError(renamed, afterGlobalStack(args)),
@@ -249,14 +249,14 @@ test("the load balancer pods wait for instances of their own, and the update wai
 
 test("with an ACM certificate, only the public load balancer terminates TLS, and clients need no CA", async () => {
   const regions = { here: "west", dns: { host: "orders.kit.home.arpa", zoneId: "Z1", certificate: "acm" } };
-  const made = await deploy(createEksArgs(regions));
+  const program = await deploy(createEksArgs(regions));
   for (const host of ["west.kit.home.arpa", "orders.kit.home.arpa"]) {
     const expected = { inputs: { name: `_token.${host}.`, zoneId: "Z1", allowOverwrite: true }, retainOnDelete: true };
-    assert.partialDeepStrictEqual(made.getResource(`c-endpoint-${host}-validation-record`), expected);
+    assert.partialDeepStrictEqual(program.getResource(`c-endpoint-${host}-validation-record`), expected);
   }
-  const position = (kind: string) => made.resources.findIndex(({ type }) => type.endsWith(`:${kind}`));
+  const position = (kind: string) => program.resources.findIndex(({ type }) => type.endsWith(`:${kind}`));
   assert.ok(position("CertificateValidation") < position("EksPlatform"));
-  const terminating = made.resources.filter(
+  const terminating = program.resources.filter(
     ({ type, inputs }) => type.endsWith(":Service") && JSON.stringify(inputs).includes("ssl-cert"),
   );
   assert.deepEqual(
@@ -268,7 +268,7 @@ test("with an ACM certificate, only the public load balancer terminates TLS, and
     "service.beta.kubernetes.io/aws-load-balancer-ssl-ports": "443",
     "service.beta.kubernetes.io/aws-load-balancer-backend-protocol": "ssl",
   });
-  assert.equal(await resolveOutput(made.result.cluster.caCertificate), undefined);
+  assert.equal(await resolveOutput(program.result.cluster.caCertificate), undefined);
   const foreign = createEksArgs(regions, [], { security: { tls: { names: ["orders.other.arpa"] } } });
   assert.match(await getError(foreign), /cannot validate an ACM certificate for orders.other.arpa/);
 });

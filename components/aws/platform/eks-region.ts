@@ -51,9 +51,9 @@ const startTimeout = "15m";
 export async function createEksRegion(
   name: string,
   args: StackArgs,
-  surroundings: EksRegionOptions = {},
+  stackOptions: EksRegionOptions = {},
 ): Promise<EksRegion> {
-  const context = completeOptions(surroundings);
+  const context = completeOptions(stackOptions);
   const { providers } = context;
   const subject = `the stack ${pulumi.getStack()}`;
   const reject = (problems: readonly Problem[]) => problemsError(subject, problems, ({ path }) => path);
@@ -108,7 +108,7 @@ export async function createEksRegion(
       backupRoleArn: handoff.backupRoleArn,
       storageClass: getCloudSettings(spec).storageClass ?? "gp3",
       pushImages,
-      credentials: surroundings.credentials,
+      credentials: stackOptions.credentials,
     },
     { providers },
   );

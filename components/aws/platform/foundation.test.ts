@@ -100,8 +100,8 @@ test("stores the generated secret in each region, after its bucket and routes ar
 });
 
 test("uses regions.secret if the global stack has one", async () => {
-  const made = await deploy(createEksArgs({ secret: regionsSecret }));
-  assert.partialDeepStrictEqual(made.getResource("g-regions-secret").inputs, { given: { value: regionsSecret } });
+  const program = await deploy(createEksArgs({ secret: regionsSecret }));
+  assert.partialDeepStrictEqual(program.getResource("g-regions-secret").inputs, { given: { value: regionsSecret } });
 });
 
 test("protects what a running region needs, until its deletion protection is disabled", async () => {
@@ -113,22 +113,22 @@ test("protects what a running region needs, until its deletion protection is dis
   ];
   const others = ["g-regions-secret", "g-west-foundation-vpc", "g-east-to-west-peering"];
   for (const name of [...names, ...others]) assert.equal(getResource(name).protect, true, name);
-  const made = await deploy(createEksArgs({}, [{}, {}, { eks: { deletionProtection: false } }]));
+  const program = await deploy(createEksArgs({}, [{}, {}, { eks: { deletionProtection: false } }]));
   assert.deepEqual(
-    [...names, ...others].filter((name) => made.getResource(name).protect),
+    [...names, ...others].filter((name) => program.getResource(name).protect),
     others,
   );
 });
 
 test("creates no network for a region on an existing cluster", async () => {
-  const made = await deploy(
+  const program = await deploy(
     createEksArgs({}, [{}, {}, { platform: "existing", provider: "aws", backups: { bucket: "orders-eu" } }]),
   );
   assert.deepEqual(
-    ofType("VpcPeeringConnection", made.resources).map(({ name }) => name),
+    ofType("VpcPeeringConnection", program.resources).map(({ name }) => name),
     ["g-east-to-west-peering"],
   );
-  assert.equal(ofType("Vpc", made.resources).length, 2);
+  assert.equal(ofType("Vpc", program.resources).length, 2);
 });
 
 test("rejects a domain from the examples, and a zone without EKS, before it creates anything", async () => {

@@ -5,7 +5,7 @@ import { quorumSize } from "../clustered.ts";
 /** The impact of a failure, as short table cells. */
 export interface LossImpact {
   /** Whether writes continue or resume automatically, and no acknowledged write is lost. */
-  borne: boolean;
+  tolerated: boolean;
   writes: string;
   reads: string;
   data: string;
@@ -23,20 +23,20 @@ export interface Loss extends LossImpact {
 }
 
 /** A failure that does not affect clients. */
-export const noImpact = { borne: true, writes: "continue", reads: "continue", data: "kept", spare: "-" } as const;
+export const noImpact = { tolerated: true, writes: "continue", reads: "continue", data: "kept", spare: "-" } as const;
 
 export interface Quorum {
   members: number;
   /** Election timeout, in milliseconds. */
   election: number;
   /** Returns the impact of losing the quorum with `left` members remaining. */
-  broken: (left: number) => LossImpact;
+  onQuorumLoss: (left: number) => LossImpact;
 }
 
 /** Returns the impact of losing `lost` members at once, including the leader. */
-export function getMemberLossImpact(lost: number, { members, election, broken }: Quorum): LossImpact {
+export function getMemberLossImpact(lost: number, { members, election, onQuorumLoss }: Quorum): LossImpact {
   const spare = members - lost - quorumSize(members);
-  if (spare < 0) return broken(members - lost);
+  if (spare < 0) return onQuorumLoss(members - lost);
   return {
     ...noImpact,
     // etcd waits for up to twice its election timeout.
@@ -47,7 +47,7 @@ export function getMemberLossImpact(lost: number, { members, election, broken }:
 
 /** Returns the impact of losing the quorum if there is no failover. */
 export function getOutageImpact({ backup }: ClusterSpec, left: number): LossImpact {
-  const stop = { borne: false, writes: "stop", spare: "none" };
+  const stop = { tolerated: false, writes: "stop", spare: "none" };
   // The remaining members may lack writes that a majority acknowledged.
   if (left > 0) return { ...stop, reads: "stale only", data: "latest writes at risk" };
   if (!backup.enabled) return { ...stop, reads: "stop", data: "lost with the disk (no backups)" };

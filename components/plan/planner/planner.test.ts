@@ -65,7 +65,7 @@ for (const [members, spares] of [
   test(`${members} stretched members tolerate the loss of any region; spare: ${spares.join(", ")}`, () => {
     const regions = plan(threeRegions("stretched", [], { members })).losses.filter(({ kind }) => kind === "region");
     assert.deepEqual(
-      regions.map(({ borne, data, spare }) => [borne, data, spare]),
+      regions.map(({ tolerated, data, spare }) => [tolerated, data, spare]),
       spares.map((spare) => [true, "kept", spare]),
     );
   });

@@ -34,7 +34,7 @@ function planSingleRegionLosses(spec: ClusterSpec, kind: ClusterSpec["target"]["
   const quorum: Quorum = {
     members,
     election: parseDuration(consensus.electionTimeout),
-    broken: (left) => getOutageImpact(spec, left),
+    onQuorumLoss: (left) => getOutageImpact(spec, left),
   };
   const outcome = (lost: number) => {
     if (!external) return getMemberLossImpact(lost, quorum);
@@ -54,5 +54,5 @@ function planSingleRegionLosses(spec: ClusterSpec, kind: ClusterSpec["target"]["
 
 /** Returns the zone failures that the cluster does not tolerate. A host counts as a zone. */
 export function getIntolerableZoneLosses({ losses }: LossPlan): Loss[] {
-  return losses.filter(({ kind, borne }) => (kind === "zone" || kind === "machine") && !borne);
+  return losses.filter(({ kind, tolerated }) => (kind === "zone" || kind === "machine") && !tolerated);
 }

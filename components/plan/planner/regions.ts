@@ -41,7 +41,11 @@ function planLossesInRegion(spec: ClusterSpec, region: Region, members: number, 
 export function stretchedLosses(spec: ClusterSpec): Loss[] {
   const { members, regions } = spec;
   const voters = votersOf(regions, members);
-  const quorum: Quorum = { members, election: timingOf(spec).election, broken: (left) => getOutageImpact(spec, left) };
+  const quorum: Quorum = {
+    members,
+    election: timingOf(spec).election,
+    onQuorumLoss: (left) => getOutageImpact(spec, left),
+  };
   return [
     ...regions.list.flatMap((region): Loss[] => {
       const own = voters.get(region.name) ?? 0;
@@ -85,7 +89,7 @@ export function standbyLosses(spec: ClusterSpec): Loss[] {
   const { regions, consensus } = spec;
   const { automatedFailover, rpoTarget } = regions.disasterRecovery;
   const failover: LossImpact = {
-    borne: false,
+    tolerated: false,
     writes: automatedFailover ? `pause, up to ${inSeconds(failoverTimesOf(spec).total)}` : "stop until failover",
     reads: "stale during failover",
     data: automatedFailover ? `unreplicated writes lost, up to ${rpoTarget}` : "unreplicated writes lost",
@@ -97,7 +101,11 @@ export function standbyLosses(spec: ClusterSpec): Loss[] {
   const spareWithout = (region: Region) => (witnessesOf(regions).includes(region) ? "no witness" : "1 witness");
   return [
     ...regionsWithData(regions).flatMap((region) =>
-      planLossesInRegion(spec, region, region.members, { members: region.members, election, broken: () => failover }),
+      planLossesInRegion(spec, region, region.members, {
+        members: region.members,
+        election,
+        onQuorumLoss: () => failover,
+      }),
     ),
     { kind: "witness", ...noImpact, spare: "no witness" },
     ...regions.list.map((region): Loss => ({
@@ -110,7 +118,7 @@ export function standbyLosses(spec: ClusterSpec): Loss[] {
       kind: "other",
       name: "two witnesses",
       ...noImpact,
-      borne: false,
+      tolerated: false,
       writes: "stop",
       reads: "stale only",
       spare: "none",

@@ -25,7 +25,7 @@ function getProblemLocations(...args: Parameters<typeof read>): string[] {
     read(...args);
     return [];
   } catch (error) {
-    return [...(error as Error).message.matchAll(/^ {2}(\S+ \S+): /gm)].map(([, place = ""]) => place);
+    return [...(error as Error).message.matchAll(/^ {2}(\S+ \S+): /gm)].map(([, location = ""]) => location);
   }
 }
 

@@ -138,7 +138,7 @@ async function inProject(t: TestContext, files: Record<string, string>, project 
     mkdirSync(dirname(name), { recursive: true });
     writeFileSync(name, text);
   }
-  const mocks = { newResource: (made: { name: string }) => ({ id: made.name, state: {} }), call: () => ({}) };
+  const mocks = { newResource: (generated: { name: string }) => ({ id: generated.name, state: {} }), call: () => ({}) };
   await pulumi.runtime.setMocks(mocks, project, "dev");
 }
 

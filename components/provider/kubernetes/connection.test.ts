@@ -47,8 +47,8 @@ async function api(t: TestContext, responses: Record<string, unknown>, status = 
   const requests: Pick<IncomingMessage, "method" | "url" | "headers">[] = [];
   const server = createServer(({ method, url = "", headers }, response) => {
     requests.push({ method, url, headers });
-    const answer = responses[url];
-    response.writeHead(answer === undefined ? 404 : status).end(JSON.stringify(answer ?? { message: "not found" }));
+    const reply = responses[url];
+    response.writeHead(reply === undefined ? 404 : status).end(JSON.stringify(reply ?? { message: "not found" }));
   }).listen(0, "127.0.0.1");
   t.after(() => server.close());
   await once(server, "listening");

@@ -47,7 +47,10 @@ const api: NodeApi = {
 const withNodes: WithNodes = (_kubernetes, _namespace, members, work) =>
   work(members.map(({ id, checksum }) => ({ id, address: "http://127.0.0.1:4711", checksum })));
 const deps = { connect: () => Promise.resolve(kubernetes), withNodes, api: () => api };
-const ready = membersReady({ ...deps, pace: { look: 5, report: 20, stuck: 60_000, nudge: 60_000, failing: 30 } });
+const ready = membersReady({
+  ...deps,
+  timings: { pollMs: 5, reportMs: 20, stuckMs: 60_000, configSyncMs: 60_000, failingMs: 30 },
+});
 const before = membersBefore({ ...deps, now: () => 0 });
 
 function pod(parts: PodOptions = {}): void {

@@ -182,9 +182,9 @@ function getCollectionPath(apiVersion: string, kind: string, namespace: string |
   return `/${apiVersion.includes("/") ? "apis" : "api"}/${apiVersion}/${scope}${plural}`;
 }
 
-/** Why a pod was rejected. `unasked` means that this user may not create pods at all. */
+/** Why a pod was rejected. `forbidden` means that this user may not create pods at all. */
 interface PodRejection {
-  kind: "refused" | "unasked";
+  kind: "rejected" | "forbidden";
   reason: string;
 }
 
@@ -209,6 +209,6 @@ export async function dryRunPod(
     // The pod already exists, so it was admitted.
     if (error.status === 409) return undefined;
     const reason = error.message.replace(/^\w+ \S+: /, "");
-    return { kind: /cannot create resource/.test(reason) ? "unasked" : "refused", reason };
+    return { kind: /cannot create resource/.test(reason) ? "forbidden" : "rejected", reason };
   }
 }

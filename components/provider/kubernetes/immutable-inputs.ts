@@ -6,7 +6,7 @@ import { rejectMigrations } from "../node/reconcile-plan.ts";
 import { getRecordedNodes } from "./members.ts";
 
 /** Rejects changes that would leave the data behind: the members would start over with empty or unreadable volumes. */
-export function rejectMoves(olds: Properties, news: Properties): CheckFailure[] {
+export function rejectImmutableChanges(olds: Properties, news: Properties): CheckFailure[] {
   const renamed = rejectClusterRename(olds, news);
   if (renamed.length > 0) return renamed;
   const voterFailures = rejectVoterChanges(olds, news);
@@ -32,8 +32,8 @@ function rejectVoterChanges(olds: Properties, news: Properties): CheckFailure[] 
       .map(({ id }) => id)
       .join(", "),
   );
-  const across = olds["elsewhere"] !== undefined || news["elsewhere"] !== undefined;
-  if (!across || after === "" || before === after) return [];
+  const isCrossRegion = olds["elsewhere"] !== undefined || news["elsewhere"] !== undefined;
+  if (!isCrossRegion || after === "" || before === after) return [];
   const reason = `the voting members of a stretched cluster cannot change from ${before ?? ""} to ${after ?? ""} in place (options members and regions). ${migrationHint}`;
   return [{ property: "nodes", reason }];
 }

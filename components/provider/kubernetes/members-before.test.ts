@@ -17,7 +17,7 @@ let { context, lines } = testContext();
 
 const api: NodeApi = {
   ready: ({ id }) => {
-    const answer: ReadyResponse = {
+    const response: ReadyResponse = {
       ready: model.ready.has(id),
       nodeId: id,
       reasons: [],
@@ -27,7 +27,7 @@ const api: NodeApi = {
       lastReload: undefined,
       version: "",
     };
-    return Promise.resolve(answer);
+    return Promise.resolve(response);
   },
   view: () =>
     Promise.resolve({
@@ -202,11 +202,11 @@ describe("scaling up", () => {
       "orders-4": now,
       "orders-5": now,
     });
-    const foreseen = (news: Properties) => handler.predictOutputs?.(old, news);
-    assert.deepEqual(foreseen(inputs(4)), {
+    const predict = (news: Properties) => handler.predictOutputs?.(old, news);
+    assert.deepEqual(predict(inputs(4)), {
       admissions: { "orders-2": "2026-01-01T00:00:00.000Z", "orders-4": unknownValue },
     });
-    assert.deepEqual(foreseen(inputs(3)), { admissions: { "orders-2": "2026-01-01T00:00:00.000Z" } });
+    assert.deepEqual(predict(inputs(3)), { admissions: { "orders-2": "2026-01-01T00:00:00.000Z" } });
   });
 
   test("readmits members after an abandoned removal", async () => {

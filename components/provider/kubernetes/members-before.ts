@@ -13,7 +13,7 @@ import { completeOnChange, listChangesWithEffects } from "../node/on-change.ts";
 import { checkInputs, readInputs } from "../core/inputs.ts";
 import { createHandler } from "../core/create-handler.ts";
 import type { ConnectKubernetes } from "./connection.ts";
-import { rejectMoves } from "./immutable-inputs.ts";
+import { rejectImmutableChanges } from "./immutable-inputs.ts";
 import {
   describeMemberChanges,
   listNonMembers,
@@ -77,7 +77,7 @@ export function membersBefore({ connect, withNodes, api: createApi, now }: Membe
 
     check(_context, olds, news) {
       const failures = checkInputs(kubernetesMembersBeforeInputs, news);
-      return failures.length > 0 || olds === undefined ? failures : rejectMoves(olds, news);
+      return failures.length > 0 || olds === undefined ? failures : rejectImmutableChanges(olds, news);
     },
 
     completeInputs: (context, olds, news) =>

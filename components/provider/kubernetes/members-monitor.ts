@@ -53,21 +53,20 @@ interface MonitorOptions {
   nodes: readonly ClusterNode[];
   elsewhere?: RemoteMembers | undefined;
   rolls?: string | undefined;
-  pace: MonitorTimings;
+  timings: MonitorTimings;
 }
 
-/** In milliseconds. */
 export interface MonitorTimings {
   /** The poll interval. */
-  look: number;
+  pollMs: number;
   /** The interval between progress lines. */
-  report: number;
+  reportMs: number;
   /** How long a pod may be stuck before the update fails. */
-  stuck: number;
+  stuckMs: number;
   /** The interval between attempts to make a kubelet sync a pod's config. */
-  nudge: number;
+  configSyncMs: number;
   /** How long a member may be unready before it counts as failing: longer than a startup and an election take. */
-  failing: number;
+  failingMs: number;
 }
 
 export interface MembersReport {
@@ -77,7 +76,7 @@ export interface MembersReport {
   /** One line per unmet condition, most serious first. */
   lines: string[];
   /** Lines about pods that cannot recover without a change. */
-  hopeless: string[];
+  unrecoverable: string[];
   /** What each member waits for, if the only missing members are in other regions. */
   waiting: string[];
   /** Outdated pods that are ready. */
@@ -87,7 +86,7 @@ export interface MembersReport {
   /** The number of pods that are up to date and ready. */
   done: number;
   /** One line per Kubernetes node that runs so many members that losing it would lose the quorum. */
-  crowded: string[];
+  colocations: string[];
 }
 
 /** The StatefulSet is not in the connected Kubernetes cluster. */
@@ -96,7 +95,7 @@ export class ForeignClusterError extends Error {
 }
 
 interface PollOptions {
-  nudge: boolean;
+  syncConfig: boolean;
   /** The IDs of the backup password that members must load. A changed Secret reaches pods late, and changes no config checksum. */
   passwordIds?: readonly (string | undefined)[] | undefined;
 }
@@ -107,7 +106,7 @@ interface PodHistory {
   /** When the pod was last ready, or first observed. */
   lastReady: number;
   stuckSince: number | undefined;
-  nudgedAt: number;
+  configSyncedAt: number;
 }
 
 /** Keeps a history across polls to distinguish a stuck pod from one that has just started. */
@@ -119,16 +118,16 @@ export class MembersMonitor {
     this.#options = options;
   }
 
-  /** Polls once. With `nudge`, triggers kubelets to sync changed ConfigMaps into pods immediately. */
-  async poll(signal: AbortSignal, { nudge, passwordIds }: PollOptions): Promise<MembersReport> {
-    const { kubernetes, namespace, nodes, api, rolls, elsewhere } = this.#options;
+  /** Polls once. With `syncConfig`, triggers kubelets to sync changed ConfigMaps into pods immediately. */
+  async poll(signal: AbortSignal, { syncConfig, passwordIds }: PollOptions): Promise<MembersReport> {
+    const { kubernetes, namespace, nodes, api, rolls: rolloutChecksum, elsewhere: remoteMembers } = this.#options;
     const set = await this.#requireStatefulSet(signal);
     const { metadata, status } = set;
     const [pods, statuses] = await Promise.all([
       Promise.all(nodes.map(({ id }) => readPod(kubernetes, namespace, id, signal))),
-      probeMembers(api, nodes, signal, nodes.length > 1 || elsewhere !== undefined),
+      probeMembers(api, nodes, signal, nodes.length > 1 || remoteMembers !== undefined),
     ]);
-    const desired = { revision: status.updateRevision, rolls };
+    const desired = { revision: status.updateRevision, rolls: rolloutChecksum };
     const withOldPassword = statuses.filter(
       (each) => isReady(each) && passwordIds?.includes(each.answer?.backupPasswordId) === false,
     );
@@ -136,22 +135,22 @@ export class MembersMonitor {
       statuses.map(async (memberStatus, index) => {
         const pod = pods[index];
         const history = this.#updateHistory(memberStatus, pod);
-        const trouble =
+        const problem =
           (await this.#diagnoseKubernetesNode(pod, signal)) ?? diagnosePod(pod, desired, history.restarts);
-        if (trouble?.hope === "stuck" && (await this.#awaitsKubernetesNode(pod, memberStatus, signal)))
-          trouble.hope = "waits";
-        if (trouble !== undefined && listFailedRestores([memberStatus]).length > 0) trouble.hope = "stuck";
-        const text = trouble === undefined ? undefined : await this.#explain(memberStatus, trouble, signal);
+        if (problem?.recovery === "unlikely" && (await this.#awaitsKubernetesNode(pod, memberStatus, signal)))
+          problem.recovery = "possible";
+        if (problem !== undefined && listFailedRestores([memberStatus]).length > 0) problem.recovery = "unlikely";
+        const text = problem === undefined ? undefined : await this.#explain(memberStatus, problem, signal);
         const isStale =
           memberStatus.answer?.checksum !== memberStatus.node.checksum || withOldPassword.includes(memberStatus);
-        if (nudge && isStale && pod !== undefined && isUpToDate(pod, desired))
+        if (syncConfig && isStale && pod !== undefined && isUpToDate(pod, desired))
           await this.#triggerConfigSync(memberStatus, history, signal);
-        return { id: memberStatus.node.id, trouble, text, hopeless: this.#isUnrecoverable(history, trouble) };
+        return { id: memberStatus.node.id, problem, text, unrecoverable: this.#isUnrecoverable(history, problem) };
       }),
     );
     const unhealthy = parts.filter(({ text }) => text !== undefined);
     const line = ({ id, text }: (typeof parts)[number]) => `${id}: ${text ?? ""}`;
-    const serious = unhealthy.filter(({ trouble }) => trouble?.hope !== "passing");
+    const serious = unhealthy.filter(({ problem }) => problem?.recovery !== "expected");
     const lines = [
       ...(status.observedGeneration < metadata.generation
         ? ["the StatefulSet controller has not observed the change yet"]
@@ -165,8 +164,8 @@ export class MembersMonitor {
     const current = status.observedGeneration >= metadata.generation;
     const running = current && pods.every((pod) => pod !== undefined && isUpToDate(pod, desired) && isNodeRunning(pod));
     const waiting =
-      elsewhere !== undefined && running && statuses.every(isWaitingForMembers)
-        ? statuses.map((memberStatus) => describeWaiting(memberStatus, elsewhere))
+      remoteMembers !== undefined && running && statuses.every(isWaitingForMembers)
+        ? statuses.map((memberStatus) => describeWaiting(memberStatus, remoteMembers))
         : [];
     const next = this.#findReplaceablePods(set, pods, statuses, desired);
     const quorumBlockers = next.flatMap((pod) => this.#findStopBlocker(pod, statuses, pods) ?? []);
@@ -176,14 +175,14 @@ export class MembersMonitor {
       clusterId: isHealthy ? (isView(view) ? view.clusterId : "") : undefined,
       lines: waiting.length > 0 ? waiting : [...quorumBlockers, ...lines, ...unmetConditions.map(stripForwardAddress)],
       waiting,
-      hopeless: parts.filter(({ hopeless }) => hopeless).map(line),
+      unrecoverable: parts.filter(({ unrecoverable }) => unrecoverable).map(line),
       serving: pods.flatMap((pod) =>
         pod !== undefined && isPodReady(pod) && !isUpToDate(pod, desired) ? [pod.metadata.name] : [],
       ),
       outdated: quorumBlockers.length > 0 ? [] : next,
       done: pods.filter((pod) => pod !== undefined && isPodReady(pod) && isUpToDate(pod, desired)).length,
       // A cross-region quorum tolerates the loss of an entire region.
-      crowded: elsewhere === undefined ? findQuorumColocations(pods) : [],
+      colocations: remoteMembers === undefined ? findQuorumColocations(pods) : [],
     };
   }
 
@@ -234,7 +233,7 @@ export class MembersMonitor {
         ready,
         up: ready || (pod !== undefined && isNodeRunning(pod) && !unreachable),
         behind: describeBacklog(id, memberStatus.answer?.redundancy) !== undefined,
-        failing: Date.now() - (this.#histories.get(id)?.lastReady ?? 0) >= this.#options.pace.failing,
+        failing: Date.now() - (this.#histories.get(id)?.lastReady ?? 0) >= this.#options.timings.failingMs,
       };
     });
     // A single node that grows into a cluster serves until all new members wait for it.
@@ -267,7 +266,7 @@ export class MembersMonitor {
     const text =
       `its Kubernetes node ${nodeName} has been NotReady since ${since}, and Kubernetes does not replace a pod that may still be running. ` +
       `If that node is permanently down, run: kubectl taint nodes ${nodeName} node.kubernetes.io/out-of-service=nodeshutdown:NoExecute`;
-    return { text, hope: "stuck" };
+    return { text, recovery: "unlikely" };
   }
 
   /** An autoscaler may take minutes to add a Kubernetes node. A user who may not list events gets no extra time. */
@@ -306,23 +305,24 @@ export class MembersMonitor {
       restarts,
       lastReady: Date.now(),
       stuckSince: undefined,
-      nudgedAt: Number.NEGATIVE_INFINITY,
+      configSyncedAt: Number.NEGATIVE_INFINITY,
     };
     this.#histories.set(id, history);
     return history;
   }
 
-  #isUnrecoverable(history: PodHistory, trouble: PodProblem | undefined): boolean {
-    history.stuckSince = trouble?.hope === "stuck" ? (history.stuckSince ?? Date.now()) : undefined;
-    if (trouble?.hope === "never") return true;
-    return history.stuckSince !== undefined && Date.now() - history.stuckSince >= this.#options.pace.stuck;
+  #isUnrecoverable(history: PodHistory, problem: PodProblem | undefined): boolean {
+    history.stuckSince = problem?.recovery === "unlikely" ? (history.stuckSince ?? Date.now()) : undefined;
+    if (problem?.recovery === "never") return true;
+    return history.stuckSince !== undefined && Date.now() - history.stuckSince >= this.#options.timings.stuckMs;
   }
 
   /** Combines the information from Kubernetes with what the node itself reports. */
-  async #explain({ node, answer: response }: MemberStatus, trouble: PodProblem, signal: AbortSignal): Promise<string> {
+  async #explain({ node, answer: response }: MemberStatus, problem: PodProblem, signal: AbortSignal): Promise<string> {
     const { kubernetes, namespace, statefulSet } = this.#options;
-    const { text, hope, log, runs = false } = trouble;
-    if (runs && response !== undefined && response.reasons.length > 0) return `${text}: ${response.reasons.join("; ")}`;
+    const { text, recovery, log, isRunning = false } = problem;
+    if (isRunning && response !== undefined && response.reasons.length > 0)
+      return `${text}: ${response.reasons.join("; ")}`;
     if (text.startsWith("its pod does not exist")) {
       const warning = await readLatestWarning(
         kubernetes,
@@ -332,7 +332,7 @@ export class MembersMonitor {
       );
       return warning === undefined ? text : `${text}: ${warning}`;
     }
-    if (hope === "stuck" && /persistentvolumeclaim/i.test(text)) {
+    if (recovery === "unlikely" && /persistentvolumeclaim/i.test(text)) {
       const claims = await this.#readClaimWarnings(node.id, signal);
       return [text, ...claims].join("; ");
     }
@@ -343,7 +343,7 @@ export class MembersMonitor {
       // The log is optional detail.
       .catch(() => undefined);
     signal.throwIfAborted();
-    const end = lastLines(runs ? extractErrorLines(logText ?? "") : (logText ?? ""), runs ? 3 : 10);
+    const end = lastLines(isRunning ? extractErrorLines(logText ?? "") : (logText ?? ""), isRunning ? 3 : 10);
     return end === "" ? text : `${text}: ${end}`;
   }
 
@@ -362,13 +362,13 @@ export class MembersMonitor {
 
   /** A kubelet syncs a changed ConfigMap into a pod within a minute, or immediately if the pod changes. */
   async #triggerConfigSync(memberStatus: MemberStatus, history: PodHistory, signal: AbortSignal): Promise<void> {
-    const { kubernetes, namespace, pace } = this.#options;
+    const { kubernetes, namespace, timings } = this.#options;
     const { node, answer: response } = memberStatus;
     // A member whose restore has failed waits for a corrected config.
     const reloads =
       isReady(memberStatus) || response?.reasons.some((reason) => reason.startsWith(restoreFailure)) === true;
-    if (!reloads || Date.now() - history.nudgedAt < pace.nudge) return;
-    history.nudgedAt = Date.now();
+    if (!reloads || Date.now() - history.configSyncedAt < timings.configSyncMs) return;
+    history.configSyncedAt = Date.now();
     const annotations = { [nudgeAnnotation]: new Date().toISOString() };
     await kubernetes
       .patch(corePath(namespace, "pods", node.id), { metadata: { annotations } }, signal)

@@ -33,11 +33,11 @@ const deps: MembersReadyDeps = {
   connect: () => Promise.resolve(kubernetes),
   withNodes,
   api: () => api,
-  pace: { look: 5, report: 20, stuck: 40, nudge: 60_000, failing: 30 },
+  timings: { pollMs: 5, reportMs: 20, stuckMs: 40, configSyncMs: 60_000, failingMs: 30 },
 };
 const handler = membersReady(deps);
 /** Does not give up early. */
-const patientHandler = membersReady({ ...deps, pace: { ...deps.pace, stuck: 60_000 } });
+const longGraceHandler = membersReady({ ...deps, timings: { ...deps.timings, stuckMs: 60_000 } });
 
 function inputs(more: Properties = {}): Properties {
   return {
@@ -93,7 +93,7 @@ beforeEach(() => {
   for (const id of ids) pod(id);
 });
 
-describe("waits", () => {
+describe("possible", () => {
   test("until all members form one cluster", async () => {
     const { id, state } = await handler.create(context, inputs());
     assert.deepEqual([id, state["clusterId"]], ["default/orders", "c1"]);
@@ -120,7 +120,7 @@ describe("waits", () => {
       polls += path === setPath ? 1 : 0;
       if (lines.length > 0) for (const id of ids) pod(id);
     };
-    await patientHandler.update(context, "id", {}, inputs());
+    await longGraceHandler.update(context, "id", {}, inputs());
     assert.deepEqual(lines, [
       "info: waiting: orders-3: ImagePullBackOff: Back-off (image quorumkit/node:9); orders-2: its pod has not been replaced yet",
     ]);
@@ -188,14 +188,14 @@ describe("waits", () => {
   test("for an unschedulable pod only while an autoscaler adds a Kubernetes node for it", async () => {
     const unschedulable = { type: "PodScheduled", status: "False", reason: "Unschedulable", message: "no nodes" };
     pod("orders-3", { status: { phase: "Pending", conditions: [unschedulable] } });
-    const impatient = membersReady({ ...deps, pace: { ...deps.pace, stuck: 0 } });
-    await assert.rejects(impatient.create(context, inputs()), /orders-3: Pending: no nodes/);
+    const noGraceHandler = membersReady({ ...deps, timings: { ...deps.timings, stuckMs: 0 } });
+    await assert.rejects(noGraceHandler.create(context, inputs()), /orders-3: Pending: no nodes/);
     kubernetes.objects.set("/api/v1/namespaces/default/events", { items: [{ type: "Normal", reason: "Nominated" }] });
     let polls = 0;
     kubernetes.onGet = (path) => {
       if (path === setPath && (polls += 1) === 4) pod("orders-3");
     };
-    assert.equal((await impatient.create(context, inputs())).id, "default/orders");
+    assert.equal((await noGraceHandler.create(context, inputs())).id, "default/orders");
   });
 
   test("and reports why the StatefulSet cannot create a pod", async () => {
@@ -369,7 +369,7 @@ describe("fails early", () => {
       polls += path === setPath ? 1 : 0;
       if (polls === 4) pod("orders-3");
     };
-    await patientHandler.update(context, "id", {}, inputs());
+    await longGraceHandler.update(context, "id", {}, inputs());
     assert.ok(polls >= 4);
   });
 

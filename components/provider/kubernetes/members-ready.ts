@@ -36,19 +36,25 @@ export interface MembersReadyDeps {
   connect: ConnectKubernetes;
   withNodes: WithNodes;
   api: (cluster: string, joinToken: string) => NodeApi;
-  pace: MonitorTimings;
+  timings: MonitorTimings;
 }
 
-export const pace: MonitorTimings = { look: 1_000, report: 10_000, stuck: 60_000, nudge: 5_000, failing: 60_000 };
+export const timings: MonitorTimings = {
+  pollMs: 1_000,
+  reportMs: 10_000,
+  stuckMs: 60_000,
+  configSyncMs: 5_000,
+  failingMs: 60_000,
+};
 
-export function membersReady({ connect, withNodes, api, pace }: MembersReadyDeps): Handler {
+export function membersReady({ connect, withNodes, api, timings }: MembersReadyDeps): Handler {
   const withMonitor = async <Result>(
     inputs: Inputs,
     work: (monitor: MembersMonitor, kubernetes: KubernetesClient) => Promise<Result>,
   ): Promise<Result> => {
     const kubernetes = await connect(inputs.connection);
     return withNodes(kubernetes, inputs.namespace, inputs.nodes, (nodes) => {
-      const options = { ...inputs, kubernetes, api: api(inputs.cluster, inputs.joinToken), nodes, pace };
+      const options = { ...inputs, kubernetes, api: api(inputs.cluster, inputs.joinToken), nodes, timings };
       return work(new MembersMonitor(options), kubernetes);
     });
   };
@@ -82,7 +88,7 @@ export function membersReady({ connect, withNodes, api, pace }: MembersReadyDeps
       let lastBusy = Date.now();
       for (;;) {
         signal.throwIfAborted();
-        const report = await monitor.poll(signal, { nudge: true, passwordIds });
+        const report = await monitor.poll(signal, { syncConfig: true, passwordIds });
         const lines =
           report.clusterId === undefined
             ? report.lines
@@ -92,12 +98,12 @@ export function membersReady({ connect, withNodes, api, pace }: MembersReadyDeps
               ];
         if (report.clusterId !== undefined && lines.length === 0) {
           await finish(kubernetes, inputs, report, context);
-          await warnAboutRegion(inputs, context, 3 * pace.report);
+          await warnAboutRegion(inputs, context, 3 * timings.reportMs);
           return { ...inputs, clusterId: report.clusterId };
         }
         // If the other regions are up, members find them within moments.
         if (report.waiting.length === 0) lastBusy = Date.now();
-        else if (Date.now() - lastBusy >= pace.report) {
+        else if (Date.now() - lastBusy >= timings.reportMs) {
           for (const line of report.waiting) await log("warning", line);
           await finish(kubernetes, inputs, report, context);
           return { ...inputs, clusterId: "" };
@@ -105,7 +111,7 @@ export function membersReady({ connect, withNodes, api, pace }: MembersReadyDeps
         if (tracker.advance(measure(report.statuses)).length > 0 || report.done > done)
           deadline = Date.now() + timeoutMs;
         ({ done } = report);
-        if (report.hopeless.length > 0 || Date.now() + pace.look >= deadline)
+        if (report.unrecoverable.length > 0 || Date.now() + timings.pollMs >= deadline)
           throw new Error(describeFailure(inputs, { ...report, lines }));
         for (const { metadata } of report.outdated) {
           await kubernetes.remove(corePath(inputs.namespace, "pods", metadata.name), metadata.uid, signal);
@@ -114,12 +120,12 @@ export function membersReady({ connect, withNodes, api, pace }: MembersReadyDeps
           await log("info", `replacing pod ${metadata.name}`);
           reported = Date.now();
         }
-        if (Date.now() - reported >= pace.report) {
+        if (Date.now() - reported >= timings.reportMs) {
           reported = Date.now();
           // A node's log output may be long; the error includes all of it.
           await log("info", `waiting: ${lines.map((line) => line.split("\n")[0]).join("; ")}`);
         }
-        await delay(pace.look, undefined, { signal });
+        await delay(timings.pollMs, undefined, { signal });
       }
     });
 
@@ -173,7 +179,7 @@ export function membersReady({ connect, withNodes, api, pace }: MembersReadyDeps
         return { notes: await describeVolumes(await connect(inputs.connection), withGrownSize(inputs), signal) };
       }
       const lines = await withMonitor(inputs, async (monitor) => {
-        const { clusterId, lines, waiting } = await monitor.poll(signal, { nudge: false });
+        const { clusterId, lines, waiting } = await monitor.poll(signal, { syncConfig: false });
         // The last update ended in this state, and only the stacks of the other regions can change it.
         if (waiting.length > 0 && old["clusterId"] === "") {
           for (const line of waiting) await context.log("warning", line);
@@ -228,13 +234,13 @@ async function checkGateways(
 async function finish(
   kubernetes: KubernetesClient,
   { namespace, statefulSet }: Inputs,
-  { crowded }: MembersReport,
+  { colocations }: MembersReport,
   { log, signal }: Context,
 ): Promise<void> {
-  if (crowded.length > 0) {
+  if (colocations.length > 0) {
     await log(
       "warning",
-      `${crowded.join("; ")}: if that node fails, the cluster loses its quorum. Fix: add Kubernetes nodes, then delete one of these pods`,
+      `${colocations.join("; ")}: if that node fails, the cluster loses its quorum. Fix: add Kubernetes nodes, then delete one of these pods`,
     );
   }
   try {
@@ -247,13 +253,13 @@ async function finish(
 
 function describeFailure(
   { cluster, namespace, readyTimeout }: Inputs,
-  { lines, hopeless, serving }: MembersReport,
+  { lines, unrecoverable, serving }: MembersReport,
 ): string {
-  const isUnrecoverable = hopeless.length > 0;
+  const isUnrecoverable = unrecoverable.length > 0;
   const head = isUnrecoverable
     ? `the members of ${cluster} cannot become ready without intervention:`
     : `the members of ${cluster} did not form a healthy cluster within ${readyTimeout} of their last progress (target.kubernetes.start_timeout):`;
-  const rest = lines.filter((line) => !hopeless.includes(line));
+  const rest = lines.filter((line) => !unrecoverable.includes(line));
   const old =
     serving.length === 0
       ? []
@@ -266,7 +272,7 @@ function describeFailure(
     : [];
   return [
     head,
-    ...hopeless,
+    ...unrecoverable,
     ...rest,
     ...old,
     ...lost,

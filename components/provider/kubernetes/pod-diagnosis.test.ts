@@ -43,19 +43,19 @@ const unschedulable = {
 describe("diagnoses why a pod is not ready", () => {
   const cases: [string, PodOptions, string | undefined, string | undefined][] = [
     ["nothing", {}, undefined, undefined],
-    ["that it is an old one", { revision: "r0" }, "its pod has not been replaced yet", "passing"],
+    ["that it is an old one", { revision: "r0" }, "its pod has not been replaced yet", "expected"],
     [
       "that it is made from something else",
       { rolls: "b", ready: false },
       "its pod has not been replaced yet",
-      "passing",
+      "expected",
     ],
-    ["no room", unschedulable, "Pending: 0/3 nodes are available: 3 Insufficient cpu.", "stuck"],
+    ["no room", unschedulable, "Pending: 0/3 nodes are available: 3 Insufficient cpu.", "unlikely"],
     [
       "an image that can't be pulled",
       container(waiting("ImagePullBackOff", "Back-off pulling image")),
       "ImagePullBackOff: Back-off pulling image (image quorumkit/node:9)",
-      "stuck",
+      "unlikely",
     ],
     [
       "an image that may not be pulled",
@@ -76,7 +76,7 @@ describe("diagnoses why a pod is not ready", () => {
       "an end that may not be the last",
       container(waiting("CrashLoopBackOff"), { restartCount: 2, lastState: terminated(1, "no") }),
       "CrashLoopBackOff: node exited with code 1, 2 restarts: no",
-      "waits",
+      "possible",
     ],
     [
       "ends without end",
@@ -84,12 +84,12 @@ describe("diagnoses why a pod is not ready", () => {
       "CrashLoopBackOff: node exited with code 137 (OOMKilled), 3 restarts",
       "never",
     ],
-    ["the node", container({ running: {} }), "not ready", "waits"],
+    ["the node", container({ running: {} }), "not ready", "possible"],
   ];
-  for (const [name, parts, text, hope] of cases) {
+  for (const [name, parts, text, recovery] of cases) {
     test(name, async () => {
-      const trouble = diagnosePod(await pod(parts), desired, 0);
-      assert.deepEqual([trouble?.text, trouble?.hope], [text, hope]);
+      const problem = diagnosePod(await pod(parts), desired, 0);
+      assert.deepEqual([problem?.text, problem?.recovery], [text, recovery]);
     });
   }
 });
@@ -99,22 +99,22 @@ test("attributes exits before the first poll to a possibly different config", as
     container(waiting("CrashLoopBackOff"), { restartCount: 5, lastState: terminated(78, "bad") }),
   );
   assert.equal(countRestarts(found), 5);
-  assert.equal(diagnosePod(found, desired, 5)?.hope, "waits");
-  assert.equal(diagnosePod(found, desired, 4)?.hope, "never");
+  assert.equal(diagnosePod(found, desired, 5)?.recovery, "possible");
+  assert.equal(diagnosePod(found, desired, 4)?.recovery, "never");
 });
 
 test("falls back to the log if a container left no message, and to the node if it is running", async () => {
   const ended = await pod(container(waiting("CrashLoopBackOff"), { restartCount: 1, lastState: terminated(1) }));
   assert.deepEqual(diagnosePod(ended, desired, 0)?.log, { container: "node", previous: true });
   const running = diagnosePod(await pod(container({ running: {} })), desired, 0);
-  assert.deepEqual([running?.runs, running?.log], [true, { container: "node", previous: false }]);
+  assert.deepEqual([running?.isRunning, running?.log], [true, { container: "node", previous: false }]);
 });
 
 test("waits for a missing or terminating pod", async () => {
-  assert.equal(diagnosePod(undefined, desired, 0)?.hope, "waits");
+  assert.equal(diagnosePod(undefined, desired, 0)?.recovery, "possible");
   const object = await pod({});
   const stopping = { ...object, metadata: { ...object.metadata, deletionTimestamp: "2026-11-21T08:00:00Z" } };
-  assert.deepEqual(diagnosePod(stopping, desired, 0), { text: "its pod is terminating", hope: "passing" });
+  assert.deepEqual(diagnosePod(stopping, desired, 0), { text: "its pod is terminating", recovery: "expected" });
 });
 
 test("shows only the errors from a running node's log", () => {

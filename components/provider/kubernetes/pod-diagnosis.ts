@@ -8,14 +8,14 @@ export interface PodProblem {
   /** The message from Kubernetes or the node, shown after the pod's name. */
   text: string;
   /**
-   * `never`: cannot recover without a change. `stuck`: unlikely to recover, but gets a grace period. `waits`: may recover.
-   * `passing`: a normal part of every rollout.
+   * `never`: cannot recover without a change. `unlikely`: gets a grace period. `possible`: may recover.
+   * `expected`: a normal part of every rollout.
    */
-  hope: "never" | "stuck" | "waits" | "passing";
+  recovery: "never" | "unlikely" | "possible" | "expected";
   /** The container log that may have more detail. */
   log?: { container: string; previous: boolean };
   /** The container is running, so the node itself can report what it is waiting for. */
-  runs?: boolean;
+  isRunning?: boolean;
 }
 
 const maxRestarts = 3;
@@ -24,16 +24,16 @@ const maxRestarts = 3;
 const badConfigExitCode = 78;
 
 /** The reasons why a container is not created, each with its chance of recovery. */
-const waitingReasons: Readonly<Record<string, PodProblem["hope"]>> = {
-  ErrImagePull: "stuck",
-  ImagePullBackOff: "stuck",
-  ImageInspectError: "stuck",
-  RegistryUnavailable: "stuck",
+const waitingReasons: Readonly<Record<string, PodProblem["recovery"]>> = {
+  ErrImagePull: "unlikely",
+  ImagePullBackOff: "unlikely",
+  ImageInspectError: "unlikely",
+  RegistryUnavailable: "unlikely",
   InvalidImageName: "never",
   ErrImageNeverPull: "never",
-  CreateContainerConfigError: "stuck",
-  CreateContainerError: "stuck",
-  RunContainerError: "stuck",
+  CreateContainerConfigError: "unlikely",
+  CreateContainerError: "unlikely",
+  RunContainerError: "unlikely",
 };
 
 export interface DesiredPod {
@@ -54,10 +54,10 @@ export function isUpToDate(pod: Pod, { revision, rolls }: DesiredPod): boolean {
  * first observed: earlier exits may have been caused by a different config.
  */
 export function diagnosePod(pod: Pod | undefined, desired: DesiredPod, restarts: number): PodProblem | undefined {
-  if (pod === undefined) return { text: "its pod does not exist yet", hope: "waits" };
-  if (pod.metadata.deletionTimestamp !== undefined) return { text: "its pod is terminating", hope: "passing" };
+  if (pod === undefined) return { text: "its pod does not exist yet", recovery: "possible" };
+  if (pod.metadata.deletionTimestamp !== undefined) return { text: "its pod is terminating", recovery: "expected" };
   // Kubernetes replaces an outdated pod regardless of its health.
-  if (!isUpToDate(pod, desired)) return { text: "its pod has not been replaced yet", hope: "passing" };
+  if (!isUpToDate(pod, desired)) return { text: "its pod has not been replaced yet", recovery: "expected" };
   if (isPodReady(pod)) return undefined;
   return diagnoseScheduling(pod) ?? diagnoseContainers(pod, restarts) ?? diagnosePhase(pod);
 }
@@ -76,7 +76,7 @@ function diagnoseScheduling({ status: { conditions } }: Pod): PodProblem | undef
   const scheduled = conditions.find(({ type }) => type === "PodScheduled");
   if (scheduled?.status !== "False") return undefined;
   const text = `Pending: ${scheduled.message === "" ? scheduled.reason : scheduled.message}`;
-  return { text, hope: scheduled.reason === "Unschedulable" ? "stuck" : "waits" };
+  return { text, recovery: scheduled.reason === "Unschedulable" ? "unlikely" : "possible" };
 }
 
 function diagnoseContainers(pod: Pod, restarts: number): PodProblem | undefined {
@@ -95,10 +95,10 @@ function diagnoseContainer(
 ): PodProblem | undefined {
   const termination = state.terminated ?? lastState.terminated;
   const { waiting } = state;
-  const hope = waiting === undefined ? undefined : waitingReasons[waiting.reason];
-  if (waiting !== undefined && hope !== undefined) {
+  const recovery = waiting === undefined ? undefined : waitingReasons[waiting.reason];
+  if (waiting !== undefined && recovery !== undefined) {
     const message = waiting.message === "" ? "" : `: ${waiting.message}`;
-    return { text: `${waiting.reason}${message} (image ${image})`, hope };
+    return { text: `${waiting.reason}${message} (image ${image})`, recovery };
   }
   // An init container that exited successfully has done its work.
   if (
@@ -116,19 +116,19 @@ function diagnoseContainer(
   const isCrashLooping = waiting?.reason === "CrashLoopBackOff" && restartCount >= maxRestarts;
   return {
     text,
-    hope: hasRestarted && (isCrashLooping || termination.exitCode === badConfigExitCode) ? "never" : "waits",
+    recovery: hasRestarted && (isCrashLooping || termination.exitCode === badConfigExitCode) ? "never" : "possible",
     ...(output === "" ? { log: { container: name, previous: state.terminated === undefined } } : {}),
   };
 }
 
 function diagnosePhase({ spec, status: { phase, reason, message } }: Pod): PodProblem {
   const why = [reason, message].filter((part) => part !== "").join(": ");
-  if (phase !== "Running") return { text: `${phase}${why === "" ? "" : `: ${why}`}`, hope: "waits" };
+  if (phase !== "Running") return { text: `${phase}${why === "" ? "" : `: ${why}`}`, recovery: "possible" };
   const [container] = spec.containers;
   return {
     text: "not ready",
-    hope: "waits",
-    runs: true,
+    recovery: "possible",
+    isRunning: true,
     ...(container === undefined ? {} : { log: { container: container.name, previous: false } }),
   };
 }

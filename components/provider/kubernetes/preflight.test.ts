@@ -138,13 +138,13 @@ describe("an adopted namespace", () => {
   });
 
   test("protects unrelated objects whose names collide with the cluster's", async () => {
-    const made = [
+    const managed = [
       { apiVersion: "v1", kind: "Service", name: "orders" },
       { apiVersion: "networking.k8s.io/v1", kind: "NetworkPolicy", name: "orders-deny" },
       { apiVersion: "v1", kind: "PersistentVolumeClaim", name: "orders-backups" },
       { apiVersion: "v1", kind: "ConfigMap", name: "orders-config" },
     ];
-    const adopting = { createNamespace: false, statefulSet: "orders", made };
+    const adopting = { createNamespace: false, statefulSet: "orders", made: managed };
     const labels = { "app.kubernetes.io/part-of": "quorumkit", "app.kubernetes.io/instance": "orders" };
     kubernetes.objects.set("/api/v1/namespaces/orders", named("orders"));
     kubernetes.objects.set("/api/v1/namespaces/orders/services/orders", named("orders"));
@@ -185,14 +185,14 @@ describe("an adopted namespace", () => {
 });
 
 describe("a created namespace", () => {
-  const made = (instance: string) => ({
+  const managed = (instance: string) => ({
     "app.kubernetes.io/part-of": "quorumkit",
     "app.kubernetes.io/instance": instance,
   });
   const orders = { statefulSet: "orders" };
 
   test("is rejected if it belongs to others, since it would be deleted with the cluster", async () => {
-    for (const labels of [{}, made("stock")]) {
+    for (const labels of [{}, managed("stock")]) {
       kubernetes.objects.set("/api/v1/namespaces/orders", { metadata: { name: "orders", labels } });
       const rejection = /^namespace: namespace orders already exists .*Fix: set create_namespace to false/;
       assert.match((await reasons(orders)).join(), rejection);
@@ -202,7 +202,7 @@ describe("a created namespace", () => {
   });
 
   test("is adopted if the cluster left it behind", async () => {
-    kubernetes.objects.set("/api/v1/namespaces/orders", { metadata: { name: "orders", labels: made("orders") } });
+    kubernetes.objects.set("/api/v1/namespaces/orders", { metadata: { name: "orders", labels: managed("orders") } });
     assert.deepEqual(await reasons(orders), []);
   });
 });

@@ -370,7 +370,7 @@ async function checkPodAdmission(
 ): Promise<CheckFailure[]> {
   const rejection = await dryRunPod(kubernetes, inputs.namespace, pod);
   if (rejection === undefined) return [];
-  if (rejection.kind === "unasked") {
+  if (rejection.kind === "forbidden") {
     await log("info", `could not check whether namespace ${inputs.namespace} admits the pods: ${rejection.reason}`);
     return [];
   }

@@ -9,13 +9,13 @@ const armed = {
   primary: { region: "west", epoch: 1 },
   failover_armed: true,
 };
-const alone = { ...armed, witnessed: false, failover_armed: false };
+const unwitnessed = { ...armed, witnessed: false, failover_armed: false };
 
 test("only a region with a primary and an armed failover has no warning", () => {
   assert.equal(describeRegion(armed), undefined);
-  assert.match(describeRegion(alone) ?? "", /^west accepts writes, but there is no regional failover yet/);
+  assert.match(describeRegion(unwitnessed) ?? "", /^west accepts writes, but there is no regional failover yet/);
   assert.match(
-    describeRegion({ ...alone, primary: null, reason: "why" }) ?? "",
+    describeRegion({ ...unwitnessed, primary: null, reason: "why" }) ?? "",
     /^east rejects all reads and writes.*: why$/,
   );
   assert.match(describeRegion({ ...armed, reason: "why" }) ?? "", /^east reports a problem: why/);
@@ -25,6 +25,6 @@ test("only a region with a primary and an armed failover has no warning", () => 
 test("waits for a primary, and for the failover only if the witnesses respond", async () => {
   const wait = (...statuses: Parameters<typeof describeRegion>[0][]) =>
     waitForRegion(() => Promise.resolve(statuses.shift() ?? "no more"), 60_000, new AbortController().signal);
-  assert.equal(await wait({ ...alone, primary: null }, alone, armed), alone);
-  assert.equal(await wait({ ...alone, witnessed: true }, armed), armed);
+  assert.equal(await wait({ ...unwitnessed, primary: null }, unwitnessed, armed), unwitnessed);
+  assert.equal(await wait({ ...unwitnessed, witnessed: true }, armed), armed);
 });

@@ -46,7 +46,7 @@ const cases: [string, string | undefined, string[]][] = [
 ];
 
 for (const [text, leader, expected] of cases) {
-  test(`${text}, leader ${leader ?? "nobody"}: ${expected.join(", ") || "none"}`, () => {
+  test(`${text}, leader ${leader ?? "none"}: ${expected.join(", ") || "none"}`, () => {
     assert.deepEqual(selectPodsToReplace(pods(text), leader), expected);
   });
 }
@@ -56,12 +56,12 @@ test("never stops a vote that the quorum needs, or a healthy member while anothe
   fc.assert(
     fc.property(fc.array(letter, { minLength: 1, maxLength: 7 }), fc.nat(6), (letters, number) => {
       const all = pods(letters.join(""));
-      const going = selectPodsToReplace(all, all[number]?.id);
-      const taken = all.filter(({ id }) => going.includes(id));
+      const replaced = selectPodsToReplace(all, all[number]?.id);
+      const taken = all.filter(({ id }) => replaced.includes(id));
       assert.ok(taken.every(({ outdated }) => outdated));
       if (taken.some(({ ready }) => ready)) assert.ok(taken.length === 1 && all.every(({ ready }) => ready));
       else if (taken.some(({ up }) => up) && all.some(({ ready }) => ready)) {
-        const left = all.filter(({ id, up }) => up && !going.includes(id)).length;
+        const left = all.filter(({ id, up }) => up && !replaced.includes(id)).length;
         assert.ok(left >= quorumSize(all.length));
       }
     }),

@@ -30,8 +30,8 @@ async function serve(t: TestContext, failures: number[]) {
   });
   const { context, lines } = testContext();
   const inputs = { connection: { kubeconfig }, namespace: "orders", service: "public" };
-  const create = (patience = "1m") =>
-    withRetries(serviceAddress(connectKubernetes), 1).create(context, { ...inputs, patience });
+  const create = (timeout = "1m") =>
+    withRetries(serviceAddress(connectKubernetes), 1).create(context, { ...inputs, patience: timeout });
   return { create, lines, server, api: await connectKubernetes({ kubeconfig }) };
 }
 

@@ -48,11 +48,11 @@ export function serviceAddress(connect: ConnectKubernetes): Handler {
     const { namespace, service } = inputs;
     const kubernetes = await connect(inputs.connection);
     const cloud = wasPending ? undefined : await findCloud(kubernetes);
-    const patience = inputs.patience ?? (cloud === undefined ? "2m" : "10m");
+    const timeout = inputs.patience ?? (cloud === undefined ? "2m" : "10m");
     const { seen: host } = await poll(
       () => readAddress(inputs, signal),
       (address) => address !== "",
-      parseDuration(patience),
+      parseDuration(timeout),
       signal,
     );
     if (host === undefined) {
@@ -61,7 +61,7 @@ export function serviceAddress(connect: ConnectKubernetes): Handler {
     if (host !== "" && cloud !== undefined)
       await log("info", `Service ${service} has the address ${host}. ${routingDelay}`);
     if (host !== "") return { ...inputs, host };
-    const problem = `Service ${service} has no external address after ${patience}`;
+    const problem = `Service ${service} has no external address after ${timeout}`;
     if (cloud !== undefined) {
       const involved = { kind: "Service", name: service };
       const event = await unlessForbidden(() => readLatestWarning(kubernetes, namespace, involved, signal));

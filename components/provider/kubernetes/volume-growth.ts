@@ -64,8 +64,10 @@ export async function planGrowth(deps: GrowthDeps, inputs: GrowingVolumes): Prom
 }
 
 /** During an expansion, the usage still refers to the old size and would cause a second one. */
-function isSettled({ capacity, size, wanted }: Claim): boolean {
-  return capacity !== undefined && parseQuantity(capacity) >= Math.max(parseQuantity(size), parseQuantity(wanted.size));
+function isSettled({ capacity, size, planned }: Claim): boolean {
+  return (
+    capacity !== undefined && parseQuantity(capacity) >= Math.max(parseQuantity(size), parseQuantity(planned.size))
+  );
 }
 
 /** In bytes. */

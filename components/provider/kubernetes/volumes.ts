@@ -27,14 +27,14 @@ export interface Claim {
   /** The ID of its member. */
   member: string;
   path: string;
-  wanted: Volume;
+  planned: Volume;
   /** The currently requested size. */
   size: string;
   /** The actual capacity; undefined until the claim is bound. */
   capacity: string | undefined;
   storageClass: string | undefined;
   /** The conditions that Kubernetes reports about its expansion. */
-  said: string;
+  conditions: string;
 }
 
 export interface MemberVolumes {
@@ -48,25 +48,25 @@ export async function findClaims(
   { namespace, nodes, volumes }: MemberVolumes,
   signal: AbortSignal,
 ) {
-  const names = volumes.flatMap((wanted) =>
-    nodes.map(({ id }) => ({ wanted, member: id, name: `${wanted.name}-${id}` })),
+  const names = volumes.flatMap((planned) =>
+    nodes.map(({ id }) => ({ wanted: planned, member: id, name: `${planned.name}-${id}` })),
   );
   const claims = await Promise.all(
-    names.map(async ({ name, member, wanted }): Promise<Claim[]> => {
+    names.map(async ({ name, member, wanted: planned }): Promise<Claim[]> => {
       const path = corePath(namespace, "persistentvolumeclaims", name);
       const found = await get(path, signal);
       if (found === undefined) return [];
       const { spec, status } = claimSchema.parse(found);
-      const said = status.conditions.map(({ type, message }) => (message === "" ? type : message)).join("; ");
+      const conditions = status.conditions.map(({ type, message }) => (message === "" ? type : message)).join("; ");
       const { storageClassName: storageClass, resources } = spec;
       const sizes = { size: resources.requests.storage, capacity: status.capacity.storage };
-      return [{ name, member, path, wanted, ...sizes, storageClass, said }];
+      return [{ name, member, path, planned, ...sizes, storageClass, conditions }];
     }),
   );
   return claims.flat();
 }
 
-const needsExpansion = ({ size, wanted }: Claim) => parseQuantity(wanted.size) > parseQuantity(size);
+const needsExpansion = ({ size, planned }: Claim) => parseQuantity(planned.size) > parseQuantity(size);
 
 /**
  * Finds changes that existing claims do not support.
@@ -82,8 +82,8 @@ export async function checkVolumes(
   const reasons = claims
     .filter(hasDifferentClass)
     .map(
-      ({ wanted, storageClass = "" }) =>
-        `target.kubernetes.storage_class: the members' PVCs use storage class ${storageClass}, which cannot change to ${wanted.storageClass ?? ""}. ` +
+      ({ planned, storageClass = "" }) =>
+        `target.kubernetes.storage_class: the members' PVCs use storage class ${storageClass}, which cannot change to ${planned.storageClass ?? ""}. ` +
         `Fix: set it back to ${storageClass}`,
     );
   const expanding = Map.groupBy(
@@ -101,8 +101,8 @@ export async function checkVolumes(
     }
     reasons.push(
       ...classClaims.map(
-        ({ wanted, size }) =>
-          `${wanted.option}: PVCs of storage class ${storageClass} cannot be expanded from ${size} to ${wanted.size} (allowVolumeExpansion is off). ` +
+        ({ planned, size }) =>
+          `${planned.option}: PVCs of storage class ${storageClass} cannot be expanded from ${size} to ${planned.size} (allowVolumeExpansion is off). ` +
           `Fix: set it back to ${size}, or enable allowVolumeExpansion in the storage class if its driver supports expansion`,
       ),
     );
@@ -110,8 +110,8 @@ export async function checkVolumes(
   return [...new Set(reasons)].map((reason) => ({ property: "volumes", reason }));
 }
 
-function hasDifferentClass({ wanted, storageClass }: Claim): boolean {
-  return wanted.storageClass !== undefined && wanted.storageClass !== storageClass;
+function hasDifferentClass({ planned, storageClass }: Claim): boolean {
+  return planned.storageClass !== undefined && planned.storageClass !== storageClass;
 }
 
 /** Returns a preview line for each volume that will be expanded. */
@@ -123,7 +123,7 @@ export async function describeVolumes(
   const claims = await findClaims(kubernetes, memberVolumes, signal);
   return claims
     .filter(needsExpansion)
-    .map(({ name, size, wanted }) => `expands PVC ${name} from ${size} to ${wanted.size}`);
+    .map(({ name, size, planned }) => `expands PVC ${name} from ${size} to ${planned.size}`);
 }
 
 /** Expands the claims that are smaller than planned. Returns a line for each volume that has not reached its size yet. */
@@ -133,14 +133,14 @@ export async function expandVolumes(
   signal: AbortSignal,
 ): Promise<string[]> {
   const claims = await findClaims(kubernetes, memberVolumes, signal);
-  for (const { path, wanted } of claims.filter(needsExpansion)) {
-    await kubernetes.patch(path, { spec: { resources: { requests: { storage: wanted.size } } } }, signal);
+  for (const { path, planned } of claims.filter(needsExpansion)) {
+    await kubernetes.patch(path, { spec: { resources: { requests: { storage: planned.size } } } }, signal);
   }
   return claims
-    .filter(({ capacity, wanted }) => capacity !== undefined && parseQuantity(capacity) < parseQuantity(wanted.size))
+    .filter(({ capacity, planned }) => capacity !== undefined && parseQuantity(capacity) < parseQuantity(planned.size))
     .map(
-      ({ name, capacity = "", wanted, said }) =>
-        `PVC ${name} is being expanded from ${capacity} to ${wanted.size}${said === "" ? "" : `: ${said}`}`,
+      ({ name, capacity = "", planned, conditions }) =>
+        `PVC ${name} is being expanded from ${capacity} to ${planned.size}${conditions === "" ? "" : `: ${conditions}`}`,
     );
 }
 

@@ -85,7 +85,7 @@ const requestsPerMebibyte = 12;
 const maxOpenFiles = 1_048_576;
 
 /** Bounds of the in-memory space for buffered request bodies, regardless of the body size limit. */
-const bodyMebibytes = { least: 64, most: 1_024 };
+const bodyMebibytes = { min: 64, max: 1_024 };
 
 /** The target-specific settings of the service. */
 export interface LoadBalancerPlacement extends Partial<BalancerLayout> {
@@ -104,8 +104,8 @@ export function planLoadBalancer(
   nodes: readonly BalancedNode[],
   placement: LoadBalancerPlacement = {},
 ): PlannedService {
-  const { pages = [], watches = false } = placement;
-  const issued = needsIssuedCertificate(inputSpec, pages);
+  const { pages: webUis = [], watches = false } = placement;
+  const issued = needsIssuedCertificate(inputSpec, webUis);
   const layout = resolveLayout(placement);
   const spec = issued ? withIssuedCertificate(inputSpec, layout) : inputSpec;
   const { loadBalancer } = spec;
@@ -149,7 +149,7 @@ export function planLoadBalancer(
         directory: layout.nginxDirectory,
         files: [
           { name: "nginx.conf", content: { text: nginxConfig(spec, nodes, layout) } },
-          ...(pages.length === 0 ? [] : [{ name: webUiUsers, content: { from: webUiUsers } }]),
+          ...(webUis.length === 0 ? [] : [{ name: webUiUsers, content: { from: webUiUsers } }]),
           ...(issued
             ? [
                 { name: issuedFiles.certFile, content: { from: `certificate/${balancerName}` } },
@@ -166,8 +166,8 @@ export function planLoadBalancer(
 }
 
 /** Whether quorumkit issues the client-facing certificate. */
-function needsIssuedCertificate({ loadBalancer: { tls } }: Spec, pages: readonly WebUi[]): boolean {
-  return (tls.enabled || pages.length > 0) && tls.certFile === undefined;
+function needsIssuedCertificate({ loadBalancer: { tls } }: Spec, webUis: readonly WebUi[]): boolean {
+  return (tls.enabled || webUis.length > 0) && tls.certFile === undefined;
 }
 
 function withIssuedCertificate(spec: ClusterSpec, { nginxDirectory }: BalancerLayout): ClusterSpec {
@@ -190,7 +190,7 @@ function temporaryDirectories(spec: ClusterSpec, layout: BalancerLayout): { path
   const buffered = [...getRouteClasses(spec.system).values()].filter(({ streaming }) => streaming !== "both");
   const limits = [loadBalancer.maxBodySize, ...buffered.flatMap(({ maxBody }) => maxBody?.size(spec) ?? [])];
   const largest = Math.max(...limits.map(mebibytes));
-  const bodies = Math.min(bodyMebibytes.most, Math.max(bodyMebibytes.least, 2 * largest));
+  const bodies = Math.min(bodyMebibytes.max, Math.max(bodyMebibytes.min, 2 * largest));
   const { cache } = loadBalancer;
   return [
     { path: layout.runDirectory, mebibytes: 8 },

@@ -118,18 +118,18 @@ export function retryUnsent(spec: Spec): string[] {
 export const neverRetry = "proxy_next_upstream off;";
 
 function nodeTls(layout: BalancerLayout): string[] {
-  const { nodeAuthority } = layout;
+  const { nodeAuthority: nodeCa } = layout;
   return [
     "proxy_ssl_protocols TLSv1.2 TLSv1.3;",
     "proxy_ssl_session_reuse on;",
-    ...(nodeAuthority === undefined
+    ...(nodeCa === undefined
       ? ["proxy_ssl_verify off;"]
       : [
           "proxy_ssl_verify on;",
           "proxy_ssl_verify_depth 4;",
-          `proxy_ssl_trusted_certificate ${quotePath("the nodes' authority", nodeAuthority.file)};`,
+          `proxy_ssl_trusted_certificate ${quotePath("the nodes' authority", nodeCa.file)};`,
           "proxy_ssl_server_name on;",
-          `proxy_ssl_name ${nodeAuthority.name};`,
+          `proxy_ssl_name ${nodeCa.name};`,
         ]),
   ];
 }

@@ -37,8 +37,8 @@ export function formatWebUiUsers({ observability }: Pick<ClusterSpec, "observabi
 type Spec = Pick<ClusterSpec, "loadBalancer" | "security">;
 
 /** Returns their server blocks. `usersFile` is the basic auth file; `spec` must have a certificate. */
-export function webUiServers(spec: Spec, pages: readonly WebUi[], listenAddress: string, usersFile: string): string[] {
-  return pages.flatMap(({ name, host, port, listen }) =>
+export function webUiServers(spec: Spec, webUis: readonly WebUi[], listenAddress: string, usersFile: string): string[] {
+  return webUis.flatMap(({ name, host, port, listen }) =>
     block("server", [
       `listen ${listenAddress}:${listen} ssl;`,
       ...tlsLines(spec),
@@ -64,6 +64,6 @@ export function webUiServers(spec: Spec, pages: readonly WebUi[], listenAddress:
 }
 
 /** Returns directives for the http block. Grafana Live uses WebSockets. */
-export function webUiMaps(pages: readonly WebUi[]): string[] {
-  return pages.length === 0 ? [] : block("map $http_upgrade $page_connection", [`"" "";`, "default upgrade;"]);
+export function webUiMaps(webUis: readonly WebUi[]): string[] {
+  return webUis.length === 0 ? [] : block("map $http_upgrade $page_connection", [`"" "";`, "default upgrade;"]);
 }

@@ -9,8 +9,8 @@ import {
 } from "@quorumkit/alerts/internal/custom/testing/samples.ts";
 import { parseDuration, readClusterSpec, type ClusterSpec } from "@quorumkit/schema";
 import { parse } from "yaml";
-import { planAlertRules } from "./service.ts";
 import { alertmanagerConfig, alertmanagerService, builtInReceivers, planAlertmanager } from "../alertmanager.ts";
+import { planAlertRules } from "./service.ts";
 
 function createSpec(wire: Record<string, unknown>): ClusterSpec {
   const { value, errors } = readClusterSpec({ name: "orders", system: "coordinator", members: 3, ...wire });
@@ -113,8 +113,8 @@ describe("alertmanagerConfig", () => {
     const { text, secret } = alertmanager();
     assert.equal(secret, false);
     const config = parse(text) as { receivers: unknown[]; route: { receiver: string; routes: unknown[] } };
-    assert.deepEqual(config.receivers, [{ name: builtInReceivers.nobody }]);
-    assert.equal(config.route.receiver, builtInReceivers.nobody);
+    assert.deepEqual(config.receivers, [{ name: builtInReceivers.discard }]);
+    assert.equal(config.route.receiver, builtInReceivers.discard);
     assert.equal(config.route.routes.length, 1);
   });
 

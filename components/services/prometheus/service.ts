@@ -70,7 +70,7 @@ export function targetsByName(spec: ClusterSpec, nodes: readonly Pick<PlannedNod
  */
 export function clusterJobs(
   { name: cluster, system, monitoring }: Pick<ClusterSpec, "name" | "system" | "monitoring">,
-  { nodes, around }: ClusterTargets,
+  { nodes, around: services }: ClusterTargets,
   caFile?: string,
 ): ScrapeJob[] {
   const nodeJob: ScrapeJob = {
@@ -81,7 +81,7 @@ export function clusterJobs(
   return [
     nodeJob,
     ...supportingServices.flatMap((name): ScrapeJob[] => {
-      const address = around[name];
+      const address = services[name];
       if (address === undefined) return [];
       return [{ name: jobs[name], targets: [{ address, labels: { cluster, instance: instances[name] } }] }];
     }),

@@ -48,7 +48,7 @@ export interface Children extends CommonChildren, NodesChildren {
 
 interface ComposeContext extends TargetContext<ChildName, ComposePlan> {
   /** Location of the files that containers read. */
-  place: ClusterPlacement;
+  placement: ClusterPlacement;
   /** The services to create, nodes first. */
   shapes: readonly OrderedShape[];
   /** Whether the spec provides its own certificates. */
@@ -56,16 +56,22 @@ interface ComposeContext extends TargetContext<ChildName, ComposePlan> {
 }
 
 export function createChildren(context: ComposeContext): Children {
-  const { component, name, overrides, place, plan, shapes, ownCertificates } = context;
+  const { component, name, overrides, placement, plan, shapes, ownCertificates } = context;
   const common = { component, name, overrides };
   const services = plan.apply((planned) => planned.services);
   const target = plan.apply(({ spec }) => spec.target.compose);
   const dockerHost = target.dockerHost;
-  const host = createHost({ ...common, place, plan: services, dockerHost, option: "target.compose.docker_host" });
+  const host = createHost({
+    ...common,
+    place: placement,
+    plan: services,
+    dockerHost,
+    option: "target.compose.docker_host",
+  });
   // Generate no secrets if the host check fails. They would stay in the state and take the place of the originals once an
   // alias is added.
   const parent = { parent: component, dependsOn: [host.check] };
-  const network = createNetwork({ ...common, place, host, plan: services });
+  const network = createNetwork({ ...common, place: placement, host, plan: services });
   const token = createToken(context, "token", parent);
   const adminToken = createToken(context, "admin-token", parent);
   const backups = createToken(context, "backup-password", parent);
@@ -74,12 +80,12 @@ export function createChildren(context: ComposeContext): Children {
     ...common,
     host,
     network,
-    cluster: place.cluster,
-    place,
+    cluster: placement.cluster,
+    place: placement,
     startTimeout: target.startTimeout,
   };
   const nodeShapes = shapes.filter(({ kind }) => kind === "node");
-  const storage = pulumi.all([plan, place.origin]).apply(([{ spec, plan: planned }, stack]) => ({
+  const storage = pulumi.all([plan, placement.origin]).apply(([{ spec, plan: planned }, stack]) => ({
     docker: {
       host: spec.target.compose.dockerHost,
       volumes: planned.nodes.map(({ id }) => dockerName(stack, `${id}-data`)),
@@ -104,7 +110,7 @@ export function createChildren(context: ComposeContext): Children {
   const members = joinMembers(
     context,
     {
-      cluster: place.cluster,
+      cluster: placement.cluster,
       nodes: plan.apply(({ spec, plan: { nodes } }) =>
         nodes.map((node, position) => ({
           id: node.id,
@@ -122,7 +128,7 @@ export function createChildren(context: ComposeContext): Children {
     : undefined;
   return {
     ...created,
-    place,
+    place: placement,
     host,
     network,
     token,
@@ -196,9 +202,9 @@ function getNode({ plan: { nodes } }: ComposePlan, id: string): { node: PlannedN
   return { node, position };
 }
 
-function certificatesArgs({ place, plan, ownCertificates }: ComposeContext): ClusterCertificatesArgs {
+function certificatesArgs({ placement, plan, ownCertificates }: ComposeContext): ClusterCertificatesArgs {
   return {
-    clusterName: place.cluster,
+    clusterName: placement.cluster,
     nodes: plan.apply(({ spec, plan: { nodes } }) => [
       ...(ownCertificates ? [] : nodes).map(({ id }) => ({ id, hosts: [id, "127.0.0.1", "::1", "localhost"] })),
       balancerSubject(clientNames(spec, spec.target.compose.publishAddress)),

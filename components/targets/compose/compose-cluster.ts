@@ -91,7 +91,7 @@ export class ComposeCluster extends ClusterComponent {
     this.nodes = createChildren({
       component: this,
       name,
-      place: createPlacement(this, name, cluster.name),
+      placement: createPlacement(this, name, cluster.name),
       known,
       plan,
       ...structure,

@@ -45,20 +45,20 @@ function planBalancer(spec: ClusterSpec, { nodes }: Plan): PlannedService[] {
   // With an IPv6 subnet, Docker also assigns IPv4 addresses, and nginx's status is scraped over those.
   const isIpv4 = subnet?.includes(":") === false;
   const networks = isIpv4 ? { status: { ...status, networks: ["127.0.0.0/8", subnet] } } : {};
-  return [planLoadBalancer(spec, balanced, { publishAddress, pages: getProxiedPages(spec), ...networks })];
+  return [planLoadBalancer(spec, balanced, { publishAddress, pages: getProxiedWebUis(spec), ...networks })];
 }
 
 /** Returns the address on which the monitoring UIs are published. */
-export function pagesAddress({ target: { compose } }: ClusterSpec): string {
+export function getWebUiAddress({ target: { compose } }: ClusterSpec): string {
   return compose.pagesAddress ?? (isLoopback(compose.publishAddress) ? compose.publishAddress : "127.0.0.1");
 }
 
 /** The load balancer's container ports for the UIs, chosen to be far from the ports that a spec sets. */
-const pagePorts = { prometheus: 9190, alertmanager: 9193, grafana: 9130 } as const;
+const webUiPorts = { prometheus: 9190, alertmanager: 9193, grafana: 9130 } as const;
 
 /** Returns the UIs that the load balancer proxies to other hosts. On loopback they are published directly. */
-function getProxiedPages(spec: ClusterSpec): WebUi[] {
-  const address = pagesAddress(spec);
+function getProxiedWebUis(spec: ClusterSpec): WebUi[] {
+  const address = getWebUiAddress(spec);
   if (isLoopback(address)) return [];
   const present = getEnabledServices(spec);
   const inside = { prometheus: metricsPorts.prometheus, alertmanager: metricsPorts.alertmanager, grafana: grafanaPort };
@@ -68,7 +68,7 @@ function getProxiedPages(spec: ClusterSpec): WebUi[] {
       name,
       host: name,
       port: inside[name],
-      listen: pagePorts[name],
+      listen: webUiPorts[name],
       publish: { address, port: spec.observability[name].port, option: `observability.${name}.port` },
     }));
 }
@@ -76,8 +76,8 @@ function getProxiedPages(spec: ClusterSpec): WebUi[] {
 function planMonitoring(spec: ClusterSpec, { nodes }: Plan): PlannedService[] {
   const present = getEnabledServices(spec);
   const { keepData } = spec.target.compose;
-  const address = pagesAddress(spec);
-  const getPagePlacement = (name: WebUi["name"]): MonitoringPlacement => {
+  const address = getWebUiAddress(spec);
+  const getWebUiPlacement = (name: WebUi["name"]): MonitoringPlacement => {
     if (isLoopback(address)) return { publishAddress: address, keepData };
     const own = name === "grafana" ? spec.observability.grafana.hostName : undefined;
     const host = own ?? clientNames(spec, address)[0] ?? "localhost";
@@ -88,10 +88,10 @@ function planMonitoring(spec: ClusterSpec, { nodes }: Plan): PlannedService[] {
   if (present.nodeExporter === true) services.push(planNodeExporter(spec));
   if (present.nginxExporter === true) services.push(planNginxExporter(spec));
   if (present.alertmanager === true)
-    services.push(planAlertmanager(spec, alertmanagerConfig(spec), getPagePlacement("alertmanager")));
+    services.push(planAlertmanager(spec, alertmanagerConfig(spec), getWebUiPlacement("alertmanager")));
   if (present.prometheus === true) {
     const rules = spec.monitoring.alertingEnabled ? planAlertRules(spec) : [];
-    services.push(planPrometheus(spec, targets, rules, getPagePlacement("prometheus")));
+    services.push(planPrometheus(spec, targets, rules, getWebUiPlacement("prometheus")));
   }
   if (present.grafana === true) {
     const { alertmanager, prometheus = "" } = targets.around;
@@ -100,7 +100,7 @@ function planMonitoring(spec: ClusterSpec, { nodes }: Plan): PlannedService[] {
       ...(alertmanager === undefined ? {} : { alertmanagerUrl: `http://${alertmanager}` }),
       after: ["prometheus"],
     };
-    services.push(planGrafana(spec, sources, grafanaPassword(spec), getPagePlacement("grafana")));
+    services.push(planGrafana(spec, sources, grafanaPassword(spec), getWebUiPlacement("grafana")));
   }
   return services;
 }

@@ -24,7 +24,7 @@ import type { PlannedService } from "../../plan/service.ts";
 import { dataDirectory } from "../../resources/containers.ts";
 import { dockerChildNames } from "../../resources/docker/context.ts";
 import { publishedPort } from "./node-service.ts";
-import { pagesAddress, planServices, type Services } from "./services.ts";
+import { getWebUiAddress, planServices, type Services } from "./services.ts";
 
 /** Children whose args can be overridden. A service name refers to that service's container. */
 export const childNames = [
@@ -70,7 +70,7 @@ export function planCompose(args: Readonly<Record<string, unknown>>): Validation
     ...sidecarProblems(spec),
     ...dockerHost,
     ...pathIssues.filter(({ severity }) => severity === "error"),
-    ...pageProblems(spec),
+    ...webUiProblems(spec),
     ...customRuleProblems(alertInputOf(spec)),
   ];
   if (problems.length > 0) return { value: undefined, errors: problems, warnings };
@@ -81,16 +81,16 @@ export function planCompose(args: Readonly<Record<string, unknown>>): Validation
 }
 
 /** The UIs lack authentication or TLS, so the load balancer provides both. */
-function pageProblems(spec: ClusterSpec): Problem[] {
-  const address = pagesAddress(spec);
+function webUiProblems(spec: ClusterSpec): Problem[] {
+  const address = getWebUiAddress(spec);
   if (isLoopback(address)) return [];
-  if (spec.loadBalancer.enabled) return pageUserProblems(spec);
+  if (spec.loadBalancer.enabled) return webUiUserProblems(spec);
   const want = "a loopback address if load_balancer.enabled is false";
   return [mustBe("pages-need-the-load-balancer", "target.compose.pages_address", address, want)];
 }
 
 /** The load balancer uses Grafana's account for basic auth, and reads it from a file that allows comments. */
-function pageUserProblems({ observability }: ClusterSpec): Problem[] {
+function webUiUserProblems({ observability }: ClusterSpec): Problem[] {
   const got = observability.grafana.adminUser;
   if (!/^#|[:\p{Cc}]/u.test(got)) return [];
   const path = "observability.grafana.admin_user";

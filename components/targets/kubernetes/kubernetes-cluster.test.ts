@@ -67,11 +67,11 @@ describe("created resources", () => {
       >),
     });
     for (const { key, manifest } of rendered) {
-      const made = unwrapSecrets(getInputs(`orders-${key}`)) as typeof manifest;
-      const waitsItself = key === "nodes" || manifest.kind === "Service";
+      const created = unwrapSecrets(getInputs(`orders-${key}`)) as typeof manifest;
+      const skipsAwait = key === "nodes" || manifest.kind === "Service";
       // The kit, not Pulumi, waits for and replaces the member pods.
       const rollout = key === "nodes" ? { "quorumkit.io/rollout": "pulumi" } : {};
-      const unawaited = waitsItself ? { "pulumi.com/skipAwait": "true" } : {};
+      const unawaited = skipsAwait ? { "pulumi.com/skipAwait": "true" } : {};
       const annotations = {
         ...manifest.metadata.annotations,
         "pulumi.com/patchForce": "true",
@@ -81,10 +81,10 @@ describe("created resources", () => {
       const metadata = { ...manifest.metadata, annotations };
       const spec = { ...(manifest["spec"] as object), updateStrategy: { type: "OnDelete" } };
       const wanted = { ...manifest, metadata, ...(key === "nodes" ? { spec } : {}) };
-      assert.deepEqual(made, JSON.parse(JSON.stringify(wanted)), key);
+      assert.deepEqual(created, JSON.parse(JSON.stringify(wanted)), key);
     }
-    const made = resources.filter(({ type }) => type.startsWith("kubernetes:")).map(({ name }) => name);
-    assert.deepEqual(made.sort(), rendered.map(({ key }) => `orders-${key}`).sort());
+    const created = resources.filter(({ type }) => type.startsWith("kubernetes:")).map(({ name }) => name);
+    assert.deepEqual(created.sort(), rendered.map(({ key }) => `orders-${key}`).sort());
   });
 
   test("marks secrets and does not leak them elsewhere", async () => {

@@ -33,7 +33,7 @@ export interface Children extends CommonChildren {
 
 interface LocalClusterContext extends TargetContext<ChildName, LocalClusterPlan> {
   /** Location of the nodes' files. */
-  place: ClusterPlacement;
+  placement: ClusterPlacement;
   /** The node ids determine which resources exist, so they are never Outputs. */
   ids: readonly string[];
   /** Whether the spec provides its own certificates. */
@@ -42,7 +42,7 @@ interface LocalClusterContext extends TargetContext<ChildName, LocalClusterPlan>
 }
 
 export function createChildren(context: LocalClusterContext): Children {
-  const { name, component, place, plan, ids, ownCertificates } = context;
+  const { name, component, placement, plan, ids, ownCertificates } = context;
   const parent = { parent: component };
   const token = createToken(context, "token", parent);
   const adminToken = createToken(context, "admin-token", parent);
@@ -69,7 +69,7 @@ export function createChildren(context: LocalClusterContext): Children {
   const members = joinMembers(
     context,
     {
-      cluster: place.cluster,
+      cluster: placement.cluster,
       nodes: plan.apply(({ plan: { nodes } }) =>
         nodes.map(({ id, checksum, config }) => ({ id, address: apiAddress(config), checksum })),
       ),
@@ -78,13 +78,13 @@ export function createChildren(context: LocalClusterContext): Children {
     },
     { ...parent, dependsOn: processes },
   );
-  return { place, ...keys, leader, processes, members };
+  return { place: placement, ...keys, leader, processes, members };
 }
 
-function leaderArgs({ plan, place, ids }: LocalClusterContext, { token }: RandomToken): LeaderLastArgs {
+function leaderArgs({ plan, placement, ids }: LocalClusterContext, { token }: RandomToken): LeaderLastArgs {
   return {
-    cluster: place.cluster,
-    nodes: pulumi.all([plan, place.directory]).apply(([planned, directory]) =>
+    cluster: placement.cluster,
+    nodes: pulumi.all([plan, placement.directory]).apply(([planned, directory]) =>
       planned.plan.nodes.map(({ config, coldChecksum }, index) => {
         const id = ids[index] ?? "";
         return { id, address: apiAddress(config), container: getConfigFile(directory, id), rolls: coldChecksum };
@@ -106,9 +106,9 @@ function nodeAt({ plan: { nodes } }: LocalClusterPlan, position: number): Planne
   return node;
 }
 
-function certificatesArgs({ place, plan }: LocalClusterContext): ClusterCertificatesArgs {
+function certificatesArgs({ placement, plan }: LocalClusterContext): ClusterCertificatesArgs {
   return {
-    clusterName: place.cluster,
+    clusterName: placement.cluster,
     nodes: plan.apply(({ spec, plan: { nodes } }) =>
       nodes.map(({ id, config }) => ({
         id,
@@ -121,7 +121,7 @@ function certificatesArgs({ place, plan }: LocalClusterContext): ClusterCertific
 }
 
 function processArgs(
-  { plan, known, place, ids, runtime }: LocalClusterContext,
+  { plan, known, placement, ids, runtime }: LocalClusterContext,
   position: number,
   files: pulumi.Output<Record<string, string>>,
 ): NodeProcessArgs {
@@ -129,7 +129,7 @@ function processArgs(
   const target = plan.apply(({ spec }) => spec.target.localCluster);
   return {
     // This path identifies the node, so it must not depend on the plan's Outputs.
-    configFile: place.directory.apply((directory) => getConfigFile(directory, ids[position] ?? "")),
+    configFile: placement.directory.apply((directory) => getConfigFile(directory, ids[position] ?? "")),
     ...configArgs(known === undefined ? undefined : nodeAt(known, position), node),
     files,
     startTimeout: target.startTimeout,

@@ -69,12 +69,16 @@ export class LocalCluster extends ClusterComponent {
     requireOverrides(subject, given, childNames);
     const overrides = hideSecrets(given);
     super(type, name, { cluster, recorded: recordedArgs(withoutDefaults(cluster), overrides, { runtime }) }, opts);
-    const { known, plan, place } = planWithPlacement({ component: this, name, subject }, cluster, planLocalCluster);
+    const {
+      known,
+      plan,
+      place: placement,
+    } = planWithPlacement({ component: this, name, subject }, cluster, planLocalCluster);
 
     this.nodes = createChildren({
       component: this,
       name,
-      place,
+      placement,
       known,
       plan,
       ids: Array.from({ length: cluster.members ?? 1 }, (_, index) => formatNodeId(cluster.name, "member", index + 1)),

@@ -62,14 +62,14 @@ interface SingleNodeContext extends TargetContext<ChildName, SingleNodePlan> {
   /** Whether data outlives the resources. */
   keepData: boolean;
   /** Location of the node's local files. Undefined if it runs on another host. */
-  place: ClusterPlacement | undefined;
+  placement: ClusterPlacement | undefined;
   /** Whether the node runs in a local container. */
-  contained: boolean;
+  inContainer: boolean;
 }
 
 export function createChildren(context: SingleNodeContext): Children {
-  const { component, place, plan } = context;
-  const host = place !== undefined && context.contained ? checkContainerHost(context, place) : undefined;
+  const { component, placement, plan } = context;
+  const host = placement !== undefined && context.inContainer ? checkContainerHost(context, placement) : undefined;
   // The backup password is always generated and is kept if backups are disabled, because existing backups may need it. If
   // the host check fails it is not generated: it would stay in the state and take the place of the original once an alias is
   // added.
@@ -82,23 +82,24 @@ export function createChildren(context: SingleNodeContext): Children {
   };
   const node = plan.apply((planned) => planned.node);
   const config = { ...configArgs(context.known?.node, node), files: nodeFiles(plan, node.id, keys) };
-  const paths = place === undefined ? "none" : context.contained ? { except: backupsDirectory } : "all";
+  const paths = placement === undefined ? "none" : context.inContainer ? { except: backupsDirectory } : "all";
   const checked = checkBootstrap(context, { members: getMemberStorage(context), paths, password: keys.backupPassword });
-  if (place === undefined) return { ...keys, unit: createUnit(context, config, checked) };
-  if (host === undefined) return { place, ...keys, process: createProcess(context, config, place, checked) };
-  return { place, ...keys, ...createContainer(context, config, node, place, host, checked) };
+  if (placement === undefined) return { ...keys, unit: createUnit(context, config, checked) };
+  if (host === undefined)
+    return { place: placement, ...keys, process: createProcess(context, config, placement, checked) };
+  return { place: placement, ...keys, ...createContainer(context, config, node, placement, host, checked) };
 }
 
 const backupsDirectory = defaultBackupFolder(dataDirectory);
 
-function getMemberStorage({ plan, place, contained, address }: SingleNodeContext): pulumi.Output<MemberStorage> {
-  const dockerName = place === undefined ? "" : getDockerName(place, plan.node.id);
+function getMemberStorage({ plan, placement, inContainer, address }: SingleNodeContext): pulumi.Output<MemberStorage> {
+  const dockerName = placement === undefined ? "" : getDockerName(placement, plan.node.id);
   return pulumi.all([plan, address, dockerName]).apply(([{ spec, node }, url, container]): MemberStorage => {
     const { singleNode } = spec.target;
-    if (contained)
+    if (inContainer)
       return { docker: { host: singleNode.container.dockerHost, volumes: [`${container}-data`] }, addresses: [url] };
     const local = { directories: [node.dataDirectory], addresses: [apiAddress(node.config)] };
-    if (place !== undefined) return local;
+    if (placement !== undefined) return local;
     const { host, sshPort, sshUser, identityFile, knownHostsFile, nodeBinary, installDirectory } = singleNode.systemd;
     const files = { ...(identityFile && { identityFile }), ...(knownHostsFile && { knownHostsFile }) };
     return { ...local, ssh: { host, sshPort, sshUser, ...files, node: nodeBinary ?? `${installDirectory}/bin/node` } };
@@ -127,11 +128,11 @@ function runArgs({ plan, runtime, keepData }: SingleNodeContext) {
 function createProcess(
   context: SingleNodeContext,
   config: Config,
-  place: ClusterPlacement,
+  placement: ClusterPlacement,
   dependsOn: pulumi.Resource[],
 ): NodeProcess {
   const args: NodeProcessArgs = {
-    configFile: pulumi.interpolate`${place.directory}/node.yaml`,
+    configFile: pulumi.interpolate`${placement.directory}/node.yaml`,
     ...config,
     ...runArgs(context),
   };
@@ -172,23 +173,23 @@ function getHostMounts({ config }: PlannedNode) {
 }
 
 /** Checks the Docker host before anything is created. */
-function checkContainerHost(context: SingleNodeContext, place: ClusterPlacement): Host {
+function checkContainerHost(context: SingleNodeContext, placement: ClusterPlacement): Host {
   const option = "target.single_node.container";
   const container = context.plan.apply(({ spec }) => spec.target.singleNode.container);
-  const loneNode = getDockerName(place, context.plan.node.id);
+  const containerName = getDockerName(placement, context.plan.node.id);
   return checkHost(context, {
     dockerHost: container.dockerHost,
     option: `${option}.docker_host`,
-    stack: place.origin,
+    stack: placement.origin,
     images: container.image.apply((image) => [{ name: image, option: `${option}.image` }]),
     ports: [],
     containers: [],
     hostPaths: pulumi
-      .all([context.plan, loneNode])
+      .all([context.plan, containerName])
       .apply(([{ node }, name]) =>
         getHostMounts(node).hostPaths.map((each) => ({ path: each.host, container: name, copied: isCopied(each) })),
       ),
-    loneNode,
+    loneNode: containerName,
   });
 }
 
@@ -196,15 +197,15 @@ function createContainer(
   context: SingleNodeContext,
   nodeConfig: Config,
   node: pulumi.Output<PlannedNode>,
-  place: ClusterPlacement,
+  placement: ClusterPlacement,
   host: Host,
   checked: readonly pulumi.Resource[],
 ): ContainerChildren {
   const { name, component, plan, address, keepData } = context;
-  const directory = pulumi.interpolate`${place.directory}/config`;
+  const directory = pulumi.interpolate`${placement.directory}/config`;
   const target = plan.apply(({ spec }) => spec.target.singleNode);
   const dockerHost = target.container.dockerHost;
-  const dockerName = getDockerName(place, node.id);
+  const dockerName = getDockerName(placement, node.id);
   const options = { parent: component, provider: host.provider, dependsOn: [host.check, ...checked] };
   const image = new docker.RemoteImage(
     `${name}-image`,

@@ -76,10 +76,13 @@ export class SingleNode extends ClusterComponent {
     const runOn = optionAt(cluster, "target.single_node.run_on");
     const keepData = optionAt(cluster, "target.single_node.keep_data") !== false;
     // On a remote host, the spec determines the node's paths.
-    const { known, plan, place } =
-      runOn === "systemd"
-        ? { ...planArgs(this, subject, cluster, (value) => planSingleNode(value)), place: undefined }
-        : planWithPlacement({ component: this, name, subject }, cluster, planSingleNode);
+    const {
+      known,
+      plan,
+      place: placement,
+    } = runOn === "systemd"
+      ? { ...planArgs(this, subject, cluster, (value) => planSingleNode(value)), place: undefined }
+      : planWithPlacement({ component: this, name, subject }, cluster, planSingleNode);
 
     const node = plan.apply((planned) => planned.node);
     const connectHost = plan.apply(getConnectHost);
@@ -93,9 +96,9 @@ export class SingleNode extends ClusterComponent {
       address,
       runtime,
       keepData,
-      place,
+      placement,
       usesBackups: mayUseBackups(cluster),
-      contained: runOn === "container",
+      inContainer: runOn === "container",
     });
 
     const running = runningNode(this.nodes);

@@ -243,22 +243,22 @@ function renderDefinitions(objects: readonly SwarmObject[], kind: SwarmObject["k
 }
 
 /** Classifies a published port: all addresses, one address, or loopback only. */
-function getExposure({ address }: NonNullable<ServicePort["publish"]>): "everybody" | "one" | "host" {
-  if (address === "0.0.0.0" || address === "::") return "everybody";
+function getExposure({ address }: NonNullable<ServicePort["publish"]>): "all" | "one" | "host" {
+  if (address === "0.0.0.0" || address === "::") return "all";
   return address === "::1" || address === "localhost" || address.startsWith("127.") ? "host" : "one";
 }
 
 /** Uses host mode, because the routing mesh would hide client addresses. */
 function renderPorts({ ports }: PlannedService): YamlValue[] {
   return ports.flatMap(({ port, publish }): YamlValue[] =>
-    publish === undefined || getExposure(publish) !== "everybody"
+    publish === undefined || getExposure(publish) !== "all"
       ? []
       : [{ target: port, published: publish.port, protocol: "tcp", mode: "host" }],
   );
 }
 
 function isPinned({ volumes, hostPaths, writtenPaths = [], ports }: PlannedService): boolean {
-  const published = ports.some(({ publish }) => publish !== undefined && getExposure(publish) === "everybody");
+  const published = ports.some(({ publish }) => publish !== undefined && getExposure(publish) === "all");
   return volumes.length > 0 || hostPaths.length > 0 || writtenPaths.length > 0 || published;
 }
 

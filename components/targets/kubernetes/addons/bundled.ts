@@ -98,9 +98,11 @@ export function planBundled(layout: Layout): PlannedObject[] {
   if (present.grafana === true) {
     const service = planBundledGrafana(layout);
     const dashboards = dashboardFiles(service);
-    const elsewhere = Object.fromEntries(dashboards.map((file) => [file.name, objectName(spec, dashboardKey(file))]));
+    const existingConfigMaps = Object.fromEntries(
+      dashboards.map((file) => [file.name, objectName(spec, dashboardKey(file))]),
+    );
     const after = dashboards.map(dashboardKey);
-    objects.push(...planWorkload(layout, service, { ports: { ui: grafana.port }, elsewhere, after }));
+    objects.push(...planWorkload(layout, service, { ports: { ui: grafana.port }, existingConfigMaps, after }));
   }
   return objects;
 }
@@ -139,12 +141,12 @@ function getMonitoringPlacement(spec: ClusterSpec, name: "prometheus" | "alertma
  * Members are static targets, so a lost one shows as down. Autoscaled gateways and load balancers are discovered through
  * their Service's DNS records.
  */
-function scrapeJobs(layout: Layout, authority: string | undefined): ScrapeJob[] {
+function scrapeJobs(layout: Layout, caFile: string | undefined): ScrapeJob[] {
   const spec = getMonitoredSpec(layout);
   const { name: cluster, system, autoscaling, observability } = spec;
   const fixed = layout.plan.nodes.filter(({ role }) => role === "member" || !autoscaling.enabled);
   const targets = targetsByName(spec, fixed);
-  const around: ClusterTargets["around"] = {
+  const addons: ClusterTargets["around"] = {
     // Through its Service, the traffic would not be recognized as its own.
     prometheus: `localhost:${metricsPorts.prometheus}`,
     ...(targets.around.alertmanager === undefined
@@ -158,7 +160,7 @@ function scrapeJobs(layout: Layout, authority: string | undefined): ScrapeJob[] 
     return [{ name: jobNames[job], targets: [], discovery }];
   };
   return [
-    ...clusterJobs(spec, { nodes: targets.nodes, around }, authority).map((job) =>
+    ...clusterJobs(spec, { nodes: targets.nodes, around: addons }, caFile).map((job) =>
       autoscaling.enabled && job.name === nodeJobs[system] ? { ...job, discovery: gatewayDiscovery(layout) } : job,
     ),
     ...balancers("loadBalancer", "metrics"),

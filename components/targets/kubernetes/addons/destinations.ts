@@ -20,7 +20,7 @@ export function toDestination(url: string): Destination {
   const address = getUrlHost(url);
   const prefixLength = { 4: 32, 6: 128 }[isIP(address)];
   return {
-    to: prefixLength === undefined ? { everybody: true } : { networks: [`${address}/${prefixLength}`] },
+    to: prefixLength === undefined ? { anywhere: true } : { networks: [`${address}/${prefixLength}`] },
     ports: [{ port: getUrlPort(url) }],
   };
 }

@@ -12,14 +12,14 @@ type Volume = types.input.core.v1.Volume;
 type VolumeMount = types.input.core.v1.VolumeMount;
 
 /**
- * `elsewhere` maps file names to the ConfigMaps that already contain them. Kubernetes cannot signal a container, so changed
+ * `existingConfigMaps` maps file names to the ConfigMaps that already contain them. Kubernetes cannot signal a container, so changed
  * files recreate the pods unless the program watches them.
  */
 export function planFiles(
   layout: Layout,
   key: PodComponent,
   { files }: Pick<PlannedService, "files">,
-  elsewhere: Readonly<Record<string, string>> = {},
+  existingConfigMaps: Readonly<Record<string, string>> = {},
 ) {
   const counts = { config: 0, secret: 0 };
   const planData = (kind: "config" | "secret", contents: readonly ServiceFile[]): PlannedObject[] => {
@@ -32,20 +32,22 @@ export function planFiles(
   };
   const planned = files.map((directory, position) => {
     const name = `files${numbered(position + 1)}`;
-    const own = directory.files.filter(({ name }) => elsewhere[name] === undefined);
-    const [shown, hidden] = [own.filter((file) => !isSecret(file)), own.filter(isSecret)];
-    const objects = [...planData("config", shown), ...planData("secret", hidden)];
+    const own = directory.files.filter(({ name }) => existingConfigMaps[name] === undefined);
+    const [plainFiles, secretFiles] = [own.filter((file) => !isSecret(file)), own.filter(isSecret)];
+    const objects = [...planData("config", plainFiles), ...planData("secret", secretFiles)];
     const volume: Volume = {
       name,
       projected: {
-        ...(hidden.length === 0 ? {} : { defaultMode: fileMode }),
+        ...(secretFiles.length === 0 ? {} : { defaultMode: fileMode }),
         sources: [
           ...objects.map(({ manifest: { kind, metadata } }) =>
             kind === "Secret"
-              ? { secret: { name: metadata.name, items: toItems(hidden) } }
-              : { configMap: { name: metadata.name, items: toItems(shown) } },
+              ? { secret: { name: metadata.name, items: toItems(secretFiles) } }
+              : { configMap: { name: metadata.name, items: toItems(plainFiles) } },
           ),
-          ...directory.files.flatMap((file) => elsewhere[file.name] ?? []).map((name) => ({ configMap: { name } })),
+          ...directory.files
+            .flatMap((file) => existingConfigMaps[file.name] ?? [])
+            .map((name) => ({ configMap: { name } })),
         ],
       },
     };

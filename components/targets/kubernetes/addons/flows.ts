@@ -6,10 +6,10 @@ import { getEnabledServices } from "../../../services/monitoring.ts";
 import { grafanaPort } from "../../../services/grafana.ts";
 import { apiEndpoint } from "../../../plan/endpoints.ts";
 import { isEks } from "../../../plan/regions/clouds.ts";
-import type { Layout } from "../object.ts";
 import type { PodComponent } from "../../../plan/kubernetes-names.ts";
-import { balancerPorts } from "./load-balancer.ts";
+import type { Layout } from "../object.ts";
 import { peerPurposes, nodeComponents, nodePorts } from "../common.ts";
+import { balancerPorts } from "./load-balancer.ts";
 import { getMonitoredSpec } from "./bundled.ts";
 import { findServiceNamespace, getUrlHost, listAlertReceivers, toDestination } from "./destinations.ts";
 import { checksStatusPort, statusPort } from "./nlb.ts";
@@ -26,7 +26,7 @@ export type FlowPeer =
   | { everyNamespace: true }
   /** Addresses outside Kubernetes. */
   | { networks: readonly string[] }
-  | { everybody: true };
+  | { anywhere: true };
 
 /** The protocol defaults to TCP. */
 interface FlowPort {
@@ -102,10 +102,10 @@ function clientFlows(layout: Layout): Flow[] {
   const open = clientNamespaces.length === 0 && clientNetworks.length === 0;
   const pods: FlowPeer[] = clientNamespaces.length === 0 ? [] : [{ namespaces: clientNamespaces }];
   const networks: FlowPeer[] = clientNetworks.length === 0 ? [] : [{ networks: clientNetworks }];
-  const front: Flow = {
+  const clients: Flow = {
     name: "clients",
     description: `clients reach ${balanced ? "the load balancer" : "the node API"}`,
-    from: open ? [{ everybody: true }] : [...pods, ...networks],
+    from: open ? [{ anywhere: true }] : [...pods, ...networks],
     to: { pods: balanced ? ["load-balancer"] : nodeComponents(layout) },
     ports: toPorts(publicPorts(layout).map(({ number }) => number)),
   };
@@ -119,7 +119,7 @@ function clientFlows(layout: Layout): Flow[] {
     ports: toPorts(nodePorts(layout, "node", ["api", "api-tls"])),
   };
   const ports = [...new Set(layout.plan.nodes.map((node) => apiEndpoint(node).port))];
-  const behind: Flow = {
+  const upstream: Flow = {
     name: "load-balancer-nodes",
     description: "the load balancer reaches the node API",
     from: [{ pods: ["load-balancer"] }],
@@ -134,8 +134,8 @@ function clientFlows(layout: Layout): Flow[] {
     to: { pods: nodeComponents(layout) },
     ports: toPorts(ports),
   };
-  const beside = balanced ? [...(inside.length > 0 ? [direct] : []), behind] : [];
-  return [front, ...beside, ...(spec.backup.enabled ? [backup] : [])];
+  const internal = balanced ? [...(inside.length > 0 ? [direct] : []), upstream] : [];
+  return [clients, ...internal, ...(spec.backup.enabled ? [backup] : [])];
 }
 
 /** The NLB's addresses are unknown. They are not among the clients, so they get a port of their own. */
@@ -143,7 +143,7 @@ function healthCheckFlows({ spec }: Layout): Flow[] {
   if (!checksStatusPort(spec)) return [];
   const description = "the NLB checks that the load balancer accepts connections, on a port that serves nothing";
   const to: FlowPeer = { pods: ["load-balancer"] };
-  return [{ name: "health-checks", description, from: [{ everybody: true }], to, ports: toPorts([statusPort]) }];
+  return [{ name: "health-checks", description, from: [{ anywhere: true }], to, ports: toPorts([statusPort]) }];
 }
 
 function metricsFlows(layout: Layout): Flow[] {
@@ -190,7 +190,7 @@ function monitoringFlows(layout: Layout): Flow[] {
     to: { pods: [to] },
     ports: toPorts([metricsPorts[to]]),
   });
-  const pages = (name: "prometheus" | "grafana", port: number): Flow[] => {
+  const webUiFlows = (name: "prometheus" | "grafana", port: number): Flow[] => {
     if (uiClients.length === 0) return [];
     const description = `users reach the ${name === "grafana" ? "Grafana" : "Prometheus"} web UI`;
     return [{ name: `pages-${name}`, description, from: uiClients, to: { pods: [name] }, ports: toPorts([port]) }];
@@ -198,12 +198,12 @@ function monitoringFlows(layout: Layout): Flow[] {
   const alerting = present.alertmanager === true;
   return [
     ...(alerting ? [flow("prometheus", "alertmanager", "Prometheus sends alerts to Alertmanager and scrapes it")] : []),
-    ...(present.prometheus === true ? pages("prometheus", metricsPorts.prometheus) : []),
+    ...(present.prometheus === true ? webUiFlows("prometheus", metricsPorts.prometheus) : []),
     ...(present.grafana === true
       ? [
           flow("grafana", "prometheus", "Grafana queries Prometheus"),
           ...(alerting ? [flow("grafana", "alertmanager", "Grafana shows and silences alerts")] : []),
-          ...pages("grafana", grafanaPort),
+          ...webUiFlows("grafana", grafanaPort),
         ]
       : []),
   ];
@@ -227,7 +227,7 @@ function egressFlows(layout: Layout): Flow[] {
       // address served by that cache. All of them use this port, and nothing else does.
       description: "pods send DNS queries, wherever the cluster DNS runs",
       from: [{ pods: [] }],
-      to: { everybody: true },
+      to: { anywhere: true },
       ports: [
         { port: dnsPort, protocol: "UDP" },
         { port: dnsPort, protocol: "TCP" },

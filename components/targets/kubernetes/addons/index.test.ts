@@ -53,10 +53,10 @@ test("every object is unique and comes after its dependencies", () => {
       monitoring,
     );
     const nodes = planNodes(layout);
-    const around = planAddons(layout);
-    const objects = [...nodes, ...around];
+    const addons = planAddons(layout);
+    const objects = [...nodes, ...addons];
     const seen = new Set(nodes.map(({ key }) => key));
-    for (const { key, after } of around) {
+    for (const { key, after } of addons) {
       assert.deepEqual(
         after.filter((needed) => !seen.has(needed)),
         [],
@@ -115,11 +115,11 @@ test("load balancers are spread over nodes, and only the exporter in the same po
   const { maxUnavailable, selector } = getObjectFields(objects, "load-balancer-budget").spec;
   const labels = { "app.kubernetes.io/instance": "orders", "app.kubernetes.io/component": "load-balancer" };
   assert.deepEqual([maxUnavailable, selector], [1, { matchLabels: labels }]);
-  const lone = planServices(
+  const singleNode = planServices(
     createLayout({ observability: { nginx_exporter: { enabled: false } }, ...onKubernetes({ balancers: 1 }) }),
   );
-  assert.equal(getPodSpec(lone, "load-balancer").containers.length, 1);
-  assert.deepEqual(getObjectFields(lone, "load-balancer-service").spec["ports"], [
+  assert.equal(getPodSpec(singleNode, "load-balancer").containers.length, 1);
+  assert.deepEqual(getObjectFields(singleNode, "load-balancer-service").spec["ports"], [
     { name: "metrics", port: 9101, targetPort: "metrics", protocol: "TCP" },
   ]);
 });
@@ -135,9 +135,9 @@ test("clients get one Service of the requested type", () => {
   });
   const selector = { "app.kubernetes.io/instance": "orders", "app.kubernetes.io/component": "load-balancer" };
   const tls = { enabled: true, cert_file: "/etc/o/tls.crt", key_file: "/etc/o/tls.key" };
-  const made = getPublicService({}, { annotations: { "example.com/pool": "a" } });
-  assert.deepEqual(made.metadata.annotations, { "example.com/pool": "a" });
-  assert.deepEqual(made.spec, {
+  const created = getPublicService({}, { annotations: { "example.com/pool": "a" } });
+  assert.deepEqual(created.metadata.annotations, { "example.com/pool": "a" });
+  assert.deepEqual(created.spec, {
     type: "LoadBalancer",
     selector,
     ports: [port("http", 80), port("https", 443)],
@@ -151,11 +151,11 @@ test("clients get one Service of the requested type", () => {
   const nodePort = getPublicService({ service_type: "NodePort", tls }, { node_port: 30_443 }).spec;
   assert.deepEqual(nodePort["ports"], [port("http", 80), { ...port("https", 443), nodePort: 30_443 }]);
   assert.equal(nodePort["externalTrafficPolicy"], "Cluster");
-  const told = getPublicService(
+  const configured = getPublicService(
     { service_type: "NodePort" },
     { network_policies: { client_networks: ["10.0.0.0/8"] } },
   ).spec;
-  assert.equal(told["externalTrafficPolicy"], "Local");
+  assert.equal(configured["externalTrafficPolicy"], "Local");
   const bare = getPublicService({ enabled: false }, {}, { tls, plain_http: "redirect" });
   assert.deepEqual(bare.spec["ports"], [port("http", 80, "api"), port("https", 443, "api-tls")]);
   const nodes = getObjectFields(planNodes(createLayout()), "client").spec["selector"];
@@ -179,7 +179,7 @@ test("Prometheus scrapes members by name and discovers dynamic pods through thei
       (job.dns_sd_configs ?? []).flatMap(({ names }) => names),
     ]);
   };
-  const around = [
+  const addons = [
     ["prometheus", ["localhost:9090 orders prometheus"], []],
     ["alertmanager", ["orders-alertmanager:19093 orders alertmanager"], []],
     ["load-balancer", [], ["_metrics._tcp.orders-load-balancer.prod.svc.cluster.local"]],
@@ -190,11 +190,11 @@ test("Prometheus scrapes members by name and discovers dynamic pods through thei
   const members = ["orders-1", "orders-2", "orders-3"].map(node);
   assert.deepEqual(getJobs({ ...more, gateways: 1 }), [
     ["coordinator", [...members, node("orders-gateway-1")], []],
-    ...around,
+    ...addons,
   ]);
   assert.deepEqual(getJobs({ ...more, autoscaling: { enabled: true } }), [
     ["coordinator", members, ["_metrics._tcp.orders-nodes.prod.svc.cluster.local"]],
-    ...around,
+    ...addons,
   ]);
 });
 
@@ -253,11 +253,11 @@ test("uses the same rules as other targets, without alerts for services that the
     wire.some(({ alert }) => alert === "QuorumLost"),
     true,
   );
-  const silent = getObjectFields(
+  const withoutAlerts = getObjectFields(
     planServices(createLayout({ monitoring: { alerting_enabled: false } }, "operator")),
     "rules",
   );
-  assert.deepEqual(getAlerts(silent.spec["groups"] as Parameters<typeof getAlerts>[0]), []);
+  assert.deepEqual(getAlerts(withoutAlerts.spec["groups"] as Parameters<typeof getAlerts>[0]), []);
 });
 
 test("custom rules get their own PrometheusRule, and an invalid one is a problem", () => {
@@ -289,12 +289,14 @@ test("each dashboard has a labelled ConfigMap that the bundled Grafana mounts", 
     name: "files-2",
     projected: { sources: dashboards.map((key) => ({ configMap: { name: `orders-${key}` } })) },
   });
-  const holders = objects.filter(({ manifest }) => JSON.stringify(manifest["data"] ?? {}).includes("schemaVersion"));
+  const dashboardMaps = objects.filter(({ manifest }) =>
+    JSON.stringify(manifest["data"] ?? {}).includes("schemaVersion"),
+  );
   assert.deepEqual(
-    holders.map(({ key }) => key),
+    dashboardMaps.map(({ key }) => key),
     dashboards,
   );
-  for (const { key, manifest } of holders) assert.ok(JSON.stringify(manifest["data"]).length < 500_000, key);
+  for (const { key, manifest } of dashboardMaps) assert.ok(JSON.stringify(manifest["data"]).length < 500_000, key);
 });
 
 test("a generated password is substituted at creation, and one from the spec appears only in its Secret", () => {

@@ -1,8 +1,8 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
+import { commonLabels, type PodComponent } from "../../../plan/kubernetes-names.ts";
 import { nodeSelector } from "../nodes/index.ts";
 import type { Layout } from "../object.ts";
-import { commonLabels, type PodComponent } from "../../../plan/kubernetes-names.ts";
 import { planPolicies } from "./network-policies.ts";
 import { findDeniedSide, type Endpoint, type Policy } from "./policy-problems.ts";
 import { createLayout, getObjectFields, onKubernetes } from "./testing/layouts.ts";
@@ -42,10 +42,10 @@ function createEndpoints({ spec }: Layout): Record<string, Endpoint> {
 /** Returns the allowed ports per pair of endpoints. DNS is allowed to any address but is listed only for the DNS server. */
 function matrix(layout: Layout): Record<string, string> {
   const policies = planPolicies(layout).map(({ manifest }) => manifest as unknown as Policy);
-  const parties = Object.entries(createEndpoints(layout));
+  const peers = Object.entries(createEndpoints(layout));
   const reached: Record<string, string> = {};
-  for (const [sender, from] of parties) {
-    for (const [receiver, to] of parties) {
+  for (const [sender, from] of peers) {
+    for (const [receiver, to] of peers) {
       const ours = [from, to].some((end) => "labels" in end && end.labels["app.kubernetes.io/instance"] === "orders");
       if (sender === receiver || !ours) continue;
       const open = ports.filter((port) => findDeniedSide(policies, { from, to, port }) === undefined);
@@ -219,7 +219,7 @@ test("members reach the endpoint of each backup copy", () => {
   const backup = { enabled: true, storage: { type: "s3", bucket: "orders-backups" }, copies };
   const { from, to, ports, alsoTo } =
     listFlows(createLayout({ backup })).find(({ name }) => name === "backup-copies") ?? {};
-  assert.deepEqual([from, to, ports], [[{ pods: ["node"] }], { everybody: true }, [{ port: 443 }]]);
+  assert.deepEqual([from, to, ports], [[{ pods: ["node"] }], { anywhere: true }, [{ port: 443 }]]);
   assert.deepEqual(alsoTo, [{ to: { networks: ["192.0.2.7/32"] }, ports: [{ port: 9000 }] }]);
 });
 
@@ -232,7 +232,7 @@ test("members reach the backup bucket at its IP address, or else on its port at 
     const { from: senders, to, ports } = getBucketFlow(storage) ?? {};
     return { from: senders, to, ports };
   };
-  assert.deepEqual(summarizeFlow(s3), { from, to: { everybody: true }, ports: [{ port: 443 }] });
+  assert.deepEqual(summarizeFlow(s3), { from, to: { anywhere: true }, ports: [{ port: 443 }] });
   assert.deepEqual(summarizeFlow({ ...s3, endpoint: "http://192.0.2.7:9000" }), {
     from,
     to: { networks: ["192.0.2.7/32"] },

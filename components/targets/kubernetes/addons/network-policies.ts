@@ -29,15 +29,15 @@ export function planPolicies(layout: Layout): PlannedObject[] {
  */
 function flowPolicies(layout: Layout, flow: Flow): PlannedObject[] {
   const { name, description, from, to, service = to, alsoTo = [] } = flow;
-  const everybody = from.some((party) => "everybody" in party);
+  const anywhere = from.some((peer) => "anywhere" in peer);
   const ingress = [
-    { ...(everybody ? {} : { from: from.flatMap((party) => toPeers(layout, party)) }), ...toPortList(flow) },
+    { ...(anywhere ? {} : { from: from.flatMap((peer) => toPeers(layout, peer)) }), ...toPortList(flow) },
   ];
   const egress = [{ ...flow, to: service }, ...alsoTo].map((each) => ({
-    ...("everybody" in each.to ? {} : { to: toPeers(layout, each.to) }),
+    ...("anywhere" in each.to ? {} : { to: toPeers(layout, each.to) }),
     ...toPortList(each),
   }));
-  const senders = from.flatMap((party) => ("pods" in party ? [toPodSelector(layout, party.pods)] : []));
+  const senders = from.flatMap((peer) => ("pods" in peer ? [toPodSelector(layout, peer.pods)] : []));
   if (!("pods" in to)) {
     return senders.map((podSelector) =>
       policy(layout, name, description, { podSelector, policyTypes: ["Egress"], egress }),
@@ -66,16 +66,16 @@ function policy(layout: Layout, name: string, description: string, spec: Spec): 
   return planObject(layout, { key: `policy-${name}`, kind: "NetworkPolicy", annotations }, { spec });
 }
 
-function toPeers(layout: Layout, party: FlowPeer): Peer[] {
-  if ("pods" in party) return [{ podSelector: toPodSelector(layout, party.pods) }];
-  if ("nodesOf" in party) return [{ podSelector: { matchLabels: nodeSelector({ name: party.nodesOf }) } }];
-  if ("networks" in party) return party.networks.map((cidr) => ({ ipBlock: { cidr } }));
-  if ("everyNamespace" in party) return [{ namespaceSelector: {} }];
-  if ("everybody" in party) return [];
-  const [first, ...others] = party.namespaces;
+function toPeers(layout: Layout, peer: FlowPeer): Peer[] {
+  if ("pods" in peer) return [{ podSelector: toPodSelector(layout, peer.pods) }];
+  if ("nodesOf" in peer) return [{ podSelector: { matchLabels: nodeSelector({ name: peer.nodesOf }) } }];
+  if ("networks" in peer) return peer.networks.map((cidr) => ({ ipBlock: { cidr } }));
+  if ("everyNamespace" in peer) return [{ namespaceSelector: {} }];
+  if ("anywhere" in peer) return [];
+  const [first, ...others] = peer.namespaces;
   const label = "kubernetes.io/metadata.name";
   if (others.length === 0) return [{ namespaceSelector: { matchLabels: { [label]: first ?? "" } } }];
-  return [{ namespaceSelector: { matchExpressions: [{ key: label, operator: "In", values: [...party.namespaces] }] } }];
+  return [{ namespaceSelector: { matchExpressions: [{ key: label, operator: "In", values: [...peer.namespaces] }] } }];
 }
 
 /** Selects the pods of these components, or all the cluster's pods if the list is empty. */

@@ -87,11 +87,11 @@ test("an ingress targets the port that serves requests", () => {
     getObjectFields(planAddons(createLayout({ load_balancer, ...onKubernetes({ ingress }) })), "ingress");
   const host = "orders.example.com";
   const annotations = { "nginx.ingress.kubernetes.io/proxy-body-size": "100m" };
-  const made = getIngress({ kind: "ingress", host, class_name: "nginx", tls_secret: "web", annotations });
-  assert.equal(made.kind, "Ingress");
-  assert.deepEqual(made.metadata.annotations, annotations);
+  const created = getIngress({ kind: "ingress", host, class_name: "nginx", tls_secret: "web", annotations });
+  assert.equal(created.kind, "Ingress");
+  assert.deepEqual(created.metadata.annotations, annotations);
   const backend = { service: { name: "orders-public", port: { number: 80 } } };
-  assert.deepEqual(made.spec, {
+  assert.deepEqual(created.spec, {
     ingressClassName: "nginx",
     tls: [{ hosts: [host], secretName: "web" }],
     rules: [{ host, http: { paths: [{ path: "/", pathType: "Prefix", backend }] } }],

@@ -3,13 +3,13 @@ import { alertInputOf } from "@quorumkit/alerts";
 import { customRuleProblems } from "@quorumkit/alerts/internal/alert-rules.ts";
 import { clusterSpecSchema, listPaths, show, type ClusterSpec, type Problem } from "@quorumkit/schema";
 import { getEnabledServices } from "../../../services/monitoring.ts";
-import type { Layout } from "../object.ts";
 import { objectName } from "../../../plan/kubernetes-names.ts";
+import { getMetricsCa } from "../../../services/prometheus/service.ts";
+import type { Layout } from "../object.ts";
 import { ingressProblems } from "./public-service.ts";
 import { balancerListeners } from "./load-balancer.ts";
 import { listAlertReceivers } from "./destinations.ts";
 import { mountProblems } from "./files.ts";
-import { getMetricsCa } from "../../../services/prometheus/service.ts";
 
 export function addonProblems(layout: Layout): Problem[] {
   const { spec } = layout;
@@ -36,19 +36,19 @@ function nameProblems({ spec, monitoring }: Layout): Problem[] {
     (name) => monitoring === "bundled" && present[name] === true,
   );
   const names = [
-    { kind: "Service", name: objectName(spec, "public"), most: 63 },
-    ...(spec.loadBalancer.enabled ? [{ kind: "Service", name: objectName(spec, "load-balancer"), most: 63 }] : []),
-    ...bundled.map((name) => ({ kind: "StatefulSet", name: objectName(spec, name), most: 52 })),
+    { kind: "Service", name: objectName(spec, "public"), limit: 63 },
+    ...(spec.loadBalancer.enabled ? [{ kind: "Service", name: objectName(spec, "load-balancer"), limit: 63 }] : []),
+    ...bundled.map((name) => ({ kind: "StatefulSet", name: objectName(spec, name), limit: 52 })),
   ];
   const [worst] = names
-    .map((object) => ({ ...object, excess: object.name.length - object.most }))
+    .map((object) => ({ ...object, excess: object.name.length - object.limit }))
     .filter(({ excess }) => excess > 0)
     .sort((left, right) => right.excess - left.excess);
   if (worst === undefined) return [];
   const want = `at most ${spec.name.length - worst.excess} characters`;
   const message =
     `name must have ${want}, got ${spec.name.length}: ${worst.kind} ${worst.name} would have ` +
-    `${worst.name.length} characters, but the limit is ${worst.most}`;
+    `${worst.name.length} characters, but the limit is ${worst.limit}`;
   return [{ severity: "error", path: "name", message, got: spec.name, want, rule: "kubernetes-names-fit" }];
 }
 

@@ -76,7 +76,7 @@ function standbyFlows(layout: Layout): Flow[] {
       description: "nodes reach the regions' endpoints",
       from,
       // Policies cannot match host names, and a public endpoint may have any address.
-      to: withData.some(({ exposure }) => exposure === "public") ? { everybody: true } : toNetworkPeer(withData),
+      to: withData.some(({ exposure }) => exposure === "public") ? { anywhere: true } : toNetworkPeer(withData),
       ports: [...endpointPorts].map((number) => ({ port: number })),
     },
     {

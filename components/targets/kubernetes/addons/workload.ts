@@ -2,10 +2,10 @@
 import type { types } from "@pulumi/kubernetes";
 import { checksumOf } from "@quorumkit/schema";
 import type { PlannedService } from "../../../plan/service.ts";
-import type { Layout, PlannedObject } from "../object.ts";
 import { objectName, selectorLabels, type PodComponent } from "../../../plan/kubernetes-names.ts";
-import { planFiles, planMounts } from "./files.ts";
+import type { Layout, PlannedObject } from "../object.ts";
 import { claimSpec, planObject, podLabels, escapeExpansion, servicePort } from "../common.ts";
+import { planFiles, planMounts } from "./files.ts";
 import { podSpec } from "./pod.ts";
 
 /** Pod annotation with a checksum of the service and of the files that it cannot reload. */
@@ -16,7 +16,7 @@ export interface WorkloadOptions {
   replicas?: number;
   sidecars?: readonly PlannedService[];
   /** Maps file names to the ConfigMaps that already contain them under that key. */
-  elsewhere?: Readonly<Record<string, string>>;
+  existingConfigMaps?: Readonly<Record<string, string>>;
   /** Size of each volume. Default: 1Gi. */
   volumeSize?: string;
   /** Seconds that a terminating pod keeps serving. Default: 0. */
@@ -37,7 +37,7 @@ export interface WorkloadOptions {
  */
 export function planWorkload(layout: Layout, service: PlannedService, options: WorkloadOptions = {}): PlannedObject[] {
   const component = getComponent(service);
-  const files = planFiles(layout, component, service, options.elsewhere);
+  const files = planFiles(layout, component, service, options.existingConfigMaps);
   const environment = planEnvironment(layout, component, service);
   const mounted = planMounts(
     layout.spec,

@@ -35,10 +35,10 @@ test("plans all objects in dependency order", () => {
       ["backup", "CronJob", "orders-backup"],
     ],
   );
-  const made = new Set<string>();
+  const created = new Set<string>();
   for (const { key, after } of objects) {
-    for (const needed of after) assert.ok(made.has(needed), `${key} comes before ${needed}`);
-    made.add(key);
+    for (const needed of after) assert.ok(created.has(needed), `${key} comes before ${needed}`);
+    created.add(key);
   }
 });
 
