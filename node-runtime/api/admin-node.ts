@@ -1,10 +1,8 @@
 /** Node statistics for operators: `/admin/stats` and `/admin/slow-queries`. */
-import type { FastifyInstance } from "fastify";
-import type { ZodTypeProvider } from "fastify-type-provider-zod";
 import { z } from "zod";
 import { problemResponses } from "../http/problem.ts";
 import { readShardLayout, shardDistribution } from "../workloads/shard-layout.ts";
-import { type AppDeps, getAdminContext, getCluster } from "./deps.ts";
+import { type App, type AppDeps, getAdminContext, getCluster } from "./deps.ts";
 import { getWorkloadActivity, timestamp, uptimeSeconds, wholeNumber } from "./shared.ts";
 
 const statsResponse = z.object({
@@ -42,8 +40,7 @@ const slowQueriesResponse = z.object({
 
 const tags = ["admin"];
 
-export function adminNodeRoutes(parent: FastifyInstance, deps: AppDeps): void {
-  const app = parent.withTypeProvider<ZodTypeProvider>();
+export function adminNodeRoutes(app: App, deps: AppDeps): void {
   const { identity, store, slowRequests } = deps;
   app.get(
     "/admin/stats",

@@ -6,8 +6,6 @@ import {
   drillResult,
   latestResponse,
 } from "@quorumkit/schema/internal/node-api/backups.ts";
-import type { FastifyInstance } from "fastify";
-import type { ZodTypeProvider } from "fastify-type-provider-zod";
 import { z } from "zod";
 import { getCopyStatuses, readBackupStatus } from "../backup/status.ts";
 import { recordFields } from "../backup/repository/record.ts";
@@ -16,7 +14,7 @@ import { BackupError, TimelineConflictError } from "../backup/errors.ts";
 import { PeerRefusedError, PeerUnreachableError } from "../cluster/peer-auth/peer-client.ts";
 import { resolveNodeApiUrl } from "../cluster/peer-auth/peer-tls.ts";
 import { ApiProblem, problemResponses, type ProblemCode, problemCodes } from "../http/problem.ts";
-import { type AppDeps, getCluster } from "./deps.ts";
+import { type App, type AppDeps, getCluster } from "./deps.ts";
 
 const drillResponse = z.object({ latest: latestResponse });
 
@@ -43,8 +41,7 @@ const forwardedParam = "passed_on=true";
 const config = { access: "admin", peers: true, untimed: true } as const;
 const errorResponses = problemResponses(401, 403, 409, 502, 503);
 
-export function backupRoutes(parent: FastifyInstance, deps: AppDeps): void {
-  const app = parent.withTypeProvider<ZodTypeProvider>();
+export function backupRoutes(app: App, deps: AppDeps): void {
   app.get(
     path,
     {

@@ -1,13 +1,11 @@
 /** Membership and leadership changes: `POST /api/v1/cluster/*`, with aliases under `/admin/cluster`. */
 import { memberResponse } from "@quorumkit/schema/internal/node-api/cluster.ts";
-import type { FastifyInstance } from "fastify";
 import { hostAndPortPattern } from "@quorumkit/schema";
-import type { ZodTypeProvider } from "fastify-type-provider-zod";
 import { z } from "zod";
 import type { Cluster } from "../cluster/cluster.ts";
 import type { Member } from "../cluster/membership/members.ts";
 import { problemResponses } from "../http/problem.ts";
-import { type AppDeps, getCluster } from "./deps.ts";
+import { type App, type AppDeps, getCluster } from "./deps.ts";
 import { toMemberResponses, timestamp } from "./shared.ts";
 
 const nodeId = z
@@ -38,8 +36,7 @@ const response = { 200: changeResponse, ...problemResponses(400, 401, 403, 409, 
 /** A stop announcement expires after this time unless it is repeated. */
 const stopAnnouncementTtlMs = 30_000;
 
-export function clusterChangeRoutes(parent: FastifyInstance, deps: AppDeps): void {
-  const app = parent.withTypeProvider<ZodTypeProvider>();
+export function clusterChangeRoutes(app: App, deps: AppDeps): void {
   app.post(
     "/api/v1/cluster/add-node",
     {

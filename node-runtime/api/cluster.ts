@@ -6,14 +6,12 @@ import {
   membersResponse,
 } from "@quorumkit/schema/internal/node-api/cluster.ts";
 import { toRedundancyReport } from "@quorumkit/schema/internal/redundancy.ts";
-import type { FastifyInstance } from "fastify";
-import type { ZodTypeProvider } from "fastify-type-provider-zod";
 import { z } from "zod";
 import { isLagging, redundancyCheck } from "../cluster/membership/member-views.ts";
 import { getMemberName } from "../cluster/membership/members.ts";
 import { computeFaultTolerance } from "../cluster/membership/quorum.ts";
 import { problemResponses } from "../http/problem.ts";
-import { type AppDeps, getCluster } from "./deps.ts";
+import { type App, type AppDeps, getCluster } from "./deps.ts";
 import { worstStatus } from "./health-evaluation.ts";
 import { toMemberResponses } from "./shared.ts";
 
@@ -44,8 +42,7 @@ const statusResponse = z.object({
 const tags = ["cluster"];
 const statusLabels = { ready: "healthy", "not-ready": "degraded" } as const;
 
-export function clusterRoutes(parent: FastifyInstance, deps: AppDeps): void {
-  const app = parent.withTypeProvider<ZodTypeProvider>();
+export function clusterRoutes(app: App, deps: AppDeps): void {
   const { nodeId, cluster: name } = deps.identity;
   app.get(
     "/api/v1/cluster/status",

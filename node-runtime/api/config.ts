@@ -1,20 +1,17 @@
 /** Routes that show the node's config without secrets, reload it, and reset a section to its defaults. */
 import { reloadResponse, configResponse } from "@quorumkit/schema/internal/node-api/node.ts";
 import { nodeConfigSchema, toWire, withoutSecrets } from "@quorumkit/schema";
-import type { FastifyInstance } from "fastify";
-import type { ZodTypeProvider } from "fastify-type-provider-zod";
 import { z } from "zod";
 import { toFileOrList } from "../config/load.ts";
 import { getRedactedReloadError, type ReloadResult } from "../config/live-config.ts";
 import { ConfigError } from "../config/problems.ts";
 import { resetComponent } from "../config/reset.ts";
 import { ApiProblem, problemResponses } from "../http/problem.ts";
-import type { AppDeps } from "./deps.ts";
+import type { App, AppDeps } from "./deps.ts";
 
 const tags = ["config"];
 
-export function configRoutes(parent: FastifyInstance, deps: AppDeps): void {
-  const app = parent.withTypeProvider<ZodTypeProvider>();
+export function configRoutes(app: App, deps: AppDeps): void {
   app.get(
     "/api/v1/config",
     {

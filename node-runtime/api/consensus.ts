@@ -1,15 +1,13 @@
 /** Routes for the progress of each member: consensus state, replication lag and joins in progress. */
 import { consensusResponse, consensusRole, replicationResponse } from "@quorumkit/schema/internal/node-api/cluster.ts";
 import { hasAllCopies } from "@quorumkit/schema/internal/redundancy.ts";
-import type { FastifyInstance } from "fastify";
-import type { ZodTypeProvider } from "fastify-type-provider-zod";
 import { z } from "zod";
 import { isLagging } from "../cluster/membership/member-views.ts";
 import { computeRaftLag } from "../cluster/stats.ts";
 import { type Member, getMemberName, formatEtcdId } from "../cluster/membership/members.ts";
 import type { MemberReport, MemberStatusPoll } from "../cluster/membership/member-status-poll.ts";
 import { problemResponses } from "../http/problem.ts";
-import { type AppDeps, getCluster } from "./deps.ts";
+import { type App, type AppDeps, getCluster } from "./deps.ts";
 
 const migrationResponse = z.object({
   state: z.enum(["idle", "running"]),
@@ -25,8 +23,7 @@ const migrationResponse = z.object({
   ),
 });
 
-export function consensusRoutes(parent: FastifyInstance, deps: AppDeps): void {
-  const app = parent.withTypeProvider<ZodTypeProvider>();
+export function consensusRoutes(app: App, deps: AppDeps): void {
   app.get(
     "/api/v1/consensus/state",
     {

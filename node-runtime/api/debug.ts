@@ -1,10 +1,8 @@
 /** `/api/debug/raft_log`: the retained revisions, together with the Raft indexes. */
-import type { FastifyInstance } from "fastify";
-import type { ZodTypeProvider } from "fastify-type-provider-zod";
 import { z } from "zod";
 import { problemResponses } from "../http/problem.ts";
 import type { Store, WatchEvent } from "../store/store.ts";
-import { type AppDeps, getCluster } from "./deps.ts";
+import { type App, type AppDeps, getCluster } from "./deps.ts";
 import { wholeNumber } from "./shared.ts";
 
 const logEntriesResponse = z.object({
@@ -32,8 +30,8 @@ const logEntriesResponse = z.object({
   ),
 });
 
-export function debugRoutes(parent: FastifyInstance, deps: AppDeps): void {
-  parent.withTypeProvider<ZodTypeProvider>().get(
+export function debugRoutes(app: App, deps: AppDeps): void {
+  app.get(
     "/api/debug/raft_log",
     {
       config: { access: "admin" },

@@ -1,4 +1,7 @@
 /** The dependencies of the API. All are injected, so a test can build the app without a node. */
+import type { IncomingMessage, Server, ServerResponse } from "node:http";
+import type { FastifyBaseLogger, FastifyInstance } from "fastify";
+import type { ZodTypeProvider } from "fastify-type-provider-zod";
 import { type Redundancy, unknownRedundancy } from "@quorumkit/schema/internal/redundancy.ts";
 import type { Logger } from "pino";
 import type { AdminContext, WorkloadModule } from "../workloads/module.ts";
@@ -42,6 +45,9 @@ export interface WorkloadSlot {
   workload: Workload;
   engine: EngineSupervisor | undefined;
 }
+
+/** A Fastify scope that infers the types of its handlers from their zod schemas. */
+export type App = FastifyInstance<Server, IncomingMessage, ServerResponse, FastifyBaseLogger, ZodTypeProvider>;
 
 export interface AppDeps {
   identity: NodeIdentity;

@@ -1,13 +1,11 @@
 /** Routes for cluster events, current conditions, and the findings and actions of `quorumkit-node recover`. */
-import type { FastifyInstance } from "fastify";
-import type { ZodTypeProvider } from "fastify-type-provider-zod";
 import { z } from "zod";
 import { readBackupStatus } from "../backup/status.ts";
 import { clusterEvent, eventTypes } from "../cluster/events/event.ts";
 import { problemResponses } from "../http/problem.ts";
 import { conditionNames } from "../fault-tolerance/reconciler/diagnosis/conditions.ts";
 import { recoveryEvent } from "../fault-tolerance/reconciler/journal.ts";
-import { type AppDeps, getCluster } from "./deps.ts";
+import { type App, type AppDeps, getCluster } from "./deps.ts";
 import { timestamp, wholeNumber } from "./shared.ts";
 
 const eventsQuery = z.strictObject({
@@ -54,8 +52,7 @@ export const findingsResponse = z.object({
     .describe("The cluster's backup status. Null if it has no backups"),
 });
 
-export function eventRoutes(parent: FastifyInstance, deps: AppDeps): void {
-  const app = parent.withTypeProvider<ZodTypeProvider>();
+export function eventRoutes(app: App, deps: AppDeps): void {
   const { nodeId } = deps.identity;
   app.get(
     "/api/v1/cluster/events",

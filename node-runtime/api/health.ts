@@ -2,11 +2,9 @@
 import { statfs } from "node:fs/promises";
 import { availableParallelism, freemem, loadavg, totalmem } from "node:os";
 import { dbResponse, detailedResponse, resourcesResponse } from "@quorumkit/schema/internal/node-api/node.ts";
-import type { FastifyInstance } from "fastify";
-import type { ZodTypeProvider } from "fastify-type-provider-zod";
 import { z } from "zod";
 import { problemResponses } from "../http/problem.ts";
-import { type AppDeps, getCluster } from "./deps.ts";
+import { type App, type AppDeps, getCluster } from "./deps.ts";
 import { runAllChecks, evaluateLiveness, worstStatus } from "./health-evaluation.ts";
 import { getWorkloadActivity, uptimeSeconds } from "./shared.ts";
 
@@ -21,8 +19,7 @@ const logResponse = z.object({
 
 const tags = ["health"];
 
-export function healthRoutes(parent: FastifyInstance, deps: AppDeps): void {
-  const app = parent.withTypeProvider<ZodTypeProvider>();
+export function healthRoutes(app: App, deps: AppDeps): void {
   const { identity, state, store } = deps;
   app.get(
     "/api/v1/health/detailed",

@@ -1,13 +1,11 @@
 /** `/debug/pprof/heapsnapshot`: V8's whole heap. It contains the node's secrets, and taking it pauses the node. */
 import { type FileHandle, open } from "node:fs/promises";
 import { join } from "node:path";
-import type { FastifyInstance } from "fastify";
-import type { ZodTypeProvider } from "fastify-type-provider-zod";
 import { z } from "zod";
 import { formatSize } from "../common/format-size.ts";
 import { createTemporaryDirectory, NoTemporarySpaceError } from "../common/temporary-files.ts";
 import { ApiProblem, problemResponses } from "../http/problem.ts";
-import type { AppDeps } from "./deps.ts";
+import type { App, AppDeps } from "./deps.ts";
 import { runExclusively } from "./profile.ts";
 
 export const heapSnapshotPath = "/debug/pprof/heapsnapshot";
@@ -55,8 +53,8 @@ async function takeSnapshot({ config, log }: AppDeps): Promise<FileHandle> {
   return await open(path);
 }
 
-export function heapSnapshotRoutes(parent: FastifyInstance, deps: AppDeps): void {
-  parent.withTypeProvider<ZodTypeProvider>().post(
+export function heapSnapshotRoutes(app: App, deps: AppDeps): void {
+  app.post(
     heapSnapshotPath,
     {
       config: { access: "admin", untimed: true },

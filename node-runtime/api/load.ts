@@ -1,14 +1,13 @@
 /** `/api/v1/load`: the node's load over the last few minutes. */
 import { loadResponse } from "@quorumkit/schema/internal/node-api/node.ts";
-import type { FastifyInstance } from "fastify";
-import type { ZodTypeProvider } from "fastify-type-provider-zod";
 import { z } from "zod";
 import { problemResponses } from "../http/problem.ts";
 import { intervalSeconds, type LoadSample, type LoadSampler, windowSeconds } from "../load/sampler.ts";
+import type { App } from "./deps.ts";
 
 /** Also responds while the node starts or drains, which is when operators need it. */
-export function loadRoutes(parent: FastifyInstance, { load }: { load: Pick<LoadSampler, "samples"> }): void {
-  parent.withTypeProvider<ZodTypeProvider>().get(
+export function loadRoutes(app: App, { load }: { load: Pick<LoadSampler, "samples"> }): void {
+  app.get(
     "/api/v1/load",
     {
       config: { always: true },

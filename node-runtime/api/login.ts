@@ -1,9 +1,7 @@
 /** `POST /api/v1/auth/login`: exchanges a password for a token. */
-import type { FastifyInstance } from "fastify";
-import type { ZodTypeProvider } from "fastify-type-provider-zod";
 import { z } from "zod";
 import { ApiProblem, problemResponses } from "../http/problem.ts";
-import type { AppDeps } from "./deps.ts";
+import type { App, AppDeps } from "./deps.ts";
 
 const loginResponse = z.object({
   token: z.string().describe("Send it as `authorization: Bearer …`"),
@@ -12,8 +10,8 @@ const loginResponse = z.object({
   roles: z.array(z.string()),
 });
 
-export function loginRoutes(parent: FastifyInstance, { login, audit }: AppDeps): void {
-  parent.withTypeProvider<ZodTypeProvider>().post(
+export function loginRoutes(app: App, { login, audit }: AppDeps): void {
+  app.post(
     "/api/v1/auth/login",
     {
       config: { access: "anyone" },

@@ -1,9 +1,8 @@
 /** Peer-to-peer status: `/api/v1/p2p/{peers,bootstrap,status}`. */
-import type { FastifyInstance } from "fastify";
-import type { ZodTypeProvider } from "fastify-type-provider-zod";
 import { z } from "zod";
 import { loadRecord } from "../p2p/load-records.ts";
 import type { P2pView } from "../p2p/view.ts";
+import type { App } from "./deps.ts";
 
 const tags = ["p2p"];
 const timestamp = z.iso.datetime();
@@ -65,8 +64,7 @@ export const p2pStatusResponse = z.object({
   load: z.array(loadRecord).describe("Latest load report of each recently seen node"),
 });
 
-export function p2pRoutes(parent: FastifyInstance, { p2p }: { p2p: P2pView }): void {
-  const app = parent.withTypeProvider<ZodTypeProvider>();
+export function p2pRoutes(app: App, { p2p }: { p2p: P2pView }): void {
   const config = { always: true } as const;
   app.get(
     "/api/v1/p2p/peers",

@@ -1,8 +1,8 @@
 /** `/debug/pprof/…`: the profiles of `/api/debug/profile`, at the paths and in the format that `go tool pprof` expects. */
-import type { FastifyInstance, FastifyReply } from "fastify";
-import type { ZodTypeProvider } from "fastify-type-provider-zod";
+import type { FastifyReply } from "fastify";
 import { z } from "zod";
 import { ApiProblem, problemResponses } from "../http/problem.ts";
+import type { App } from "./deps.ts";
 import { heapSnapshotPath } from "./heap-snapshot.ts";
 import { profileQuery, profilers, recordProfile } from "./profile.ts";
 
@@ -32,8 +32,7 @@ const index = [
   },
 ];
 
-export function pprofRoutes(parent: FastifyInstance): void {
-  const app = parent.withTypeProvider<ZodTypeProvider>();
+export function pprofRoutes(app: App): void {
   const config = { access: "admin", untimed: true } as const;
   const tags = ["debug"];
   for (const { path, summary, record } of profiles) {

@@ -2,12 +2,10 @@
 import { readyResponse, healthResponse } from "@quorumkit/schema/internal/node-api/node.ts";
 import { describeBacklog, hasAllCopies, toRedundancyReport } from "@quorumkit/schema/internal/redundancy.ts";
 import { engineOfNode } from "@quorumkit/schema";
-import type { FastifyInstance } from "fastify";
-import type { ZodTypeProvider } from "fastify-type-provider-zod";
 import { z } from "zod";
 import { isLastResort } from "../cluster/membership/member-views.ts";
 import { readProgress } from "../common/progress.ts";
-import { type AppDeps, getCluster, getRedundancy } from "./deps.ts";
+import { type App, type AppDeps, getCluster, getRedundancy } from "./deps.ts";
 import { evaluateReadiness, evaluateLiveness } from "./health-evaluation.ts";
 import { uptimeSeconds } from "./shared.ts";
 
@@ -23,8 +21,7 @@ const readyQuery = z.object({
 const config = { always: true, access: "public" } as const;
 const tags = ["probes"];
 
-export function probeRoutes(parent: FastifyInstance, deps: AppDeps): void {
-  const app = parent.withTypeProvider<ZodTypeProvider>();
+export function probeRoutes(app: App, deps: AppDeps): void {
   const { state, identity } = deps;
   app.get(
     "/api/v1/startup",

@@ -2,12 +2,12 @@
 import type { HeapProfiler, Profiler as CpuProfiler } from "node:inspector";
 import type { Session } from "node:inspector/promises";
 import { setTimeout as delay } from "node:timers/promises";
-import type { FastifyInstance, FastifyReply } from "fastify";
-import type { ZodTypeProvider } from "fastify-type-provider-zod";
+import type { FastifyReply } from "fastify";
 import { z } from "zod";
 import { createClientSignal } from "../http/deadlines.ts";
 import { ApiProblem, problemResponses } from "../http/problem.ts";
 import { sendJson } from "../http/send-json.ts";
+import type { App } from "./deps.ts";
 import { wholeNumber } from "./shared.ts";
 
 interface Profiler<Profile> {
@@ -78,9 +78,9 @@ export function recordProfile<Profile>(
   });
 }
 
-export function profileRoutes(parent: FastifyInstance): void {
+export function profileRoutes(app: App): void {
   for (const [kind, profiler] of Object.entries<Profiler<object>>(profilers)) {
-    parent.withTypeProvider<ZodTypeProvider>().get(
+    app.get(
       `/api/debug/profile/${kind}`,
       {
         config: { access: "admin", untimed: true },

@@ -2,8 +2,7 @@
 import { Readable } from "node:stream";
 import { overviewSchema, positionSchema, regionStatusSchema } from "@quorumkit/schema/internal/node-api/regions.ts";
 import { regionChecks } from "@quorumkit/schema";
-import type { FastifyInstance, FastifyReply } from "fastify";
-import type { ZodTypeProvider } from "fastify-type-provider-zod";
+import type { FastifyReply } from "fastify";
 import { z } from "zod";
 import { onTerminate, terminateRequest } from "../http/access/open-requests.ts";
 import { ApiProblem, problemResponses } from "../http/problem.ts";
@@ -26,7 +25,7 @@ import {
 } from "../regions/procedures.ts";
 import { clearUnreplicated, listUnreplicated } from "../regions/unreplicated-writes.ts";
 import { readState } from "../regions/state.ts";
-import { type AppDeps, getCluster } from "./deps.ts";
+import { type App, type AppDeps, getCluster } from "./deps.ts";
 import { evaluateReadiness } from "./health-evaluation.ts";
 
 const tags = ["regions"];
@@ -38,7 +37,7 @@ const ndjsonResponses = (description: string) => ({
   ...errorResponses,
 });
 
-export function regionRoutes(app: FastifyInstance, deps: AppDeps): void {
+export function regionRoutes(app: App, deps: AppDeps): void {
   dnsCheckRoutes(app, deps);
   inspectionRoutes(app, deps);
   streamRoute(app, deps);
@@ -46,7 +45,7 @@ export function regionRoutes(app: FastifyInstance, deps: AppDeps): void {
 }
 
 /** Rejects the requests of a scope, before their body is read, unless this region is the primary. */
-export function requirePrimaryRegion(app: FastifyInstance, { regions }: AppDeps): void {
+export function requirePrimaryRegion(app: App, { regions }: AppDeps): void {
   if (regions === undefined) return;
   const { standing } = regions.region;
   app.addHook("onRequest", async (request, reply) => {
@@ -70,7 +69,7 @@ export function requirePrimaryRegion(app: FastifyInstance, { regions }: AppDeps)
   });
 }
 
-function dnsCheckRoutes(parent: FastifyInstance, deps: AppDeps): void {
+function dnsCheckRoutes(app: App, deps: AppDeps): void {
   const response = z.object({ ok: z.boolean() });
   const standing = deps.regions?.region.standing;
   const hasQuorum = () => getCluster(deps).raftStatus().leader !== null;
@@ -92,7 +91,7 @@ function dnsCheckRoutes(parent: FastifyInstance, deps: AppDeps): void {
     ],
   ] as const;
   for (const [path, summary, passes] of checks) {
-    parent.get(
+    app.get(
       path,
       {
         config: { always: true, access: "public", saysNo: true },
@@ -109,8 +108,7 @@ function dnsCheckRoutes(parent: FastifyInstance, deps: AppDeps): void {
   }
 }
 
-function inspectionRoutes(parent: FastifyInstance, deps: AppDeps): void {
-  const app = parent.withTypeProvider<ZodTypeProvider>();
+function inspectionRoutes(app: App, deps: AppDeps): void {
   const routeOptions = <Body extends z.ZodType>(summary: string, response: Body) => ({
     config: { access: "admin", untimed: true, audited: false } as const,
     schema: { tags, summary, response: { 200: response, ...errorResponses } },
@@ -162,8 +160,8 @@ function inspectionRoutes(parent: FastifyInstance, deps: AppDeps): void {
   );
 }
 
-function streamRoute(parent: FastifyInstance, deps: AppDeps): void {
-  parent.withTypeProvider<ZodTypeProvider>().post(
+function streamRoute(app: App, deps: AppDeps): void {
+  app.post(
     `${regionsPath}/stream`,
     {
       config: { access: "admin", stream: true },
@@ -206,8 +204,7 @@ function streamRoute(parent: FastifyInstance, deps: AppDeps): void {
   );
 }
 
-function procedureRoutes(parent: FastifyInstance, deps: AppDeps): void {
-  const app = parent.withTypeProvider<ZodTypeProvider>();
+function procedureRoutes(app: App, deps: AppDeps): void {
   const routeOptions = <Body extends z.ZodType>(summary: string, body: Body) => ({
     config: { access: "admin", untimed: true } as const,
     schema: {

@@ -1,20 +1,17 @@
 /** Node status, node list and version: `/api/status`, `/api/v1/nodes`, `/api/v1/version`. */
 import { statusResponse, versionResponse } from "@quorumkit/schema/internal/node-api/node.ts";
 import { consensusRole, nodesResponse } from "@quorumkit/schema/internal/node-api/cluster.ts";
-import type { FastifyInstance } from "fastify";
-import type { ZodTypeProvider } from "fastify-type-provider-zod";
 import { z } from "zod";
 import { formatEtcdId } from "../cluster/membership/members.ts";
 import type { NodeEntry } from "../cluster/presence/node-table.ts";
 import { problemResponses } from "../http/problem.ts";
-import { type AppDeps, getCluster } from "./deps.ts";
+import { type App, type AppDeps, getCluster } from "./deps.ts";
 import { evaluateReadiness } from "./health-evaluation.ts";
 import { getWorkloadActivity, uptimeSeconds } from "./shared.ts";
 
 const tags = ["status"];
 
-export function statusRoutes(parent: FastifyInstance, deps: AppDeps): void {
-  const app = parent.withTypeProvider<ZodTypeProvider>();
+export function statusRoutes(app: App, deps: AppDeps): void {
   const { identity, state, store } = deps;
   const emulated = deps.slot.workload.emulation?.status ?? {};
   const emulatedField = z.unknown().describe("For the clients of the server that this system emulates");

@@ -1,8 +1,7 @@
 /** `/api/v1/kv`: a JSON key-value store with compare-and-set and listing. */
 import { getKeyValueLimits, keyValueSection } from "@quorumkit/schema/internal/workloads/limits.ts";
 import { parseSize } from "@quorumkit/schema";
-import type { FastifyInstance, FastifyReply, FastifyRequest } from "fastify";
-import type { ZodTypeProvider } from "fastify-type-provider-zod";
+import type { FastifyReply, FastifyRequest } from "fastify";
 import { z } from "zod";
 import { liveSettings } from "../../workloads/live-settings.ts";
 import { requireKeyAccess } from "../../http/access/principal-limits.ts";
@@ -10,7 +9,7 @@ import { acceptRawJson, decodeJsonText } from "../../http/json-body.ts";
 import { ApiProblem, problemResponses } from "../../http/problem.ts";
 import { sendJson } from "../../http/send-json.ts";
 import type { Consistency, Store } from "../../store/store.ts";
-import { type AppDeps, getClientStore } from "../deps.ts";
+import { type App, type AppDeps, getClientStore } from "../deps.ts";
 import {
   checkKey,
   type Condition,
@@ -90,16 +89,15 @@ const listResponse = z.object({
 const tags = ["key-value"];
 
 /** Needs its own Fastify scope, because bodies are not parsed in it. */
-export function keyValueRoutes(app: FastifyInstance, deps: AppDeps): void {
+export function keyValueRoutes(app: App, deps: AppDeps): void {
   // Bodies are validated as JSON and stored as received.
   acceptRawJson(app, { fromCurl: false });
   readRoutes(app, deps);
   writeRoutes(app, deps);
 }
 
-function readRoutes(parent: FastifyInstance, deps: AppDeps): void {
+function readRoutes(app: App, deps: AppDeps): void {
   const store = getClientStore(deps);
-  const app = parent.withTypeProvider<ZodTypeProvider>();
   app.get(
     "/api/v1/kv/*",
     {
@@ -149,9 +147,8 @@ function readRoutes(parent: FastifyInstance, deps: AppDeps): void {
   );
 }
 
-function writeRoutes(parent: FastifyInstance, deps: AppDeps): void {
+function writeRoutes(app: App, deps: AppDeps): void {
   const store = getClientStore(deps);
-  const app = parent.withTypeProvider<ZodTypeProvider>();
   const maxBytes = liveSettings(
     () => deps.config.current,
     (config) => parseSize(getKeyValueLimits(config).maxValueSize),

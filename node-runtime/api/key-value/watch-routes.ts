@@ -4,8 +4,6 @@
  */
 import type { ServerResponse } from "node:http";
 import { getKeyValueLimits, keyValueSection } from "@quorumkit/schema/internal/workloads/limits.ts";
-import type { FastifyInstance } from "fastify";
-import type { ZodTypeProvider } from "fastify-type-provider-zod";
 import { z } from "zod";
 import { tooManyOpen } from "../../http/connection-limiter.ts";
 import { onTerminate } from "../../http/access/open-requests.ts";
@@ -14,7 +12,7 @@ import { ApiProblem, problemResponses, problemDocument } from "../../http/proble
 import { requireKeyAccess } from "../../http/access/principal-limits.ts";
 import { requestIdHeader } from "../../http/request.ts";
 import type { WatchBatch } from "../../store/store.ts";
-import { type AppDeps, getClientStore } from "../deps.ts";
+import { type App, type AppDeps, getClientStore } from "../deps.ts";
 import { wholeNumber } from "./routes.ts";
 import { eventJson, keyspacePrefix } from "./keyspace.ts";
 
@@ -41,7 +39,7 @@ const watchQuery = z.strictObject({
     .optional(),
 });
 
-export function watchRoutes(parent: FastifyInstance, deps: AppDeps): void {
+export function watchRoutes(app: App, deps: AppDeps): void {
   const { config, drain, onWatches } = deps;
   const store = getClientStore(deps);
   let open = 0;
@@ -49,7 +47,7 @@ export function watchRoutes(parent: FastifyInstance, deps: AppDeps): void {
     open += change;
     onWatches(open);
   };
-  parent.withTypeProvider<ZodTypeProvider>().get(
+  app.get(
     "/api/v1/kv-watch",
     {
       schema: {
