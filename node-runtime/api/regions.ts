@@ -121,7 +121,7 @@ function inspectionRoutes(app: App, deps: AppDeps): void {
   app.get(`${regionsPath}/status`, { ...status, config: { ...status.config, peers: true } }, () =>
     requireRegions(deps).region.status(),
   );
-  app.get(`${regionsPath}/digest`, routeOptions("Get a digest of this region's keys and tasks", digestSchema), () =>
+  app.get(`${regionsPath}/digest`, routeOptions("Get a digest of this region's replicated keys", digestSchema), () =>
     digestReplicatedKeys(requireRegions(deps).region.parts.store),
   );
   app.get(

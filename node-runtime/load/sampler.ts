@@ -15,7 +15,7 @@ const sourceLimitMilliseconds = 2_000;
 export interface LoadSources {
   /** Durable store commits since the process started; undefined while the store is not open. */
   commits: () => Promise<number | undefined>;
-  /** The workload's activity. Its `counts` are the tasks by state. */
+  /** The workload's activity. Its `counts` are its items by state. */
   activity: () => Promise<Record<string, unknown>>;
   /** Event loop delay in the latest window. */
   loopDelay: () => LoopDelay;

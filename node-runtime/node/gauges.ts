@@ -1,5 +1,6 @@
 /** Gauges that are read from the node on each scrape. */
 import { statfs } from "node:fs/promises";
+import { getKeyValueLimits } from "@quorumkit/schema/internal/workloads/limits.ts";
 import { engineOfNode, nodeMetrics } from "@quorumkit/schema";
 import { getRedundancy } from "../api/deps.ts";
 import { evaluateReadiness } from "../api/health-evaluation.ts";
@@ -50,7 +51,7 @@ export function registerNodeGauges(node: NodeComponents): void {
     for (const [target, open] of breakers.states) gauge.set({ target }, open ? 1 : 0);
   });
   metrics.gauge(nodeMetrics.watchLimit, (gauge) => {
-    gauge.set(config.current.tasks.keyValue.maxWatchers);
+    gauge.set(getKeyValueLimits(config.current).maxWatchers);
   });
   registerStoreGauges(metrics, () => status().catch(() => undefined));
   registerDiskGauges(metrics, config.current.storage.dataDir);
