@@ -12,13 +12,7 @@ import { acceptConnectionsFirst } from "../http/accept-first.ts";
 import { trackSlowRequests } from "../load/slow-requests.ts";
 import { formationRoutes } from "../cluster/formation/routes.ts";
 import { registerLoadShedding } from "../http/deadlines.ts";
-import {
-  handleClientError,
-  trackRoutes,
-  registerErrorHandlers,
-  sendProblem,
-  toProblem,
-} from "../http/error-handlers.ts";
+import { handleClientError, registerErrorHandlers, sendProblem, toProblem } from "../http/error-handlers.ts";
 import { acceptJson, acceptJsonFromCurl } from "../http/json-body.ts";
 import { getRequestId, createRequestLogger } from "../http/request.ts";
 import { registerSecurityHeaders } from "../http/security-headers.ts";
@@ -104,7 +98,6 @@ export async function buildApp(deps: AppDeps, serverFactory?: FastifyServerFacto
   };
   const app: FastifyInstance = fastify(options);
   acceptJson(app);
-  trackRoutes(app);
   registerErrorHandlers(app);
   registerAliases(app);
   if (proxies !== undefined) registerTrustedProxies(app, proxies);

@@ -22,7 +22,7 @@ export function configRoutes(app: App, deps: AppDeps): void {
       },
     },
     async (request) => {
-      const isAdmin = await deps.guard.mayAdminister(request);
+      const isAdmin = await deps.guard.permits(request, "admin");
       return {
         config: visibleConfig(deps, isAdmin),
         checksum: deps.config.checksum,

@@ -172,12 +172,8 @@ async function storeCheck(sources: HealthSources): Promise<HealthCheck> {
   const { engine, revision, keys, commitLatency } = probe.status;
   const details = { engine, revision, keys, commit_p99_ms: commitLatency.p99Milliseconds };
   const reason = unhealthyReason(probe.status);
-  return {
-    name: "store",
-    status: reason === undefined ? "healthy" : "unhealthy",
-    details,
-    ...(reason === undefined ? {} : { reason }),
-  };
+  if (reason === undefined) return { name: "store", status: "healthy", details };
+  return { name: "store", status: "unhealthy", details, reason };
 }
 
 export function worstStatus(checks: readonly HealthCheck[]): HealthCheck["status"] {

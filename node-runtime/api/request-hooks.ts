@@ -7,7 +7,7 @@ import { OpenRequests } from "../http/access/open-requests.ts";
 import { ActiveRequests } from "../http/active-requests.ts";
 import { ConnectionLimiter } from "../http/connection-limiter.ts";
 import { Deadlines, provideClientSignal } from "../http/deadlines.ts";
-import { ApiProblem, type ProblemCode } from "../http/problem.ts";
+import { ApiProblem, retryLater, type ProblemCode } from "../http/problem.ts";
 import { requestIdHeader } from "../http/request.ts";
 import { RequestAdmission } from "./request-admission.ts";
 import type { AppDeps } from "./deps.ts";
@@ -61,7 +61,9 @@ export function registerRequestHooks(app: FastifyInstance, deps: AppDeps): void 
     let admitted: Promise<void> | undefined;
     try {
       connections.admit(request, reply);
-      if (config.always !== true && !state.serving && url !== undefined) throw notServingProblem(deps);
+      if (config.always !== true && !state.serving && url !== undefined) {
+        throw retryLater("not-ready", `the node is ${state.phase}: ${state.reasons.join("; ")}`);
+      }
       admitted = admission.admit(request, reply);
     } catch (error) {
       done(error as Error);
@@ -101,10 +103,3 @@ function isCallerRejection({ code, statusCode }: ApiProblem): boolean {
 }
 
 const foreignNodeCodes: ReadonlySet<string> = new Set<ProblemCode>(["clock-skew", "foreign-data", "node-id-taken"]);
-
-function notServingProblem({ state }: AppDeps): ApiProblem {
-  return new ApiProblem("not-ready", `the node is ${state.phase}: ${state.reasons.join("; ")}`, {
-    headers: { "retry-after": "1" },
-    members: { outcome: "not-applied" },
-  });
-}

@@ -5,7 +5,7 @@
 import type { FastifyInstance, FastifyReply, FastifyRequest } from "fastify";
 import { InFlightList, type InFlightEntry } from "../common/in-flight.ts";
 import { onTerminate, terminateRequest } from "./access/open-requests.ts";
-import { ApiProblem } from "./problem.ts";
+import { ApiProblem, retryLater } from "./problem.ts";
 
 const sweepIntervalMs = 1_000;
 
@@ -107,13 +107,7 @@ export function registerLoadShedding(app: FastifyInstance, delay: () => number):
   app.addHook("onRequest", (request, _reply, done) => {
     const accepted = delay() <= maximumDelay || isExemptFromShedding(request);
     if (accepted) done();
-    else
-      done(
-        new ApiProblem("overloaded", "the node is overloaded; try again later", {
-          headers: { "retry-after": "2" },
-          members: { outcome: "not-applied" },
-        }),
-      );
+    else done(retryLater("overloaded", "the node is overloaded; try again later", 2));
   });
 }
 

@@ -20,30 +20,19 @@ import {
 import { ApiProblem, type ProblemCode, problemCodes, problemDocument } from "./problem.ts";
 import { requestIdHeader } from "./request.ts";
 
-// The methods that a path accepts. Fastify does not expose them, and they are needed to distinguish 405 from 404.
-
-interface RouteEntry {
-  pattern: RegExp;
-  methods: Set<string>;
-}
-
-const routeTables = new WeakMap<object, Map<string, RouteEntry>>();
-
-/** Records the routes of an app. Must be called before the first route is added. */
-export function trackRoutes(app: FastifyInstance): void {
-  const table = new Map<string, RouteEntry>();
-  routeTables.set(app, table);
+/**
+ * Fastify does not expose the methods that a path accepts, and they are needed to distinguish 405 from 404.
+ * @returns a function that lists them in order, and none for an unknown path
+ */
+function trackRoutes(app: FastifyInstance): (path: string) => string[] {
+  const routes = new Map<string, { pattern: RegExp; methods: string[] }>();
   app.addHook("onRoute", ({ url, method }) => {
-    const entry = table.get(url) ?? { pattern: toPathPattern(url), methods: new Set() };
-    for (const name of Array.isArray(method) ? method : [method]) entry.methods.add(name);
-    table.set(url, entry);
+    routes.set(url, { pattern: toPathPattern(url), methods: (routes.get(url)?.methods ?? []).concat(method) });
   });
-}
-
-/** Returns the sorted methods of all routes that match a path. Empty for an unknown path. */
-function getAllowedMethods(app: FastifyInstance, path: string): string[] {
-  const found = [...(routeTables.get(app)?.values() ?? [])].filter(({ pattern }) => pattern.test(path));
-  return [...new Set(found.flatMap(({ methods }) => [...methods]))].sort();
+  return (path) => {
+    const matching = [...routes.values()].filter(({ pattern }) => pattern.test(path));
+    return [...new Set(matching.flatMap(({ methods }) => methods))].sort();
+  };
 }
 
 function toPathPattern(url: string): RegExp {
@@ -209,11 +198,13 @@ export function reportError(error: unknown, request: FastifyRequest): ApiProblem
   return problem;
 }
 
+/** Must be called before the first route is added. */
 export function registerErrorHandlers(app: FastifyInstance): void {
+  const getAllowedMethods = trackRoutes(app);
   app.setErrorHandler((error, request, reply) => sendProblem(reportError(error, request), request, reply));
   app.setNotFoundHandler((request, reply) => {
     const path = request.url.split("?")[0] ?? "/";
-    const allowed = getAllowedMethods(app, path);
+    const allowed = getAllowedMethods(path);
     if (allowed.length === 0) {
       return sendProblem(new ApiProblem("not-found", `no route matches ${path}`), request, reply);
     }

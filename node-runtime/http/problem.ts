@@ -86,6 +86,14 @@ export class ApiProblem extends Error {
   }
 }
 
+/** Rejects a request before it has had any effect, so the client may repeat it, even if it is a write. */
+export function retryLater(code: "not-ready" | "overloaded", detail: string, seconds = 1): ApiProblem {
+  return new ApiProblem(code, detail, {
+    headers: { "retry-after": `${seconds}` },
+    members: { outcome: "not-applied" },
+  });
+}
+
 /** Returns a function that creates problems with a workload's own codes. */
 export function createProblemFactory<Code extends string>(
   types: Readonly<Record<Code, ProblemType>>,

@@ -3,8 +3,9 @@ import { lookup } from "node:dns/promises";
 import type { IncomingHttpHeaders } from "node:http";
 import { setTimeout as delay } from "node:timers/promises";
 import type { FastifyInstance } from "fastify";
+import { withTimeout } from "../common/phases.ts";
 import { createNetworkCheck, type NetworkCheck } from "../common/networks.ts";
-import { ApiProblem } from "./problem.ts";
+import { retryLater } from "./problem.ts";
 
 /** Container addresses are reused, so an address that no longer resolves loses trust within seconds. */
 const refreshMilliseconds = 5_000;
@@ -75,10 +76,7 @@ export class TrustedProxies {
       if (this.trusts(address)) return;
       if (this.#isIncomplete) {
         const detail = `cannot tell whether ${address} is in api.trusted_proxies, because a DNS lookup failed`;
-        throw new ApiProblem("not-ready", detail, {
-          headers: { "retry-after": "1" },
-          members: { outcome: "not-applied" },
-        });
+        throw retryLater("not-ready", detail);
       }
       if (this.#untrusted.size >= maxUntrusted) this.#untrusted.clear();
       this.#untrusted.set(address, this.#now() + refreshMilliseconds);
@@ -119,23 +117,18 @@ export class TrustedProxies {
   }
 
   async #resolveAll(): Promise<void> {
-    const limit = new AbortController();
-    const timeout = delay(lookupTimeoutMs, undefined, { signal: limit.signal, ref: false }).then(() => {
-      throw new Error("the DNS lookup timed out");
-    });
-    timeout.catch(() => undefined);
     let isIncomplete = false;
     await Promise.all(
       [...this.#resolved].map(async ([name, before]) => {
         try {
-          this.#resolved.set(name, { addresses: await Promise.race([this.#resolve(name), timeout]), at: this.#now() });
+          const addresses = await withTimeout(this.#resolve(name), lookupTimeoutMs);
+          this.#resolved.set(name, { addresses, at: this.#now() });
         } catch (error) {
           if ((error as NodeJS.ErrnoException).code !== "ENOTFOUND") isIncomplete = true;
           else if (before.at + maxStaleMs <= this.#now()) this.#resolved.set(name, { addresses: [], at: before.at });
         }
       }),
     );
-    limit.abort();
     this.#isIncomplete = isIncomplete;
     this.#trusted = createNetworkCheck([
       ...this.#networks,

@@ -1,4 +1,5 @@
 /** The JSON keyspace in the store. Keys have their own prefix, and values are the JSON text as received. */
+import { z } from "zod";
 import { parseJson } from "@quorumkit/schema/internal/kit/json.ts";
 import { ApiProblem } from "../../http/problem.ts";
 import { getPrefixEnd } from "../../store/keys.ts";
@@ -148,9 +149,9 @@ export async function listPage(store: Store, request: ListRequest): Promise<stri
     });
     revision ??= page.revision;
     more = page.more;
-    for (const [position, entry] of page.entries.entries()) {
+    for (const entry of page.entries) {
       if (characters >= maxPageCharacters) {
-        more = more || position < page.entries.length;
+        more = true;
         break;
       }
       entries.push(entryJson(entry, !request.keysOnly));
@@ -168,19 +169,12 @@ function encodeCursor({ prefix, after, revision }: Cursor): string {
   return Buffer.from(JSON.stringify([prefix, after, revision])).toString("base64url");
 }
 
+const cursorSchema = z.tuple([z.string(), z.string(), z.int()]);
+
 function decodeCursor(text: string, prefix: string): Cursor {
-  const invalid = new ApiProblem(
-    "invalid-request",
-    "query cursor: is not a valid cursor for this list; omit it to start from the first page",
-  );
-  const parts = parseJson(Buffer.from(text, "base64url").toString());
-  if (!Array.isArray(parts) || parts.length !== 3) throw invalid;
-  const [cursorPrefix, after, revision] = parts as unknown[];
-  const valid =
-    cursorPrefix === prefix &&
-    typeof after === "string" &&
-    after.startsWith(keyspacePrefix + prefix) &&
-    Number.isSafeInteger(revision);
-  if (!valid) throw invalid;
-  return { prefix, after, revision: revision as number };
+  const [cursorPrefix, after = "", revision = 0] =
+    cursorSchema.safeParse(parseJson(Buffer.from(text, "base64url").toString())).data ?? [];
+  if (cursorPrefix === prefix && after.startsWith(keyspacePrefix + prefix)) return { prefix, after, revision };
+  const detail = "query cursor: is not a valid cursor for this list; omit it to start from the first page";
+  throw new ApiProblem("invalid-request", detail);
 }

@@ -1,6 +1,8 @@
 /** Authenticates signed requests from other nodes, on routes that the auth guard treats as `public`. */
 import { createHash } from "node:crypto";
 import { type Readable, Transform } from "node:stream";
+import { isMap } from "@quorumkit/schema";
+import { parseJson } from "@quorumkit/schema/internal/kit/json.ts";
 import { computeDigest, requestType } from "@quorumkit/schema/internal/node-api/signature.ts";
 import type {
   FastifyReply,
@@ -10,7 +12,7 @@ import type {
   preValidationAsyncHookHandler,
   RouteOptions,
 } from "fastify";
-import { BucketTable, toRateLimitKey } from "../../http/access/rate-limits.ts";
+import { BucketTable, toRateLimitKey, tooManyRequests } from "../../http/access/rate-limits.ts";
 import { ApiProblem, type ProblemCode } from "../../http/problem.ts";
 import type { PeerSigner, VerifiedPeer } from "./signer.ts";
 
@@ -70,10 +72,7 @@ export class PeerAuthenticator {
   recordRejection(request: FastifyRequest, error: unknown): unknown {
     if (!(error instanceof ApiProblem) || !rateLimitedCodes.has(error.code)) return error;
     const wait = this.#rejections.take(toRateLimitKey(request.ip), this.#now());
-    if (wait > 0) {
-      const headers = { "retry-after": String(Math.ceil(wait / 1000)) };
-      return new ApiProblem("too-many-requests", `too many rejected requests from ${request.ip}`, { headers });
-    }
+    if (wait > 0) return tooManyRequests(`too many rejected requests from ${request.ip}`, wait);
     const path = request.url.split("?")[0];
     request.log.warn(
       { outcome: error.code, method: request.method, path, from: request.ip, detail: error.message },
@@ -136,12 +135,8 @@ export class PeerAuthenticator {
 export function isSigned(request: FastifyRequest): boolean {
   const header = /^Bearer +([\w-]+)\.[\w-]+\.[\w-]+ *$/i.exec(request.headers.authorization ?? "")?.[1];
   if (header === undefined) return false;
-  try {
-    const { typ } = JSON.parse(Buffer.from(header, "base64url").toString("utf8")) as { typ?: unknown };
-    return typ === requestType;
-  } catch {
-    return false;
-  }
+  const parsed = parseJson(Buffer.from(header, "base64url").toString("utf8"));
+  return isMap(parsed) && parsed["typ"] === requestType;
 }
 
 /** Verifies a route's signed requests with the authenticator. All other requests go to the auth guard. */

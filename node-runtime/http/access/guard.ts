@@ -4,12 +4,12 @@ import type { FastifyRequest } from "fastify";
 import type { Logger } from "pino";
 import type { Credentials } from "../../config/credentials.ts";
 import type { LiveConfig } from "../../config/live-config.ts";
-import { boundToLoopback } from "../listeners.ts";
-import { ApiProblem } from "../problem.ts";
-import { BucketTable, toRateLimitKey } from "./rate-limits.ts";
-import { readCredential, type Principal, keyHeaders, Keyring } from "./keyring.ts";
 import { createNetworkCheck, isLoopbackAddress, isLoopbackHost, type NetworkCheck } from "../../common/networks.ts";
 import { type HostAllowlist, createHostAllowlist } from "../../common/host-allowlist.ts";
+import { boundToLoopback } from "../listeners.ts";
+import { ApiProblem } from "../problem.ts";
+import { BucketTable, toRateLimitKey, tooManyRequests } from "./rate-limits.ts";
+import { readCredential, type Principal, keyHeaders, Keyring } from "./keyring.ts";
 import { grants, getRequiredPermission, type Access } from "./permissions.ts";
 import { TokenAuthenticator } from "./tokens/authenticator.ts";
 import { ProviderUnavailableError, TokenRefusedError } from "./tokens/token.ts";
@@ -148,11 +148,7 @@ export class Guard {
     );
   }
 
-  /** Whether the caller could also use the admin routes, and may therefore see more detail. */
-  mayAdminister(request: FastifyRequest): Promise<boolean> {
-    return this.permits(request, "admin");
-  }
-
+  /** Like {@link check}, but returns false if the request is denied. */
   async permits(request: FastifyRequest, access: Access, permission?: string): Promise<boolean> {
     try {
       await this.check(request, access, permission);
@@ -268,11 +264,6 @@ function buildState(settings: GuardSettings, now: () => number): GuardState {
 function unauthorized(detail: string, presented = false): ApiProblem {
   const challenge = `Bearer realm="quorumkit"${presented ? ', error="invalid_token"' : ""}`;
   return new ApiProblem("unauthorized", detail, { headers: { "www-authenticate": challenge } });
-}
-
-function tooManyRequests(detail: string, waitMilliseconds: number): ApiProblem {
-  const headers = { "retry-after": String(Math.ceil(waitMilliseconds / 1000)) };
-  return new ApiProblem("too-many-requests", detail, { headers });
 }
 
 function tokenProblem(error: unknown): unknown {

@@ -25,7 +25,7 @@ export interface Principal {
   allowedFrom: NetworkCheck | undefined;
   bucket: TokenBucket | undefined;
   /** Limits per UTC day. A missing entry means no limit. */
-  quotas: Readonly<Partial<Record<QuotaKind, number>>>;
+  quotas: Readonly<Partial<Record<QuotaKind, number | undefined>>>;
   /** Undefined allows all data and models, at normal priority. */
   scope?: AccessScope;
 }
@@ -106,11 +106,7 @@ function toPrincipal(key: ApiKey, now: number): Principal {
       requestsPerSecond === undefined
         ? undefined
         : new TokenBucket(requestsPerSecond, burstSize ?? 2 * requestsPerSecond, now),
-    quotas: {
-      ...(documentsPerDay === undefined ? {} : { documents: documentsPerDay }),
-      ...(searchesPerDay === undefined ? {} : { searches: searchesPerDay }),
-      ...(tokensPerDay === undefined ? {} : { tokens: tokensPerDay }),
-    },
+    quotas: { documents: documentsPerDay, searches: searchesPerDay, tokens: tokensPerDay },
     scope: getAccessScope(key),
   };
 }

@@ -11,8 +11,8 @@
  * Throttled attempts do not count, so the others can still log in. The whole office is throttled only if many usernames are
  * tried, until six seconds after that stops.
  */
-import { ApiProblem } from "../problem.ts";
-import { type BucketLimits, BucketTable, toRateLimitKey, type TokenBucket } from "./rate-limits.ts";
+import type { ApiProblem } from "../problem.ts";
+import { type BucketLimits, BucketTable, toRateLimitKey, tooManyRequests, type TokenBucket } from "./rate-limits.ts";
 
 const failuresPerHour = 100;
 const knownAddressShare = 0.2;
@@ -96,6 +96,5 @@ export class LoginLimits {
 }
 
 export function tooManyLogins(waitMilliseconds: number): ApiProblem {
-  const headers = { "retry-after": String(Math.max(1, Math.ceil(waitMilliseconds / 1000))) };
-  return new ApiProblem("too-many-requests", "too many login attempts; try again later", { headers });
+  return tooManyRequests("too many login attempts; try again later", waitMilliseconds);
 }

@@ -1,5 +1,6 @@
 /** Per-key rate limits, such as per client address, in bounded memory. */
 import { isIPv6 } from "node:net";
+import { ApiProblem } from "../problem.ts";
 
 /** Allows a burst of `burst` requests and a sustained rate of `perSecond`. */
 export class TokenBucket {
@@ -100,4 +101,9 @@ export function toRateLimitKey(address: string): string {
     .slice(0, 4)
     .map((group) => Number.parseInt(group, 16).toString(16))
     .join(":")}::/64`;
+}
+
+export function tooManyRequests(detail: string, waitMilliseconds: number): ApiProblem {
+  const headers = { "retry-after": String(Math.max(1, Math.ceil(waitMilliseconds / 1000))) };
+  return new ApiProblem("too-many-requests", detail, { headers });
 }

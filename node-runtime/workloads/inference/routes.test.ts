@@ -3,7 +3,7 @@ import { describe, it, type TestContext } from "node:test";
 import fastify, { type FastifyInstance } from "fastify";
 import { serializerCompiler, validatorCompiler } from "fastify-type-provider-zod";
 import type { z } from "zod";
-import { trackRoutes, registerErrorHandlers } from "../../http/error-handlers.ts";
+import { registerErrorHandlers } from "../../http/error-handlers.ts";
 import { StoreUnavailableError } from "../../store/errors.ts";
 import { createFleet, openTestStore, startStubOllama, testSettings } from "./fleet/testing/fixtures.ts";
 import { RequestScheduler } from "./scheduling/scheduler.ts";
@@ -23,7 +23,6 @@ async function createApp(test: TestContext) {
   app.setValidatorCompiler(validatorCompiler);
   app.setSerializerCompiler(serializerCompiler);
   app.decorateRequest("holderLimits", null);
-  trackRoutes(app);
   registerErrorHandlers(app);
   inferenceRoutes(app, {
     fleet,

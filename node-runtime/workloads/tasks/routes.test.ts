@@ -3,7 +3,7 @@ import { describe, it, type TestContext } from "node:test";
 import fastify, { type FastifyInstance } from "fastify";
 import { serializerCompiler, validatorCompiler } from "fastify-type-provider-zod";
 import { z } from "zod";
-import { trackRoutes, registerErrorHandlers } from "../../http/error-handlers.ts";
+import { registerErrorHandlers } from "../../http/error-handlers.ts";
 import { acceptJson } from "../../http/json-body.ts";
 import { maintenanceResponse, ongoingOperationsResponse, operationsResponse } from "./operation-routes.ts";
 import { taskResponse } from "./route-common.ts";
@@ -21,7 +21,6 @@ async function openApp(test: TestContext, options: Record<string, unknown> = {})
   app.setValidatorCompiler(validatorCompiler);
   app.setSerializerCompiler(serializerCompiler);
   acceptJson(app);
-  trackRoutes(app);
   registerErrorHandlers(app);
   const admin: string[] = [];
   app.addHook("onRoute", ({ url, method, config }) => {

@@ -11,7 +11,7 @@ import { serializerCompiler, validatorCompiler } from "fastify-type-provider-zod
 import pino from "pino";
 import { freePorts } from "../../../../test/support/ports.ts";
 import type { EtcdStart } from "../../../etcd/plan.ts";
-import { trackRoutes, registerErrorHandlers } from "../../../http/error-handlers.ts";
+import { registerErrorHandlers } from "../../../http/error-handlers.ts";
 import { PeerClient, PeerRefusedError } from "../../peer-auth/peer-client.ts";
 import { PeerAuthenticator } from "../../peer-auth/peer-authenticator.ts";
 import type { PeerTls } from "../../peer-auth/peer-tls.ts";
@@ -101,7 +101,6 @@ export class FormingNode {
     this.#app = fastify({ loggerInstance, serverFactory });
     this.#app.setValidatorCompiler(validatorCompiler);
     this.#app.setSerializerCompiler(serializerCompiler);
-    trackRoutes(this.#app);
     registerErrorHandlers(this.#app);
     formationRoutes(this.#app, {
       formation: this.formation,
