@@ -1,12 +1,10 @@
 /** `monitor`: polls the cluster and displays its state. */
-import { once } from "node:events";
-import { createWriteStream, type WriteStream } from "node:fs";
-import { mkdir, readdir, rename, rm, stat } from "node:fs/promises";
+import { statSync } from "node:fs";
+import { appendFile, mkdir, readdir, rename, rm } from "node:fs/promises";
 import { join } from "node:path";
 import { setTimeout as delay } from "node:timers/promises";
 import type { NodeConfig } from "@quorumkit/schema";
 import { checkConfig } from "../../config/load.ts";
-import { diagnose, type Diagnosis } from "../../fault-tolerance/reconciler/diagnosis/diagnosis.ts";
 import { respondingNodes, findNodeWithLeader } from "../../fault-tolerance/reconciler/state/cluster-facts.ts";
 import { NodeApiClient } from "../../cluster/node-api-client.ts";
 import { CommandError, exitCode, type Output } from "../../common/command-output.ts";
@@ -29,7 +27,7 @@ const plainWidth = 120;
 /** @throws ConfigError, CommandError */
 export async function monitorCommand(options: MonitorOptions, output: Output): Promise<void> {
   const { asker, config } = await createClient(options);
-  const history = options.outputDir === undefined ? undefined : await HistoryFile.open(options.outputDir);
+  const appendHistory = options.outputDir === undefined ? undefined : await openHistory(options.outputDir);
   const stop = new AbortController();
   const end = (): void => {
     stop.abort();
@@ -40,49 +38,32 @@ export async function monitorCommand(options: MonitorOptions, output: Output): P
   const onScreen = !output.json && !options.once && process.stdout.isTTY;
   const screen = onScreen ? new Screen(end) : undefined;
   try {
-    await run({ asker, config, options, output, history, screen, signal: stop.signal });
+    const observer = new Observer(asker, config, options.config ?? []);
+    for (let first = true; !stop.signal.aborted; first = false) {
+      const startedAt = performance.now();
+      const observation = await observer.poll();
+      const json = JSON.stringify(toMonitorDocument(observation));
+      await appendHistory?.(`${json}\n`);
+      if (output.json) output.out(json);
+      else if (screen === undefined) output.out(`${first ? "" : "\n"}${renderPlain(observation, options)}`);
+      else screen.show((size) => render(observation, { ...size, colours: true, options }));
+      if (options.once) return;
+      const wait = Math.max(0, options.interval - (performance.now() - startedAt));
+      await delay(wait, undefined, { signal: stop.signal }).catch(() => undefined);
+    }
   } finally {
     screen?.close();
     process.off("SIGINT", end).off("SIGTERM", end);
     process.stdout.off("error", end);
-    await history?.close();
     await asker.close();
   }
 }
 
-interface MonitorRun {
-  asker: NodeApiClient;
-  config: NodeConfig | undefined;
-  options: MonitorOptions;
-  output: Output;
-  history: HistoryFile | undefined;
-  screen: Screen | undefined;
-  signal: AbortSignal;
-}
-
-async function run({ asker, config, options, output, history, screen, signal }: MonitorRun): Promise<void> {
-  const observer = new Observer(asker, config, options.config ?? []);
-  let diagnosis: Diagnosis | undefined;
-  for (let first = true; !signal.aborted; first = false) {
-    const begin = performance.now();
-    const snapshot = await observer.poll();
-    diagnosis = diagnose(snapshot.facts, diagnosis);
-    const observation: Observation = { ...snapshot, ...diagnosis };
-    await history?.write(toMonitorDocument(observation));
-    if (output.json) output.out(JSON.stringify(toMonitorDocument(observation)));
-    else if (screen !== undefined)
-      screen.show(({ columns, rows }) => render(observation, { columns, rows, colours: true, options }));
-    else {
-      const colours = process.stdout.isTTY;
-      const columns = process.stdout.isTTY ? process.stdout.columns : plainWidth;
-      output.out(
-        `${first ? "" : "\n"}${render(observation, { columns, rows: Infinity, colours, options }).join("\n")}`,
-      );
-    }
-    if (options.once) return;
-    const wait = Math.max(0, options.interval - (performance.now() - begin));
-    await delay(wait, undefined, { signal }).catch(() => undefined);
-  }
+function renderPlain(observation: Observation, options: MonitorOptions): string {
+  const { isTTY, columns } = process.stdout;
+  return render(observation, { columns: isTTY ? columns : plainWidth, rows: Infinity, colours: isTTY, options }).join(
+    "\n",
+  );
 }
 
 async function createClient(
@@ -159,55 +140,28 @@ const fileName = "monitor.jsonl";
 const maximumBytes = 10 * 1024 * 1024;
 const retainedFiles = 10;
 
-/** Writes observations as JSON lines, with size-based rotation. */
-class HistoryFile {
-  readonly #directory: string;
-  #stream: WriteStream;
-  #bytes: number;
-
-  private constructor(directory: string, stream: WriteStream, bytes: number) {
-    this.#directory = directory;
-    this.#stream = stream;
-    this.#bytes = bytes;
+/**
+ * Returns a function that appends a line to the history file, with size-based rotation.
+ * @throws CommandError if the directory is not writable
+ */
+async function openHistory(directory: string): Promise<(line: string) => Promise<void>> {
+  const path = join(directory, fileName);
+  const append = (text: string) => appendFile(path, text, { mode: 0o640 });
+  try {
+    await mkdir(directory, { recursive: true });
+    await append("");
+  } catch (error) {
+    const reason = error instanceof Error ? error.message : String(error);
+    const message = `--output-dir ${directory}: cannot be written: ${reason}; choose a writable directory`;
+    throw new CommandError(message, exitCode.failure);
   }
-
-  /** @throws CommandError if the directory is not writable */
-  static async open(directory: string): Promise<HistoryFile> {
-    try {
-      await mkdir(directory, { recursive: true });
-      const path = join(directory, fileName);
-      const stream = createWriteStream(path, { flags: "a", mode: 0o640 });
-      await once(stream, "open");
-      return new HistoryFile(directory, stream, (await stat(path)).size);
-    } catch (error) {
-      const reason = error instanceof Error ? error.message : String(error);
-      throw new CommandError(
-        `--output-dir ${directory}: cannot be written: ${reason}; choose a writable directory`,
-        exitCode.failure,
-      );
+  return async (line) => {
+    const size = statSync(path, { throwIfNoEntry: false })?.size ?? 0;
+    if (size > 0 && size + line.length > maximumBytes) {
+      await rename(path, `${path}.${new Date().toISOString().replaceAll(/[-:]/g, "")}`);
+      const old = (await readdir(directory)).filter((name) => name.startsWith(`${fileName}.`)).sort();
+      for (const name of old.slice(0, -retainedFiles)) await rm(join(directory, name));
     }
-  }
-
-  async write(document: Readonly<Record<string, unknown>>): Promise<void> {
-    const line = `${JSON.stringify(document)}\n`;
-    if (this.#bytes > 0 && this.#bytes + line.length > maximumBytes) await this.#rotate();
-    this.#bytes += Buffer.byteLength(line);
-    if (!this.#stream.write(line)) await once(this.#stream, "drain");
-  }
-
-  async close(): Promise<void> {
-    this.#stream.end();
-    await once(this.#stream, "close");
-  }
-
-  async #rotate(): Promise<void> {
-    await this.close();
-    const path = join(this.#directory, fileName);
-    await rename(path, `${path}.${new Date().toISOString().replaceAll(/[-:]/g, "")}`);
-    const old = (await readdir(this.#directory)).filter((name) => name.startsWith(`${fileName}.`)).sort();
-    for (const name of old.slice(0, -retainedFiles)) await rm(join(this.#directory, name));
-    this.#stream = createWriteStream(path, { flags: "a", mode: 0o640 });
-    await once(this.#stream, "open");
-    this.#bytes = 0;
-  }
+    await append(line);
+  };
 }

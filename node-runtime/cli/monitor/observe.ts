@@ -4,11 +4,10 @@ import { checksumResponse } from "@quorumkit/schema/internal/node-api/cluster.ts
 import { loadResponse } from "@quorumkit/schema/internal/node-api/node.ts";
 import type { NodeConfig } from "@quorumkit/schema";
 import { z } from "zod";
-import type { Finding } from "../../fault-tolerance/reconciler/diagnosis/diagnosis.ts";
+import { diagnose, type Diagnosis } from "../../fault-tolerance/reconciler/diagnosis/diagnosis.ts";
 import { respondingNodes, type ClusterFacts } from "../../fault-tolerance/reconciler/state/cluster-facts.ts";
 import type { NodeApiClient } from "../../cluster/node-api-client.ts";
 import { fetchParsed, gatherCluster } from "../../fault-tolerance/reconciler/state/gather.ts";
-import type { Symptom } from "../../fault-tolerance/reconciler/diagnosis/conditions.ts";
 
 /** A field is null if the node does not report it. */
 interface NodeLoad {
@@ -26,7 +25,7 @@ interface EventLine {
 
 type BackupLine = z.output<typeof backupTimes>;
 
-interface ClusterSnapshot {
+export interface Observation extends Pick<Diagnosis, "findings" | "pending"> {
   readonly facts: ClusterFacts;
   /** By URL. */
   readonly loads: ReadonlyMap<string, NodeLoad>;
@@ -34,11 +33,6 @@ interface ClusterSnapshot {
   readonly events: readonly EventLine[];
   /** Null if no node reports backups. */
   readonly backups: BackupLine | null;
-}
-
-export interface Observation extends ClusterSnapshot {
-  readonly findings: readonly Finding[];
-  readonly pending: readonly Symptom[];
 }
 
 /** Computing a checksum reads the whole state, as does comparing all members. */
@@ -59,6 +53,7 @@ export class Observer {
   /** The last known events, because a cluster without a quorum returns none. */
   #events: readonly EventLine[] = [];
   #backups: BackupLine | null = null;
+  #diagnosis: Diagnosis | undefined;
 
   constructor(asker: NodeApiClient, config: NodeConfig | undefined, files: readonly string[]) {
     this.#asker = asker;
@@ -67,7 +62,7 @@ export class Observer {
   }
 
   /** Never throws. */
-  async poll(): Promise<ClusterSnapshot> {
+  async poll(): Promise<Observation> {
     const due = performance.now() - this.#checkedAt > checksumIntervalMilliseconds;
     const facts = await gatherCluster(this.#asker, this.#config, this.#files);
     const up = respondingNodes(facts);
@@ -90,17 +85,16 @@ export class Observer {
     if (due && up.length > 0) this.#checkedAt = performance.now();
     const source = up.find(({ role }) => role === "leader") ?? up.find(({ leader }) => leader !== null);
     const [events, backups] = await Promise.all([
-      source === undefined
-        ? undefined
-        : this.#query(source.url, `/api/v1/cluster/events?limit=${eventsShown}`, eventsResponse),
-      source === undefined || !due ? undefined : this.#query(source.url, "/api/v1/backups", backupsResponse),
+      this.#query(source?.url, `/api/v1/cluster/events?limit=${eventsShown}`, eventsResponse),
+      due ? this.#query(source?.url, "/api/v1/backups", backupsResponse) : undefined,
     ]);
     if (events !== undefined) this.#events = events.events.map(toEventLine);
     if (backups !== undefined) this.#backups = backups.latest;
-    return { facts, loads: new Map(loads), events: this.#events, backups: this.#backups };
+    this.#diagnosis = diagnose(facts, this.#diagnosis);
+    return { ...this.#diagnosis, facts, loads: new Map(loads), events: this.#events, backups: this.#backups };
   }
 
-  async #query<Body>(url: string, path: string, schema: z.ZodType<Body>): Promise<Body | undefined> {
+  async #query<Body>(url: string | undefined, path: string, schema: z.ZodType<Body>): Promise<Body | undefined> {
     const target = this.#asker.targets.find((each) => each.url === url);
     return target === undefined ? undefined : fetchParsed(this.#asker, target, { path }, schema);
   }
