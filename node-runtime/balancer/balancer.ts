@@ -37,7 +37,7 @@ interface Settings {
 
 export class Balancer {
   readonly #file: string;
-  readonly #log: Logger;
+  readonly log: Logger;
   readonly #nginx: Nginx;
   readonly #metrics = new Metrics("");
   readonly #meter: BalancerMeter;
@@ -74,14 +74,14 @@ export class Balancer {
     const { config } = settings;
     this.#file = file;
     this.#settings = settings;
-    this.#log = createLogger(
+    this.log = createLogger(
       nodeConfigSchema.parse({
         system: config.system,
         node: { id: "load-balancer" },
         monitoring: { logLevel: config.logLevel },
       }),
     );
-    this.#nginx = new Nginx(config.nginx, this.#log, () => {
+    this.#nginx = new Nginx(config.nginx, this.log, () => {
       this.#monitor.noteOverload();
     });
     this.#meter = createBalancerMeter(this.#metrics, {
@@ -98,10 +98,6 @@ export class Balancer {
       async () => this.#applyLoop?.close(),
       async () => this.#tracer?.close(),
     );
-  }
-
-  get log(): Logger {
-    return this.#log;
   }
 
   /** The files that {@link reload} reads. */
@@ -125,11 +121,11 @@ export class Balancer {
 
   /** Finishes in-flight requests and stops. */
   async stop(): Promise<void> {
-    this.#log.info("stopping");
+    this.log.info("stopping");
     clearInterval(this.#adaptTimer);
     await this.#nginx.stop(parseDuration(this.#settings.config.nginx.stopTimeout));
     await this.#close();
-    this.#log.info("stopped");
+    this.log.info("stopped");
   }
 
   async #start(): Promise<void> {
@@ -168,16 +164,13 @@ export class Balancer {
         return Infinity;
       },
       onError: (error, failures) => {
-        this.#meter.recordReload("refused");
+        this.#meter.reloads.inc({ outcome: "refused" });
         if (failures > 1) return;
-        this.#log.error(
-          { reason: describeError(error) },
-          "nginx rejected the new upstreams; keeping the previous ones",
-        );
+        this.log.error({ reason: describeError(error) }, "nginx rejected the new upstreams; keeping the previous ones");
       },
     });
     this.#startAdapting();
-    this.#log.info({ nodes: config.nodes.length, ready: this.#monitor.routing.ready.length }, "ready");
+    this.log.info({ nodes: config.nodes.length, ready: this.#monitor.routing.ready.length }, "ready");
   }
 
   async #replaceTracer({ tracing, cluster }: BalancerConfig): Promise<void> {
@@ -187,8 +180,10 @@ export class Balancer {
       new (await import("../tracing/tracer.ts")).Tracer({
         service: { name: `${cluster}-load-balancer`, instance: hostname(), version },
         collector: tracing,
-        log: this.#log,
-        count: this.#meter.recordSpans,
+        log: this.log,
+        count: (outcome, count) => {
+          this.#meter.spans.inc({ outcome }, count);
+        },
       });
     await previous?.close();
   }
@@ -205,7 +200,7 @@ export class Balancer {
       const after = this.#planReads();
       if (isDeepStrictEqual(before, after)) return;
       const weights = Object.fromEntries(after.nodes.map(({ id, weight }) => [id, weight]));
-      this.#log.info({ strategy: after.strategy, weights }, "latency changed; rebalancing reads");
+      this.log.info({ strategy: after.strategy, weights }, "latency changed; rebalancing reads");
       this.#applyLoop?.wake();
     }, parseDuration(adaptive.interval)).unref();
   }
@@ -219,9 +214,9 @@ export class Balancer {
       after,
       config,
       tls,
-      log: this.#log,
+      log: this.log,
       onCheck: (node, outcome) => {
-        this.#meter.recordCheck(node, outcome);
+        this.#meter.checks.inc({ node_id: node, outcome });
       },
       onChange: () => {
         this.#applyLoop?.wake();
@@ -240,8 +235,8 @@ export class Balancer {
     if (!force && this.#nginx.isApplied(files)) return;
     await this.#nginx.reload(files);
     if (force) this.#forceReload = false;
-    this.#meter.recordReload("done");
-    this.#log.info(
+    this.#meter.reloads.inc({ outcome: "done" });
+    this.log.info(
       { ready: this.#monitor.routing.ready.length, leader: this.#monitor.routing.leader },
       "reloading nginx",
     );
@@ -256,29 +251,26 @@ export class Balancer {
       monitor = next;
       await next.start();
       const old = this.#monitor;
-      const {
-        tracing,
-        upstreams: { adaptive },
-      } = this.#settings.config;
+      const { tracing, upstreams } = this.#settings.config;
       await this.#writeMutex.runExclusive(async () => {
         await this.#nginx.reload(this.#files(settings, next));
         this.#monitor = next;
         this.#settings = settings;
       });
-      if (!isDeepStrictEqual(adaptive, settings.config.upstreams.adaptive)) this.#startAdapting();
+      if (!isDeepStrictEqual(upstreams.adaptive, settings.config.upstreams.adaptive)) this.#startAdapting();
       if (!isDeepStrictEqual(tracing, settings.config.tracing)) await this.#replaceTracer(settings.config);
       await old.close();
       // In a container, overwritten files raise no change events.
       await this.#certificates?.check();
       // Applies changes that the new monitor observed during the reload.
       this.#applyLoop?.wake();
-      this.#meter.recordReload("done");
-      this.#log.info("config reloaded");
+      this.#meter.reloads.inc({ outcome: "done" });
+      this.log.info("config reloaded");
     } catch (error) {
       if (monitor !== this.#monitor) await monitor?.close();
-      this.#meter.recordReload("refused");
+      this.#meter.reloads.inc({ outcome: "refused" });
       const reason = error instanceof ConfigError ? error.message : describeError(error);
-      this.#log.error({ reason }, "config reload rejected; keeping the previous config");
+      this.log.error({ reason }, "config reload rejected; keeping the previous config");
     }
   }
 
@@ -287,7 +279,7 @@ export class Balancer {
       use: "load balancer",
       option: "load_balancer.tls",
       paths,
-      log: this.#log,
+      log: this.log,
       now: () => Date.now(),
     }).catch((error: unknown) => {
       throw new ConfigError([
@@ -299,13 +291,10 @@ export class Balancer {
       this.#forceReload = true;
       this.#applyLoop?.wake();
     });
-    this.#cleanups.push(() => {
-      certificates.close();
-      return Promise.resolve();
-    });
   }
 
   async #close(): Promise<void> {
+    this.#certificates?.close();
     await Promise.all(this.#cleanups.map((close) => close()));
   }
 }

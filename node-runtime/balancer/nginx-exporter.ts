@@ -1,4 +1,5 @@
 /** Serves the metrics of nginx-prometheus-exporter, so that a load balancer pod needs no third-party image. */
+import { send } from "@quorumkit/schema/internal/node-api/transport.ts";
 import { type MetricsServer, startMetricsServer } from "../metrics/server.ts";
 
 /** In the order of the numbers in the response of `stub_status`. */
@@ -24,13 +25,9 @@ export function startNginxExporter(statusUrl: string, listen: { host: string; po
 
 /** Returns no numbers if nginx does not respond. */
 async function readStatus(url: string): Promise<string[]> {
-  try {
-    const response = await fetch(url, { signal: AbortSignal.timeout(5_000) });
-    const numbers = (await response.text()).match(/\d+/g);
-    return response.ok && numbers?.length === families.length ? numbers : [];
-  } catch {
-    return [];
-  }
+  const response = await send(url, { agent: false, timeoutMilliseconds: 5_000 }).catch(() => undefined);
+  const numbers = response?.text.match(/\d+/g);
+  return response?.status === 200 && numbers?.length === families.length ? numbers : [];
 }
 
 function render(values: readonly string[]): string {

@@ -7,6 +7,7 @@ import { createInterface, type Interface } from "node:readline";
 import type { Logger } from "pino";
 import { resolveListenHost } from "../common/networks.ts";
 import { describeError } from "../config/file.ts";
+import type { BalancerConfig } from "./config.ts";
 import { OldWorkers } from "./old-workers.ts";
 
 interface ErrorRecord {
@@ -77,10 +78,7 @@ export interface NginxFiles {
   upstreams: string;
 }
 
-interface NginxOptions {
-  program: string;
-  runDirectory: string;
-}
+type NginxOptions = Pick<BalancerConfig["nginx"], "program" | "runDirectory">;
 
 /** nginx rejected its config. */
 export class NginxRefusedError extends Error {

@@ -4,7 +4,7 @@ import { once } from "node:events";
 import { loadBalancerMetrics as registry } from "@quorumkit/schema";
 import type { RouteClass } from "@quorumkit/schema/internal/workloads.ts";
 import type { Metrics } from "../metrics/metrics.ts";
-import type { Routing, CheckResult } from "./routing.ts";
+import type { Routing } from "./routing.ts";
 import type { ReadPlan } from "./upstreams.ts";
 
 /** One try of a request on one node. */
@@ -86,14 +86,9 @@ interface MeterSources {
   certificateExpiry: () => Date | undefined;
 }
 
-export interface BalancerMeter {
-  recordCheck: (node: string, outcome: CheckResult["outcome"]) => void;
-  recordReload: (outcome: "done" | "refused") => void;
-  recordRequest: (request: CompletedRequest) => void;
-  recordSpans: (outcome: string, count: number) => void;
-}
+export type BalancerMeter = ReturnType<typeof createBalancerMeter>;
 
-export function createBalancerMeter(metrics: Metrics, sources: MeterSources): BalancerMeter {
+export function createBalancerMeter(metrics: Metrics, sources: MeterSources) {
   metrics.gauge(registry.backendReady, (gauge) => {
     gauge.reset();
     for (const node of sources.nodes()) gauge.set({ node_id: node }, sources.passesCheck(node) ? 1 : 0);
@@ -129,16 +124,10 @@ export function createBalancerMeter(metrics: Metrics, sources: MeterSources): Ba
   const spans = metrics.counter(registry.tracingSpans);
   for (const outcome of ["done", "refused"]) reloads.inc({ outcome }, 0);
   return {
-    recordCheck: (node, outcome) => {
-      checks.inc({ node_id: node, outcome });
-    },
-    recordReload: (outcome) => {
-      reloads.inc({ outcome });
-    },
-    recordSpans: (outcome, count) => {
-      spans.inc({ outcome }, count);
-    },
-    recordRequest: (request) => {
+    checks,
+    reloads,
+    spans,
+    recordRequest: (request: CompletedRequest): void => {
       requests.inc({ kind: request.kind, status: request.status });
       if (request.seconds !== undefined) durations.observe({ kind: request.kind }, request.seconds);
       if (request.furtherNodes > 0) retries.inc(request.furtherNodes);
@@ -158,7 +147,7 @@ export async function listenForRequests(
   port: number,
   classes: ReadonlyMap<string, RouteClass>,
   onRequest: (request: CompletedRequest) => void,
-  onOtherLine: (line: string) => void = () => undefined,
+  onOtherLine: (line: string) => void,
 ): Promise<() => Promise<void>> {
   const socket = createSocket("udp4");
   socket.on("message", (message) => {

@@ -1,5 +1,5 @@
 /** Tracks the health of each node and derives where reads and writes go. Pure. */
-import type { BalancedNode } from "./config.ts";
+import type { BalancedNode, BalancerConfig } from "./config.ts";
 
 export type CheckResult =
   /** The node accepts requests. `leader` is null if it knows no leader, and undefined if it does not report one. */
@@ -25,10 +25,7 @@ export interface NodeState {
   reason: string;
 }
 
-interface Thresholds {
-  failureThreshold: number;
-  recoveryThreshold: number;
-}
+type Thresholds = Pick<BalancerConfig["healthCheck"], "failureThreshold" | "recoveryThreshold">;
 
 export const initialNodeState: NodeState = {
   asked: false,
