@@ -11,7 +11,7 @@ import { getCopyStatuses, readBackupStatus } from "../backup/status.ts";
 import { recordFields } from "../backup/repository/record.ts";
 import type { BackupRecord } from "../backup/types.ts";
 import { BackupError, TimelineConflictError } from "../backup/errors.ts";
-import { PeerRefusedError, PeerUnreachableError } from "../cluster/peer-auth/peer-client.ts";
+import { PeerRefusedError, type PeerRequest, PeerUnreachableError } from "../cluster/peer-auth/peer-client.ts";
 import { resolveNodeApiUrl } from "../cluster/peer-auth/peer-tls.ts";
 import { ApiProblem, problemResponses, type ProblemCode, problemCodes } from "../http/problem.ts";
 import { type App, type AppDeps, getCluster } from "./deps.ts";
@@ -156,7 +156,7 @@ async function runBackupOperation<Result>(
 async function forwardToWriter<Body>(
   deps: AppDeps,
   { passed_on: wasForwarded }: { passed_on?: "true" | undefined },
-  request: { method: "GET" | "POST"; path: string; answer: z.ZodType<Body>; timeoutMilliseconds: number },
+  request: Omit<PeerRequest<Body>, "url">,
 ): Promise<Body> {
   const { identity, backups, config: live } = deps;
   const { backupNode } = backups;

@@ -5,8 +5,8 @@ import { decideStop, type MemberView, quorumSize } from "@quorumkit/schema/inter
 import { engineOfNode, leastStopSeconds, type NodeConfig, parseDuration, stopPhasesSeconds } from "@quorumkit/schema";
 import { checkConfig } from "../config/load.ts";
 import { readValidOptions } from "../config/valid-options.ts";
-import { getErrorDetail, NodeApiClient, type NodeApiRequest } from "../cluster/node-api-client.ts";
-import { requestLocalNode, type NodeResponse } from "../cluster/local-node-client.ts";
+import { getErrorDetail, NodeApiClient, type NodeApiRequest, type NodeResponse } from "../cluster/node-api-client.ts";
+import { requestLocalNode } from "../cluster/local-node-client.ts";
 import { compareNatural, CommandError, exitCode, type Output } from "../common/command-output.ts";
 
 /** A Raft member, as listed by the node's API. */
@@ -123,8 +123,11 @@ async function waitUntilSafeToStop(config: NodeConfig, timeout: number, output: 
     if (text !== lastMessage) output.out(text);
     lastMessage = text;
   };
-  const canStop = await delayStop(node, deadline, log).finally(() => client.close());
-  if (canStop) return;
+  try {
+    if (await delayStop(node, deadline, log)) return;
+  } finally {
+    client.close();
+  }
   throw new CommandError(
     `${config.node.id} was not safe to stop within ${timeout / 1000} s; last status: ${lastMessage}`,
     exitCode.failure,

@@ -4,12 +4,7 @@ import type { z } from "zod";
 import { checkConfig } from "../config/load.ts";
 import { CommandError, exitCode, type Output } from "../common/command-output.ts";
 import { formatProblems } from "../config/problems.ts";
-import { getErrorDetail, NodeApiClient, type NodeApiRequest } from "./node-api-client.ts";
-
-export interface NodeResponse {
-  readonly status: number;
-  readonly body: Record<string, unknown>;
-}
+import { getErrorDetail, NodeApiClient, type NodeApiRequest, type NodeResponse } from "./node-api-client.ts";
 
 export interface NodeRequest extends NodeApiRequest {
   /** Origin to query instead of the node itself, for example a Service in front of several nodes. */
@@ -34,7 +29,7 @@ export async function requestNode(config: NodeConfig, request: NodeRequest): Pro
   try {
     return await requestLocalNode(client, request);
   } finally {
-    await client.close();
+    client.close();
   }
 }
 
@@ -48,8 +43,8 @@ export async function requestLocalNode(
     { url, self: true },
     { timeoutMilliseconds: defaultTimeoutMilliseconds, ...request },
   );
-  if (outcome.kind === "answer") return outcome;
-  const hint = outcome.way === "nothing-listens" ? "; is the node running?" : "";
+  if (outcome.kind === "response") return outcome;
+  const hint = outcome.state === "down" ? "; is the node running?" : "";
   throw new CommandError(`cannot reach the node at ${url}: ${outcome.detail}${hint}`, exitCode.failure, { url });
 }
 

@@ -41,8 +41,8 @@ test("trusts the local node's own certificate and the cluster's CA, and nothing 
     const api = { host: "127.0.0.1", tls_port: port, tls: { enabled: true, cert_file, key_file } };
     const client = await NodeApiClient.forNode(testConfig(directory, { api, p2p }));
     const outcome = await client.request(client.self, { path: "/api/v1/ready", timeoutMilliseconds: 60_000 });
-    await client.close();
-    return outcome.kind === "answer" ? "trusted" : outcome.detail;
+    client.close();
+    return outcome.kind === "response" ? "trusted" : outcome.detail;
   };
   assert.equal(await request(served), "trusted");
   assert.match(await request(renewed), /unable to get local issuer certificate/);

@@ -23,14 +23,15 @@ export interface NodeTarget {
   readonly self: boolean;
 }
 
+export interface NodeResponse {
+  readonly kind: "response";
+  readonly status: number;
+  readonly body: Record<string, unknown>;
+}
+
 export type RequestOutcome =
-  | {
-      readonly kind: "answer";
-      readonly status: number;
-      readonly body: Record<string, unknown>;
-      readonly milliseconds: number;
-    }
-  | { readonly kind: "silent"; readonly way: "nothing-listens" | "no-way" | "hangs"; readonly detail: string };
+  | NodeResponse
+  | { readonly kind: "failure"; readonly state: "down" | "unreachable" | "hung"; readonly detail: string };
 
 export interface NodeApiRequest {
   readonly method?: "GET" | "POST";
@@ -117,7 +118,6 @@ export class NodeApiClient {
     const { method = "GET", path, timeoutMilliseconds = defaultTimeout } = call;
     const text = call.body === undefined ? undefined : JSON.stringify(call.body);
     const destination = target.self ? "self" : "peer";
-    const startedAt = performance.now();
     const timeout = AbortSignal.timeout(timeoutMilliseconds);
     try {
       const { status, body } = await requestJson(target.url, {
@@ -129,9 +129,9 @@ export class NodeApiClient {
         connectMilliseconds: connectMilliseconds[destination],
         signal: timeout,
       });
-      if (isMap(body)) return { kind: "answer", status, body, milliseconds: performance.now() - startedAt };
+      if (isMap(body)) return { kind: "response", status, body };
       const detail = `the server at this address is not a quorumkit node (HTTP status ${status})`;
-      return { kind: "silent", way: "hangs", detail };
+      return { kind: "failure", state: "hung", detail };
     } catch (error) {
       return timeout.aborted ? classifyTimeout(target.url, timeoutMilliseconds) : classifyError(error);
     }
@@ -145,10 +145,9 @@ export class NodeApiClient {
     return (await signer?.signRequest({ method, path, bodyDigest: computeDigest(text) }))?.signature;
   }
 
-  close(): Promise<void> {
+  close(): void {
     this.#pools.peer.close();
     this.#pools.self.close();
-    return Promise.resolve();
   }
 }
 
@@ -169,7 +168,7 @@ function classifyError(error: unknown): RequestOutcome {
   const { code } = cause as NodeJS.ErrnoException;
   // A process that is killed mid-response resets the connection, which shows that its host is up.
   const isHostUp = code === "ECONNREFUSED" || code === "ECONNRESET";
-  return { kind: "silent", way: isHostUp ? "nothing-listens" : "no-way", detail: describeRequestError(cause) };
+  return { kind: "failure", state: isHostUp ? "down" : "unreachable", detail: describeRequestError(cause) };
 }
 
 /** Distinguishes an unreachable host from a process that accepts connections but hangs. */
@@ -179,9 +178,9 @@ async function classifyTimeout(url: string, milliseconds: number): Promise<Reque
   const socket = connect({ host, port: Number(port) || (protocol === "https:" ? 443 : 80), lookup: sharedLookup });
   try {
     await once(socket, "connect", { signal: AbortSignal.timeout(connectMilliseconds.peer) });
-    return { kind: "silent", way: "hangs", detail: `connected, but no response within ${milliseconds / 1000} s` };
+    return { kind: "failure", state: "hung", detail: `connected, but no response within ${milliseconds / 1000} s` };
   } catch {
-    return { kind: "silent", way: "no-way", detail: "connection timed out" };
+    return { kind: "failure", state: "unreachable", detail: "connection timed out" };
   } finally {
     socket.destroy();
   }

@@ -55,7 +55,7 @@ export async function monitorCommand(options: MonitorOptions, output: Output): P
     screen?.close();
     process.off("SIGINT", end).off("SIGTERM", end);
     process.stdout.off("error", end);
-    await asker.close();
+    asker.close();
   }
 }
 

@@ -28,7 +28,7 @@ export async function withLocalNode<Value>(
   try {
     return await work({ config, files, asker, report, now: Date.now, program: [process.execPath, getEntryScript()] });
   } finally {
-    await asker.close();
+    asker.close();
   }
 }
 

@@ -81,7 +81,7 @@ export async function restartCommand(options: RestartOptions, output: Output): P
 /** A node that runs with different config files, or in another container, is not found among the processes. */
 async function requireDown({ asker, config: { node } }: LocalNode): Promise<void> {
   const outcome = await asker.request(asker.self, { path: "/api/v1/ready" });
-  if (outcome.kind !== "answer" || outcome.body["node_id"] !== node.id) return;
+  if (outcome.kind !== "response" || outcome.body["node_id"] !== node.id) return;
   throw new CommandError(
     `${node.id} is running, but its process was not found, so it was not stopped. Pass the --config files that it was started with`,
     exitCode.failure,

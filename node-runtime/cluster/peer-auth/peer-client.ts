@@ -53,7 +53,7 @@ interface SignedPeerResponse<ResponseBody> {
   clock: ClockReading;
 }
 
-interface PeerRequest<ResponseBody> {
+export interface PeerRequest<ResponseBody> {
   /** The node's API URL, for example `https://node-2:8443`. */
   url: string;
   method: "GET" | "POST";

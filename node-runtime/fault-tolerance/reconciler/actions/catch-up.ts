@@ -88,7 +88,7 @@ async function waitWhileCopying(
 async function fetchCopies(client: NodeApiClient): Promise<MemberCopies[]> {
   const outcomes = await Promise.all(client.targets.map((target) => client.request(target, { path: "/api/v1/ready" })));
   return outcomes.flatMap((outcome) =>
-    outcome.kind === "answer" && outcome.body["ready"] === true
+    outcome.kind === "response" && outcome.body["ready"] === true
       ? [{ id: String(outcome.body["node_id"]), ...parseRedundancy(outcome.body["redundancy"]) }]
       : [],
   );

@@ -34,12 +34,13 @@ export async function requestAny(
       peers: true,
       timeoutMilliseconds: changeTimeoutMilliseconds,
     });
-    if (outcome.kind === "answer" && outcome.status < 300) return outcome.body;
-    const detail = outcome.kind === "silent" ? outcome.detail : getErrorDetail(outcome);
+    if (outcome.kind === "response" && outcome.status < 300) return outcome.body;
+    const detail = outcome.kind === "failure" ? outcome.detail : getErrorDetail(outcome);
     last = `${target.nodeId ?? target.url}: ${detail}`;
     // Every other node would give the same response.
-    if (outcome.kind === "answer" && outcome.body["code"] === "not-a-member") throw new NotAMemberError(last);
-    if (outcome.kind === "answer" && outcome.body["code"] === "member-draining") throw new MemberDrainingError(detail);
+    if (outcome.kind === "response" && outcome.body["code"] === "not-a-member") throw new NotAMemberError(last);
+    if (outcome.kind === "response" && outcome.body["code"] === "member-draining")
+      throw new MemberDrainingError(detail);
   }
   throw new ActionError(last);
 }

@@ -14,10 +14,10 @@ import { identifyProcess, type ProcessIdentity, signalAndWait } from "../../../p
 import { renameLinkedDatabase } from "../../../store/embedded/location.ts";
 import { lockDirectory } from "../../../store/embedded/lock.ts";
 import type { NodeApiClient } from "../../../cluster/node-api-client.ts";
-import { removeNode, waitForCopies } from "./catch-up.ts";
-import { ActionError } from "./cluster-calls.ts";
 import { locateEtcd } from "../../../etcd/binary.ts";
 import { locateEngine } from "../../../process/engine-supervisor.ts";
+import { removeNode, waitForCopies } from "./catch-up.ts";
+import { ActionError } from "./cluster-calls.ts";
 
 export interface LocalNode {
   config: NodeConfig;
@@ -97,7 +97,7 @@ async function waitForStart(
   for (let progressedAt = performance.now(); ;) {
     await delay(200);
     const outcome = await asker.request(asker.self, { path: "/api/v1/ready" });
-    const body: Record<string, unknown> = outcome.kind === "answer" ? outcome.body : { reasons: [outcome.detail] };
+    const body: Record<string, unknown> = outcome.kind === "response" ? outcome.body : { reasons: [outcome.detail] };
     if (body["ready"] === true) return "ready";
     if (enough === "waiting" && body["waiting_for_members"] === true) return "waiting";
     if (exitReason !== undefined)
@@ -108,7 +108,7 @@ async function waitForStart(
     for (const other of await Promise.all(
       others.map((target) => asker.request(target, { path: "/api/v1/ready", timeoutMilliseconds: 1_000 })),
     )) {
-      if (other.kind === "answer") Object.assign(counters, parseProgress(other.body));
+      if (other.kind === "response") Object.assign(counters, parseProgress(other.body));
     }
     print(counters);
     if (tracker.advance(counters).length > 0) progressedAt = performance.now();

@@ -48,8 +48,6 @@ const statusFields = statusResponse.pick({
 });
 const integrityFields = integrityResponse.pick({ status: true, differing: true, revision: true, reason: true });
 
-const contactStates = { "nothing-listens": "down", "no-way": "unreachable", hangs: "hung" } as const;
-
 /** Gathers one node's facts. Never throws: an unreachable node is also a fact. */
 async function gatherNode(asker: NodeApiClient, target: NodeTarget): Promise<NodeFacts> {
   const first = await asker.request(target, { path: "/api/v1/ready" });
@@ -97,7 +95,7 @@ async function gatherNode(asker: NodeApiClient, target: NodeTarget): Promise<Nod
 }
 
 function toContact(outcome: RequestOutcome, understood: boolean): Contact {
-  if (outcome.kind === "silent") return { state: contactStates[outcome.way], detail: outcome.detail };
+  if (outcome.kind === "failure") return { state: outcome.state, detail: outcome.detail };
   return understood ? { state: "up" } : { state: "rejecting", detail: getErrorDetail(outcome) };
 }
 
@@ -113,7 +111,7 @@ export async function fetchParsed<Body>(
 
 /** Ignores the status code, because a not-ready response has the same schema. */
 function parseBody<Body>(outcome: RequestOutcome, schema: z.ZodType<Body>): Body | undefined {
-  return outcome.kind === "silent" ? undefined : schema.safeParse(outcome.body).data;
+  return outcome.kind === "failure" ? undefined : schema.safeParse(outcome.body).data;
 }
 
 function toObservedMembers(
