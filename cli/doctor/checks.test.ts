@@ -51,8 +51,8 @@ test("requires a passphrase only if the backend holds no keys", () => {
 test("reports a port in use with its listener, unless that is the stack itself", () => {
   const port = { address: "127.0.0.1", port: 8080, option: "api.port" };
   const metrics = { ...port, port: 9090, code: undefined };
-  const holder = "nginx (process 812)";
-  assert.deepEqual(checkPorts([{ ...port, code: "EADDRINUSE", holder }, metrics]), [
+  const listener = "nginx (process 812)";
+  assert.deepEqual(checkPorts([{ ...port, code: "EADDRINUSE", listener }, metrics]), [
     {
       name: "Port 8080",
       state: "missing",
@@ -60,7 +60,7 @@ test("reports a port in use with its listener, unless that is the stack itself",
       fix: "stop the process that uses the port, or set api.port to a different port",
     },
   ]);
-  const own = { ...port, code: "EADDRINUSE", holder, own: true };
+  const own = { ...port, code: "EADDRINUSE", listener, own: true };
   assert.deepEqual(checkPorts([own, metrics]), [
     { name: "Ports", state: "ok", found: "8080, 9090: free or in use by this stack" },
   ]);
@@ -83,9 +83,9 @@ test("too few cores is a warning, but too little disk space is an error", () => 
 
 test("reports certificates a month before they expire", () => {
   const now = Date.parse("2026-01-01T00:00:00Z");
-  const certificate = (ends: string | undefined, renewed = true) => ({
+  const certificate = (expiresAt: string | undefined, renewed = true) => ({
     file: "/srv/node.crt",
-    ends: ends === undefined ? undefined : Date.parse(ends),
+    expiresAt: expiresAt === undefined ? undefined : Date.parse(expiresAt),
     renewed,
   });
   const check = (...args: Parameters<typeof certificate>) => checkCertificates([certificate(...args)], now, "start")[0];

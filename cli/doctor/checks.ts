@@ -69,7 +69,7 @@ export interface ProbedPort extends RequiredPort {
   /** The error code from binding it. Undefined if it can be bound. */
   code: string | undefined;
   /** The listener. Undefined if the OS does not report it. */
-  holder?: string | undefined;
+  listener?: string | undefined;
   /** Whether the listener belongs to this stack. */
   own?: boolean;
 }
@@ -84,12 +84,12 @@ export function checkPorts(ports: readonly ProbedPort[]): Finding[] {
   return ports.length === 0 ? [] : [{ name, state: "ok", found: `${numbers}: ${state}` }];
 }
 
-function checkPort({ address, port, option, code, holder, own }: ProbedPort): Finding | undefined {
+function checkPort({ address, port, option, code, listener, own }: ProbedPort): Finding | undefined {
   if (code === undefined || own === true) return undefined;
   const name = `Port ${port}`;
   const another = `set ${option} to a different port`;
   if (code === "EADDRINUSE") {
-    const by = holder === undefined ? "" : ` by ${holder}`;
+    const by = listener === undefined ? "" : ` by ${listener}`;
     return { name, state: "missing", found: `in use${by}`, fix: `stop the process that uses the port, or ${another}` };
   }
   if (code === "EACCES") return { name, state: "missing", found: "only root can bind this port", fix: another };
@@ -123,26 +123,28 @@ export function checkCapacity(available: Capacity, requested: Capacity): Finding
   };
 }
 
-/** A certificate in use. `ends` is its expiry, or undefined if the file is not a readable certificate. */
+/** A certificate in use. `expiresAt` is undefined if the file is not a readable certificate. */
 export interface Certificate {
   file: string;
-  ends: number | undefined;
+  expiresAt: number | undefined;
   /** Whether `pulumi up` renews it. */
   renewed: boolean;
 }
 
 export function checkCertificates(certificates: readonly Certificate[], now: number, start: string): Finding[] {
   const name = "Certificates";
-  const expiring = certificates.flatMap(({ file, ends, renewed }): Finding[] => {
+  const expiring = certificates.flatMap(({ file, expiresAt, renewed }): Finding[] => {
     const fix = renewed ? `run ${start} to renew the certificate` : `put a new certificate in ${file}`;
-    if (ends === undefined) return [{ name, state: "missing", found: `${file} does not contain a certificate`, fix }];
-    const left = Math.floor((ends - now) / day);
+    if (expiresAt === undefined)
+      return [{ name, state: "missing", found: `${file} does not contain a certificate`, fix }];
+    const left = Math.floor((expiresAt - now) / day);
     if (left >= 30) return [];
-    if (ends <= now) return [{ name, state: "missing", found: `${file} expired on ${formatDate(ends)}`, fix }];
-    return [{ name, state: "warning", found: `${file} expires on ${formatDate(ends)}`, fix }];
+    if (expiresAt <= now)
+      return [{ name, state: "missing", found: `${file} expired on ${formatDate(expiresAt)}`, fix }];
+    return [{ name, state: "warning", found: `${file} expires on ${formatDate(expiresAt)}`, fix }];
   });
   if (expiring.length > 0 || certificates.length === 0) return expiring;
-  const first = Math.min(...certificates.map(({ ends }) => ends ?? 0));
+  const first = Math.min(...certificates.map(({ expiresAt }) => expiresAt ?? 0));
   return [{ name, state: "ok", found: `${certificates.length} found, the first expires on ${formatDate(first)}` }];
 }
 

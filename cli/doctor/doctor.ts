@@ -5,8 +5,8 @@ import { dirname, resolve } from "node:path";
 import process from "node:process";
 import { readLocated } from "@quorumkit/schema";
 import { stateDirectory } from "@quorumkit/components/internal/resources/state-directory.ts";
-import { describePlan, openStack, readStack } from "../stack.ts";
 import { findProject, listStacks, stackFile } from "@quorumkit/components/internal/plan/stack-file/project.ts";
+import { describePlan, openStack, readStack } from "../stack.ts";
 import { count, type CliContext } from "../options.ts";
 import { sanitize } from "../preview/text/escape.ts";
 import { examine, type ExaminedStack } from "./examine.ts";
@@ -43,7 +43,7 @@ export async function doctorCommand(options: DoctorOptions, context: CliContext)
   const state = only === "host" || stack === undefined ? undefined : await loadState(stack, project);
   // A program that defines its clusters in code may have no stack file.
   const isFileOptional = state !== undefined && "deployed" in state && state.deployed;
-  const { examined, title, mistakes, file } = await loadStack(stack, isFileOptional, context);
+  const { examined, title, stackFileFinding, file } = await loadStack(stack, isFileOptional, context);
   if (!json) print(`${title}\n`);
 
   const findings: Finding[] = [];
@@ -59,7 +59,7 @@ export async function doctorCommand(options: DoctorOptions, context: CliContext)
   if (only === "deployment") {
     scope.notChecked.add("the prerequisites on this host");
   } else {
-    if (mistakes !== undefined) report(mistakes);
+    if (stackFileFinding !== undefined) report(stackFileFinding);
     for await (const finding of examine(examined)) report(finding);
     describeHostScope(scope, examined.plan === undefined ? undefined : file, stack);
   }
@@ -172,13 +172,13 @@ async function loadStack(stack: string | undefined, isFileOptional: boolean, con
   if (stack === undefined || (isFileOptional && !existsSync(stackFile(stack, context.directory)))) {
     const title =
       stack === undefined ? "No stack file found. Checking only the common prerequisites." : `Stack ${stack}`;
-    return { examined, title, mistakes: undefined, file: undefined };
+    return { examined, title, stackFileFinding: undefined, file: undefined };
   }
 
   const { path, ...texts } = openStack(stack, context);
   const { plan, problems, hasCluster } = await readStack(texts, stateDirectory(name, stack, "cluster"));
   const errors = problems.filter(({ severity }) => severity === "error").length;
-  const mistakes: Finding = {
+  const stackFileFinding: Finding = {
     name: "Stack file",
     state: "missing",
     found: errors === 0 ? "its cluster spec cannot be read" : `it has ${count(errors, "error")}`,
@@ -188,7 +188,7 @@ async function loadStack(stack: string | undefined, isFileOptional: boolean, con
     examined: { ...examined, plan, secretsProvider: readSecretsProvider(texts.text) },
     title: `Stack ${stack} (${path})${plan === undefined ? "" : `: ${describePlan(plan)}`}`,
     // A stack file needs no cluster if the program defines it.
-    mistakes: plan === undefined && (hasCluster || errors > 0) ? mistakes : undefined,
+    stackFileFinding: plan === undefined && (hasCluster || errors > 0) ? stackFileFinding : undefined,
     file: path,
   };
 }

@@ -6,8 +6,8 @@ import { releasedImages } from "@quorumkit/schema/internal/concerns/default-imag
 import { getAwsCliInstallCommand } from "@quorumkit/components/internal/plan/regions/clouds.ts";
 import { engine, type ExistingContainer } from "@quorumkit/components/internal/provider/docker/engine.ts";
 import { connectKubernetes } from "@quorumkit/components/internal/provider/kubernetes/connection.ts";
-import type { TargetPlan } from "../stack.ts";
 import { engineTools, Problem } from "@quorumkit/toolchain/installer/scripts.ts";
+import type { TargetPlan } from "../stack.ts";
 import { loadScript } from "../toolchain.ts";
 import {
   type Finding,
@@ -209,7 +209,7 @@ async function* examineHost(
   const volumes = docker !== undefined && existsSync(docker.directory) ? [docker.directory] : [];
   const disks = await Promise.all([...needs.dataDirectories, ...volumes].map(getFreeDisk));
   const [fullest] = disks.sort((a, b) => a.free - b.free);
-  if (fullest !== undefined) yield checkDisk(fullest.place, fullest.free);
+  if (fullest !== undefined) yield checkDisk(fullest.path, fullest.free);
   const components = existsSync(directory) ? readdirSync(directory).map((name) => join(directory, name)) : [];
   const certificateDirectories = components.flatMap((component) => [
     component,

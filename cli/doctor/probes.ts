@@ -50,12 +50,12 @@ export async function findLogin(env: NodeJS.ProcessEnv, secretsProvider: string 
   const { getConfiguredBackend, isServiceBackend, passphraseFile } = await loadScript("backend.mjs");
   const backend = getConfiguredBackend(env);
   const given = ["PULUMI_CONFIG_PASSPHRASE", "PULUMI_CONFIG_PASSPHRASE_FILE"].find((name) => env[name] !== undefined);
-  const kept = passphraseFile(env);
+  const savedFile = passphraseFile(env);
   return {
     backend,
     keepsKeys:
       (backend !== undefined && isServiceBackend(backend)) || !["passphrase", undefined].includes(secretsProvider),
-    passphrase: given ?? (existsSync(kept) ? kept : undefined),
+    passphrase: given ?? (existsSync(savedFile) ? savedFile : undefined),
   };
 }
 
@@ -93,7 +93,7 @@ export async function probePorts(
       port,
       option,
       code,
-      holder: container === undefined ? process : `the container ${container.name}`,
+      listener: container === undefined ? process : `the container ${container.name}`,
       own: container === undefined ? own : container.labels[stackLabel] === stack,
     });
   }
@@ -144,8 +144,8 @@ export async function queryDocker(host: string): Promise<DockerEngine> {
 export function findCertificates(directories: readonly string[], named: readonly string[]): Certificate[] {
   const issued = directories.map((directory) => join(directory, fileNames.certFile)).filter((file) => existsSync(file));
   return [
-    ...issued.map((file) => ({ file, ends: readExpiry(file), renewed: true })),
-    ...named.map((file) => ({ file, ends: readExpiry(file), renewed: false })),
+    ...issued.map((file) => ({ file, expiresAt: readExpiry(file), renewed: true })),
+    ...named.map((file) => ({ file, expiresAt: readExpiry(file), renewed: false })),
   ];
 }
 
@@ -158,9 +158,9 @@ function readExpiry(file: string): number | undefined {
 }
 
 /** Returns the free bytes on the disk of a directory, which need not exist yet. */
-export async function getFreeDisk(directory: string): Promise<{ place: string; free: number }> {
-  const place = existsSync(directory) ? directory : undefined;
-  if (place === undefined) return getFreeDisk(dirname(directory));
-  const { bavail, bsize } = await statfs(place);
-  return { place, free: bavail * bsize };
+export async function getFreeDisk(directory: string): Promise<{ path: string; free: number }> {
+  const path = existsSync(directory) ? directory : undefined;
+  if (path === undefined) return getFreeDisk(dirname(directory));
+  const { bavail, bsize } = await statfs(path);
+  return { path, free: bavail * bsize };
 }

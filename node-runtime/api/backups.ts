@@ -183,13 +183,13 @@ async function forwardToWriter<Body>(
   }
 }
 
-function toForwardingProblem(maker: string, error: unknown, extra: object): unknown {
-  const members = { leader: maker, ...extra };
+function toForwardingProblem(writerId: string, error: unknown, extra: object): unknown {
+  const members = { leader: writerId, ...extra };
   if (error instanceof PeerRefusedError && isProblemCode(error.code)) {
-    return new ApiProblem(error.code, `${maker}: ${error.message}`, { members, cause: error });
+    return new ApiProblem(error.code, `${writerId}: ${error.message}`, { members, cause: error });
   }
   if (error instanceof PeerRefusedError || error instanceof PeerUnreachableError) {
-    const detail = `${maker}, which writes the backups, did not respond: ${error.message}`;
+    const detail = `${writerId}, which writes the backups, did not respond: ${error.message}`;
     return new ApiProblem("peer-unreachable", detail, { members, cause: error });
   }
   return error;

@@ -60,8 +60,8 @@ test("a single node rejects membership changes", async (t) => {
   ];
   for (const base of ["/api/v1/cluster", "/admin/cluster"]) {
     for (const [name, body] of changes) {
-      const { status, body: answer } = await call(url, `${base}/${name}`, { method: "POST", body });
-      assert.deepEqual([status, answer["code"]], [409, "lone-node"], `${base}/${name}`);
+      const { status, body: response } = await call(url, `${base}/${name}`, { method: "POST", body });
+      assert.deepEqual([status, response["code"]], [409, "lone-node"], `${base}/${name}`);
     }
   }
 });

@@ -130,9 +130,13 @@ test("reset-of-broken-file: every route that reads the file responds with 422 an
   for (const more of ["tasks: { sweep_interval: 500 }", "tasks: }", undefined]) {
     await (more === undefined ? rm(file) : writeFile(file, `${text}${more}\n`));
     for (const [route, body] of Object.entries(routes)) {
-      const answer = await call(node.url, `/api/v1/config/${route}`, { method: "POST", body });
-      assert.deepEqual([answer.status, answer.body["code"]], [422, "config-invalid"], `${route} with ${String(more)}`);
-      assert.match(String(answer.body["detail"]), more === undefined ? /node\.yaml: / : /node\.yaml:4:\d+: /);
+      const response = await call(node.url, `/api/v1/config/${route}`, { method: "POST", body });
+      assert.deepEqual(
+        [response.status, response.body["code"]],
+        [422, "config-invalid"],
+        `${route} with ${String(more)}`,
+      );
+      assert.match(String(response.body["detail"]), more === undefined ? /node\.yaml: / : /node\.yaml:4:\d+: /);
     }
     if (more !== undefined) assert.equal(await readFile(file, "utf8"), `${text}${more}\n`);
   }

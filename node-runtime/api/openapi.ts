@@ -25,8 +25,8 @@ type Security = Record<string, string[]>[];
  * for every config, so routes that only `security.auth` protects also list anonymous access. The permission goes in the list
  * that OpenAPI 3.1 provides for role names.
  */
-function getSecurity({ url, method, config, preValidation }: RouteOptions, gate: PeerAuthenticator): Security {
-  if (preValidation === gate.hooks.preValidation) return [{ node: [] }];
+function getSecurity({ url, method, config, preValidation }: RouteOptions, authenticator: PeerAuthenticator): Security {
+  if (preValidation === authenticator.hooks.preValidation) return [{ node: [] }];
   const needed = (auth: boolean): string | undefined =>
     getRequiredPermission(getRouteAccess(url, config?.access), [method].flat()[0] ?? "GET", auth);
   const permission = needed(true);

@@ -47,21 +47,21 @@ export function regionRoutes(app: App, deps: AppDeps): void {
 /** Rejects the requests of a scope, before their body is read, unless this region is the primary. */
 export function requirePrimaryRegion(app: App, { regions }: AppDeps): void {
   if (regions === undefined) return;
-  const { standing } = regions.region;
+  const { standing: roleTracker } = regions.region;
   app.addHook("onRequest", async (request, reply) => {
     const { config } = request.routeOptions;
     if (config.anyRegion === true) return;
     if (request.method !== "GET" && request.method !== "HEAD") {
-      if (standing.primaryRevision() === undefined) throw standing.rejection("not-applied");
+      if (roleTracker.primaryRevision() === undefined) throw roleTracker.rejection("not-applied");
     } else {
       const allowsStale =
         config.readsReplica === true || (request.query as { consistency?: unknown }).consistency === "stale";
-      if (!allowsStale || !standing.state?.position) await standing.confirm();
+      if (!allowsStale || !roleTracker.state?.position) await roleTracker.confirm();
     }
     if (config.stream !== true && config.waits !== true) return;
-    const held = standing.primaryRevision();
+    const held = roleTracker.primaryRevision();
     const timer = setInterval(() => {
-      if (standing.primaryRevision() !== held) terminateRequest(reply, standing.rejection("not-applied"));
+      if (roleTracker.primaryRevision() !== held) terminateRequest(reply, roleTracker.rejection("not-applied"));
     }, 1_000);
     reply.raw.once("close", () => {
       clearInterval(timer);
@@ -71,30 +71,30 @@ export function requirePrimaryRegion(app: App, { regions }: AppDeps): void {
 
 function dnsCheckRoutes(app: App, deps: AppDeps): void {
   const response = z.object({ ok: z.boolean() });
-  const standing = deps.regions?.region.standing;
+  const roleTracker = deps.regions?.region.standing;
   const hasQuorum = () => getCluster(deps).raftStatus().leader !== null;
   const checks = [
     [
       regionChecks.primary,
       "Check whether this region accepts writes",
-      () => !standing || standing.primaryRevision() !== undefined,
+      () => !roleTracker || roleTracker.primaryRevision() !== undefined,
     ],
     [
       regionChecks.readable,
       "Check whether this region has a complete copy of the data",
-      () => !standing || Boolean(standing.state?.position),
+      () => !roleTracker || Boolean(roleTracker.state?.position),
     ],
     [
       regionChecks.fresh,
       "Check whether this region has a complete copy of the data that lags by at most replication_lag_threshold",
-      () => !standing || standing.isFresh,
+      () => !roleTracker || roleTracker.isFresh,
     ],
   ] as const;
   for (const [path, summary, passes] of checks) {
     app.get(
       path,
       {
-        config: { always: true, access: "public", saysNo: true },
+        config: { always: true, access: "public", expects503: true },
         schema: { tags, summary, description: "For DNS health checks.", response: { 200: response, 503: response } },
       },
       async (_request, reply) => {

@@ -87,7 +87,7 @@ export class RequestAdmission {
   #enter(principal: Principal | undefined, request: FastifyRequest, reply: FastifyReply): Promise<void> | undefined {
     const { config } = request.routeOptions;
     this.#connections.admitLongLived(request, reply);
-    if (config.stream === true || config.endsWithHolder === true) {
+    if (config.stream === true || config.endsOnRevocation === true) {
       this.#open.track(request, reply, principal?.expiresAt);
     }
     if (principal === undefined) return undefined;

@@ -23,7 +23,7 @@ export function registerRequestHooks(app: FastifyInstance, deps: AppDeps): void 
   app.decorate("activeRequests", active);
   app.decorateRequest("holder", null);
   app.decorateRequest("credential", null);
-  app.decorateRequest("refusal", null);
+  app.decorateRequest("rejectionCode", null);
   app.decorateRequest("audited", false);
   app.decorateRequest("deletion", null);
   app.decorateRequest("holderLimits", null);
@@ -35,7 +35,7 @@ export function registerRequestHooks(app: FastifyInstance, deps: AppDeps): void 
     prepareRoute(route, deps);
   });
   app.addHook("onError", (request, _reply, error, done) => {
-    if (error instanceof ApiProblem && isCallerRejection(error)) request.refusal = error.code;
+    if (error instanceof ApiProblem && isCallerRejection(error)) request.rejectionCode = error.code;
     done();
   });
   app.addHook("onRequest", (request, reply, done) => {
@@ -55,7 +55,7 @@ export function registerRequestHooks(app: FastifyInstance, deps: AppDeps): void 
       const { statusCode } = reply.raw;
       const elapsed = stream || untimed ? undefined : reply.elapsedTime;
       meter.recordResponse(request.method, route, statusCode, elapsed);
-      if (config.saysNo !== true) load.recordResponse(statusCode, config.waits === true ? undefined : elapsed);
+      if (config.expects503 !== true) load.recordResponse(statusCode, config.waits === true ? undefined : elapsed);
       deps.audit.recordResponse(request, route, config, statusCode);
     });
     let admitted: Promise<void> | undefined;
@@ -84,7 +84,7 @@ function prepareRoute(route: RouteOptions, deps: AppDeps): void {
   const access = getRouteAccess(route.url, route.config?.access);
   const { waits, untimed } = route.config ?? {};
   // A model response in progress may finish. A request that only waits for an event ends with its credential.
-  route.config = { ...route.config, access, endsWithHolder: waits === true && untimed !== true };
+  route.config = { ...route.config, access, endsOnRevocation: waits === true && untimed !== true };
   if ([route.method].flat().includes("POST") && untimed !== true) {
     route.onRequest = [
       (request, reply, done) => {

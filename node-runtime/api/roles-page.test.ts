@@ -21,7 +21,7 @@ test("docs/security.md lists the permissions of all operations and the default r
     await readFile(new URL("../../docs/security.md", import.meta.url), "utf8"),
     "Permission",
   );
-  const told = lines.map(([permission = "", , ...marks]) => [
+  const documented = lines.map(([permission = "", , ...marks]) => [
     permission.replaceAll("`", ""),
     names.filter((_, index) => marks[index] === "yes"),
   ]);
@@ -33,7 +33,7 @@ test("docs/security.md lists the permissions of all operations and the default r
   const roles = readNodeConfig({ system: "coordinator", node: { id: "node-1" } }).value?.security.rbac.roles ?? [];
   assert.deepEqual(names.toSorted(), roles.map(({ name }) => name).toSorted());
   assert.deepEqual(
-    Object.fromEntries(told),
+    Object.fromEntries(documented),
     Object.fromEntries(
       needed.map((permission) => [permission, names.filter((name) => grants([name], roles, permission))]),
     ),

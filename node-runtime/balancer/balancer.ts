@@ -140,7 +140,7 @@ export class Balancer {
           this.#meter.recordRequest(request);
           for (const attempt of request.attempts) this.#latencies.record(attempt);
           // A node failed a request, so check now instead of at the next interval.
-          if (request.furtherNodes > 0) this.#monitor.wake();
+          if (request.retries > 0) this.#monitor.wake();
         },
         (line) => {
           const span = parseSpanLine(line);
@@ -312,7 +312,7 @@ async function readSettings(file: string): Promise<Settings> {
     );
     throw new ConfigError([problem]);
   });
-  return { config, main, tls: { authority: { certificate, name: nodeAuthority.name } } };
+  return { config, main, tls: { ca: { certificate, name: nodeAuthority.name } } };
 }
 
 /** Rejects changes that require a new container. */

@@ -87,11 +87,11 @@ test("fails after the timeout without a response, and immediately on a closed po
 
 /** DNS lookups that the test resolves manually. */
 function fakeLookups() {
-  const asked: { host: string; resolve: (address: string) => void; reject: (error: Error) => void }[] = [];
+  const lookups: { host: string; resolve: (address: string) => void; reject: (error: Error) => void }[] = [];
   const addresses = new AddressCache(
     (host) =>
       new Promise((resolve, reject) => {
-        asked.push({
+        lookups.push({
           host,
           resolve: (address) => {
             resolve({ address });
@@ -100,37 +100,37 @@ function fakeLookups() {
         });
       }),
   );
-  return { asked, addresses };
+  return { lookups, addresses };
 }
 
 test("runs one lookup per name at a time, and returns a cached address without waiting", async () => {
-  const { asked, addresses } = fakeLookups();
+  const { lookups, addresses } = fakeLookups();
   const first = [addresses.get("a"), addresses.get("a"), addresses.get("b")];
   assert.deepEqual(
-    asked.map(({ host }) => host),
+    lookups.map(({ host }) => host),
     ["a", "b"],
   );
-  asked[0]?.resolve("10.0.0.1");
-  asked[1]?.resolve("10.0.0.2");
+  lookups[0]?.resolve("10.0.0.1");
+  lookups[1]?.resolve("10.0.0.2");
   assert.deepEqual(await Promise.all(first), ["10.0.0.1", "10.0.0.1", "10.0.0.2"]);
   // The DNS server has stopped responding.
   assert.equal(await addresses.get("a"), "10.0.0.1");
   assert.equal(await addresses.get("a"), "10.0.0.1");
-  assert.equal(asked.length, 3);
-  asked[2]?.resolve("10.0.0.9");
+  assert.equal(lookups.length, 3);
+  lookups[2]?.resolve("10.0.0.9");
   await new Promise(setImmediate);
   assert.equal(await addresses.get("a"), "10.0.0.9");
 });
 
 test("a failed lookup rejects only if no address is cached", async () => {
-  const { asked, addresses } = fakeLookups();
+  const { lookups, addresses } = fakeLookups();
   const lost = addresses.get("a");
-  asked[0]?.reject(new Error("ENOTFOUND"));
+  lookups[0]?.reject(new Error("ENOTFOUND"));
   await assert.rejects(lost, /ENOTFOUND/);
   const found = addresses.get("a");
-  asked[1]?.resolve("10.0.0.1");
+  lookups[1]?.resolve("10.0.0.1");
   assert.equal(await found, "10.0.0.1");
   const kept = addresses.get("a");
-  asked[2]?.reject(new Error("EAI_AGAIN"));
+  lookups[2]?.reject(new Error("EAI_AGAIN"));
   assert.equal(await kept, "10.0.0.1");
 });

@@ -62,7 +62,7 @@ const leadership = leaderResponse.pick({ leader: true, term: true });
 
 export interface NodeTls {
   /** The CA certificate (PEM) and the name in the node certificates. Without it, any certificate is accepted. */
-  authority?: { certificate: string; name: string };
+  ca?: { certificate: string; name: string };
 }
 
 /** Checks nodes over keep-alive connections. */
@@ -72,7 +72,7 @@ export class NodeChecker {
   readonly #pool: ConnectionPool;
 
   /** @param timeout for all requests of one check together, in ms */
-  constructor(timeout: number, { authority: ca }: NodeTls) {
+  constructor(timeout: number, { ca }: NodeTls) {
     this.#timeout = timeout;
     const tls = ca === undefined ? { rejectUnauthorized: false } : { ca: ca.certificate, servername: ca.name };
     this.#pool = new ConnectionPool(tls);

@@ -112,7 +112,7 @@ export class NodeMonitor {
     const before = this.#states.get(node.id) ?? initialNodeState;
     const after = applyCheck(before, result, config.healthCheck);
     this.#states.set(node.id, after);
-    if (after.up !== before.up || !before.asked) {
+    if (after.up !== before.up || !before.checked) {
       if (after.up) log.info({ backend: node.id }, "node added to the rotation");
       else log.warn({ backend: node.id, reason: after.reason }, "node removed from the rotation");
     }

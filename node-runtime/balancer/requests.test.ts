@@ -11,12 +11,12 @@ test("parses a request record", () => {
     kind: "read",
     status: "200",
     seconds: 0.008,
-    furtherNodes: 0,
+    retries: 0,
     limited: false,
     attempts: [],
   });
-  assert.equal(read(line("write write 200 1.5 , 502, 504, 200"))?.furtherNodes, 2);
-  assert.equal(read(line("write once 200 1.5 PASSED,PASSED 502 : 200"))?.furtherNodes, 1);
+  assert.equal(read(line("write write 200 1.5 , 502, 504, 200"))?.retries, 2);
+  assert.equal(read(line("write once 200 1.5 PASSED,PASSED 502 : 200"))?.retries, 1);
   assert.equal(read(line("read stream 200 3600.000 , 200"))?.seconds, undefined);
   assert.equal(read(line("read read 429 0.000 REJECTED, "))?.limited, true);
   assert.equal(read(line("read read 429 0.000 ,REJECTED "))?.limited, true);
@@ -36,7 +36,7 @@ test("reports the attempts of reads and searches, with the time to the response 
   assert.deepEqual(attempts("search search 499 5.0 , -|10.0.0.1:80|-|5.000"), [
     { address: "10.0.0.1:80", seconds: 5, failed: false },
   ]);
-  assert.equal(read(line("read read 200 0.1 , 200|10.0.0.1:80|0.1|0.1"))?.furtherNodes, 0);
+  assert.equal(read(line("read read 200 0.1 , 200|10.0.0.1:80|0.1|0.1"))?.retries, 0);
   for (const route of ["read stream", "write write", "inference inference", "admin admin", "health read"]) {
     assert.deepEqual(attempts(`${route} 200 9.0 , 200|10.0.0.1:80|9.0|9.0`), [], route);
   }

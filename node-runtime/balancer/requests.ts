@@ -23,7 +23,7 @@ interface CompletedRequest {
   /** From the first request byte to the last response byte. Undefined for streams, whose duration is meaningless. */
   seconds: number | undefined;
   /** The number of retries on other nodes. */
-  furtherNodes: number;
+  retries: number;
   /** Whether a rate or connection limit rejected the request. */
   limited: boolean;
   /** The attempts that show how fast a node is. nginx reports them only for the `adaptive` strategy. */
@@ -56,7 +56,7 @@ export function parseRequestLine(line: string, classes: ReadonlyMap<string, Rout
     seconds:
       streams.has(route) || (routeClass?.streaming ?? routeClass?.pool) !== undefined ? undefined : Number(seconds),
     // nginx writes `502, 200` within an upstream group and `502 : 200` across groups.
-    furtherNodes: (nodes.match(/[,:]/g) ?? []).length,
+    retries: (nodes.match(/[,:]/g) ?? []).length,
     limited: limits.split(",").includes("REJECTED"),
     attempts: timed ? parseAttempts([nodes, ...timings]) : [],
   };
@@ -130,7 +130,7 @@ export function createBalancerMeter(metrics: Metrics, sources: MeterSources) {
     recordRequest: (request: CompletedRequest): void => {
       requests.inc({ kind: request.kind, status: request.status });
       if (request.seconds !== undefined) durations.observe({ kind: request.kind }, request.seconds);
-      if (request.furtherNodes > 0) retries.inc(request.furtherNodes);
+      if (request.retries > 0) retries.inc(request.retries);
       if (request.limited) limited.inc();
     },
   };

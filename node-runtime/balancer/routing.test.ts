@@ -135,7 +135,7 @@ test("a node is up only if it has a ready result, and the thresholds apply", () 
 test("routes to the best nodes that there are", () => {
   const up = () => after(ready);
   const slow = () => after(ready, timedOut, timedOut, timedOut);
-  const silent = () => applySlowCheck(slow(), timedOut);
+  const unresponsive = () => applySlowCheck(slow(), timedOut);
   const slowSinceStart = () => applySlowCheck(after(timedOut), ready);
   const withoutQuorum = () => after(notReady);
   const gone = () => after(ready, refused, timedOut);
@@ -145,9 +145,9 @@ test("routes to the best nodes that there are", () => {
   };
   assert.equal(route(up, up, slow), "ab");
   assert.equal(route(up, slow, slow), "abc");
-  assert.equal(route(up, silent, silent), "a");
+  assert.equal(route(up, unresponsive, unresponsive), "a");
   assert.equal(route(slow, slowSinceStart, withoutQuorum), "ab");
-  assert.equal(route(silent, gone, withoutQuorum), "c!");
-  assert.equal(route(silent, silent, gone), "ab!");
+  assert.equal(route(unresponsive, gone, withoutQuorum), "c!");
+  assert.equal(route(unresponsive, unresponsive, gone), "ab!");
   assert.equal(route(gone, gone, gone), "!");
 });

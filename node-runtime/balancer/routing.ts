@@ -11,7 +11,7 @@ export type CheckResult =
 
 export interface NodeState {
   /** Whether the node has been checked at all. */
-  asked: boolean;
+  checked: boolean;
   /** Whether it passes its checks. */
   up: boolean;
   /** Consecutive failures. */
@@ -21,19 +21,19 @@ export interface NodeState {
   /** The latest response, even a late one. Undefined if the node is known to be gone from its address. */
   response: Exclude<CheckResult, { outcome: "failed" }> | undefined;
   /** Since that response, a check with a long timeout has timed out too. */
-  silent: boolean;
+  unresponsive: boolean;
   reason: string;
 }
 
 type Thresholds = Pick<BalancerConfig["healthCheck"], "failureThreshold" | "recoveryThreshold">;
 
 export const initialNodeState: NodeState = {
-  asked: false,
+  checked: false,
   up: false,
   failures: 0,
   successes: 0,
   response: undefined,
-  silent: false,
+  unresponsive: false,
   reason: "not checked yet",
 };
 
@@ -44,12 +44,20 @@ export const initialNodeState: NodeState = {
 export function applyCheck(state: NodeState, result: CheckResult, thresholds: Thresholds): NodeState {
   if (result.outcome === "ready") {
     const successes = state.successes + 1;
-    const up = state.up || !state.asked || successes >= thresholds.recoveryThreshold;
-    return { asked: true, up, failures: 0, successes, response: result, silent: false, reason: up ? "" : state.reason };
+    const up = state.up || !state.checked || successes >= thresholds.recoveryThreshold;
+    return {
+      checked: true,
+      up,
+      failures: 0,
+      successes,
+      response: result,
+      unresponsive: false,
+      reason: up ? "" : state.reason,
+    };
   }
-  const failed = { ...state, asked: true, failures: state.failures + 1, successes: 0 };
+  const failed = { ...state, checked: true, failures: state.failures + 1, successes: 0 };
   const down = { ...failed, up: false, reason: result.reason };
-  if (result.outcome === "not-ready") return { ...down, response: result, silent: false };
+  if (result.outcome === "not-ready") return { ...down, response: result, unresponsive: false };
   if (state.up && !result.refused && failed.failures < thresholds.failureThreshold) return failed;
   return result.timedOut === true ? down : { ...down, response: undefined };
 }
@@ -57,7 +65,9 @@ export function applyCheck(state: NodeState, result: CheckResult, thresholds: Th
 /** Returns the state after a check with a long timeout, which tells a slow node from one that is gone. */
 export function applySlowCheck(state: NodeState, result: CheckResult): NodeState {
   if (state.up) return state;
-  return result.outcome === "failed" ? { ...state, silent: true } : { ...state, response: result, silent: false };
+  return result.outcome === "failed"
+    ? { ...state, unresponsive: true }
+    : { ...state, response: result, unresponsive: false };
 }
 
 /** A node that receives requests, with the address at which it responded. */
@@ -74,8 +84,8 @@ export interface Routing {
   isLastResort?: boolean;
 }
 
-function reportsReady({ response, silent }: NodeState): boolean {
-  return response?.outcome === "ready" && !silent;
+function reportsReady({ response, unresponsive }: NodeState): boolean {
+  return response?.outcome === "ready" && !unresponsive;
 }
 
 /** Like Envoy's panic threshold: the load of so many slow nodes would overwhelm the others. */
@@ -92,7 +102,7 @@ function selectNodes(
   const ready = all.filter((state) => state.up || (keepsSlow && reportsReady(state)));
   if (ready.length > 0) return { selected: ready, isLastResort: false };
   const known = all.filter(({ response }) => response !== undefined);
-  const responding = known.filter(({ silent }) => !silent);
+  const responding = known.filter(({ unresponsive }) => !unresponsive);
   // A node without a quorum still serves stale reads and its status.
   return { selected: responding.length > 0 ? responding : known, isLastResort: true };
 }

@@ -17,15 +17,15 @@ test("does not delay a single node", async (t) => {
   const node = await startTestNode(t);
   await writeFile(shared, "system: coordinator\n");
   await writeFile(own, `node: { id: node-1 }\napi: { port: ${node.apiPort ?? 0} }\n`);
-  const lone = preStop([shared, own]);
-  assert.equal(await lone.code, 0);
-  assert.match(lone.said.join("\n"), /nothing to wait for/);
+  const single = preStop([shared, own]);
+  assert.equal(await single.code, 0);
+  assert.match(single.lines.join("\n"), /nothing to wait for/);
 });
 
 test("rejects an invalid duration as a usage error", async () => {
   const wrong = preStop(["node.yaml"], "soon");
   assert.equal(await wrong.code, 2);
-  assert.match(wrong.said.join("\n"), /must be a duration/);
+  assert.match(wrong.lines.join("\n"), /must be a duration/);
 });
 
 test("reserves part of the grace period for the drain and the later shutdown phases", async (t) => {

@@ -37,7 +37,7 @@ type RegionOverview = Overview["regions"][number];
 interface RegionsContext {
   options: RegionsOptions;
   output: Output;
-  calls: RegionHttpClient;
+  client: RegionHttpClient;
   token: string | undefined;
   overview: Overview;
   /** The `--url` that responded. */
@@ -63,13 +63,13 @@ export type RegionsCommand = keyof typeof commands;
 export async function regionsCommand(name: RegionsCommand, options: RegionsOptions, output: Output): Promise<void> {
   const { QUORUMKIT_ADMIN_TOKEN: given, QUORUMKIT_ADMIN_TOKEN_FILE: file } = process.env;
   const token = given ?? (await readOptionalFile("QUORUMKIT_ADMIN_TOKEN_FILE", file))?.trim();
-  const calls = new RegionHttpClient(await readOptionalFile("--ca-file", options.caFile));
+  const client = new RegionHttpClient(await readOptionalFile("--ca-file", options.caFile));
   try {
-    await commands[name]({ options, output, calls, token, ...(await fetchOverview(calls, options.url, token)) });
+    await commands[name]({ options, output, client, token, ...(await fetchOverview(client, options.url, token)) });
   } catch (error) {
     throw error instanceof CallError ? failure(stripControlChars(error.message)) : error;
   } finally {
-    await calls.close();
+    await client.close();
   }
 }
 
@@ -81,13 +81,13 @@ async function readOptionalFile(source: string, file: string | undefined): Promi
 }
 
 async function fetchOverview(
-  calls: RegionHttpClient,
+  client: RegionHttpClient,
   urls: readonly string[],
   token: string | undefined,
 ): Promise<Pick<RegionsContext, "overview" | "url">> {
   const requests = urls.map(async (url) => ({
     url,
-    overview: await calls.json({ url, path: regionsPath, token, answer: overviewSchema, timeoutMilliseconds }),
+    overview: await client.json({ url, path: regionsPath, token, answer: overviewSchema, timeoutMilliseconds }),
   }));
   return Promise.any(requests).catch((error: unknown) => {
     const errors = (error as AggregateError).errors as CallError[];
@@ -110,12 +110,12 @@ function status({ overview, output }: RegionsContext): Promise<void> {
   const columns = ["REGION", "ROLE", "EPOCH", "LAG", "ROUND TRIP"].map((title, index) => ({ title, right: index > 1 }));
   const problems = findProblems(overview);
   const { drill: last } = overview;
-  const drilled =
+  const latestDrill =
     last === null
       ? "none yet"
       : `${last.at}, ${last.error ?? (last.ok === null ? "in progress" : formatRtoRpo(overview, last.rto_seconds, last.rpo_seconds))}`;
   const failover = overview.failover_armed ? (overview.automated_failover ? "on" : "off") : "not armed";
-  const lines = [`automatic failover: ${failover}`, `latest drill: ${drilled}`];
+  const lines = [`automatic failover: ${failover}`, `latest drill: ${latestDrill}`];
   report(
     output,
     overview,
@@ -176,30 +176,34 @@ async function failOver(context: RegionsContext): Promise<void> {
   if (to === undefined)
     throw failure("no reachable standby has a complete copy of the data. Fix: choose a region with --to and --force");
   const outcome = await run(context, getRegion(context, to), "fail-over", { force: options.force === true });
-  const lacks =
+  const dataLoss =
     outcome.lost_seconds === null
       ? "It may be missing writes"
       : `It is missing about ${formatSeconds(outcome.lost_seconds)} of writes`;
-  printResult(output, outcome, `${to} is the primary. ${lacks}; you can list them on the old primary when it is back.`);
+  printResult(
+    output,
+    outcome,
+    `${to} is the primary. ${dataLoss}; you can list them on the old primary when it is back.`,
+  );
 }
 
 async function drill(context: RegionsContext): Promise<void> {
   const { overview, output } = context;
   const { primary, seconds: rto, lost_seconds: rpo } = await run(context, getPrimary(context), "drill", {});
-  const kept = rto <= overview.rto_target_seconds && rpo !== null && rpo <= overview.rpo_target_seconds;
-  const document = { taken_by: primary, rto_seconds: rto, rpo_seconds: rpo, kept };
+  const targetsMet = rto <= overview.rto_target_seconds && rpo !== null && rpo <= overview.rpo_target_seconds;
+  const document = { taken_by: primary, rto_seconds: rto, rpo_seconds: rpo, kept: targetsMet };
   const text = `${formatRtoRpo(overview, rto, rpo)}. DNS failover adds to the RTO that clients see.`;
-  report(output, document, text, kept ? [] : ["the RTO or RPO target was missed"]);
+  report(output, document, text, targetsMet ? [] : ["the RTO or RPO target was missed"]);
 }
 
 /** Always prints JSON lines, because the output is meant for programs that replay the writes. */
 async function listUnreplicated(context: RegionsContext): Promise<void> {
-  const { calls, token, output } = context;
+  const { client, token, output } = context;
   const { url } = getRegion(context, context.options.region);
   let uncertain = 0;
   for (let cursor: string | null = ""; cursor !== null;) {
     const path: string = `${regionsPath}/set-aside?cursor=${encodeURIComponent(cursor)}`;
-    const page = await calls.json({ url, path, token, answer: unreplicatedWritesSchema, timeoutMilliseconds });
+    const page = await client.json({ url, path, token, answer: unreplicatedWritesSchema, timeoutMilliseconds });
     for (const { value, ...write } of page.writes) {
       // Prints the value verbatim to preserve number precision. JSON allows line breaks only between tokens.
       const text =
@@ -215,10 +219,10 @@ async function listUnreplicated(context: RegionsContext): Promise<void> {
 }
 
 async function clearUnreplicated(context: RegionsContext): Promise<void> {
-  const { calls, token, output, options } = context;
+  const { client, token, output, options } = context;
   const { name, url } = getRegion(context, options.region);
   const call = { url, path: `${regionsPath}/set-aside?count=${options.count ?? 0}`, token, timeoutMilliseconds };
-  const response = await calls.json({ ...call, method: "DELETE", answer: z.object({ cleared: z.int() }) });
+  const response = await client.json({ ...call, method: "DELETE", answer: z.object({ cleared: z.int() }) });
   printResult(output, response, `${name} has discarded ${count(response.cleared, "write")}.`);
 }
 
@@ -230,12 +234,12 @@ function report(output: Output, document: Record<string, unknown>, text: string,
 }
 
 function run(
-  { calls, token, output }: RegionsContext,
+  { client, token, output }: RegionsContext,
   { url }: { url: string },
   procedure: string,
   body: object,
 ): Promise<Outcome> {
-  return runProcedure(calls, { url, path: `${regionsPath}/${procedure}`, token, body }, (step) => {
+  return runProcedure(client, { url, path: `${regionsPath}/${procedure}`, token, body }, (step) => {
     output.err(stripControlChars(step));
   });
 }

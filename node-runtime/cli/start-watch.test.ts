@@ -51,12 +51,12 @@ test("reloads a changed file out of several, and logs a rejected change once", a
   await change("fault_tolerance: { retry_attempts: 7 }\n");
   await until(async () => (await config()).generation === 3);
   assert.equal(node.output().match(/config reload rejected/g)?.length, 1, node.output());
-  const output = { json: true, out: (text: string) => said.push(text), err: () => undefined, style: String };
-  const said: string[] = [];
+  const output = { json: true, out: (text: string) => printed.push(text), err: () => undefined, style: String };
+  const printed: string[] = [];
   await change("fault_tolerance: { retry_attempts: 8 }\n");
   assert.equal(await main(["reload-config", "--config", cold, "--config", hot, "--json"], output), 0);
-  const answer = JSON.parse(said[0] ?? "") as { file: string[] };
-  assert.deepEqual(answer.file, [cold, hot]);
+  const response = JSON.parse(printed[0] ?? "") as { file: string[] };
+  assert.deepEqual(response.file, [cold, hot]);
   assert.equal(await main(["reload-config", "--config", cold, "--json"], output), 1);
   const reset = await call(url, "/api/v1/config/reset", { method: "POST", body: { component: "fault-tolerance" } });
   assert.equal(reset.status, 409);

@@ -21,8 +21,8 @@ test("preserves the path prefix of a node's address", async (t) => {
     server.close().closeAllConnections();
   });
   const host = `127.0.0.1:${(server.address() as AddressInfo).port}`;
-  const asker = NodeApiClient.forAddresses([host, `http://${host}/`, `http://${host}/orders/`]);
-  for (const target of asker.targets) await asker.request(target, { path: "/api/v1/ready" });
+  const client = NodeApiClient.forAddresses([host, `http://${host}/`, `http://${host}/orders/`]);
+  for (const target of client.targets) await client.request(target, { path: "/api/v1/ready" });
   assert.deepEqual(paths, ["/api/v1/ready", "/api/v1/ready", "/orders/api/v1/ready"]);
 });
 

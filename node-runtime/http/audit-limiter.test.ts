@@ -12,13 +12,13 @@ test("counts clients beyond the group limit anonymously, without losing any", ()
       if (!limiter.count(key) && limiter.add(key, { ...record, outcome: "forbidden" })) lines += 1;
     }
   }
-  const told = limiter.end();
+  const written = limiter.end();
   assert.equal(lines, 500);
   assert.equal(
-    told.reduce((sum, { count }) => sum + count, lines),
+    written.reduce((sum, { count }) => sum + count, lines),
     3_000,
   );
-  const others = told.find(({ from }) => from === null);
+  const others = written.find(({ from }) => from === null);
   assert.deepEqual([others?.outcome, others?.path, others?.count], ["forbidden", null, 2_250]);
   assert.deepEqual(limiter.end(), [], "the next period begins anew");
 });

@@ -91,9 +91,9 @@ export class AuditLog {
 
   /** Logs a completed request if it is mutating or was rejected, or if the config audits such reads. */
   recordResponse(request: FastifyRequest, route: string, config: FastifyContextConfig, status: number): void {
-    const { method, refusal } = request;
+    const { method, rejectionCode } = request;
     const { access } = config;
-    if (refusal === null) {
+    if (rejectionCode === null) {
       if (method === "GET" || method === "HEAD") {
         if (access !== "admin" || !this.#settings().reads) return;
       }
@@ -101,8 +101,8 @@ export class AuditLog {
       if (config.audited === false || access === undefined) return;
     }
     if (request.audited) return;
-    const category = refusal !== null ? "request refused" : access === "data" ? "data request" : "admin request";
-    this.#record(category, request, route, { outcome: refusal ?? (status < 400 ? "ok" : "failed"), status });
+    const category = rejectionCode !== null ? "request refused" : access === "data" ? "data request" : "admin request";
+    this.#record(category, request, route, { outcome: rejectionCode ?? (status < 400 ? "ok" : "failed"), status });
   }
 
   /** Logs a request for a route that identifies the principal itself. */

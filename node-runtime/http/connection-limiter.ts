@@ -21,7 +21,7 @@ export function tooManyOpen(detail: string): ApiProblem {
 /** Tracks the connections of a server that may stay open. */
 export class ConnectionLimiter {
   readonly #limit: number;
-  readonly #kept = new Set<Socket>();
+  readonly #persistent = new Set<Socket>();
 
   readonly #longLived = new Set<FastifyReply>();
 
@@ -59,10 +59,10 @@ export class ConnectionLimiter {
   admit(request: FastifyRequest, reply: FastifyReply): void {
     const { socket } = request.raw;
     // An injected request has no socket.
-    if (this.#kept.has(socket) || !(socket instanceof Socket) || socket.destroyed) return;
-    if (this.#kept.size < this.#limit) {
-      this.#kept.add(socket);
-      socket.once("close", () => this.#kept.delete(socket));
+    if (this.#persistent.has(socket) || !(socket instanceof Socket) || socket.destroyed) return;
+    if (this.#persistent.size < this.#limit) {
+      this.#persistent.add(socket);
+      socket.once("close", () => this.#persistent.delete(socket));
       return;
     }
     // Set on the raw response, because some routes bypass Fastify.

@@ -18,7 +18,7 @@ declare module "fastify" {
     /** A long poll. Its duration does not reflect the node's latency. */
     waits?: boolean;
     /** Whether a long poll ends immediately if its principal's access is revoked. Set by the request hooks. */
-    endsWithHolder?: boolean;
+    endsOnRevocation?: boolean;
     /** Exempt from api.request_timeout. Its duration does not reflect the node's latency. */
     untimed?: boolean;
     /**
@@ -31,7 +31,7 @@ declare module "fastify" {
     /** Served even before the node is ready, and while it drains or is overloaded. */
     always?: boolean;
     /** A check whose 503 means "no", and does not count as a failure of the node. */
-    saysNo?: boolean;
+    expects503?: boolean;
     /** A workload route that standby regions also serve. */
     anyRegion?: boolean;
     /** A read that standby regions serve from their replica, as if it had `consistency=stale`. */
@@ -64,7 +64,7 @@ declare module "fastify" {
     holder: string | null;
     credential: CredentialKind | null;
     /** The code of the problem that rejected the request, or null. */
-    refusal: string | null;
+    rejectionCode: string | null;
     /** Whether the request is already in the audit log. */
     audited: boolean;
     /** What the request deletes, for the audit log. A route sets it before deleting, unless DELETE and the path say it all. */

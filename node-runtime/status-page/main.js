@@ -73,7 +73,7 @@ async function refreshDetails(ready) {
   latest.health = unwrap("health", health);
   if (latest.health === undefined) return;
   const serving = latest.health.phase === "ready" || latest.health.phase === "draining";
-  const context = { client, ready, health: latest.health, take: unwrap };
+  const context = { client, ready, health: latest.health, unwrap };
   const [load, status] = await Promise.all([
     client.read("/api/v1/load"),
     serving ? client.read("/api/status") : undefined,
@@ -158,8 +158,8 @@ function showCredentialForm() {
 function tick() {
   updateAges();
   const { ready, health, status } = latest;
-  showHeader({ ready, health, status, answering: reachable, answeredAt: respondedAt });
-  showConnection({ answering: reachable, answeredAt: respondedAt, due: poller.due });
+  showHeader({ ready, health, status, reachable, respondedAt });
+  showConnection({ reachable, respondedAt, due: poller.due });
 }
 
 byId("credential").addEventListener("submit", (event) => {

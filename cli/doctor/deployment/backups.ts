@@ -76,15 +76,15 @@ export function evaluateBackups(status: BackupStatus, spec: ClusterSpec, now: nu
 }
 
 function evaluateFullBackup(
-  { place, backups, running, failure }: BackupStatus,
+  { place: location, backups, running, failure }: BackupStatus,
   spec: ClusterSpec,
   now: number,
 ): Finding {
   const [newest] = backups;
   const fix = getStorageFix(spec);
-  if (failure !== null) return { name, state: "failed", found: `full backups to ${place} fail: ${failure}`, fix };
+  if (failure !== null) return { name, state: "failed", found: `full backups to ${location} fail: ${failure}`, fix };
   if (newest === undefined) {
-    if (running === null) return { name, state: "failed", found: `${place} has no full backup`, fix };
+    if (running === null) return { name, state: "failed", found: `${location} has no full backup`, fix };
     return notChecked(name, "the first backup is still running", "run doctor again when it has finished");
   }
   if (newest.to_time > now + clockTolerance) {
@@ -94,7 +94,7 @@ function evaluateFullBackup(
       "synchronize the clocks with NTP",
     );
   }
-  const found = `the latest full backup in ${place} is ${formatAge(now - newest.to_time)} old`;
+  const found = `the latest full backup in ${location} is ${formatAge(now - newest.to_time)} old`;
   const due = getNextRun(spec.backup.schedule, newest.to_time);
   const allowed = Math.max(minDelay, 2 * newest.took_ms);
   if (now <= due + allowed) return { name, state: "ok", found: `${found}; the next is due ${formatTime(due)}` };

@@ -51,8 +51,8 @@ export async function forwardToMember(
   if (members === undefined) return notChecked(name, "the state has no members", `pulumi up --stack ${context.stack}`);
   try {
     const api = await connect(members);
-    const responding = (await probe(api, members, false)).filter(({ answer }) => answer !== undefined);
-    const chosen = responding.find(({ answer }) => answer?.ready) ?? responding[0];
+    const responding = (await probe(api, members, false)).filter(({ answer: readiness }) => readiness !== undefined);
+    const chosen = responding.find(({ answer: readiness }) => readiness?.ready) ?? responding[0];
     const member = members.nodes.find(({ id }) => id === chosen?.node.id);
     if (member === undefined) {
       const fix = `npx quorumkit recover --stack ${context.stack}`;
@@ -76,8 +76,8 @@ export async function checkWitness(witness: DeployedStatefulSet, alone: boolean)
   } catch (error) {
     return notChecked(name, describeError(error), accessFix);
   }
-  const [{ node, answer, view } = { node: { id: witness.statefulSet } }] = statuses;
-  if (answer === undefined) {
+  const [{ node, answer: readiness, view } = { node: { id: witness.statefulSet } }] = statuses;
+  if (readiness === undefined) {
     const fix = `kubectl --namespace ${witness.namespace} describe pod ${node.id}`;
     return { name, state: "failed", found: `${node.id} does not respond`, fix };
   }
@@ -86,7 +86,7 @@ export async function checkWitness(witness: DeployedStatefulSet, alone: boolean)
   if (isView(view) && view.leader !== undefined && unreachable.length === 0) {
     return { name, state: "ok", found: `${node.id} reaches ${others.map(({ id }) => id).join(" and ")}` };
   }
-  const reasons = [...answer.reasons, ...(typeof view === "string" ? [view] : [])];
+  const reasons = [...readiness.reasons, ...(typeof view === "string" ? [view] : [])];
   const problem =
     unreachable.length > 0 ? `cannot reach ${unreachable.join(" and ")}` : `has no quorum: ${reasons.join("; ")}`;
   return { name, state: alone ? "warning" : "failed", found: `${node.id} ${problem}`, fix: peeringFix };

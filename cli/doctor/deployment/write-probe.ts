@@ -64,7 +64,7 @@ async function waitForReplica(
   signal: AbortSignal,
 ): Promise<Finding> {
   const started = performance.now();
-  const { done, seen } = await poll(
+  const { done, seen: response } = await poll(
     () => client.request(endpoint, `${path}?consistency=stale`),
     ({ body }) => isMap(body) && body["value"] === value,
     timeout,
@@ -73,7 +73,7 @@ async function waitForReplica(
   const took = formatAge(performance.now() - started);
   const wrote = `wrote a key at the primary ${primary}`;
   if (done) return { name: writeCheck, state: "ok", found: `${wrote} and read it back at ${region} after ${took}` };
-  const problem = seen.status === 404 ? "has not replicated it" : `responds with ${new ApiError(seen).message}`;
+  const problem = response.status === 404 ? "has not replicated it" : `responds with ${new ApiError(response).message}`;
   return {
     name: writeCheck,
     state: "failed",

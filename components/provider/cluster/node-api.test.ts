@@ -14,7 +14,7 @@ const { signal } = new AbortController();
 /** Runs `work` against a server that always sends the same response, and returns the requests. */
 async function withServer(
   status: number,
-  answer: unknown,
+  responseBody: unknown,
   work: (node: ClusterNode) => Promise<unknown>,
 ): Promise<{ method: string; url: string; signature: string; body: string }[]> {
   const requests: { method: string; url: string; signature: string; body: string }[] = [];
@@ -23,7 +23,7 @@ async function withServer(
     for await (const chunk of request) body += String(chunk);
     const signature = (request.headers.authorization ?? "").replace("Bearer ", "");
     requests.push({ method: request.method ?? "", url: request.url ?? "", signature, body });
-    response.writeHead(status, { "content-type": "application/json" }).end(JSON.stringify(answer));
+    response.writeHead(status, { "content-type": "application/json" }).end(JSON.stringify(responseBody));
   };
   const server = createServer((request, response) => void handle(request, response)).listen(0, "127.0.0.1");
   await once(server, "listening");
@@ -70,7 +70,7 @@ test("reports a rejection with the node's message", async () => {
 test("repeats the removal while the member's data is moving", async () => {
   const codes = ["member-draining", "not-ready", "not-a-member"];
   const response = { toJSON: () => ({ code: codes.shift() }) };
-  const requests = await withServer(409, response, (through) =>
+  const requests = await withServer(409, response, (via) =>
     removeMembers(nodeApi("orders", token), { via, ids: ["orders-3"] }, { signal, log: () => Promise.resolve() }),
   );
   assert.deepEqual(

@@ -99,7 +99,7 @@ export function watchRoutes(app: App, deps: AppDeps): void {
         await sendEvents(reply.raw, {
           first: first.value,
           rest,
-          refusal: () => rejection,
+          rejection: () => rejection,
           endReason: () => (drain.aborted ? "draining" : "closed"),
         });
       } finally {
@@ -124,7 +124,7 @@ interface WatchStream {
   first: WatchBatch;
   rest: AsyncIterator<WatchBatch>;
   /** Returns the error if the client's access was revoked. */
-  refusal: () => ApiProblem | undefined;
+  rejection: () => ApiProblem | undefined;
   /** The reason that is sent if the node ends the watch. */
   endReason: () => string;
 }
@@ -141,7 +141,7 @@ async function sendEvents(response: ServerResponse, stream: WatchStream): Promis
     await send(response, formatBatch(stream.first));
     for (;;) {
       const next = await stream.rest.next();
-      const rejection = stream.refusal();
+      const rejection = stream.rejection();
       if (rejection !== undefined) throw rejection;
       if (next.done === true || response.destroyed) break;
       await send(response, formatBatch(next.value));

@@ -26,7 +26,7 @@ const plainWidth = 120;
 
 /** @throws ConfigError, CommandError */
 export async function monitorCommand(options: MonitorOptions, output: Output): Promise<void> {
-  const { asker, config } = await createClient(options);
+  const { asker: client, config } = await createClient(options);
   const appendHistory = options.outputDir === undefined ? undefined : await openHistory(options.outputDir);
   const stop = new AbortController();
   const end = (): void => {
@@ -38,7 +38,7 @@ export async function monitorCommand(options: MonitorOptions, output: Output): P
   const onScreen = !output.json && !options.once && process.stdout.isTTY;
   const screen = onScreen ? new Screen(end) : undefined;
   try {
-    const observer = new Observer(asker, config, options.config ?? []);
+    const observer = new Observer(client, config, options.config ?? []);
     for (let first = true; !stop.signal.aborted; first = false) {
       const startedAt = performance.now();
       const observation = await observer.poll();
@@ -55,7 +55,7 @@ export async function monitorCommand(options: MonitorOptions, output: Output): P
     screen?.close();
     process.off("SIGINT", end).off("SIGTERM", end);
     process.stdout.off("error", end);
-    asker.close();
+    client.close();
   }
 }
 

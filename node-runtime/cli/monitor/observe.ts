@@ -45,7 +45,7 @@ const backupTimes = latestResponse.pick({ last_success: true, covered_until: tru
 const backupsResponse = z.object({ latest: backupTimes });
 
 export class Observer {
-  readonly #asker: NodeApiClient;
+  readonly #client: NodeApiClient;
   readonly #config: NodeConfig | undefined;
   readonly #files: readonly string[];
   readonly #checksums = new Map<string, NodeLoad["checksum"]>();
@@ -55,8 +55,8 @@ export class Observer {
   #backups: BackupLine | null = null;
   #diagnosis: Diagnosis | undefined;
 
-  constructor(asker: NodeApiClient, config: NodeConfig | undefined, files: readonly string[]) {
-    this.#asker = asker;
+  constructor(client: NodeApiClient, config: NodeConfig | undefined, files: readonly string[]) {
+    this.#client = client;
     this.#config = config;
     this.#files = files;
   }
@@ -64,7 +64,7 @@ export class Observer {
   /** Never throws. */
   async poll(): Promise<Observation> {
     const due = performance.now() - this.#checkedAt > checksumIntervalMilliseconds;
-    const facts = await gatherCluster(this.#asker, this.#config, this.#files);
+    const facts = await gatherCluster(this.#client, this.#config, this.#files);
     const up = respondingNodes(facts);
     const loads = await Promise.all(
       up.map(async ({ url }) => {
@@ -95,8 +95,8 @@ export class Observer {
   }
 
   async #query<Body>(url: string | undefined, path: string, schema: z.ZodType<Body>): Promise<Body | undefined> {
-    const target = this.#asker.targets.find((each) => each.url === url);
-    return target === undefined ? undefined : fetchParsed(this.#asker, target, { path }, schema);
+    const target = this.#client.targets.find((each) => each.url === url);
+    return target === undefined ? undefined : fetchParsed(this.#client, target, { path }, schema);
   }
 }
 

@@ -10,7 +10,7 @@ import { render } from "./view.ts";
 const ids = ["node-1", "node-2", "node-3"];
 const members = ids.map((id) => observedMember(id, id === "node-2" ? { raftIndex: 3_000 } : {}));
 const facts = clusterFacts(3, { "node-1": { members }, "node-3": unresponsive("down") });
-const seen: Observation = {
+const observation: Observation = {
   facts,
   loads: new Map(
     facts.nodes.map(({ url }) => [
@@ -40,14 +40,14 @@ const options = { interval: 1_000, once: false };
 
 test("fits the essentials into 80 columns and never exceeds the terminal width", () => {
   for (const columns of [40, 80, 120, 200]) {
-    const lines = render(seen, { columns, rows: 24, colours: false, options });
+    const lines = render(observation, { columns, rows: 24, colours: false, options });
     assert.ok(
       lines.every((line) => line.length <= columns),
       lines.find((line) => line.length > columns),
     );
     assert.ok(lines.length <= 24);
   }
-  const text = render(seen, { columns: 80, rows: 24, colours: false, options }).join("\n");
+  const text = render(observation, { columns: 80, rows: 24, colours: false, options }).join("\n");
   for (const word of [
     "NODE",
     "STATE",
@@ -63,20 +63,20 @@ test("fits the essentials into 80 columns and never exceeds the terminal width",
 });
 
 test("strips control characters from node data, and prints no escape sequences without colours", () => {
-  const lines = render(seen, { columns: 200, rows: 60, colours: false, options });
+  const lines = render(observation, { columns: 200, rows: 60, colours: false, options });
   // eslint-disable-next-line no-control-regex -- that is what must not be there
   assert.ok(!/[\u0000-\u001f]/.test(lines.join("")));
   assert.ok(lines.some((line) => line.includes("node node-3 red line")));
 });
 
 test("colours do not affect the layout", () => {
-  const plain = render(seen, { columns: 100, rows: 40, colours: false, options });
-  const coloured = render(seen, { columns: 100, rows: 40, colours: true, options });
+  const plain = render(observation, { columns: 100, rows: 40, colours: false, options });
+  const coloured = render(observation, { columns: 100, rows: 40, colours: true, options });
   assert.deepEqual(coloured.map(stripVTControlCharacters), plain);
 });
 
 test("the JSON document lists every node, with null for unreported values", () => {
-  const document = toMonitorDocument(seen) as { nodes: Record<string, unknown>[]; alerts: unknown[] };
+  const document = toMonitorDocument(observation) as { nodes: Record<string, unknown>[]; alerts: unknown[] };
   assert.equal(document.nodes.length, 3);
   assert.equal(document.nodes[2]?.["ready"], null);
   assert.equal(document.nodes[1]?.["lag_entries"], 2_000);

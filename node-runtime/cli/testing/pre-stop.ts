@@ -2,23 +2,23 @@
 import { main } from "../main.ts";
 
 export function preStop(files: readonly string[], timeout = "60s", flag = "--timeout") {
-  const said: string[] = [];
+  const lines: string[] = [];
   let onOutput: (() => void) | undefined;
   const output = {
     json: false,
     out: (text: string) => {
-      said.push(text);
+      lines.push(text);
       onOutput?.();
     },
-    err: (text: string) => said.push(text),
+    err: (text: string) => lines.push(text),
     style: (_format: unknown, text: string) => text,
   };
   const code = main(["pre-stop", ...files.flatMap((file) => ["--config", file]), flag, timeout], output);
-  const saysNext = () =>
+  const nextLine = () =>
     new Promise<string>((resolve) => {
       onOutput = () => {
-        resolve(said.at(-1) ?? "");
+        resolve(lines.at(-1) ?? "");
       };
     });
-  return { said, code, saysNext };
+  return { lines, code, nextLine };
 }

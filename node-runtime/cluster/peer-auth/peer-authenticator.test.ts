@@ -45,8 +45,8 @@ test("accepts a request signed with the join token once, and only on routes that
   assert.deepEqual([removed.status, removed.body["code"]], [409, "lone-node"]);
   const audited = records.find((record) => record["audit"] === true && record["path"] === removal);
   assert.deepEqual([audited?.["credential"], audited?.["holder"]], ["join-token", "node node-2"]);
-  const refusal = records.find((record) => record["audit"] === true && record["path"] === members);
-  assert.deepEqual([refusal?.["outcome"], refusal?.["from"]], ["request-replayed", "127.0.0.1"]);
+  const rejection = records.find((record) => record["audit"] === true && record["path"] === members);
+  assert.deepEqual([rejection?.["outcome"], rejection?.["from"]], ["request-replayed", "127.0.0.1"]);
 
   const join = "/api/v1/cluster/join";
   const joiner = { node_id: "node-2", peer_url: "http://127.0.0.1:2380", cluster: "default", system: "coordinator" };

@@ -135,8 +135,8 @@ test("rate-limits detailed rejections per address, and still accepts valid reque
   });
   const codes: string[] = [];
   for (let count = 0; count < 22; count += 1) {
-    const answer = await fetch(`${node.url}${request.path}`);
-    codes.push(((await answer.json()) as { code: string }).code);
+    const response = await fetch(`${node.url}${request.path}`);
+    codes.push(((await response.json()) as { code: string }).code);
   }
   assert.deepEqual([codes[19], codes[20], codes[21]], ["join-token-wrong", "too-many-requests", "too-many-requests"]);
   const now = () => start + elapsed;

@@ -125,9 +125,9 @@ test("accepts both tokens during a rotation, and signs a response with its reque
   for (const other of [before, after]) {
     const { signature, requestId } = await other.signRequest(parts);
     const { key } = await both.verifyRequest(signature, parts);
-    const answer = { requestId, status: 200, body: "{}" };
-    const signed = await both.signResponse(requestId, answer.status, answer.body, key);
-    assert.equal((await other.verifyResponse(signed, answer))?.nodeId, "node-1");
+    const response = { requestId, status: 200, body: "{}" };
+    const signed = await both.signResponse(requestId, response.status, response.body, key);
+    assert.equal((await other.verifyResponse(signed, response))?.nodeId, "node-1");
   }
   both.useTokens([next]);
   const { signature } = await before.signRequest(parts);

@@ -115,15 +115,15 @@ test("exceeding a key's rate limit returns 429 with Retry-After", async (t) => {
     { security: { auth: { enabled: true }, api_keys: [{ key, name: "Slow", permissions: ["admin"], rate_limits }] } },
     { now: () => 1_000 },
   );
-  const answers = [];
+  const responses = [];
   for (let round = 0; round < 3; round += 1)
-    answers.push(await call(node.url, "/api/v1/kv", { headers: { "x-api-key": key } }));
+    responses.push(await call(node.url, "/api/v1/kv", { headers: { "x-api-key": key } }));
   assert.deepEqual(
-    answers.map(({ status }) => status),
+    responses.map(({ status }) => status),
     [200, 200, 429],
   );
-  assert.equal(answers[2]?.headers.get("retry-after"), "1");
-  assert.equal(answers[2].body["code"], "too-many-requests");
+  assert.equal(responses[2]?.headers.get("retry-after"), "1");
+  assert.equal(responses[2].body["code"], "too-many-requests");
 });
 
 test("client_networks rejects clients from other networks", async (t) => {

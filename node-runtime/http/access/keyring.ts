@@ -32,7 +32,7 @@ export interface Principal {
 
 interface Entry {
   digest: Buffer;
-  holder: Principal;
+  principal: Principal;
 }
 
 /**
@@ -65,12 +65,12 @@ export class Keyring {
 
   find(digest: Buffer): Principal | undefined {
     const entry = this.#entries.get(digest.toString("base64"));
-    return entry !== undefined && timingSafeEqual(entry.digest, digest) ? entry.holder : undefined;
+    return entry !== undefined && timingSafeEqual(entry.digest, digest) ? entry.principal : undefined;
   }
 
-  #add(credentialHash: Buffer, holder: Principal): void {
+  #add(credentialHash: Buffer, principal: Principal): void {
     const digest = this.#keyed(credentialHash);
-    this.#entries.set(digest.toString("base64"), { digest, holder });
+    this.#entries.set(digest.toString("base64"), { digest, principal });
   }
 
   #keyed(credentialHash: Buffer): Buffer {

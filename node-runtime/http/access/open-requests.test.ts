@@ -72,8 +72,8 @@ test("a watch that is still authorized continues, and rechecks do not use its ra
     assert.equal((await call(node.url, "/api/v1/kv/a", { method: "PUT", body: 1, headers })).status, status);
   }
   await change({ api_keys: [other] });
-  const said = await ended();
-  assert.match(said, /event: put[^]*event: put[^]*event: error/);
+  const received = await ended();
+  assert.match(received, /event: put[^]*event: put[^]*event: error/);
 });
 
 test("rejects a waiting claim when its key is removed", async (t) => {

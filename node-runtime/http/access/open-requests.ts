@@ -24,7 +24,7 @@ interface OpenRequest {
   /** The time of the next check, in milliseconds since the epoch. */
   checkAt: number;
   /** The route was notified to end the request, and has until `checkAt` to do so. */
-  told: boolean;
+  notified: boolean;
 }
 
 /** Called when a request must end: its access was revoked, it timed out, or the node is stopping. The route has a second for it. */
@@ -47,7 +47,7 @@ export class OpenRequests {
     this.#guard = guard;
     this.#now = now;
     this.#unsubscribe = guard.subscribe(() => {
-      for (const open of this.#open.items) if (!open.told) this.#check(open);
+      for (const open of this.#open.items) if (!open.notified) this.#check(open);
     });
     this.#timer = setInterval(() => {
       this.#sweep();
@@ -58,7 +58,7 @@ export class OpenRequests {
   /** @param expiresAt when the credential expires, if known, in milliseconds since the epoch */
   track(request: FastifyRequest, reply: FastifyReply, expiresAt: number | undefined): void {
     const checkAt = Math.min(expiresAt ?? Number.POSITIVE_INFINITY, this.#now() + recheckIntervalMs);
-    const entry = this.#open.add({ request, reply, checkAt, told: false });
+    const entry = this.#open.add({ request, reply, checkAt, notified: false });
     reply.raw.once("close", () => {
       this.#open.remove(entry);
     });
@@ -73,7 +73,7 @@ export class OpenRequests {
     const now = this.#now();
     for (const open of this.#open.items) {
       if (open.checkAt > now) continue;
-      if (open.told) open.reply.raw.destroy();
+      if (open.notified) open.reply.raw.destroy();
       else this.#check(open);
     }
   }
@@ -90,8 +90,8 @@ export class OpenRequests {
     };
     const end = (error: unknown): void => {
       // An unavailable provider does not count as a denial.
-      if (open.told || !(error instanceof ApiProblem) || error.statusCode >= 500) return;
-      open.told = true;
+      if (open.notified || !(error instanceof ApiProblem) || error.statusCode >= 500) return;
+      open.notified = true;
       open.checkAt = this.#now() + sweepIntervalMs;
       terminateRequest(open.reply, error);
     };

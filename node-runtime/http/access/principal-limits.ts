@@ -32,9 +32,9 @@ export function getPrincipalLimits(principal: Principal): PrincipalLimits {
  * @param start a key, or the prefix of all requested keys
  * @throws ApiProblem `forbidden`, which names the allowed prefixes
  */
-export function requireKeyAccess(allowance: PrincipalLimits | null, start: string): void {
-  if (allowance === null || allowance.keyValuePrefixes.length === 0) return;
-  if (allowance.keyValuePrefixes.some((prefix) => start.startsWith(prefix))) return;
-  const allowed = allowance.keyValuePrefixes.map((prefix) => JSON.stringify(prefix)).join(" or ");
+export function requireKeyAccess(principalLimits: PrincipalLimits | null, start: string): void {
+  if (principalLimits === null || principalLimits.keyValuePrefixes.length === 0) return;
+  if (principalLimits.keyValuePrefixes.some((prefix) => start.startsWith(prefix))) return;
+  const allowed = principalLimits.keyValuePrefixes.map((prefix) => JSON.stringify(prefix)).join(" or ");
   throw new ApiProblem("forbidden", `this credential is restricted to keys that start with ${allowed}`);
 }

@@ -14,7 +14,7 @@ import { vectorsPanel } from "./vectors/panel.js";
  * @property {Client} client
  * @property {Ready} ready
  * @property {Health} health
- * @property {<Body>(what: string, response: ApiResult<Body>) => Body | undefined} take returns the body, or reports the error
+ * @property {<Body>(what: string, response: ApiResult<Body>) => Body | undefined} unwrap returns the body, or reports the error
  */
 
 /**

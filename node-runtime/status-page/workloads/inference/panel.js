@@ -18,7 +18,7 @@ let snapshot = {};
 
 /** @type {import("../index.js").WorkloadPanel} */
 export const inferencePanel = {
-  async refresh({ client, ready, take }) {
+  async refresh({ client, ready, unwrap }) {
     if (ready.system !== "ollamamax") return;
     /** @type {[ApiResult<Backends>, ApiResult<Models>, ApiResult<InferenceStats>]} */
     const [backends, models, stats] = await Promise.all([
@@ -29,9 +29,9 @@ export const inferencePanel = {
     // A node without the workload has no such routes.
     if (!backends.ok && backends.status === 404) return;
     snapshot = {
-      backends: take("backends", backends),
-      models: take("models", models),
-      stats: take("inference", stats),
+      backends: unwrap("backends", backends),
+      models: unwrap("models", models),
+      stats: unwrap("inference", stats),
     };
   },
   show() {

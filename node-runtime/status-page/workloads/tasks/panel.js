@@ -22,13 +22,13 @@ export const tasksPanel = {
     shape: { title: "Open tasks", unit: "", least: 10, lines: openStates },
     columns: ({ tasks }) => (tasks === null ? undefined : openStates.map((state) => tasks[state] ?? [])),
   },
-  async refresh({ client, health, take }) {
+  async refresh({ client, health, unwrap }) {
     if (getActivity(health) === undefined) return;
     /** @type {[ApiResult<Tasks>, ApiResult<Operations>]} */
     const [tasks, operations] = await Promise.all([client.get(tasksPath()), client.get(operationsPath)]);
-    const list = take("tasks", tasks);
+    const list = unwrap("tasks", tasks);
     if (list !== undefined) showTasks(list.tasks);
-    const log = take("operations", operations);
+    const log = unwrap("operations", operations);
     if (log !== undefined) showOperations(log.operations);
   },
   show(health, poll) {
