@@ -63,7 +63,7 @@ export class BackupService {
   };
   #enabledAt: number | undefined;
   #peers: Promise<PeerClient | undefined> | undefined;
-  #open: { keeper: BackupScheduler; checkpoints: Checkpoints; unsubscribe: () => void } | undefined;
+  #open: { scheduler: BackupScheduler; checkpoints: Checkpoints; unsubscribe: () => void } | undefined;
 
   constructor(options: BackupServiceOptions) {
     this.#options = options;
@@ -86,10 +86,17 @@ export class BackupService {
       config: () => config.current,
       source,
       store,
-      maker: { cluster, system, nodeId, version, now, getRestoreTarget: () => toRestoreTarget(config.current.restore) },
+      author: {
+        cluster,
+        system,
+        nodeId,
+        version,
+        now,
+        getRestoreTarget: () => toRestoreTarget(config.current.restore),
+      },
       failures: this.#failures,
     };
-    const keeper = new BackupScheduler({
+    const scheduler = new BackupScheduler({
       ...common,
       drill,
       log,
@@ -106,10 +113,10 @@ export class BackupService {
     applyConfig();
     const unsubscribe = config.subscribe(() => {
       applyConfig();
-      keeper.configChanged();
+      scheduler.configChanged();
       checkpoints.configChanged();
     });
-    this.#open = { keeper, checkpoints, unsubscribe };
+    this.#open = { scheduler, checkpoints, unsubscribe };
   }
 
   /** Flushes pending changes if that takes only a few seconds. The store must still be open. */
@@ -117,7 +124,7 @@ export class BackupService {
     const opened = this.#open;
     this.#open = undefined;
     opened?.unsubscribe();
-    await Promise.all([opened?.keeper.close(), opened?.checkpoints.close()]);
+    await Promise.all([opened?.scheduler.close(), opened?.checkpoints.close()]);
     (await this.#peers?.catch(() => undefined))?.close();
   }
 
@@ -162,7 +169,7 @@ export class BackupService {
    * @throws BackupError, StoreError
    */
   async createFull(): Promise<BackupRecord | undefined> {
-    const session = await this.#open?.keeper.session();
+    const session = await this.#open?.scheduler.session();
     return session?.createFull();
   }
 
@@ -171,14 +178,14 @@ export class BackupService {
    * @throws BackupError, StoreError
    */
   async overview(): Promise<BackupOverview | undefined> {
-    const session = await this.#open?.keeper.session();
+    const session = await this.#open?.scheduler.session();
     if (session === undefined) return undefined;
     const { store, config, now } = this.#options;
     const [listing, latest] = await Promise.all([session.repository.list(), readBackupStatus(store)]);
     const { backup } = config.current;
     return {
       ...listing,
-      place: session.repository.place,
+      place: session.repository.location,
       timeline: session.timeline,
       encrypted: backup.storage.encryption,
       latest,

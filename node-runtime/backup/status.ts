@@ -174,7 +174,7 @@ interface StatusUpdate {
 
 interface StatusWriterOptions {
   store: Pick<Store, "get" | "txn">;
-  place: string;
+  location: string;
   log: Pick<Logger, "debug">;
 }
 
@@ -191,9 +191,9 @@ export class StatusWriter {
   async update(update: Partial<StatusUpdate>): Promise<void> {
     const merged: StatusUpdate = { ...this.#pending, ...update, latest: { ...this.#pending.latest, ...update.latest } };
     this.#pending = merged;
-    const { store, place, log } = this.#options;
+    const { store, location, log } = this.#options;
     try {
-      await updateBackupStatus(store, (before) => applyUpdate(before, place, merged));
+      await updateBackupStatus(store, (before) => applyUpdate(before, location, merged));
       if (this.#pending === merged) this.#pending = { latest: {} };
     } catch (error) {
       log.debug({ err: error }, "cannot save the backup status");
@@ -209,15 +209,15 @@ const nothingCovered = { covered_until: null, covered_revision: null, stored_rev
  */
 function applyUpdate(
   before: BackupStatus,
-  place: string,
+  location: string,
   { latest, coverage, stored, storedRevision, oldestRevision }: StatusUpdate,
 ): BackupStatus {
   const { full, delta } = latest;
-  const known = before.place === place ? before : { ...before, ...nothingCovered };
+  const known = before.place === location ? before : { ...before, ...nothingCovered };
   const ahead = coverage !== undefined && coverage.revision >= (known.covered_revision ?? 0);
   return {
     ...known,
-    place,
+    place: location,
     ...(full === undefined ? {} : { last_success: full.toTime.toISOString(), last_full: full.id }),
     ...(ahead ? { covered_until: coverage.at.toISOString(), covered_revision: coverage.revision } : {}),
     ...(storedRevision === undefined ? {} : { stored_revision: storedRevision }),

@@ -16,12 +16,12 @@ export async function checkStorageCommand(files: readonly string[], output: Outp
   const common = { defaults: storageDefaults(config), dataDirectory: config.storage.dataDir };
   await withCommandErrors(() => readBackupPassword(storage));
   const lines: string[] = [];
-  const check = async (location: Pick<RepositorySettings, "storage" | "options">): Promise<object> => {
-    const result = await withCommandErrors(() => checkLocation({ ...common, ...location }));
-    const { place, warnings, leftovers } = result;
+  const check = async (settings: Pick<RepositorySettings, "storage" | "options">): Promise<object> => {
+    const result = await withCommandErrors(() => checkLocation({ ...common, ...settings }));
+    const { place: location, warnings, leftovers } = result;
     for (const warning of warnings) output.err(output.style("yellow", warning));
-    const parts = location.storage.type === "s3" ? ", including a multipart upload" : "";
-    lines.push(`${place} is usable for backups: a test object was written, listed, read back and deleted${parts}`);
+    const parts = settings.storage.type === "s3" ? ", including a multipart upload" : "";
+    lines.push(`${location} is usable for backups: a test object was written, listed, read back and deleted${parts}`);
     if (leftovers !== undefined) lines.push(leftovers);
     return result;
   };
@@ -37,15 +37,15 @@ export async function storedBackupsCommand(
   { full, ...source }: BackupsCommand,
   output: Output,
 ): Promise<void> {
-  const { place, backups, problems } = await withCommandErrors(async () => {
+  const { location, backups, problems } = await withCommandErrors(async () => {
     await using repository = await openFlaggedSource(config, source);
-    return { place: repository.place, ...(await repository.list()) };
+    return { location: repository.location, ...(await repository.list()) };
   });
   const listed = backups
     .filter(({ kind }) => !full || kind === "full")
     .reverse()
     .map((record) => ({ ...recordFields(record), took_ms: record.tookMilliseconds }));
-  const lines = describeStored({ place, backups: listed, problems: [...problems] }, Date.now(), output);
-  const text = [...lines, `${count(listed.length, "backup")} in ${place}`].join("\n");
-  printResult(output, { ok: true, place, backups: listed, problems }, text);
+  const lines = describeStored({ place: location, backups: listed, problems: [...problems] }, Date.now(), output);
+  const text = [...lines, `${count(listed.length, "backup")} in ${location}`].join("\n");
+  printResult(output, { ok: true, place: location, backups: listed, problems }, text);
 }

@@ -88,9 +88,9 @@ function describeBackups(list: BackupList, now: number, output: Pick<Output, "st
     ),
     ...(list.failure === null ? [] : [output.style("red", `backups are failing: ${list.failure}`)]),
     formatSummary(list, now),
-    ...(list.copies ?? []).map(({ name, place, covered_until: covered, failure }) => {
+    ...(list.copies ?? []).map(({ name, place: location, covered_until: covered, failure }) => {
       const state = covered === null ? "no backup yet" : `up to date as of ${describeAge(new Date(covered), now)}`;
-      const line = `copy ${name}${place === null ? "" : ` in ${place}`}: ${state}`;
+      const line = `copy ${name}${location === null ? "" : ` in ${location}`}: ${state}`;
       return failure === null ? line : output.style("red", `${line}; failing: ${failure}`);
     }),
   ].join("\n");
@@ -149,12 +149,12 @@ function formatBackupRow(backup: ListedBackup, now: number): string[] {
 }
 
 function formatSummary(
-  { place, encrypted, made_by: writerId, latest, next_at: next, total }: BackupList,
+  { place: location, encrypted, made_by: writerId, latest, next_at: next, total }: BackupList,
   now: number,
 ): string {
   const covered = latest.covered_until;
   return [
-    `${count(total, "backup")} in ${place}, ${encrypted ? "encrypted" : "not encrypted"}, written by ${writerId}`,
+    `${count(total, "backup")} in ${location}, ${encrypted ? "encrypted" : "not encrypted"}, written by ${writerId}`,
     covered === null ? undefined : `changes are backed up as of ${describeAge(new Date(covered), now)}`,
     latest.last_verified === null ? "no backup has been verified yet" : `last verified ${latest.last_verified}`,
     next === null ? undefined : `next full backup ${next}`,

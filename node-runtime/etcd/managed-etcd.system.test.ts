@@ -9,14 +9,14 @@ import { join } from "node:path";
 import { test } from "node:test";
 import { fileURLToPath } from "node:url";
 import { commonHostOf } from "@quorumkit/schema";
+import { freePorts } from "../../test/support/ports.ts";
 import { EtcdClient } from "../store/etcd/client.ts";
 import { recordingLog } from "../node/testing/in-process-node.ts";
+import { identifyProcess, waitForExit } from "../process/process-identity.ts";
 import { locateEtcd } from "./binary.ts";
 import { recordProcess, stopLeftover } from "./leftover.ts";
 import { startManagedEtcd } from "./managed-etcd.ts";
-import { identifyProcess, waitForExit } from "../process/process-identity.ts";
 import { readEtcdTls } from "./child.ts";
-import { freePorts } from "../../test/support/ports.ts";
 import { addCleanup, startTestEtcd, TestCa, testDirectory, testPlan, waitForState } from "./testing/managed-etcd.ts";
 import type { EtcdPlan, InitialMember } from "./plan.ts";
 import type { ManagedEtcd } from "./supervisor.ts";
@@ -257,7 +257,7 @@ test("accepts peers by a shared certificate name from any address, and rejects a
     "a member at a new address": await ca.issue("node-2", ["192.0.2.2", common]),
     "somebody with another certificate of the authority": await ca.issue("other", ["127.0.0.1"]),
   };
-  const answers = Object.entries(callers).map(async ([who, { cert_file, key_file, ca_file }]) => {
+  const results = Object.entries(callers).map(async ([who, { cert_file, key_file, ca_file }]) => {
     const [cert, key, ca] = [await readFile(cert_file), await readFile(key_file), await readFile(ca_file)];
     const asPeer = async () => {
       const call = request({ host: "127.0.0.1", port: plan.peerPort, path: "/version", cert, key, ca, agent: false });
@@ -265,11 +265,11 @@ test("accepts peers by a shared certificate name from any address, and rejects a
       response.resume();
     };
     const client = new EtcdClient({ endpoints: [plan.localUrl], timeoutMilliseconds: 2_000, tls: { cert, key, ca } });
-    const answered = await Promise.allSettled([asPeer(), client.status()]);
+    const responses = await Promise.allSettled([asPeer(), client.status()]);
     client.close();
-    return [who, ...answered.map(({ status }) => status)];
+    return [who, ...responses.map(({ status }) => status)];
   });
-  assert.deepEqual(await Promise.all(answers), [
+  assert.deepEqual(await Promise.all(results), [
     ["a member at a new address", "fulfilled", "fulfilled"],
     ["somebody with another certificate of the authority", "rejected", "rejected"],
   ]);

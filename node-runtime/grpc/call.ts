@@ -28,7 +28,7 @@ interface Listener<Response> {
 }
 
 class Call<Request, Response> implements ConnectionCall {
-  place: InFlightEntry<ConnectionCall> | undefined;
+  listEntry: InFlightEntry<ConnectionCall> | undefined;
   readonly #target: CallTarget<Request, Response>;
   /** Cleared at the end: a stream survives until a full GC and would otherwise retain all requests and responses. */
   #listener: Listener<Response> | undefined;

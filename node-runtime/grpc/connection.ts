@@ -16,7 +16,7 @@ export interface EtcdTls {
 /** The interface through which a connection drives a call. */
 export interface ConnectionCall {
   /** Set by the connection. */
-  place: InFlightEntry<ConnectionCall> | undefined;
+  listEntry: InFlightEntry<ConnectionCall> | undefined;
   /** The connection is established. No data of the call has been sent before this. */
   onConnected(session: ClientHttp2Session): void;
   onConnectionLost(reason: string): void;
@@ -85,7 +85,7 @@ export class Connection {
       call.onConnectionLost("it was closed");
       return;
     }
-    call.place = this.#calls.add(call);
+    call.listEntry = this.#calls.add(call);
     if (this.#calls.size === 1) this.#session.ref();
     this.#callCount += 1;
     if (this.#callCount >= maxCalls) this.#retired = true;
@@ -93,9 +93,9 @@ export class Connection {
   }
 
   /** A connection without calls does not keep the process alive. */
-  remove({ place }: ConnectionCall): void {
-    if (place === undefined) return;
-    this.#calls.remove(place);
+  remove({ listEntry }: ConnectionCall): void {
+    if (listEntry === undefined) return;
+    this.#calls.remove(listEntry);
     if (this.#calls.size > 0) return;
     if (this.#retired) this.drop("it is no longer needed");
     else this.#session.unref();

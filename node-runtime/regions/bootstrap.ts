@@ -18,14 +18,14 @@ export class Bootstrap {
   /** Why the witnesses have no record yet. */
   reason: string | undefined;
   readonly #deps: RegionDeps;
-  readonly #standing: RoleTracker;
+  readonly #roleTracker: RoleTracker;
   #evidence: { value: Evidence; at: number } | undefined;
   #hasServed: Promise<boolean> | undefined;
   #witnessesUpSince: number | undefined;
 
-  constructor(deps: RegionDeps, standing: RoleTracker) {
+  constructor(deps: RegionDeps, roleTracker: RoleTracker) {
     this.#deps = deps;
-    this.#standing = standing;
+    this.#roleTracker = roleTracker;
   }
 
   /**
@@ -44,7 +44,7 @@ export class Bootstrap {
     const statuses = await others.statuses();
     const source = statuses.find(({ alone, position }) => alone && position && canFollow(state, position));
     if (source !== undefined) {
-      this.#standing.recordSolo({ region: source.region, since, lease });
+      this.#roleTracker.recordSolo({ region: source.region, since, lease });
       return this.#wait(undefined);
     }
     // In these cases, the problem is that this node cannot read the record yet.
@@ -68,7 +68,7 @@ export class Bootstrap {
     const { store, settings, others, markers } = this.#deps;
     const { region, primary } = settings();
     if (region !== primary) throw new Error(`only ${primary}, which has role: primary, can be the initial primary`);
-    const { record } = await this.#standing.poll().catch(() => this.#standing);
+    const { record } = await this.#roleTracker.poll().catch(() => this.#roleTracker);
     const { state } = await readState(store);
     if (state.role !== "standby") throw new Error(`${region} is already the primary`);
     const copy = (await others.statuses()).find(({ position }) => position !== null)?.region;
@@ -89,7 +89,7 @@ export class Bootstrap {
     await startFirstEpoch(store, state, { phase, lease_ms: settings().lease }, clock().wall);
     log.warn({ epoch: 1, alone: phase === "alone" }, "this region is now the primary");
     this.reason = undefined;
-    await this.#standing.renewSolo();
+    await this.#roleTracker.renewSolo();
   }
 
   /** Returns why this region must wait for the witnesses, or undefined if no other region can be the primary. */
@@ -119,7 +119,8 @@ export class Bootstrap {
     await startJoining(store, solo);
     const { epoch, life, shift, beat } = state.position;
     const record = { epoch, life, shift, beat, region: settings().region, revision: view.now, lease_ms: solo.lease_ms };
-    if (await this.#standing.replace(view, record)) log.info("the witnesses have recorded this region as the primary");
+    if (await this.#roleTracker.replace(view, record))
+      log.info("the witnesses have recorded this region as the primary");
     return true;
   }
 

@@ -44,7 +44,7 @@ export async function createRegions(deps: RegionsDeps): Promise<Regions> {
   const { config, store, metrics, now } = deps;
   const settings = liveSettings(() => config.current, getRegionSettings);
   const { caFile } = settings();
-  const calls = new RegionHttpClient(
+  const client = new RegionHttpClient(
     caFile === undefined ? undefined : String(await readPem("multi_region.ca_file", caFile)),
     config.current.network,
   );
@@ -53,8 +53,8 @@ export async function createRegions(deps: RegionsDeps): Promise<Regions> {
     settings,
     clock: () => ({ steady: performance.now(), wall: now() }),
     markers: createMarkers(() => config.current),
-    others: createRemoteRegions(calls, settings, () => config.credentials.adminToken),
-    witnesses: createWitnesses(calls, settings),
+    others: createRemoteRegions(client, settings, () => config.credentials.adminToken),
+    witnesses: createWitnesses(client, settings),
   });
   registerGauges(metrics, region);
   let drills: Loop | undefined;
@@ -81,7 +81,7 @@ export async function createRegions(deps: RegionsDeps): Promise<Regions> {
     close: async () => {
       // An unreachable bucket must not delay the shutdown.
       void marker?.close();
-      await Promise.all([calls.close(), drills?.close(), probes?.close(), region.close()]);
+      await Promise.all([client.close(), drills?.close(), probes?.close(), region.close()]);
     },
   };
 }

@@ -42,10 +42,10 @@ test("no node holds the lease once a standby has waited for it to expire, regard
       let [now, revision] = [0, 1];
       for (const { who, renews, before, after } of steps) {
         const node = [...holders, standby][who] ?? standby;
-        const asked = at(now);
+        const sentAt = at(now);
         now += before + after;
-        if (renews && node !== standby) node.recordWrite((revision += 1), asked, at(now));
-        else node.recordRead(revision, asked, at(now), 20_000);
+        if (renews && node !== standby) node.recordWrite((revision += 1), sentAt, at(now));
+        else node.recordRead(revision, sentAt, at(now), 20_000);
         if (node !== standby || standby.unchangedFor < takeOverMilliseconds(15_000)) continue;
         assert.ok(holders.every((holder) => !holder.isValid(at(now), 15_000)));
       }

@@ -16,7 +16,7 @@ export function elapsed(since: Instant, now: Instant): number {
 
 export class Lease {
   /** The latest response: the record's revision, and the times of the request and the response. */
-  #lastRead: { revision: number; asked: Instant; answered: Instant } | undefined;
+  #lastRead: { revision: number; sentAt: Instant; receivedAt: Instant } | undefined;
   /** The record was written after this time. */
   #writtenAfter: Instant | undefined;
   #unchangedFor = 0;
@@ -28,19 +28,19 @@ export class Lease {
    */
   recordRead(revision: number, sentAt: Instant, receivedAt: Instant, maxGap: number): boolean {
     const before = this.#lastRead;
-    this.#lastRead = { revision, asked: sentAt, answered: receivedAt };
+    this.#lastRead = { revision, sentAt, receivedAt };
     if (before === undefined) return false;
     if (before.revision === revision) {
-      this.#unchangedFor += Math.min(receivedAt.steady - before.answered.steady, maxGap);
+      this.#unchangedFor += Math.min(receivedAt.steady - before.receivedAt.steady, maxGap);
       return false;
     }
-    this.#writtenAfter = before.asked;
+    this.#writtenAfter = before.sentAt;
     this.#unchangedFor = 0;
     return true;
   }
 
   recordWrite(revision: number, sentAt: Instant, receivedAt: Instant): void {
-    this.#lastRead = { revision, asked: sentAt, answered: receivedAt };
+    this.#lastRead = { revision, sentAt, receivedAt };
     this.#writtenAfter = sentAt;
     this.#unchangedFor = 0;
   }

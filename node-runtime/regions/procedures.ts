@@ -72,9 +72,8 @@ export async function failOver(region: Region, force: boolean, report: ProgressR
     const newer = statuses.filter(
       ({ position }) => position && state.position && comparePositions(position, state.position) > 0,
     );
-    const objectionReason = findPromotionBlocker(record, state.position, newer, settings());
-    if (objectionReason !== undefined && !force)
-      throw new Error(`${objectionReason}. Fix: choose another region, or pass --force`);
+    const blocker = findPromotionBlocker(record, state.position, newer, settings());
+    if (blocker !== undefined && !force) throw new Error(`${blocker}. Fix: choose another region, or pass --force`);
     const known = statuses.map(({ position }) => position);
     const next = nextRecord(record, { ...state, region: name }, { ...settings(), known });
     if (!(await standing.replace(view, next)))

@@ -216,12 +216,11 @@ export class Region {
     const { region, automated, lease } = settings();
     const statuses = automated ? await others.statuses(record.region) : [];
     const { state } = await readState(store);
-    const objectionReason = automated
+    const blocker = automated
       ? findPromotionBlocker(record, state.position, statuses, settings())
       : "automated_failover is off";
-    if (objectionReason === undefined)
-      return this.standing.replace(view, nextRecord(record, { ...state, region }, { lease }));
-    this.#reportProblem(`${record.region} is down, and this region is not promoted: ${objectionReason}`);
+    if (blocker === undefined) return this.standing.replace(view, nextRecord(record, { ...state, region }, { lease }));
+    this.#reportProblem(`${record.region} is down, and this region is not promoted: ${blocker}`);
     return false;
   }
 

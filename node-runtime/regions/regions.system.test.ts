@@ -50,9 +50,9 @@ async function prepareRegions(t: TestContext, recovery: object = {}, api: object
     });
   const command = async (at: Name, ...args: string[]) => {
     const printed: string[] = [];
-    const say = (text: string) => void printed.push(text);
-    const output = { json: false, out: say, err: say, style: (_: unknown, text: string) => text };
-    return { code: await main(["regions", ...args, "--url", url(at)], output), said: printed.join("\n") };
+    const print = (text: string) => void printed.push(text);
+    const output = { json: false, out: print, err: print, style: (_: unknown, text: string) => text };
+    return { code: await main(["regions", ...args, "--url", url(at)], output), text: printed.join("\n") };
   };
   const waitForKey = (name: Name, key: string) =>
     until(
@@ -69,32 +69,27 @@ async function prepareRegions(t: TestContext, recovery: object = {}, api: object
     url,
     start,
     stop: async (name: Name) => nodes.get(name)?.stop(),
-    ask: request,
-    reaches: waitForStatus,
+    request,
+    waitForStatus,
     command,
-    has: waitForKey,
-    reports: waitForMetric,
+    waitForKey,
+    waitForMetric,
   };
 }
 
 async function startRegions(t: TestContext, recovery: object = {}, api: object = {}) {
   const regions = await prepareRegions(t, recovery, api);
   for (const name of ["witness", "east", "west"] as const) await regions.start(name);
-  await regions.reaches("east", ({ writable }) => writable);
-  assert.equal((await regions.ask("east", "kv/first", "PUT", 1)).status, 200);
-  await regions.has("west", "first");
+  await regions.waitForStatus("east", ({ writable }) => writable);
+  assert.equal((await regions.request("east", "kv/first", "PUT", 1)).status, 200);
+  await regions.waitForKey("west", "first");
   return regions;
 }
 
 test("without automated_failover, an operator fails over and can retrieve the unreplicated writes", async (t) => {
-  const {
-    start,
-    stop,
-    ask: request,
-    reaches: waitForStatus,
-    command,
-    has: waitForKey,
-  } = await startRegions(t, { automated_failover: false });
+  const { start, stop, request, waitForStatus, command, waitForKey } = await startRegions(t, {
+    automated_failover: false,
+  });
   await stop("west");
   await request("east", "kv/late", "PUT", { text: "two\nlines" });
   await request("east", "kv/first", "DELETE");
@@ -102,31 +97,26 @@ test("without automated_failover, an operator fails over and can retrieve the un
   await start("west");
   await waitForStatus("west", ({ reason }) => reason?.endsWith("is not promoted: automated_failover is off") === true);
   assert.equal((await request("west", "kv/a", "PUT", 1)).status, 503);
-  assert.match((await command("west", "fail-over")).said, /^west is the primary\. It is missing about .* of writes/);
+  assert.match((await command("west", "fail-over")).text, /^west is the primary\. It is missing about .* of writes/);
   await start("east");
   await waitForStatus("east", ({ set_aside: count, role }) => role === "standby" && count === 2);
   await waitForKey("east", "first");
-  assert.deepEqual((await command("west", "set-aside", "--region", "east")).said.split("\n").toSorted(), [
+  assert.deepEqual((await command("west", "set-aside", "--region", "east")).text.split("\n").toSorted(), [
     '{"epoch":1,"key":"kv/first","uncertain":false,"deleted":true,"value":null}',
     '{"epoch":1,"key":"kv/late","uncertain":false,"deleted":false,"value":{"text":"two\\nlines"}}',
   ]);
-  assert.match((await command("west", "status")).said, /east: 2 unreplicated writes after a failover/);
+  assert.match((await command("west", "status")).text, /east: 2 unreplicated writes after a failover/);
   assert.equal((await command("west", "clear-set-aside", "--region", "east", "--count", "1")).code, 1);
   assert.equal((await command("west", "clear-set-aside", "--region", "east", "--count", "2")).code, 0);
   const status = await command("west", "status");
-  assert.equal(status.code, 0, status.said);
+  assert.equal(status.code, 0, status.text);
   const drilled = await command("east", "drill");
-  assert.equal(drilled.code, 0, drilled.said);
-  assert.match(drilled.said, /east accepts writes\n[^]*west is the primary again/);
+  assert.equal(drilled.code, 0, drilled.text);
+  assert.match(drilled.text, /east accepts writes\n[^]*west is the primary again/);
 });
 
 test("a replica that lags by more than rpo_target is promoted only by force", async (t) => {
-  const {
-    start,
-    stop,
-    reaches: waitForStatus,
-    command,
-  } = await startRegions(t, {
+  const { start, stop, waitForStatus, command } = await startRegions(t, {
     rpo_target: "2s",
     replication_lag_threshold: "2s",
   });
@@ -136,27 +126,27 @@ test("a replica that lags by more than rpo_target is promoted only by force", as
   await stop("east");
   await start("west");
   await waitForStatus("west", ({ reason }) => reason?.includes("more than rpo_target allows (2s)") === true);
-  assert.match((await command("west", "fail-over")).said, /more than rpo_target allows \(2s\)\. Fix: .* --force$/);
+  assert.match((await command("west", "fail-over")).text, /more than rpo_target allows \(2s\)\. Fix: .* --force$/);
   assert.equal((await command("west", "fail-over", "--force")).code, 0);
 });
 
 test("a switchover compares the data unless validate_data is off, and the targets are exported for alerts", async (t) => {
   const validating = await startRegions(t);
   assert.match(
-    (await validating.command("east", "switch", "--to", "west")).said,
+    (await validating.command("east", "switch", "--to", "west")).text,
     /both regions have the same \d+ keys/,
   );
   const disaster_recovery = { validate_data: false, rto_target: "7m", replication_lag_threshold: "41s" };
-  const { command, reports: waitForMetric } = await startRegions(t, disaster_recovery);
-  const { code, said } = await command("east", "switch", "--to", "west");
-  assert.equal(code, 0, said);
-  assert.doesNotMatch(said, /both regions have the same/);
+  const { command, waitForMetric } = await startRegions(t, disaster_recovery);
+  const { code, text } = await command("east", "switch", "--to", "west");
+  assert.equal(code, 0, text);
+  assert.doesNotMatch(text, /both regions have the same/);
   await waitForMetric("west", "region_rto_target_seconds 420");
   await waitForMetric("west", "region_lag_threshold_seconds 41");
 });
 
 test("a primary that restarts without its data is no longer the primary", async (t) => {
-  const { start, stop, reaches: waitForStatus, has: waitForKey } = await startRegions(t);
+  const { start, stop, waitForStatus, waitForKey } = await startRegions(t);
   await stop("east");
   await start("east", { empty: true });
   await waitForStatus("west", ({ writable }) => writable);
@@ -165,7 +155,7 @@ test("a primary that restarts without its data is no longer the primary", async 
 });
 
 test("writes stop without witnesses and resume in the same region; if the record is lost, an operator decides", async (t) => {
-  const { start, stop, ask: request, reaches: waitForStatus, command, has: waitForKey } = await startRegions(t);
+  const { start, stop, request, waitForStatus, command, waitForKey } = await startRegions(t);
   await stop("witness");
   await waitForStatus("east", ({ writable }) => !writable);
   assert.equal(((await request("east", "kv/a", "PUT", 1)).body as { code: string }).code, "no-primary");
@@ -183,7 +173,7 @@ test("writes stop without witnesses and resume in the same region; if the record
 });
 
 test("two primaries with different witnesses both report the split brain, and the runbook's steps end it", async (t) => {
-  const { start, stop, ask: request, reaches: waitForStatus, command, reports: waitForMetric } = await startRegions(t);
+  const { start, stop, request, waitForStatus, command, waitForMetric } = await startRegions(t);
   await waitForMetric("west", "region_primaries 1");
   await stop("west");
   await start("other-witness");
@@ -193,16 +183,16 @@ test("two primaries with different witnesses both report the split brain, and th
     assert.equal((await request(name, `kv/${name}`, "PUT", 1)).status, 200);
     await waitForMetric(name, "region_primaries 2");
   }
-  assert.match((await command("east", "status")).said, /split brain: east and west each accept writes/);
+  assert.match((await command("east", "status")).text, /split brain: east and west each accept writes/);
   await stop("west");
   await start("west");
   await waitForStatus("west", ({ role, set_aside: count }) => role === "standby" && count === 1);
-  assert.match((await command("east", "set-aside", "--region", "west")).said, /"key":"kv\/west"/);
+  assert.match((await command("east", "set-aside", "--region", "west")).text, /"key":"kv\/west"/);
   for (const name of ["east", "west"] as const) await waitForMetric(name, "region_primaries 1");
 });
 
 test("a switchover ends the old primary's watches, and the new primary rejects their revisions", async (t) => {
-  const { url, ask: request, command } = await startRegions(t);
+  const { url, request, command } = await startRegions(t);
   const { mod_revision: revision } = (await request("east", "kv/first")).body as { mod_revision: number };
   const watch = await fetch(`${url("east")}/api/v1/kv-watch`, { headers });
   assert.equal((await command("east", "switch", "--to", "west")).code, 0);
@@ -234,7 +224,7 @@ for (const { path, body, last } of [
 }
 
 test("runs a drill on its schedule", async (t) => {
-  const { ask: request } = await startRegions(t, { drill_schedule: "* * * * *" });
+  const { request } = await startRegions(t, { drill_schedule: "* * * * *" });
   const drill = await until("a drill has ended", 90_000, async () => {
     const { drill } = (await request("west", "regions")).body as {
       drill: { ok: boolean | null; taken_by: string } | null;
@@ -245,11 +235,11 @@ test("runs a drill on its schedule", async (t) => {
 });
 
 test("without buckets, an operator starts the first region; not even --force replaces it until it is known to be gone", async (t) => {
-  const { start, stop, ask: request, reaches: waitForStatus, command, has: waitForKey } = await prepareRegions(t);
+  const { start, stop, request, waitForStatus, command, waitForKey } = await prepareRegions(t);
   await start("east");
   await waitForStatus("east", ({ reason }) => reason?.endsWith("run quorumkit regions bootstrap") === true);
   assert.equal((await request("east", "kv/first", "PUT", 1)).status, 503);
-  assert.match((await command("east", "bootstrap")).said, /^east is the primary\. There is no regional failover/);
+  assert.match((await command("east", "bootstrap")).text, /^east is the primary\. There is no regional failover/);
   assert.equal((await request("east", "kv/first", "PUT", 1)).status, 200);
   await stop("east");
   await start("east");
@@ -259,9 +249,9 @@ test("without buckets, an operator starts the first region; not even --force rep
   await stop("east");
   await waitForStatus("west", ({ primary }) => primary === null);
   await start("witness");
-  assert.match((await command("west", "fail-over", "--force")).said, /east does not respond, and may be serving/);
+  assert.match((await command("west", "fail-over", "--force")).text, /east does not respond, and may be serving/);
   await start("east", { empty: true });
-  assert.match((await command("east", "bootstrap", "--force")).said, /already had a primary, and west has its data/);
+  assert.match((await command("east", "bootstrap", "--force")).text, /already had a primary, and west has its data/);
   assert.equal((await command("west", "fail-over", "--force")).code, 0);
   await waitForKey("east", "second");
 });

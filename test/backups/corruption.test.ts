@@ -139,7 +139,7 @@ async function rewrite(
   const stored =
     lines === undefined
       ? {}
-      : await writeContent({ place: objectStore, cipher }, names.content, toBlocks(Readable.from(lines)));
+      : await writeContent({ objectStore, cipher }, names.content, toBlocks(Readable.from(lines)));
   if (keepRecord) return;
   await objectStore.put(names.record, cipher.encrypt(singleChunk(encodeRecord({ ...record, ...stored, ...changes }))));
 }
@@ -148,10 +148,7 @@ async function inFormat(copy: Stored, record: BackupRecord, format: number): Pro
   const objectStore = new FilesystemObjectStore(backupStoreOwner, copy.folder);
   const cipher = copy.encrypted ? createCipher(...(await readBackKey(objectStore, testPassword))) : noCipher;
   const value = { ...(JSON.parse(encodeRecord(record).toString()) as object), format };
-  await objectStore.put(
-    objectNames(record.id).record,
-    cipher.encrypt(singleChunk(Buffer.from(JSON.stringify(value)))),
-  );
+  await objectStore.put(objectNames(record.id).record, cipher.encrypt(singleChunk(Buffer.from(JSON.stringify(value)))));
 }
 
 const entries = (values: readonly string[]): string[] =>

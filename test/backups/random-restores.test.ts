@@ -115,12 +115,12 @@ async function readEtcd(
 async function createHistory(t: TestContext, random: Generator): Promise<History> {
   const folder = await createBackupFolder(t, "random");
   const repository = await folder.open();
-  const maker = createWriter("random");
+  const writer = createWriter("random");
   const state = new Map<string, string>();
   let revision = 1 + random.below(1_000);
   let at = Date.now() - 24 * 3_600_000;
   for (let count = random.below(1_500); count > 0; count -= 1) state.set(random.key(), random.value());
-  await repository.writeFull(createImage(state, revision, new Date(at)), maker);
+  await repository.writeFull(createImage(state, revision, new Date(at)), writer);
   const moments = [{ at, state: new Map(state) as State }];
   for (let segment = 1 + random.below(5); segment > 0; segment -= 1) {
     const fromRevision = revision + 1;
@@ -141,9 +141,9 @@ async function createHistory(t: TestContext, random: Generator): Promise<History
       parent: null,
       changes: [encodedChanges(changes)],
     };
-    await repository.writeDelta(content, maker);
+    await repository.writeDelta(content, writer);
     // Incremental backups continue across a full backup.
-    if (random.below(3) === 0) await repository.writeFull(createImage(state, revision, new Date(at)), maker);
+    if (random.below(3) === 0) await repository.writeFull(createImage(state, revision, new Date(at)), writer);
   }
   return { repository, moments };
 }

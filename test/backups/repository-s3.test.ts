@@ -24,12 +24,12 @@ import {
   sortedEntries,
   testWriter,
 } from "../../node-runtime/backup/repository/testing/fixtures.ts";
+import { backupStoreOwner } from "../../node-runtime/backup/repository/location.ts";
 import { freePorts } from "../support/ports.ts";
 import { temporaryFolder } from "../support/temporary.ts";
 import { freeze } from "../support/freeze.ts";
 import { until } from "../support/until.ts";
 import { startS3Server, type Credentials, type S3Server } from "../support/versitygw.ts";
-import { backupStoreOwner } from "../../node-runtime/backup/repository/location.ts";
 
 const noon = new Date("2026-11-21T12:00:00Z");
 const buckets = await startS3Server();
@@ -76,7 +76,7 @@ async function getRejection(work: () => Promise<unknown>): Promise<{ code: strin
 
 test("round-trips a state and stores it encrypted", async () => {
   const repository = await openRepository(settings("round/trip"));
-  assert.equal(repository.place, "s3://backups/round/trip");
+  assert.equal(repository.location, "s3://backups/round/trip");
   const state = new Map([
     ["kv/a", "one"],
     ["kv/b", "two"],

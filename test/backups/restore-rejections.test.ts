@@ -10,6 +10,7 @@ import { stringify } from "yaml";
 import { finishSwitch, switchData } from "../../node-runtime/backup/restore/switch.ts";
 import { openEmbeddedStore } from "../../node-runtime/store/embedded/embedded-store.ts";
 import { createNodeSetup, nodeCommand, spawnNode, nodeEnvironment } from "../support/running-cluster.ts";
+import { folderFor } from "../support/temporary.ts";
 import {
   backUpMap,
   fingerprint,
@@ -20,7 +21,6 @@ import {
   mountSmallDisk,
   type BackupFolder,
 } from "./restore-support.ts";
-import { folderFor } from "../support/temporary.ts";
 
 const minute = 60_000;
 
@@ -100,7 +100,7 @@ test("rejects backups that must not be restored here, each with its reason", asy
 test("restores backups of other clusters and systems only with --force", async (t) => {
   const folder = await createBackupFolder(t);
   const { file, data } = await createSingleNode(t, folder);
-  const foreign = await backUpMap(folder, state(4), { maker: createWriter("elsewhere", "maif") });
+  const foreign = await backUpMap(folder, state(4), { writer: createWriter("elsewhere", "maif") });
   await expectRejected(["--config", file], data, {
     error: "backup-other-cluster",
     says: /is a backup of the cluster elsewhere \(system maif\), but this node belongs to test \(system coordinator\); .*--force/,

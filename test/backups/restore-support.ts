@@ -94,15 +94,15 @@ export async function backUpSingleNode(folder: BackupFolder, dataDirectory: stri
 export async function backUpMap(
   folder: BackupFolder,
   state: ReadonlyMap<string, string>,
-  { revision = 100, at = new Date(), maker = createWriter() } = {},
+  { revision = 100, at = new Date(), writer = createWriter() } = {},
 ): Promise<BackupRecord> {
-  return writeImage(folder, createImage(state, revision, at), maker);
+  return writeImage(folder, createImage(state, revision, at), writer);
 }
 
-async function writeImage(folder: BackupFolder, image: StateImage, maker = createWriter()): Promise<BackupRecord> {
+async function writeImage(folder: BackupFolder, image: StateImage, writer = createWriter()): Promise<BackupRecord> {
   const repository = await folder.open();
   try {
-    return await repository.writeFull(image, maker);
+    return await repository.writeFull(image, writer);
   } finally {
     await image.close();
     await repository.close();

@@ -12,11 +12,11 @@ test("leaves the checked directory unchanged, whether or not it existed", async 
   assert.deepEqual(await checkLocation(settings), { place: join(path, "new/backups/orders"), warnings: [] });
   assert.deepEqual(await readdir(path), []);
 
-  const place = join(path, "new", "backups", "orders");
-  await mkdir(place, { recursive: true });
-  await writeFile(join(place, "key"), "theirs");
+  const location = join(path, "new", "backups", "orders");
+  await mkdir(location, { recursive: true });
+  await writeFile(join(location, "key"), "theirs");
   await checkLocation(settings);
-  assert.deepEqual(await readdir(place), ["key"]);
+  assert.deepEqual(await readdir(location), ["key"]);
 });
 
 test("reports a path that cannot be a directory, and creates nothing", async (t) => {

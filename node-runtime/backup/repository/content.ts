@@ -16,7 +16,7 @@ type StoredDigest = Pick<BackupRecord, "sizeBytes" | "storedDigest">;
  * @throws BackupError if the object store rejects the write
  */
 export async function writeContent(
-  { place, cipher, spool }: RepositoryContext,
+  { objectStore, cipher, spool }: RepositoryContext,
   name: string,
   blocks: AsyncGenerator<Uint8Array>,
 ): Promise<StoredDigest> {
@@ -25,7 +25,7 @@ export async function writeContent(
   const plain = captureError(blocks, failure);
   try {
     const content = cipher.encrypt(gzip(plain));
-    await place.put(name, meter.pass(spool === undefined ? content : spooled(content, spool)));
+    await objectStore.put(name, meter.pass(spool === undefined ? content : spooled(content, spool)));
   } catch (error) {
     throw "error" in failure ? failure.error : error;
   }
@@ -37,17 +37,17 @@ export async function writeContent(
  * @throws BackupError backup-damaged, object store errors
  */
 export async function verifyStored(
-  { place }: Pick<RepositoryContext, "place">,
+  { objectStore }: Pick<RepositoryContext, "objectStore">,
   name: string,
   expected: StoredDigest,
 ): Promise<void> {
   const meter = new Meter();
-  const stored = await place.get(name);
+  const stored = await objectStore.get(name);
   for await (const block of stored ?? []) meter.add(block);
   if (meter.bytes === expected.sizeBytes && meter.digest() === expected.storedDigest) return;
   throw new BackupError(
     "backup-damaged",
-    `${place.description} did not return the data that was written to ${name} (wrote ${expected.sizeBytes} bytes, read ${meter.bytes}): check whether the storage modifies files`,
+    `${objectStore.description} did not return the data that was written to ${name} (wrote ${expected.sizeBytes} bytes, read ${meter.bytes}): check whether the storage modifies files`,
   );
 }
 
@@ -67,7 +67,7 @@ export async function copyBlob(from: ObjectStore, to: ObjectStore, id: string, b
     if (meter.digest() !== blob.storedDigest) throw corrupted("does not match its checksum");
   }
   await to.put(blob.name, verified(stored));
-  await verifyStored({ place: to }, blob.name, blob);
+  await verifyStored({ objectStore: to }, blob.name, blob);
 }
 
 /** Captures errors from the source itself, as distinct from those that a stopping reader throws into it. */
@@ -112,12 +112,12 @@ export async function* readContent(
  * @throws BackupError during iteration
  */
 export async function* readBlob(
-  { place, cipher }: RepositoryContext,
+  { objectStore, cipher }: RepositoryContext,
   id: string,
   subject: string,
   blob: StoredBlob,
 ): AsyncGenerator<Uint8Array> {
-  const stored = await place.get(blob.name);
+  const stored = await objectStore.get(blob.name);
   if (stored === undefined) throw corruptionError(id, `${subject} is missing`);
   const meter = new Meter();
   const blocks = meter.pass(stored);

@@ -46,14 +46,14 @@ export async function copyBackups(request: CopyRequest): Promise<BackupRecord[]>
     const names = objectNames(id);
     try {
       await datasets.copy(original, original === newestFull);
-      await copyBlob(from.place, to.place, id, { ...original, name: names.content });
+      await copyBlob(from.objectStore, to.objectStore, id, { ...original, name: names.content });
     } catch (error) {
       ignoreUnreadable(error);
       corrupted.set(id, error as BackupError);
       continue;
     }
     const record = withAge({ ...original, generation: generations.get(timeline) ?? 1 }, stored, schedule);
-    await to.place.put(names.record, to.cipher.encrypt(singleChunk(encodeRecord(record))));
+    await to.objectStore.put(names.record, to.cipher.encrypt(singleChunk(encodeRecord(record))));
     stored.push(record);
   }
   return stored.slice(present.length);
@@ -105,14 +105,14 @@ class DatasetCopier {
     const { from, to, signal } = this.#request;
     const manifest = record.datasets?.manifest;
     if (manifest === undefined || (this.#complete.has(manifest.name) && !verify)) return;
-    this.#sizes ??= new Map((await to.place.list(datasetFolder)).map(({ name, sizeBytes }) => [name, sizeBytes]));
+    this.#sizes ??= new Map((await to.objectStore.list(datasetFolder)).map(({ name, sizeBytes }) => [name, sizeBytes]));
     const sizes = this.#sizes;
-    const limit = Math.min(from.place.concurrency, to.place.concurrency);
+    const limit = Math.min(from.objectStore.concurrency, to.objectStore.concurrency);
     await forEachConcurrently([...(await readManifest(from, record)), manifest], limit, async (blob) => {
       signal.throwIfAborted();
       const isListed = sizes.get(blob.name) === blob.sizeBytes;
       if (isListed && (!verify || (await verifyStored(to, blob.name, blob).then(() => true, ignoreUnreadable)))) return;
-      await copyBlob(from.place, to.place, record.id, blob);
+      await copyBlob(from.objectStore, to.objectStore, record.id, blob);
       sizes.set(blob.name, blob.sizeBytes);
     });
     this.#complete.add(manifest.name);

@@ -117,11 +117,11 @@ test("files are stored in parallel, and a running backup is not a problem", asyn
   const files = { "blobs/a": "1", "blobs/b": "2", "blobs/c": "3" };
   await writeFiles(fixture.data, files);
   const { repository } = fixture;
-  const { place } = repository.context;
+  const { objectStore } = repository.context;
   const [saturated, released] = [Promise.withResolvers<undefined>(), Promise.withResolvers<undefined>()];
-  const put = place.put.bind(place);
+  const put = objectStore.put.bind(objectStore);
   let uploads = 0;
-  place.put = async (name, content) => {
+  objectStore.put = async (name, content) => {
     if (name.startsWith("datasets/")) {
       uploads += 1;
       if (uploads === 2) saturated.resolve(undefined);
@@ -133,7 +133,7 @@ test("files are stored in parallel, and a running backup is not a problem", asyn
   await saturated.promise;
   assert.deepEqual(await repository.list(), { backups: [], problems: [] });
   assert.partialDeepStrictEqual(repository.inProgress, [{ kind: "full", files: 0, totalFiles: 3 }]);
-  assert.equal(uploads, place.concurrency);
+  assert.equal(uploads, objectStore.concurrency);
   released.resolve(undefined);
   await backup;
   assert.deepEqual(repository.inProgress, []);

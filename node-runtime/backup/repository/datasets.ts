@@ -80,7 +80,7 @@ export class DatasetWriter {
     const deleted = new Set(known.keys());
     // The order is kept, so that an unchanged manifest can be reused.
     const results = Array.from<StoredFile | undefined>({ length: scanned.length });
-    await forEachConcurrently(scanned.entries(), this.#source.place.concurrency, async ([index, file]) => {
+    await forEachConcurrently(scanned.entries(), this.#source.objectStore.concurrency, async ([index, file]) => {
       if (this.#closed) throw new Error("the backup was cancelled");
       // The workload may delete a file while it is being backed up.
       const stored = await this.#storeFile(file, known.get(file.path), request).catch(ignoreMissing);
@@ -175,7 +175,7 @@ export async function restoreDatasets(
   for (const record of chain.slice(-2)) {
     for (const file of await readManifest(source, record)) files.set(file.path, { id: record.id, file });
   }
-  await forEachConcurrently(files.values(), source.place.concurrency, async ({ id, file }) => {
+  await forEachConcurrently(files.values(), source.objectStore.concurrency, async ({ id, file }) => {
     const [dataset = "", ...segments] = file.path.split("/");
     if (!names.includes(dataset)) return;
     signal?.throwIfAborted();
@@ -204,7 +204,7 @@ export async function removeUnusedFiles(
 ): Promise<void> {
   if (problems.some(({ id, code }) => code !== "backup-unfinished" && parseRecordId(id) !== undefined)) return;
   const unused = new Set<string>();
-  for (const { name } of await source.place.list(datasetFolder)) {
+  for (const { name } of await source.objectStore.list(datasetFolder)) {
     const [, timeline = "", time] = /-([0-9a-f]{16})-(\d+)-[0-9a-f]{16}$/.exec(name) ?? [];
     if (options.timelines.includes(timeline) && options.now - Number(time) > graceMilliseconds) unused.add(name);
   }
@@ -217,7 +217,7 @@ export async function removeUnusedFiles(
     for (const file of await readManifest(source, record)) unused.delete(file.name);
   }
   for (const name of options.inUse()) unused.delete(name);
-  await forEachConcurrently(unused, source.place.concurrency, (name) => source.place.remove(name));
+  await forEachConcurrently(unused, source.objectStore.concurrency, (name) => source.objectStore.remove(name));
 }
 
 /** @throws BackupError */

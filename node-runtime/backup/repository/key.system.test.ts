@@ -61,8 +61,8 @@ function backUp(repository: BackupRepository, revision: number) {
   return repository.writeFull(createImage(new Map([["kv/a", String(revision)]]), revision, noon), testWriter);
 }
 
-async function decrypts({ context: { place, cipher } }: BackupRepository, name: string): Promise<boolean> {
-  const stored = (await place.get(name)) ?? assert.fail(`${name} is missing`);
+async function decrypts({ context: { objectStore, cipher } }: BackupRepository, name: string): Promise<boolean> {
+  const stored = (await objectStore.get(name)) ?? assert.fail(`${name} is missing`);
   return readAll(cipher.decrypt(stored), Infinity).then(
     () => true,
     () => false,
@@ -140,8 +140,9 @@ test("the next writer completes a rotation that crashed, even if it never had th
 
 test("a key that an earlier release only re-encrypted survives an upgrade, but not a rotation", async (t) => {
   const path = folderFor(t);
-  const { place, keyring = assert.fail() } = (await openRepository(folderSettings(path, { password: "old" }))).context;
-  await replaceKey(place, keyring, "new");
+  const { objectStore, keyring = assert.fail() } = (await openRepository(folderSettings(path, { password: "old" })))
+    .context;
+  await replaceKey(objectStore, keyring, "new");
   const settings = folderSettings(path, { password: "new", formerPasswords: ["old"] });
   assert.deepEqual((await openRepository(settings)).context.keyring, keyring);
   assert.deepEqual((await openRepository({ ...settings, isRotated: true })).context.keyring?.slice(1), keyring);

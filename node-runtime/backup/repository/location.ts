@@ -17,7 +17,7 @@ export const backupStoreOwner: StoreOwner = {
 };
 
 export interface RepositoryContext {
-  readonly place: ObjectStore;
+  readonly objectStore: ObjectStore;
   readonly cipher: Cipher;
   /** The keys behind `cipher`; undefined without encryption. */
   readonly keyring?: Keyring | undefined;

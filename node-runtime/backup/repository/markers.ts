@@ -15,12 +15,12 @@ const common = { format: z.literal(1), cluster: z.string(), system: z.string(), 
 
 /** @throws BackupError */
 async function write(
-  { place, cipher }: RepositoryContext,
+  { objectStore, cipher }: RepositoryContext,
   name: string,
   content: Record<string, unknown>,
 ): Promise<void> {
   const fields = { format: 1, ...content };
-  await place.put(
+  await objectStore.put(
     name,
     cipher.encrypt(singleChunk(Buffer.from(JSON.stringify({ ...fields, checksum: checksumOf(fields) })))),
   );
@@ -28,11 +28,11 @@ async function write(
 
 /** @throws BackupError if the object store fails */
 async function read<Marker extends { checksum: string }>(
-  { place, cipher }: RepositoryContext,
+  { objectStore, cipher }: RepositoryContext,
   name: string,
   schema: z.ZodType<Marker>,
 ): Promise<Marker | undefined> {
-  const stored = await place.get(name);
+  const stored = await objectStore.get(name);
   if (stored === undefined) return undefined;
   try {
     const { data } = schema.safeParse(JSON.parse((await readAll(cipher.decrypt(stored), maxBytes)).toString()));

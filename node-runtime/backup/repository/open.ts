@@ -49,7 +49,7 @@ export async function openRepository(settings: RepositorySettings): Promise<Back
       keyring === undefined || password === undefined
         ? undefined
         : () => restoreKey(store, keyring, password, storage.recoveryRecipients ?? []);
-    const context = { place: store, cipher, keyring, spool, restoreKey: restore };
+    const context = { objectStore: store, cipher, keyring, spool, restoreKey: restore };
     return new BackupRepository(context, Date.now, settings.datasets);
   } catch (error) {
     await store.close();

@@ -31,7 +31,7 @@ export class RecordReader {
   async list(): Promise<BackupListing> {
     const objects = new Map<string, StoredObject>();
     for (const folder of ["full", "delta"]) {
-      for (const object of await this.#source.place.list(folder)) objects.set(object.name, object);
+      for (const object of await this.#source.objectStore.list(folder)) objects.set(object.name, object);
     }
     const ids = [...new Set([...objects.keys()].map(toBackupId))].sort();
     const found: ReadResult[] = [];
@@ -53,7 +53,7 @@ export class RecordReader {
       } catch (error) {
         if (!(error instanceof BackupError)) throw error;
         const archived = error.code === "backup-archived";
-        if (!archived) await requireReadableStorage(this.#source.place);
+        if (!archived) await requireReadableStorage(this.#source.objectStore);
         // The second attempt covers an outage that ended just before the storage was probed.
         if (archived || attempt === 2) return problem(id, `backup ${id} cannot be read: ${error.message}`, error.code);
       }
@@ -80,7 +80,7 @@ export class RecordReader {
     if ("reason" in found) return found;
     if (content === undefined)
       return problem(id, `backup ${id} is corrupted and cannot be used: its content is missing`);
-    if (content.mayBeUnreadable === true) await readFirstBlock(this.#source.place, content.name);
+    if (content.mayBeUnreadable === true) await readFirstBlock(this.#source.objectStore, content.name);
     if (content.sizeBytes !== found.sizeBytes) {
       const sizes = `its content has ${content.sizeBytes} bytes instead of ${found.sizeBytes}`;
       return problem(id, `backup ${id} is corrupted and cannot be used: ${sizes}`);
@@ -89,8 +89,8 @@ export class RecordReader {
   }
 
   async #readRecord(id: string, name: string): Promise<ReadResult | undefined> {
-    const { place, cipher } = this.#source;
-    const stored = await place.get(name);
+    const { objectStore, cipher } = this.#source;
+    const stored = await objectStore.get(name);
     if (stored === undefined) return undefined;
     try {
       const bytes = await readAll(stored, maxRecordBytes);

@@ -241,7 +241,7 @@ test("fails a backup that the object store does not return intact", async () => 
     }
   }
   const repository = new BackupRepository({
-    place: new TruncatingStore(backupStoreOwner, folder.path),
+    objectStore: new TruncatingStore(backupStoreOwner, folder.path),
     cipher: noCipher,
   });
   await assert.rejects(repository.writeFull(createImage(new Map([["kv/a", "1"]]), 10, noon), testWriter), {

@@ -34,7 +34,7 @@ const unlinked: FullBackupLinks = { parent: null, uncountedMilliseconds: 0 };
 /** Every method can throw BackupError. */
 export class BackupRepository {
   /** Display name of the location, without secrets: `/mnt/backups/orders`, `s3://bucket/orders`. */
-  readonly place: string;
+  readonly location: string;
   /** The object store and the key, for copying objects as they are stored. */
   readonly context: RepositoryContext;
   readonly #records: RecordReader;
@@ -45,7 +45,7 @@ export class BackupRepository {
   readonly #listings = new Set<Set<string>>();
 
   constructor(source: RepositoryContext, now: () => number = Date.now, datasets?: DatasetDirectories) {
-    this.place = source.place.description;
+    this.location = source.objectStore.description;
     this.context = source;
     this.#records = new RecordReader(source);
     this.#now = now;
@@ -95,12 +95,12 @@ export class BackupRepository {
   /** Aborts uploads left behind by killed nodes. Only the backup node may call it. */
   async abortUnfinished(): Promise<void> {
     const folders = ["full", "delta", ...(this.#datasets === undefined ? [] : [datasetFolder])];
-    for (const folder of folders) await this.context.place.abortUploads(folder, `${folder}-`);
+    for (const folder of folders) await this.context.objectStore.abortUploads(folder, `${folder}-`);
   }
 
   /** Whether the backup exists. */
   async has(id: string): Promise<boolean> {
-    const record = await this.context.place.get(objectNames(id).record);
+    const record = await this.context.objectStore.get(objectNames(id).record);
     if (record !== undefined) await readAll(record, maxRecordBytes);
     return record !== undefined;
   }
@@ -154,18 +154,18 @@ export class BackupRepository {
 
   /** Removes backups, including those listed as problems. Missing backups are ignored. */
   async remove(ids: readonly string[]): Promise<void> {
-    const { place } = this.context;
+    const { objectStore } = this.context;
     for (const id of ids) {
       const { record, content } = objectNames(id);
       // Remove the record first, so that a partially removed backup no longer counts as a backup.
-      await place.remove(record);
-      await place.remove(content);
+      await objectStore.remove(record);
+      await objectStore.remove(content);
     }
   }
 
   close(): Promise<void> {
     this.#datasets?.close();
-    return this.context.place.close();
+    return this.context.objectStore.close();
   }
 
   [Symbol.asyncDispose](): Promise<void> {
@@ -188,9 +188,9 @@ export class BackupRepository {
     const began = now();
     const id = newRecordId({ kind, ...position });
     const names = objectNames(id);
-    const { place, cipher, spool } = this.context;
+    const { objectStore, cipher, spool } = this.context;
     // Deltas are already in memory and need no spool.
-    const source = { place, cipher, spool: kind === "full" ? spool : undefined };
+    const source = { objectStore, cipher, spool: kind === "full" ? spool : undefined };
     // Files are listed now and uploaded later, because the revision of a full backup may be compacted meanwhile.
     const files = (await this.#datasets?.scan()) ?? [];
     const progress = { id, kind, since: new Date(began), files: 0, totalFiles: files.length };
@@ -218,11 +218,11 @@ export class BackupRepository {
         ...stored,
         tookMilliseconds,
       };
-      await place.put(names.record, cipher.encrypt(singleChunk(encodeRecord(record))));
+      await objectStore.put(names.record, cipher.encrypt(singleChunk(encodeRecord(record))));
       return record;
     } catch (error) {
       // Content without a record is not a backup. If it cannot be removed now, it is listed as a problem.
-      await place.remove(names.content).catch(() => undefined);
+      await objectStore.remove(names.content).catch(() => undefined);
       throw error;
     }
   }

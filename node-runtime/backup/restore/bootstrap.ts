@@ -23,7 +23,7 @@ export async function planBootstrap(
   restore: RestoreOption,
 ): Promise<RestorePoint & { location: string }> {
   await using repository = await openRestoreSource(config, restore);
-  return { ...(await findPoint(config, restore, repository)), location: repository.place };
+  return { ...(await findPoint(config, restore, repository)), location: repository.location };
 }
 
 /**
@@ -88,7 +88,7 @@ async function findPoint(
   // A clone may have a different name.
   requireSameOwner(point, { ...owner, cluster: point.cluster }, false);
   await rejectNewerBackups(
-    { config, restore, secret: getRestoreSecret(restore), source: repository.place, point },
+    { config, restore, secret: getRestoreSecret(restore), source: repository.location, point },
     locations,
   );
   return { ...point, warnings: [...point.warnings, ...warnings] };

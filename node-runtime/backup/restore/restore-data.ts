@@ -120,7 +120,7 @@ export async function restoreData(options: RestoreDataOptions): Promise<RestoreR
     await requireNoData(paths);
     await requirePeersStopped(config, joinToken);
   }
-  onProgress(`looking for the backup in ${repository.place}`);
+  onProgress(`looking for the backup in ${repository.location}`);
   const listing = await repository.list();
   const found = options.point ?? (await findOwnPoint(config, repository, options, force));
   const datasets = planDatasets(options.datasets ?? getWorkload(config.system).data.datasets, found);

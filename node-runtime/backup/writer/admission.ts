@@ -11,8 +11,8 @@ import type { BackupListing, BackupAuthor, BackupRecord, BackupWriter } from "..
 
 interface AdmissionOptions {
   store: Pick<Store, "get" | "range" | "txn">;
-  repository: Pick<BackupRepository, "list" | "getOwner" | "place">;
-  maker: BackupAuthor;
+  repository: Pick<BackupRepository, "list" | "getOwner" | "location">;
+  author: BackupAuthor;
   /** Set if the repository is one of `backup.copies`. */
   copy?: CopyLocation;
 }
@@ -42,33 +42,33 @@ export function timelineConflict(
  * Writes nothing to the location.
  * @throws TimelineConflictError, BackupError, StoreError
  */
-export async function admit({ store, repository, maker, copy }: AdmissionOptions): Promise<Admission> {
-  const { place } = repository;
-  const [listing, owner] = await Promise.all([repository.list(), repository.getOwner(maker)]);
+export async function admit({ store, repository, author, copy }: AdmissionOptions): Promise<Admission> {
+  const { location } = repository;
+  const [listing, owner] = await Promise.all([repository.list(), repository.getOwner(author)]);
   // Read after the listing, so that the store's revision is not older than any backup of its own.
-  const timeline = await ensureTimeline(store, maker.now());
+  const timeline = await ensureTimeline(store, author.now());
   const { record: latest, revision } = await readCurrentStatus(store);
-  const backups = listing.backups.filter((backup) => hasOwner(backup, maker));
+  const backups = listing.backups.filter((backup) => hasOwner(backup, author));
   const own = backups.findLast((backup) => backup.timeline === timeline.id);
   if (own !== undefined && own.toRevision > revision) {
     // Dropping the ancestors keeps the conflict in effect after the store's revision has caught up.
     await branchTimeline(store, { ancestors: [], backup: null });
     const finding = `has backups up to revision ${own.toRevision}, but the cluster's data was rolled back to revision ${revision}`;
-    throw timelineConflict(place, finding, copy);
+    throw timelineConflict(location, finding, copy);
   }
   const isOwner = owner?.timeline === timeline.id;
   const relative = own ?? backups.findLast((backup) => isAncestor(backup, timeline, latest, isOwner));
   const [newest] = groupByTimeline(backups);
   const unreadable = listing.problems.find(({ id, code }) => code !== "backup-unfinished" && parseRecordId(id));
   if (relative === undefined && newest !== undefined) {
-    throw timelineConflict(place, `holds the backups of another timeline, ${describeHistory(newest)}`, copy);
+    throw timelineConflict(location, `holds the backups of another timeline, ${describeHistory(newest)}`, copy);
   }
   if (relative === undefined && unreadable !== undefined && !isOwner) {
-    throw timelineConflict(place, `holds backups of an unknown timeline (${unreadable.reason})`, copy);
+    throw timelineConflict(location, `holds backups of an unknown timeline (${unreadable.reason})`, copy);
   }
   const inherited = relative === undefined ? [] : [relative.timeline, ...relative.ancestors];
   const ancestors = [...new Set([...timeline.ancestors, ...inherited])].filter((id) => id !== timeline.id);
-  const writer = { ...maker, timeline: timeline.id, generation: nextGeneration(backups, timeline.id), ancestors };
+  const writer = { ...author, timeline: timeline.id, generation: nextGeneration(backups, timeline.id), ancestors };
   return { writer, listing, latest, restoredFrom: timeline.backup };
 }
 

@@ -25,7 +25,7 @@ test("prunes surplus checkpoints even if there is no space for a new one", async
     config: () => config,
     source: { image: () => Promise.reject(new BackupError("backup-storage-full", "there is no room")) },
     store,
-    maker: testWriter,
+    author: testWriter,
     failures: new FailureTracker({
       nodeId: "orders-1",
       log: recordingLog().log,

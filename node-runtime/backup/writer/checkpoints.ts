@@ -11,7 +11,7 @@ import type { SessionOptions } from "./session.ts";
 import { getLineage } from "./admission.ts";
 import { createFullBackup } from "./full-backup.ts";
 
-interface CheckpointOptions extends Pick<SessionOptions, "config" | "store" | "maker" | "failures"> {
+interface CheckpointOptions extends Pick<SessionOptions, "config" | "store" | "author" | "failures"> {
   source: Pick<StateSource, "image">;
 }
 
@@ -56,7 +56,7 @@ export class Checkpoints {
   }
 
   async #round(signal: AbortSignal): Promise<number> {
-    const { config, source, maker } = this.#options;
+    const { config, source, author } = this.#options;
     const { recovery } = config();
     if (!recovery.enabled) {
       this.#kept = undefined;
@@ -69,11 +69,11 @@ export class Checkpoints {
     // Prune first, because a full disk may prevent the next checkpoint from ever being written.
     const backups = await this.#keepNewest(repository, getLineage(listed, writer));
     const newest = backups.at(-1);
-    const since = maker.now() - (newest?.toTime.getTime() ?? 0);
+    const since = author.now() - (newest?.toTime.getTime() ?? 0);
     // Not due yet. This happens after a restart or an early reload.
     if (since >= 0 && since < interval) return interval - since;
     const links = { parent: newest?.id ?? null, uncountedMilliseconds: 0 };
-    const record = await createFullBackup({ source, repository, maker: writer, links, signal });
+    const record = await createFullBackup({ source, repository, writer, links, signal });
     await this.#keepNewest(repository, [...backups, record]);
     return interval;
   }
@@ -83,13 +83,13 @@ export class Checkpoints {
    * from the directory requires an explicit timeline.
    */
   async #createWriter(listed: readonly BackupRecord[]): Promise<BackupWriter> {
-    const { store, maker } = this.#options;
-    const { id, ancestors } = await ensureTimeline(store, maker.now());
+    const { store, author } = this.#options;
+    const { id, ancestors } = await ensureTimeline(store, author.now());
     const [newest] = groupByTimeline(listed);
     const lineage = [...ancestors, legacyTimeline];
     const isSuccessor = newest === undefined || listed.some(({ timeline }) => lineage.includes(timeline));
     const generation = isSuccessor ? nextGeneration(listed, id) : Math.max(newest.generation, 1);
-    return { ...maker, timeline: id, generation, ancestors: lineage };
+    return { ...author, timeline: id, generation, ancestors: lineage };
   }
 
   /**

@@ -43,7 +43,7 @@ async function setUp(t: TestContext) {
     const [location = assert.fail()] = listCopies(config.backup);
     const settings = folderSettings(join(directory, name), { copies: [location], datasets: files, ...changes });
     const primary = await openRepository(settings);
-    const { writer } = await admit({ store, repository: primary, maker: { ...testWriter, now: () => clock.now } });
+    const { writer } = await admit({ store, repository: primary, author: { ...testWriter, now: () => clock.now } });
     const copy = new BackupCopy(
       { config: () => config, store, settings, primary, writer, ...recordingLog() },
       location,
@@ -90,7 +90,7 @@ test("a corrupted backup and the deltas after it are not copied, and the next fu
   const { primary, full, delta, update } = await open();
   const [first, intact, corrupted] = [await full(), await delta(), await delta()];
   await delta();
-  await corrupt(join(primary.place, objectNames(corrupted.id).content));
+  await corrupt(join(primary.location, objectNames(corrupted.id).content));
   const status = await update();
   assert.match(status.failure ?? "", new RegExp(`${corrupted.id} was not copied: .* does not match its checksum`));
   assert.equal(status.covered_until, intact.toTime.toISOString());
@@ -111,9 +111,9 @@ test("a backup with a corrupted file gets no record, and a full backup repairs t
   const { primary, full, update } = await open();
   await addFile("one");
   const first = await full();
-  const objects = await readdir(join(primary.place, "datasets"));
+  const objects = await readdir(join(primary.location, "datasets"));
   const file = objects.find((name) => !first.datasets?.manifest.name.endsWith(name)) ?? "";
-  await corrupt(join(primary.place, "datasets", file));
+  await corrupt(join(primary.location, "datasets", file));
   assert.match((await update()).failure ?? "", /does not match its checksum/);
   assert.deepEqual(await listCopy(), []);
 

@@ -105,7 +105,7 @@ export class BackupCopy {
   async #update(signal: AbortSignal): Promise<Omit<CopyStatus, "place">> {
     const { store, primary, writer, config } = this.#options;
     const repository = (this.#repository ??= await this.#open());
-    const admission = await admit({ store, repository, maker: writer, copy: this.#location });
+    const admission = await admit({ store, repository, author: writer, copy: this.#location });
     await this.#prepare(repository, admission.listing);
 
     // Read before the listing, which then has the backup that the marker refers to.
@@ -143,7 +143,7 @@ export class BackupCopy {
     const newest = wanted.at(-1);
     const gap =
       newest !== undefined && newest.toRevision > (end?.toRevision ?? 0)
-        ? `${newest.id} was not copied, because a backup before it is unusable in ${primary.place}: take a full backup`
+        ? `${newest.id} was not copied, because a backup before it is unusable in ${primary.location}: take a full backup`
         : null;
     return {
       covered_until: times.length === 0 ? null : new Date(Math.max(...times)).toISOString(),
@@ -154,8 +154,8 @@ export class BackupCopy {
 
   async #open(): Promise<BackupRepository> {
     const { settings, primary, writer } = this.#options;
-    const place = await openBackupStore({ ...settings, ...this.#location });
-    return new BackupRepository({ place, cipher: primary.context.cipher }, writer.now);
+    const objectStore = await openBackupStore({ ...settings, ...this.#location });
+    return new BackupRepository({ objectStore, cipher: primary.context.cipher }, writer.now);
   }
 
   /** Stores the key and claims the location. It runs in every round, because the location may have been emptied. */
@@ -164,7 +164,7 @@ export class BackupCopy {
     const isSameKey = listing.backups.length > 0 || (await repository.getOwner(this.#options.writer)) !== undefined;
     // The keys of a location that a different cluster owns must not change.
     if (isSameKey) await this.#claim(repository);
-    await this.#ensureKey(repository.context.place, isSameKey, listing);
+    await this.#ensureKey(repository.context.objectStore, isSameKey, listing);
     await this.#claim(repository);
   }
 
@@ -172,38 +172,43 @@ export class BackupCopy {
     const { store, writer } = this.#options;
     if (this.ownership?.lost === false) return;
     this.ownership = undefined;
-    const ownership = new Ownership({ store, repository, maker: writer, optionsPath: this.#location.options });
-    await this.#rejectAlias(repository.context.place);
+    const ownership = new Ownership({ store, repository, author: writer, optionsPath: this.#location.options });
+    await this.#rejectAlias(repository.context.objectStore);
     await ownership.claim();
     // A missing permission to abort uploads must not prevent copies.
     for (const folder of ["full", "delta", "datasets"]) {
-      await repository.context.place.abortUploads(folder, `${folder}-`).catch(() => undefined);
+      await repository.context.objectStore.abortUploads(folder, `${folder}-`).catch(() => undefined);
     }
     this.ownership = ownership;
   }
 
   /** Validation cannot see that a symbolic link or a second host name leads to the primary location. */
-  async #rejectAlias(place: ObjectStore): Promise<void> {
+  async #rejectAlias(objectStore: ObjectStore): Promise<void> {
     const name = `check/check-${Date.now()}-${randomBytes(4).toString("hex")}`;
-    await place.put(name, singleChunk(Buffer.from("check\n")));
-    const inPrimary = await this.#options.primary.context.place.list("check").finally(() => place.remove(name));
+    await objectStore.put(name, singleChunk(Buffer.from("check\n")));
+    const inPrimary = await this.#options.primary.context.objectStore
+      .list("check")
+      .finally(() => objectStore.remove(name));
     if (!inPrimary.some((object) => object.name === name)) return;
     const advice = `set a different location in ${this.#location.options}`;
-    throw new BackupError("backup-config", `${place.description} is the same location as backup.storage: ${advice}`);
+    throw new BackupError(
+      "backup-config",
+      `${objectStore.description} is the same location as backup.storage: ${advice}`,
+    );
   }
 
   /** Gives the copy the cluster's keyring and password, before any backup that needs them. */
-  async #ensureKey(place: ObjectStore, isSameKey: boolean, { problems }: BackupListing): Promise<void> {
+  async #ensureKey(objectStore: ObjectStore, isSameKey: boolean, { problems }: BackupListing): Promise<void> {
     const { settings, primary, store, writer } = this.#options;
     const [{ keyring }, { password, formerPasswords = [] }] = [primary.context, settings];
     if (keyring === undefined || password === undefined) return;
-    const before = await readStoredKey(place);
+    const before = await readStoredKey(objectStore);
     if (before !== undefined && this.#storedKey?.equals(before) === true) return;
-    const conflict = timelineConflict(place.description, "has a different encryption key", this.#location);
+    const conflict = timelineConflict(objectStore.description, "has a different encryption key", this.#location);
     const opening =
       before === undefined
-        ? createKey(place, password, keyring).then((created) => ({ keyring: created, password }))
-        : readKeyring(place, [password, ...formerPasswords]);
+        ? createKey(objectStore, password, keyring).then((created) => ({ keyring: created, password }))
+        : readKeyring(objectStore, [password, ...formerPasswords]);
     const found = await opening.catch((error: unknown): undefined => {
       if (!(error instanceof BackupError && error.code === "backup-wrong-key")) ignoreUnreadable(error);
       // The unknown password may be a newer one, whose key the unreadable backups need.
@@ -213,12 +218,12 @@ export class BackupCopy {
       const losesNoKey = found?.keyring.every((key) => keyring.includes(key)) ?? isSameKey;
       if (!losesNoKey) throw conflict;
       // The password was rotated, or the object is corrupted.
-      await replaceKey(place, keyring, password);
-      await readBackKey(place, password);
+      await replaceKey(objectStore, keyring, password);
+      await readBackKey(objectStore, password);
     }
-    await updateAccess(place, keyring, settings.storage.recoveryRecipients ?? []);
+    await updateAccess(objectStore, keyring, settings.storage.recoveryRecipients ?? []);
     await recordPasswordId(store, await identifyPassword(password, writer.cluster), this.#location.name);
-    this.#storedKey = await readStoredKey(place);
+    this.#storedKey = await readStoredKey(objectStore);
   }
 
   #getCorrupted(): Map<string, BackupError> {
@@ -268,7 +273,7 @@ export class BackupCopy {
     }
     if (!isFailing && this.#isFailing) log.info({ copy: name }, "copying backups succeeded again");
     this.#isFailing = isFailing;
-    await recordCopyStatus(store, name, { place: this.#repository?.place ?? name, ...status }).catch(
+    await recordCopyStatus(store, name, { place: this.#repository?.location ?? name, ...status }).catch(
       (error: unknown) => {
         log.debug({ err: error }, "cannot save the status of a copy");
       },

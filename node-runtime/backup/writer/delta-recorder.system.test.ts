@@ -74,7 +74,7 @@ class BackupSimulation {
   readonly #options: SimulationOptions;
   readonly #source: ObservedSource;
   readonly #random: (below: number) => number;
-  readonly #maker: BackupWriter;
+  readonly #writer: BackupWriter;
   /** The state after each step, by its time. */
   readonly states: { at: number; revision: number; state: ReadonlyMap<string, string> }[] = [];
   #now = start;
@@ -89,7 +89,7 @@ class BackupSimulation {
     this.#options = options;
     this.#random = createRandom(options.seed);
     this.#source = new ObservedSource(sourceOf(() => this.#now));
-    this.#maker = { ...testWriter, now: () => this.#now };
+    this.#writer = { ...testWriter, now: () => this.#now };
   }
 
   async run(steps: number): Promise<void> {
@@ -116,7 +116,7 @@ class BackupSimulation {
     await createFullBackup({
       source: this.#source,
       repository,
-      maker: this.#maker,
+      writer: this.#writer,
       signal,
       onProgress: () => undefined,
     });
@@ -132,7 +132,7 @@ class BackupSimulation {
     this.#recorder = new DeltaRecorder({
       source: this.#source,
       repository,
-      maker: this.#maker,
+      writer: this.#writer,
       stored: { backup: end.id, revision: end.toRevision, at: end.toTime },
       seenRevision: end.toRevision,
       intervalMilliseconds: () => Infinity,
@@ -199,7 +199,7 @@ async function checkSimulation(
   options: SimulationOptions & {
     sourceOf: (now: () => number) => StateSource;
     steps: number;
-    looks: number;
+    samples: number;
     isEtcd?: boolean;
   },
 ): Promise<void> {
@@ -208,7 +208,7 @@ async function checkSimulation(
   assert.deepEqual(simulation.errors, []);
   assert.equal(simulation.compacted, 0);
   const random = createRandom(options.seed + 1);
-  for (let look = 0; look < options.looks; look += 1) {
+  for (let sample = 0; sample < options.samples; sample += 1) {
     // The previous backup node may be the last to write the coverage marker.
     const wanted = simulation.states[random(simulation.states.length - (options.overlap ? 4 : 0))];
     assert.ok(wanted !== undefined);
@@ -248,7 +248,7 @@ for (let round = 0; round < 4; round += 1) {
     const file = join(directory, "store", "store.sqlite");
     const sourceOf = (now: () => number) => embeddedSource({ store, file, now });
     const overlap = round % 2 === 1;
-    await checkSimulation({ store, repository, sourceOf, seed: testSeed + round, overlap, steps: 150, looks: 15 });
+    await checkSimulation({ store, repository, sourceOf, seed: testSeed + round, overlap, steps: 150, samples: 15 });
     await repository.close();
   });
 }
@@ -280,7 +280,7 @@ for (const [name, cacheBytes] of [
       overlap: false,
       isEtcd: true,
       steps: 150,
-      looks: 15,
+      samples: 15,
     });
     await repository.close();
   });

@@ -35,7 +35,7 @@ class Harness {
 
   constructor(t: TestContext, { flushBytes = 1_000, maxRetries = 0, oldest = 1 } = {}) {
     this.#oldest = oldest;
-    const maker = { ...testWriter, now: () => this.now };
+    const writer = { ...testWriter, now: () => this.now };
     this.recorder = new DeltaRecorder({
       source: {
         changes: (fromRevision, signal) => this.#changes(fromRevision, signal),
@@ -44,7 +44,7 @@ class Harness {
         writeDelta: (content) => this.#writeDelta(content),
         markCovered: (coverage) => this.#markCovered(coverage),
       },
-      maker,
+      writer,
       stored: { backup: "full-1", revision: 10, at: new Date(start) },
       seenRevision: 10,
       intervalMilliseconds: () => Infinity,

@@ -100,7 +100,7 @@ export interface Coverage {
 interface DeltaRecorderOptions {
   source: Pick<StateSource, "changes">;
   repository: Pick<BackupRepository, "writeDelta" | "markCovered">;
-  maker: BackupWriter;
+  writer: BackupWriter;
   stored: ChainEnd;
   /** The state is unchanged up to this revision. Must be at least the revision of `stored`. */
   seenRevision: number;
@@ -213,20 +213,24 @@ export class DeltaRecorder {
   }
 
   async #write(): Promise<void> {
-    const { repository, maker, retries, onStored } = this.#options;
+    const { repository, writer, retries, onStored } = this.#options;
     const coveredAt = await this.#catchUp();
     const content = this.#buffer.content(coveredAt);
     const coverage: Coverage = { revision: content.toRevision, at: content.toTime };
     if (content.changes.length === 0) {
       if (coveredAt === undefined) return;
       this.#buffer.idleUntil(coverage.at);
-      const { cluster, system, timeline } = maker;
+      const { cluster, system, timeline } = writer;
       const stored = { ...coverage, cluster, system, timeline, storedRevision: content.fromRevision - 1 };
       await withRetries(() => repository.markCovered(stored), retries(), this.#abortUploads.signal);
       await onStored(coverage, null);
       return;
     }
-    const record = await withRetries(() => repository.writeDelta(content, maker), retries(), this.#abortUploads.signal);
+    const record = await withRetries(
+      () => repository.writeDelta(content, writer),
+      retries(),
+      this.#abortUploads.signal,
+    );
     this.#buffer.markStored(record);
     this.#flushRequested = false;
     this.#notifyProgress();
@@ -239,8 +243,8 @@ export class DeltaRecorder {
    * was seen
    */
   async #catchUp(): Promise<number | undefined> {
-    const { maker, currentRevision } = this.#options;
-    const begin = maker.now();
+    const { writer, currentRevision } = this.#options;
+    const begin = writer.now();
     const deadline = AbortSignal.any([
       this.#stop.signal,
       this.#abortUploads.signal,

@@ -10,7 +10,7 @@ export interface DrillSchedulerOptions {
   drill: ((signal: AbortSignal) => Promise<DrillResult>) | undefined;
   /** @throws StoreError */
   recordDrill: (result: DrillResult) => Promise<unknown>;
-  maker: BackupAuthor;
+  author: BackupAuthor;
   failures: FailureTracker;
 }
 
@@ -33,8 +33,8 @@ export class DrillScheduler {
    * @param oldestFull the schedule counts from this time until the first drill
    */
   tick(schedule: string, oldestFull: Date): void {
-    const { drill, maker } = this.#options;
-    const now = new Date(maker.now());
+    const { drill, author } = this.#options;
+    const now = new Date(author.now());
     if (drill === undefined || this.#running !== null) return;
     if (!isDue(schedule, unlessFuture(this.#last ?? oldestFull, now), now) || !this.#backoff.canStart(now.getTime()))
       return;
@@ -49,7 +49,7 @@ export class DrillScheduler {
   }
 
   async #run(drill: NonNullable<DrillSchedulerOptions["drill"]>): Promise<void> {
-    const { maker, failures, recordDrill } = this.#options;
+    const { author, failures, recordDrill } = this.#options;
     try {
       const result = await drill(this.#signal);
       if (this.#signal.aborted) return;
@@ -60,7 +60,7 @@ export class DrillScheduler {
       await recordDrill(result);
     } catch (error) {
       if (this.#signal.aborted) return;
-      this.#backoff.failed(maker.now());
+      this.#backoff.failed(author.now());
       failures.failed("drill", error);
     }
   }

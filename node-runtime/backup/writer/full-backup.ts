@@ -11,7 +11,7 @@ const maxAttempts = 5;
 interface FullBackupOptions {
   source: Pick<StateSource, "image">;
   repository: Pick<BackupRepository, "writeFull">;
-  maker: BackupWriter;
+  writer: BackupWriter;
   links?: FullBackupLinks;
   /** Aborting closes the image, so that its reader fails. */
   signal: AbortSignal;
@@ -31,9 +31,9 @@ export async function createFullBackup(options: FullBackupOptions): Promise<Back
 }
 
 async function writeImage(options: FullBackupOptions): Promise<BackupRecord> {
-  const { source, repository, maker, links, signal, onProgress } = options;
+  const { source, repository, writer, links, signal, onProgress } = options;
   signal.throwIfAborted();
-  const began = new Date(maker.now());
+  const began = new Date(writer.now());
   const image = await source.image();
   async function* entries(): AsyncGenerator<readonly StateEntry[], void> {
     let count = 0;
@@ -48,7 +48,7 @@ async function writeImage(options: FullBackupOptions): Promise<BackupRecord> {
   };
   signal.addEventListener("abort", close);
   try {
-    return await repository.writeFull({ revision: image.revision, at: image.at, began, entries }, maker, links);
+    return await repository.writeFull({ revision: image.revision, at: image.at, began, entries }, writer, links);
   } finally {
     signal.removeEventListener("abort", close);
     await image.close();

@@ -13,18 +13,18 @@ function sharedLocation(t: TestContext) {
   const clock = { now: Date.parse("2026-03-01T01:00:00Z") };
   let owner: LocationOwner | undefined;
   const repository = {
-    place: "s3://bucket/orders",
+    location: "s3://bucket/orders",
     getOwner: () => Promise.resolve(owner),
-    markOwner: (told: LocationOwner) => {
-      owner = told;
+    markOwner: (claim: LocationOwner) => {
+      owner = claim;
       return Promise.resolve();
     },
   };
-  const maker = { cluster: "orders", system: "coordinator", nodeId: "n1", version: "1", now: () => clock.now };
+  const author = { cluster: "orders", system: "coordinator", nodeId: "n1", version: "1", now: () => clock.now };
   const cluster = async (): Promise<() => Ownership> => {
     const store = await openEmbeddedStore({ directory: join(await temporaryDirectory(t), "store") });
     t.after(() => store.close());
-    return () => new Ownership({ store, repository, maker });
+    return () => new Ownership({ store, repository, author });
   };
   return { clock, cluster };
 }

@@ -14,10 +14,10 @@ const claimTtlMilliseconds = 3 * renewMilliseconds;
 
 interface OwnershipOptions {
   store: Pick<Store, "get" | "txn">;
-  repository: Pick<BackupRepository, "getOwner" | "markOwner" | "place">;
+  repository: Pick<BackupRepository, "getOwner" | "markOwner" | "location">;
   /** The path of the location's options, for messages. Default: `backup.storage`. */
   optionsPath?: string;
-  maker: BackupAuthor;
+  author: BackupAuthor;
 }
 
 export class Ownership {
@@ -37,7 +37,7 @@ export class Ownership {
 
   /** Renews the claim periodically. */
   tick(): void {
-    if (Math.abs(this.#options.maker.now() - this.#claimedAt) < renewMilliseconds) return;
+    if (Math.abs(this.#options.author.now() - this.#claimedAt) < renewMilliseconds) return;
     this.#claiming ??= this.claim()
       .catch((error: unknown) => {
         // Storage and store failures are reported by the backup writes that hit them.
@@ -58,11 +58,11 @@ export class Ownership {
    * @throws BackupError if a different cluster owns it
    */
   async claim(): Promise<void> {
-    const { repository, maker } = this.#options;
-    const now = maker.now();
+    const { repository, author } = this.#options;
+    const now = author.now();
     this.#claimedAt = now;
     const timeline = await requireClaimable(this.#options, now);
-    await repository.markOwner({ cluster: maker.cluster, system: maker.system, timeline, at: new Date(now) });
+    await repository.markOwner({ cluster: author.cluster, system: author.system, timeline, at: new Date(now) });
   }
 }
 
@@ -72,13 +72,13 @@ export class Ownership {
  * @throws BackupError if a different cluster owns the location
  */
 export async function requireClaimable(
-  { store, repository, maker, optionsPath = "backup.storage" }: OwnershipOptions,
-  now = maker.now(),
+  { store, repository, author, optionsPath = "backup.storage" }: OwnershipOptions,
+  now = author.now(),
 ): Promise<string> {
   const { id, since } = await ensureTimeline(store, now);
-  const found = await repository.getOwner(maker);
+  const found = await repository.getOwner(author);
   if (found !== undefined && found.timeline !== id)
-    assertClaimExpired(found.at, since, now, repository.place, optionsPath);
+    assertClaimExpired(found.at, since, now, repository.location, optionsPath);
   return id;
 }
 

@@ -27,7 +27,7 @@ export class BackupScheduler {
   readonly #options: SchedulerOptions;
   readonly #loop: Loop;
   /** `of` is the settings that the session was opened with. It is reopened if they change. */
-  #session: { of: string; config: NodeConfig; session: BackupSession } | undefined;
+  #session: { settingsJson: string; config: NodeConfig; session: BackupSession } | undefined;
   /** The last conflict, with the settings and backups that caused it. Detecting it again would read every record. */
   #conflict: { cause: string; error: TimelineConflictError } | undefined;
   /** Both the loop and API requests open sessions. */
@@ -81,23 +81,23 @@ export class BackupScheduler {
     }
     if (this.#session?.config === currentConfig) return this.#session.session;
     const settings = await backupSettings(currentConfig, managedFiles);
-    const of = JSON.stringify(settings);
-    if (this.#session?.of === of) {
+    const settingsJson = JSON.stringify(settings);
+    if (this.#session?.settingsJson === settingsJson) {
       this.#session.config = currentConfig;
       return this.#session.session;
     }
     await this.#closeSession();
     const session = await this.#open(settings);
-    this.#session = { of, config: currentConfig, session };
+    this.#session = { settingsJson, config: currentConfig, session };
     log.info(
-      { place: session.repository.place, encrypted: settings.storage.encryption },
+      { place: session.repository.location, encrypted: settings.storage.encryption },
       "this node now writes the backups",
     );
     return session;
   }
 
   async #open(settings: RepositorySettings): Promise<BackupSession> {
-    const { store, maker, log } = this.#options;
+    const { store, author, log } = this.#options;
     const report = (conflict: string | null): Promise<void> =>
       recordConflict(store, conflict).catch((error: unknown) => {
         log.warn({ err: error }, "the state of the backup location could not be recorded");
@@ -105,7 +105,7 @@ export class BackupScheduler {
     try {
       await this.#checkNewLocation(settings);
       const copying = (settings.copies ?? []).length === 0 ? undefined : await import("./copier.ts");
-      const passwordId = settings.password && (await identifyPassword(settings.password, maker.cluster));
+      const passwordId = settings.password && (await identifyPassword(settings.password, author.cluster));
       const repository = await loadRepository(settings);
       const session = await BackupSession.open({
         ...this.#options,
@@ -124,7 +124,7 @@ export class BackupScheduler {
 
   /** Opening a location for writing changes its keys, so one that is new to the cluster is first opened read-only. */
   async #checkNewLocation(settings: RepositorySettings): Promise<void> {
-    const { store, maker } = this.#options;
+    const { store, author } = this.#options;
     const { surveyLocation } = await import("../repository/survey.ts");
     const [{ location, fullBackups }, { record }] = await Promise.all([
       surveyLocation(settings),
@@ -143,9 +143,9 @@ export class BackupScheduler {
       const finding = `holds backups that this cluster's password does not decrypt (newest: ${newest})`;
       return remember(timelineConflict(location, finding));
     });
-    await admit({ store, repository, maker }).catch(remember);
+    await admit({ store, repository, author }).catch(remember);
     // A clone that rotates its password must not lock the original out of its backups.
-    await requireClaimable({ store, repository, maker });
+    await requireClaimable({ store, repository, author });
   }
 
   async #closeSession(): Promise<void> {

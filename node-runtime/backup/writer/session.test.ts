@@ -32,13 +32,13 @@ async function setUp(t: TestContext, backup: Record<string, unknown> = {}) {
   });
   const { log, records } = recordingLog();
   const events: ClusterEvent[] = [];
-  const note = (event: ClusterEvent) => events.push(event);
+  const enqueueEvent = (event: ClusterEvent) => events.push(event);
   const counted: string[] = [];
   const failures = new FailureTracker({
     nodeId: "n1",
     log,
     count: (operation) => counted.push(operation),
-    enqueueEvent: note,
+    enqueueEvent,
     now,
   });
   const storage: { broken?: Error } = {};
@@ -64,12 +64,12 @@ async function setUp(t: TestContext, backup: Record<string, unknown> = {}) {
       store,
       repository,
       failures,
-      enqueueEvent: note,
+      enqueueEvent,
       log,
       drill,
       source: embeddedSource({ store, file: join(directory, "store", "store.sqlite"), now }),
-      maker: { cluster: "orders", system: "coordinator", nodeId: "n1", version: "1", now },
-      recordDrill: (result) => recordDrill({ store, nodeId: "n1", enqueueEvent: note }, result),
+      author: { cluster: "orders", system: "coordinator", nodeId: "n1", version: "1", now },
+      recordDrill: (result) => recordDrill({ store, nodeId: "n1", enqueueEvent }, result),
     });
     t.after(() => session.close());
     return session;

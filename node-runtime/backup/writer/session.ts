@@ -76,9 +76,9 @@ export class BackupSession {
     this.#ownership = ownership;
     this.#writer = writer;
     this.#restoredFrom = restoredFrom;
-    this.#status = new StatusWriter({ store, place: repository.place, log });
+    this.#status = new StatusWriter({ store, location: repository.location, log });
     const end = chainEnd(backups.filter(({ timeline }) => timeline === writer.timeline));
-    this.#needsFull = end?.generation !== writer.generation || latest?.place !== repository.place;
+    this.#needsFull = end?.generation !== writer.generation || latest?.place !== repository.location;
     if (end !== undefined) {
       // The recorded coverage is valid only if the stored chain still ends where it did when it was recorded.
       const idle = latest?.stored_revision === end.toRevision ? latest : undefined;
@@ -128,9 +128,9 @@ export class BackupSession {
 
   /** Starts the work that is due, without waiting for it. */
   tick(): void {
-    const { config, maker } = this.#options;
+    const { config, author } = this.#options;
     const { backup } = config();
-    const now = new Date(maker.now());
+    const now = new Date(author.now());
     this.#ownership.tick();
     for (const copier of this.#copiers) copier.tick();
     this.#reconcileRecorder();
@@ -152,7 +152,7 @@ export class BackupSession {
    */
   createFull(): Promise<BackupRecord> {
     if (this.#full !== null) return this.#full.record;
-    const { maker, failures } = this.#options;
+    const { author, failures } = this.#options;
     const record = this.#createFull().then(
       (created) => {
         this.#full = null;
@@ -161,12 +161,12 @@ export class BackupSession {
       },
       (error: unknown) => {
         this.#full = null;
-        this.#fullBackoff.failed(maker.now());
+        this.#fullBackoff.failed(author.now());
         if (!this.#stop.signal.aborted) failures.failed("full", error);
         throw error;
       },
     );
-    this.#full = { since: new Date(maker.now()), entries: 0, record };
+    this.#full = { since: new Date(author.now()), entries: 0, record };
     return record;
   }
 
@@ -186,7 +186,7 @@ export class BackupSession {
   }
 
   async #createFull(): Promise<BackupRecord> {
-    const { source, repository, maker, config, failures, enqueueEvent } = this.#options;
+    const { source, repository, author, config, failures, enqueueEvent } = this.#options;
     const { signal } = this.#stop;
     const onProgress = (entries: number): void => {
       if (this.#full !== null) this.#full.entries = entries;
@@ -194,9 +194,9 @@ export class BackupSession {
     const create = (): Promise<BackupRecord> => {
       const links = {
         parent: this.#chainEnd?.backup ?? this.#restoredFrom ?? this.#newestFull?.id ?? null,
-        uncountedMilliseconds: uncountedUntil(new Date(maker.now()), this.#newestFull, config().backup.schedule),
+        uncountedMilliseconds: uncountedUntil(new Date(author.now()), this.#newestFull, config().backup.schedule),
       };
-      return createFullBackup({ source, repository, maker: this.#writer, links, signal, onProgress });
+      return createFullBackup({ source, repository, writer: this.#writer, links, signal, onProgress });
     };
     const record = await withRetries(create, getRetryPolicy(config()), signal).catch(async (error: unknown) => {
       // Expired backups may be what fills the storage.
@@ -246,7 +246,7 @@ export class BackupSession {
     return new DeltaRecorder({
       source,
       repository,
-      maker: this.#writer,
+      writer: this.#writer,
       stored,
       seenRevision,
       intervalMilliseconds: () => parseDuration(config().backup.delta.interval),
@@ -289,7 +289,7 @@ export class BackupSession {
     const full = this.#newestFull;
     if (full === undefined || this.#needsFull || (await repository.has(full.id).catch(() => true))) return;
     this.#restartChain(
-      `the full backup ${full.id} is missing from ${repository.place}, so the incremental backups after it cannot be used`,
+      `the full backup ${full.id} is missing from ${repository.location}, so the incremental backups after it cannot be used`,
     );
   }
 
@@ -302,13 +302,13 @@ export class BackupSession {
 
   /** Removes expired backups. Never throws. */
   async #applyRetention(): Promise<void> {
-    const { repository, config, maker, store, failures, log } = this.#options;
+    const { repository, config, author, store, failures, log } = this.#options;
     try {
       const [{ backups, problems }, { record }] = await Promise.all([repository.list(), readCurrentStatus(store)]);
       const own = getLineage(backups, this.#writer);
       const expired = expiredBackups(
         { backups: own, problems },
-        { policy: retentionPolicy(config().backup), now: new Date(maker.now()), verified: record?.verified ?? null },
+        { policy: retentionPolicy(config().backup), now: new Date(author.now()), verified: record?.verified ?? null },
       );
       if (expired.length > 0) {
         await repository.remove(expired);

@@ -4,10 +4,10 @@ import { randomInt } from "node:crypto";
 import { readdir, readFile, writeFile } from "node:fs/promises";
 import { basename, join } from "node:path";
 import { test } from "node:test";
-import { recordingLog } from "../../node/testing/in-process-node.ts";
-import { EtcdClient } from "../../store/etcd/client.ts";
 import { Random } from "../../../test/support/random.ts";
 import { freePorts } from "../../../test/support/ports.ts";
+import { recordingLog } from "../../node/testing/in-process-node.ts";
+import { EtcdClient } from "../../store/etcd/client.ts";
 import { startManagedEtcd } from "../managed-etcd.ts";
 import type { EtcdPlan } from "../plan.ts";
 import { startTestEtcd, testDirectory, testPlan, type Test } from "../testing/managed-etcd.ts";
@@ -143,7 +143,7 @@ test("WAL tail corruption", async (context) => {
     }
   });
 
-  await context.test("damage anywhere but in the last writes is found", async (t) => {
+  await context.test("detects corruption anywhere but in the last writes", async (t) => {
     t.diagnostic(`LOG_SEED=${seed}`);
     const random = new Random(seed);
     const { bytes, frames } = small;
@@ -168,7 +168,7 @@ test("WAL tail corruption", async (context) => {
     assert.ok(found > 150, `${found} of 200 damages were found`);
   });
 
-  await context.test("whatever a crash leaves of the last write is no damage", async () => {
+  await context.test("a torn last write is not corruption", async () => {
     const { bytes, frames, used } = small;
     for (let cut = Math.floor((frames.at(-3) ?? 0) / sector) * sector; cut <= used; cut += sector) {
       const copy = corruptCopy(bytes, (each) => each.fill(0, cut));

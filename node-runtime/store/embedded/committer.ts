@@ -173,7 +173,7 @@ export class Committer {
         const batch = this.#inFlight;
         this.#inFlight = [];
         if (message.commitMilliseconds !== null) this.latency.record(message.commitMilliseconds);
-        const responses = JSON.parse(message.answers) as WriteResponse[];
+        const responses = JSON.parse(message.responses) as WriteResponse[];
         this.#events.committed(message.state, message.changes);
         batch.forEach((pending, index) => {
           const response = responses[index];

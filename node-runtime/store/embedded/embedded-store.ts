@@ -33,7 +33,7 @@ import {
 import { Committer } from "./committer.ts";
 import type { StoredRevisions } from "./history.ts";
 import { LeaseClock } from "./lease.ts";
-import { placeDatabase } from "./location.ts";
+import { ensureDatabaseFile } from "./location.ts";
 import { type DirectoryLock, lockDirectory, lockLinkedDatabase } from "./lock.ts";
 import { computeChecksum, Reader } from "./reader.ts";
 import { defaultPragmas, openForReading, type Pragmas } from "./schema.ts";
@@ -91,7 +91,7 @@ class EmbeddedStore implements Store {
     this.#state = state;
     this.#components.hub.advance(state.revision, changes);
     this.#updateFullState();
-    if (state.untidy) this.#scheduleCleanup();
+    if (state.needsCleanup) this.#scheduleCleanup();
   }
 
   /**
@@ -247,10 +247,10 @@ class EmbeddedStore implements Store {
   #scheduleCleanup(): void {
     if (this.#closing !== null) return;
     this.#cleanupTimer ??= setTimeout(() => {
-      this.#components.committer.submit({ kind: "tidy" }).then(
+      this.#components.committer.submit({ kind: "cleanup" }).then(
         () => {
           this.#cleanupTimer = undefined;
-          if (this.#state.untidy) this.#scheduleCleanup();
+          if (this.#state.needsCleanup) this.#scheduleCleanup();
         },
         // The committer reports the failure, and its recovery triggers the next attempt.
         () => {
@@ -310,7 +310,7 @@ export async function openEmbeddedStore(options: EmbeddedStoreOptions): Promise<
   };
   const limit = { bytes: maximumBytes };
   try {
-    const file = await placeDatabase(directory, options.path);
+    const file = await ensureDatabaseFile(directory, options.path);
     if (dirname(file) !== directory) locks.push(lockLinkedDatabase(file));
     const committer: Committer = new Committer(
       () => ({ file, pragmas, quickCheckLimitBytes, historyLimit, additions, maximumBytes: limit.bytes }),

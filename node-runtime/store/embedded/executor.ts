@@ -54,7 +54,7 @@ export class BatchFailure extends Error {
 }
 
 interface BatchResult {
-  readonly answers: readonly WriteResponse[];
+  readonly responses: readonly WriteResponse[];
   readonly commitMilliseconds: number | null;
   readonly changes: CommitChanges;
 }
@@ -133,7 +133,7 @@ export class Executor {
       this.#database.exec("BEGIN IMMEDIATE");
       // Trim first: watches have received every revision of earlier batches, but none of this batch.
       this.#trim();
-      const answers = requests.map((request) => this.#execute(request));
+      const responses = requests.map((request) => this.#execute(request));
       if (this.#batch.written) {
         this.#saveState.run(this.#state.revision, this.#state.compactRevision, this.#state.keys);
         this.#space.measure();
@@ -143,7 +143,7 @@ export class Executor {
       if (this.#batch.written) outcome = "unknown";
       this.#database.exec("COMMIT");
       const commitMilliseconds = this.#batch.written ? performance.now() - started : null;
-      return { answers, commitMilliseconds, changes: this.#batch.changes };
+      return { responses, commitMilliseconds, changes: this.#batch.changes };
     } catch (error) {
       this.#state = stateBefore;
       this.#events = [];
@@ -180,9 +180,9 @@ export class Executor {
         return this.#revoke(request.lease);
       case "compact":
         return this.#compact(request.revision);
-      case "tidy":
+      case "cleanup":
         if (this.#space.shrink()) this.#batch.written = true;
-        return { kind: "tidy" };
+        return { kind: "cleanup" };
     }
   }
 

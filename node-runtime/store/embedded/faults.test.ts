@@ -18,10 +18,10 @@ const writerFile = join(import.meta.dirname, "testing", "writer-process.ts");
 type WriterReport = [kind: string, key: string, code: string, outcome: string, readable: boolean];
 
 class Writer {
-  readonly told: WriterReport[] = [];
+  readonly reports: WriterReport[] = [];
   readonly child: ChildProcess;
   readonly #ended: Promise<unknown>;
-  #waiting: { enough: (told: readonly WriterReport[]) => boolean; resolve: () => void } | null = null;
+  #waiting: { enough: (reports: readonly WriterReport[]) => boolean; resolve: () => void } | null = null;
 
   constructor(directory: string) {
     const child = spawn(process.execPath, [writerFile, directory], { stdio: ["ignore", "pipe", "inherit"] });
@@ -30,16 +30,16 @@ class Writer {
   }
 
   readonly #hear = (line: string): void => {
-    this.told.push(JSON.parse(line) as WriterReport);
-    if (this.#waiting?.enough(this.told) === true) this.#waiting.resolve();
+    this.reports.push(JSON.parse(line) as WriterReport);
+    if (this.#waiting?.enough(this.reports) === true) this.#waiting.resolve();
   };
 
   count(kind: string): number {
-    return this.told.filter(([each]) => each === kind).length;
+    return this.reports.filter(([each]) => each === kind).length;
   }
 
-  async until(enough: (told: readonly WriterReport[]) => boolean): Promise<void> {
-    if (enough(this.told)) return;
+  async until(enough: (reports: readonly WriterReport[]) => boolean): Promise<void> {
+    if (enough(this.reports)) return;
     const heard = new Promise<void>((resolve) => {
       this.#waiting = { enough, resolve };
     });
@@ -74,14 +74,14 @@ async function withWriter(directory: string, body: (writer: Writer) => Promise<v
   }
 }
 
-async function assertAcknowledgedWritesPersist(directory: string, told: readonly WriterReport[]): Promise<void> {
+async function assertAcknowledgedWritesPersist(directory: string, reports: readonly WriterReport[]): Promise<void> {
   const store = await openEmbeddedStore({ directory });
   try {
     const { entries } = await store.range({ prefix: "", keysOnly: true });
     const kept = new Set(entries.map(({ key }) => key));
-    for (const [kind, key, , outcome] of told) {
+    for (const [kind, key, , outcome] of reports) {
       if (kind === "acknowledged") assert.ok(kept.has(key), `lost the acknowledged ${key}`);
-      if (outcome === "not-applied") assert.ok(!kept.has(key), `kept ${key}, said not to be applied`);
+      if (outcome === "not-applied") assert.ok(!kept.has(key), `kept ${key}, reported as not applied`);
     }
     assert.equal((await store.status()).keys, kept.size);
   } finally {
@@ -109,15 +109,15 @@ describe("embedded store under faults", () => {
   });
 
   inDirectory("kill -9 under load loses nothing acknowledged, and does not block the next open", async (directory) => {
-    const told: WriterReport[] = [];
+    const reports: WriterReport[] = [];
     for (let round = 1; round <= 3; round += 1) {
       // Each round rewrites the keys of the earlier rounds and then adds more.
       await withWriter(directory, async (writer) => {
         await writer.until(() => writer.count("acknowledged") >= round * 200);
         await writer.kill();
-        told.push(...writer.told);
+        reports.push(...writer.reports);
       });
-      await assertAcknowledgedWritesPersist(directory, told);
+      await assertAcknowledgedWritesPersist(directory, reports);
     }
   });
 
@@ -133,13 +133,13 @@ describe("embedded store under faults", () => {
       await writer.until(() => writer.count("acknowledged") >= 20);
       limit("1000000");
       await writer.until(() => writer.count("refused") >= 20);
-      const refused = writer.told.filter(([kind]) => kind === "refused");
+      const refused = writer.reports.filter(([kind]) => kind === "refused");
       assert.ok(refused.every(([, , code, , readable]) => code === "store_unavailable" && readable));
       limit("unlimited");
       const before = writer.count("acknowledged");
       await writer.until(() => writer.count("acknowledged") >= before + 100);
       await writer.kill();
-      await assertAcknowledgedWritesPersist(directory, writer.told);
+      await assertAcknowledgedWritesPersist(directory, writer.reports);
     });
   });
 

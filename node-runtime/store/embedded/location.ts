@@ -49,7 +49,7 @@ export async function requireDatabaseIfKnown(directory: string, configured?: str
  * Returns the file to open. Only a new database is placed at `configured`. The caller must hold the directory's lock.
  * @throws StoreUnavailableError
  */
-export async function placeDatabase(directory: string, configured?: string): Promise<string> {
+export async function ensureDatabaseFile(directory: string, configured?: string): Promise<string> {
   const entry = join(directory, fileName);
   const existing = await requireDatabaseIfKnown(directory, configured);
   if (existing !== undefined || configured === undefined || resolve(configured) === entry) return existing ?? entry;

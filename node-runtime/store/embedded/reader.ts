@@ -19,7 +19,7 @@ export class Reader {
   readonly #history: StatementSync;
   readonly #begin: StatementSync;
   readonly #end: StatementSync;
-  #pendingGets: { readonly key: string; readonly answer: PromiseWithResolvers<Entry | null> }[] = [];
+  #pendingGets: { readonly key: string; readonly result: PromiseWithResolvers<Entry | null> }[] = [];
 
   constructor(database: DatabaseSync) {
     this.#database = database;
@@ -38,13 +38,13 @@ export class Reader {
 
   /** Batches all reads of this event loop iteration, so that they share one lock and resolve together. */
   getBatched(key: string): Promise<Entry | null> {
-    const answer = Promise.withResolvers<Entry | null>();
-    if (this.#pendingGets.push({ key, answer }) === 1) {
+    const result = Promise.withResolvers<Entry | null>();
+    if (this.#pendingGets.push({ key, result }) === 1) {
       setImmediate(() => {
         this.#flushGets();
       });
     }
-    return answer.promise;
+    return result.promise;
   }
 
   range(interval: KeyInterval, shape: RangeShape): RangeResult {
@@ -76,13 +76,13 @@ export class Reader {
   #flushGets(): void {
     const pending = this.#pendingGets.splice(0);
     const read = (): void => {
-      for (const { key, answer } of pending) answer.resolve(this.get(key));
+      for (const { key, result } of pending) result.resolve(this.get(key));
     };
     try {
       if (pending.length > 1) this.#snapshot(read);
       else read();
     } catch (error) {
-      for (const { answer } of pending) answer.reject(error);
+      for (const { result } of pending) result.reject(error);
     }
   }
 

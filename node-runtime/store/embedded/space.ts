@@ -91,7 +91,7 @@ export class SpaceManager {
   state(store: StoreState): SpaceState {
     return {
       liveBytes: this.#liveBytes,
-      untidy: this.#shrinking || this.#needsTrim(store),
+      needsCleanup: this.#shrinking || this.#needsTrim(store),
       canShrink: this.#canShrink,
     };
   }

@@ -149,11 +149,11 @@ export class WatchHub {
     signal?.addEventListener("abort", onAbort);
     this.#iterated.add(watcher);
     try {
-      let begun = false;
+      let isStarted = false;
       while (signal?.aborted !== true) {
         if (this.#closed) throw new StoreClosedError();
-        if (!begun) {
-          begun = true;
+        if (!isStarted) {
+          isStarted = true;
           const { compactRevision } = this.#reader.state();
           if (watcher.cursor < compactRevision) throw new RevisionCompactedError(watcher.cursor, compactRevision);
           // From here on, a compaction cannot affect a watch that needs no history.

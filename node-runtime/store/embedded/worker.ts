@@ -46,7 +46,7 @@ class WriteThread {
   /** Trims the history first, so that it is not copied. If the vacuum fails, the file still works and the next start retries. */
   #vacuum(file: string): void {
     try {
-      while (this.#executor.state.untidy) this.#executor.run([]);
+      while (this.#executor.state.needsCleanup) this.#executor.run([]);
       enableIncrementalVacuum(this.#database, file, this.#space.usedBytes);
     } catch {
       if (this.#database.isTransaction) this.#database.exec("ROLLBACK");
@@ -81,9 +81,9 @@ class WriteThread {
     }
     const wasShrinking = this.#space.shrinking;
     try {
-      const { answers, commitMilliseconds, changes } = this.#executor.run(JSON.parse(requests) as WriteRequest[]);
+      const { responses, commitMilliseconds, changes } = this.#executor.run(JSON.parse(requests) as WriteRequest[]);
       const state = this.#executor.state;
-      this.#send({ kind: "committed", answers: JSON.stringify(answers), state, commitMilliseconds, changes });
+      this.#send({ kind: "committed", responses: JSON.stringify(responses), state, commitMilliseconds, changes });
     } catch (error) {
       this.#broken = toWorkerFailure(error);
       this.#send(this.#broken);

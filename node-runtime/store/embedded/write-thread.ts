@@ -13,14 +13,14 @@ export type WriteRequest =
   | { readonly kind: "revoke"; readonly lease: LeaseId }
   | { readonly kind: "compact"; readonly revision: number }
   /** One step of the pending cleanup that reduces the file size. */
-  | { readonly kind: "tidy" };
+  | { readonly kind: "cleanup" };
 
 export type WriteResponse =
   | { readonly kind: "txn"; readonly result: TxnResult }
   | { readonly kind: "grant"; readonly lease: LeaseId }
   | { readonly kind: "revoke"; readonly revision: number }
   | { readonly kind: "compact" }
-  | { readonly kind: "tidy" }
+  | { readonly kind: "cleanup" }
   | WriteRejection;
 
 /** The request violated a rule that depends on the data. It changed nothing and does not affect the rest of its batch. */
@@ -41,7 +41,7 @@ export interface SpaceState {
   /** Database size without history and free pages. */
   readonly liveBytes: number;
   /** Whether history must be trimmed or free pages released. */
-  readonly untidy: boolean;
+  readonly needsCleanup: boolean;
   /** False for a file from an earlier release that could not be vacuumed. */
   readonly canShrink: boolean;
 }
@@ -77,7 +77,7 @@ export type FromWorker =
   | { readonly kind: "refused"; readonly code: string; readonly message: string }
   | {
       readonly kind: "committed";
-      readonly answers: string;
+      readonly responses: string;
       readonly state: CommittedState;
       readonly changes: CommitChanges;
       /** Duration of the COMMIT (write and fsync); null if nothing had to be written. */

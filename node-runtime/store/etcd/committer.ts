@@ -34,14 +34,14 @@ interface PendingTxn {
   readonly bytes: number;
   readonly footprint: Footprint;
   readonly span: Span | undefined;
-  readonly answer: PromiseWithResolvers<TxnResult>;
+  readonly result: PromiseWithResolvers<TxnResult>;
   /** On the monotonic clock. */
   readonly deadline: number;
   /** Its batch was rejected, so it is retried on its own. */
   alone: boolean;
   sent: boolean;
   /** Its entry in the pending list; undefined once it has settled. */
-  place: InFlightEntry<PendingTxn> | undefined;
+  listEntry: InFlightEntry<PendingTxn> | undefined;
 }
 
 interface InFlightBatch {
@@ -102,17 +102,17 @@ export class Committer {
       bytes,
       footprint: computeFootprint(request),
       span: activeSpan(),
-      answer: Promise.withResolvers(),
+      result: Promise.withResolvers(),
       deadline: performance.now() + this.#options.requestTimeoutMilliseconds,
       alone: false,
       sent: false,
-      place: undefined,
+      listEntry: undefined,
     };
-    txn.place = this.#pending.add(txn);
+    txn.listEntry = this.#pending.add(txn);
     this.#queue.push(txn);
     this.#armDeadline();
     this.#scheduleDispatch();
-    return txn.answer.promise;
+    return txn.result.promise;
   }
 
   /** Pauses sending until there is a new leader, for at most half the request timeout. */
@@ -174,7 +174,7 @@ export class Committer {
     for (; position < this.#queue.length && position < maximumScan; position += 1) {
       const txn = this.#queue[position];
       if (txn === undefined || size.full) break;
-      if (txn.place === undefined) continue;
+      if (txn.listEntry === undefined) continue;
       const isConflictFree = !this.#inFlightFootprints.conflicts(txn.footprint) && !waiting.conflicts(txn.footprint);
       const alone = txn.alone || (!canNest && isConditional(txn.request));
       if (!isConflictFree || (alone && batch.length > 0)) {
@@ -249,7 +249,7 @@ export class Committer {
   }
 
   #requeue(txns: readonly PendingTxn[], alone: boolean): void {
-    const stillPending = txns.filter(({ place: entry }) => entry !== undefined);
+    const stillPending = txns.filter(({ listEntry }) => listEntry !== undefined);
     for (const txn of stillPending) {
       this.#inFlightFootprints.remove(txn.footprint);
       txn.sent = false;
@@ -302,17 +302,17 @@ export class Committer {
   }
 
   #resolve(txn: PendingTxn, result: TxnResult): void {
-    if (this.#settle(txn)) txn.answer.resolve(result);
+    if (this.#settle(txn)) txn.result.resolve(result);
   }
 
   #reject(txn: PendingTxn, error: Error): void {
-    if (this.#settle(txn)) txn.answer.reject(error);
+    if (this.#settle(txn)) txn.result.reject(error);
   }
 
   #settle(txn: PendingTxn): boolean {
-    if (txn.place === undefined) return false;
-    this.#pending.remove(txn.place);
-    txn.place = undefined;
+    if (txn.listEntry === undefined) return false;
+    this.#pending.remove(txn.listEntry);
+    txn.listEntry = undefined;
     if (txn.sent) this.#inFlightFootprints.remove(txn.footprint);
     if (this.#pending.size === 0) {
       clearTimeout(this.#deadlineTimer);

@@ -1,8 +1,8 @@
 import assert from "node:assert/strict";
 import { test, type TestContext } from "node:test";
+import { freePorts } from "../../../test/support/ports.ts";
 import { WatchReader } from "../testing/contract/harness.ts";
 import { NoQuorumError, StoreUnavailableError } from "../errors.ts";
-import { freePorts } from "../../../test/support/ports.ts";
 import { EtcdClient } from "./client.ts";
 import { TestCluster, type ClusterOptions } from "./testing/etcd-cluster.ts";
 import { eventually } from "./testing/eventually.ts";
@@ -88,9 +88,9 @@ async function assertAcknowledgedWritesPersist({ store }: TestStore, writers: Wr
     [],
     "refused writes are not",
   );
-  const told = new Set([...writers.acknowledged, ...writers.unknown]);
+  const submitted = new Set([...writers.acknowledged, ...writers.unknown]);
   assert.deepEqual(
-    [...there.keys()].filter((key) => !told.has(key)),
+    [...there.keys()].filter((key) => !submitted.has(key)),
     [],
     "nothing else is",
   );
@@ -227,7 +227,7 @@ test("times out requests to a hung member", { timeout }, async (t) => {
   } finally {
     member.thaw();
   }
-  await eventually("it answers again", () => monitor.current !== undefined);
+  await eventually("it responds again", () => monitor.current !== undefined);
   assert.match((await store.get("a"))?.value ?? "", /[12]/);
 });
 

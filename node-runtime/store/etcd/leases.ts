@@ -7,7 +7,7 @@ import type { EtcdContext } from "./health.ts";
 import type { LeaseKeepAliveResponse } from "./generated/messages.ts";
 
 interface PendingKeepAlive {
-  readonly answer: PromiseWithResolvers<Lease>;
+  readonly result: PromiseWithResolvers<Lease>;
   readonly timer: NodeJS.Timeout;
 }
 
@@ -44,15 +44,15 @@ export class Leases {
 
   keepAlive(id: LeaseId): Promise<Lease> {
     this.#options.leadership.assertAvailable();
-    const answer = Promise.withResolvers<Lease>();
+    const result = Promise.withResolvers<Lease>();
     const timer = setTimeout(() => {
       this.#fail(createUnavailableError("etcd did not respond in time", "unknown"));
     }, this.#options.requestTimeoutMilliseconds);
     const waiting = this.#waiting.get(id) ?? [];
-    waiting.push({ answer, timer });
+    waiting.push({ result, timer });
     this.#waiting.set(id, waiting);
     this.#open().write({ ID: id });
-    return answer.promise;
+    return result.promise;
   }
 
   close(): void {
@@ -97,8 +97,8 @@ export class Leases {
     if (waiting?.length === 0) this.#waiting.delete(response.ID);
     if (first === undefined) return;
     clearTimeout(first.timer);
-    if (Number(response.TTL) > 0) first.answer.resolve(toLease(response));
-    else first.answer.reject(new LeaseNotFoundError(response.ID));
+    if (Number(response.TTL) > 0) first.result.resolve(toLease(response));
+    else first.result.reject(new LeaseNotFoundError(response.ID));
   }
 
   /** Closes the stream, because responses could no longer be matched to requests. */
@@ -107,9 +107,9 @@ export class Leases {
     this.#stream = undefined;
     stream?.cancel();
     for (const waiting of this.#waiting.values()) {
-      for (const { answer, timer } of waiting) {
+      for (const { result, timer } of waiting) {
         clearTimeout(timer);
-        answer.reject(error);
+        result.reject(error);
       }
     }
     this.#waiting.clear();

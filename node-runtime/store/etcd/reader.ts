@@ -22,7 +22,7 @@ interface ReadGroup {
   readonly timer: NodeJS.Timeout;
   reads: number;
   /** Its entry in the list of pending groups; undefined once it has settled. */
-  place: InFlightEntry<ReadGroup> | undefined;
+  listEntry: InFlightEntry<ReadGroup> | undefined;
 }
 
 interface ReadBarrierOptions extends EtcdContext {
@@ -79,9 +79,9 @@ export class ReadBarrier {
         this.#fail(group, createUnavailableError("etcd did not respond in time", "not-applied"));
       }, this.#options.requestTimeoutMilliseconds),
       reads: 0,
-      place: undefined,
+      listEntry: undefined,
     };
-    group.place = this.#groups.add(group);
+    group.listEntry = this.#groups.add(group);
     return group;
   }
 
@@ -114,7 +114,7 @@ export class ReadBarrier {
     const { client, leadership, requestTimeoutMilliseconds: timeoutMilliseconds } = this.#options;
     this.#inFlight += 1;
     try {
-      while (group.place !== undefined) {
+      while (group.listEntry !== undefined) {
         try {
           const started = performance.now();
           const { header } = await client.range({ key: absentKey }, { timeoutMilliseconds });
@@ -145,10 +145,10 @@ export class ReadBarrier {
   }
 
   #end(group: ReadGroup): boolean {
-    if (group.place === undefined) return false;
+    if (group.listEntry === undefined) return false;
     clearTimeout(group.timer);
-    this.#groups.remove(group.place);
-    group.place = undefined;
+    this.#groups.remove(group.listEntry);
+    group.listEntry = undefined;
     return true;
   }
 }

@@ -195,8 +195,8 @@ test("a consumer that stalls for thousands of revisions receives them all", { ti
   const watch = await startWatch(opened.store, { prefix: "r/", previousValue: true });
   const last = await putMany(opened.store, 3000);
   const first = last - 2999;
-  const begun = await watch.nextEvents();
+  const firstBatch = await watch.nextEvents();
   const more = await putMany(opened.store, 500);
-  assertWithoutGap([begun, ...(await watch.readThrough(more))], first, more);
+  assertWithoutGap([firstBatch, ...(await watch.readThrough(more))], first, more);
   await watch.close();
 });

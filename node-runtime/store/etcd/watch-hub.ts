@@ -182,13 +182,13 @@ export class WatchHub {
     signal?.addEventListener("abort", onAbort);
     this.#iterated.add(watcher);
     try {
-      let begun = false;
+      let isStarted = false;
       while (signal?.aborted !== true) {
         if (this.#closed) throw new StoreClosedError();
         if (watcher.failure !== undefined) throw watcher.failure;
-        if (!begun) {
+        if (!isStarted) {
           const revision = await Promise.race([this.#begin(watcher), watcher.stopped.promise]);
-          begun = revision !== undefined;
+          isStarted = revision !== undefined;
           if (revision !== undefined) yield { revision, events: [] };
           continue;
         }

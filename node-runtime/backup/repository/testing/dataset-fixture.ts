@@ -45,8 +45,8 @@ export class DatasetFixture {
 
   /** Opens the same location, as a restarted node does. */
   open(names: readonly string[] = ["blobs"]): BackupRepository {
-    const place = new FilesystemObjectStore(backupStoreOwner, this.location);
-    return new BackupRepository({ place, cipher: this.#cipher }, Date.now, { directory: this.data, names });
+    const objectStore = new FilesystemObjectStore(backupStoreOwner, this.location);
+    return new BackupRepository({ objectStore, cipher: this.#cipher }, Date.now, { directory: this.data, names });
   }
 
   backUpFully(): Promise<BackupRecord> {

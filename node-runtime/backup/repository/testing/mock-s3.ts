@@ -84,9 +84,9 @@ export class MockS3 {
   }
 
   async objectStore(...settings: Parameters<MockS3["settings"]>): Promise<ObjectStore> {
-    const place = await openObjectStore(this.settings(...settings));
-    this.#t.after(() => place.close());
-    return place;
+    const objectStore = await openObjectStore(this.settings(...settings));
+    this.#t.after(() => objectStore.close());
+    return objectStore;
   }
 
   async repository(...settings: Parameters<MockS3["settings"]>): Promise<BackupRepository> {
