@@ -2,6 +2,7 @@
 import { setTimeout as delay } from "node:timers/promises";
 import { parseDuration, type NodeConfig } from "@quorumkit/schema";
 import type { Logger } from "pino";
+import { logFirstFailure } from "../../common/loop.ts";
 import type { ClusterEvent } from "../../cluster/events/event.ts";
 import { isDue } from "../../common/schedule.ts";
 import type { Store } from "../../store/store.ts";
@@ -276,10 +277,7 @@ export class BackupSession {
           "the store compacted changes that were not backed up yet: times between the last incremental backup and the next full backup cannot be restored",
         );
       },
-      onWatchError: (error, consecutiveFailures) => {
-        if (consecutiveFailures === 1)
-          log.warn({ err: error }, "cannot watch the store for incremental backups; retrying");
-      },
+      onWatchError: logFirstFailure(log, "cannot watch the store for incremental backups; retrying"),
     });
   }
 
