@@ -144,6 +144,7 @@ class SchemaReader {
     if (ts.isIdentifier(node)) return this.#listCalls(this.#findValue(node.text));
     if (!ts.isCallExpression(node)) throw new Error(`${node.getText()} is not a schema`);
     const callee = node.expression;
+    if (callee.getText() === "defineInputs") return [{ method: "object", last: node.arguments[0], node }];
     if (!ts.isPropertyAccessExpression(callee)) return this.#listCalls(callee);
     return [...this.#listCalls(callee.expression), { method: callee.name.text, last: node.arguments.at(-1), node }];
   }

@@ -1,13 +1,13 @@
 /** The inputs of the resources in ../backup.ts. */
 import { z } from "zod";
-import { wireMap } from "./common.ts";
+import { defineInputs, wireMap } from "./common.ts";
 import { kubernetesConnectionSchema, kubernetesMemberSchema } from "./kubernetes.ts";
 
 /** A copy, because the SDKs have a separate type for it. */
 const member = kubernetesMemberSchema.extend({});
 
 /** The members' data locations and API addresses. */
-export const memberStorageSchema = z.object({
+export const memberStorageSchema = defineInputs({
   /** Data directories on this host, or on the one that `ssh` names. */
   directories: z.array(z.string()).default([]),
   ssh: z
@@ -29,7 +29,7 @@ export const memberStorageSchema = z.object({
   addresses: z.array(z.string()).default([]),
 });
 
-export const bootstrapCheckInputs = z.object({
+export const bootstrapCheckInputs = defineInputs({
   /** The node config sections that locate the backups, without secrets. */
   config: wireMap,
   /** The secret options of those sections. */

@@ -1,8 +1,8 @@
 /** The inputs of the resources in ../cluster.ts. */
 import { z } from "zod";
-import { absolutePathInput, durationInput, joinTokenInputs } from "./common.ts";
+import { absolutePathInput, defineInputs, durationInput, joinTokenInputs } from "./common.ts";
 
-export const clusterMembersInputs = z.object({
+export const clusterMembersInputs = defineInputs({
   /** Name of the cluster. It identifies the resource. */
   cluster: z.string().min(1),
   /** The members: their ids, API addresses and expected config checksums. */
@@ -12,7 +12,7 @@ export const clusterMembersInputs = z.object({
   readyTimeout: durationInput.default("60s"),
 });
 
-export const clusterPlacementInputs = z.object({
+export const clusterPlacementInputs = defineInputs({
   /** Name of the cluster. A new resource uses it to find the cluster's existing directory. */
   cluster: z.string().min(1),
   /** The directory to use if the cluster has none yet. */
@@ -23,7 +23,7 @@ export const clusterPlacementInputs = z.object({
   origin: z.string().min(1),
 });
 
-export const leaderLastInputs = z.object({
+export const leaderLastInputs = defineInputs({
   /** Name of the cluster. It identifies the resource. */
   cluster: z.string().min(1),
   /**

@@ -5,6 +5,11 @@
 import { z } from "zod";
 import { durationPattern } from "@quorumkit/schema/internal/kit/duration.ts";
 
+/** The same as `z.object`, whose mapped type would drop the fields' comments from the published declarations. */
+export function defineInputs<Shape extends z.ZodRawShape>(shape: Shape): z.ZodObject<Shape> {
+  return z.strictObject(shape).strip();
+}
+
 export const durationInput = z.string().regex(durationPattern, "must be a duration, for example 30s");
 
 export const absolutePathInput = z.string().startsWith("/", "must be an absolute path");

@@ -1,8 +1,8 @@
 /** The inputs of the resources in ../docker.ts. */
 import { z } from "zod";
-import { absolutePathInput, copiesInput, durationInput, ownerInputs } from "./common.ts";
+import { absolutePathInput, copiesInput, defineInputs, durationInput, ownerInputs } from "./common.ts";
 
-export const dockerHostInputs = z.object({
+export const dockerHostInputs = defineInputs({
   /** Docker endpoint, as in DOCKER_HOST. It identifies the resource. */
   dockerHost: z.string().min(1),
   /** The option (snake_case) that sets it, for error messages: `target.compose.docker_host`. */
@@ -47,7 +47,7 @@ const serviceReloadSchema = z.discriminatedUnion("kind", [
   z.object({ kind: z.literal("watches") }),
 ]);
 
-export const serviceFilesInputs = z.object({
+export const serviceFilesInputs = defineInputs({
   /** Absolute host path that is mounted into the container. It identifies the resource. */
   directory: absolutePathInput,
   /** File contents by name. A name may include folders. */
@@ -68,7 +68,7 @@ export const serviceFilesInputs = z.object({
   reload: serviceReloadSchema.optional(),
 });
 
-export const serviceReadyInputs = z.object({
+export const serviceReadyInputs = defineInputs({
   /** Name of the container. It identifies the resource. */
   container: z.string().min(1),
   /** Id of the container. A new id triggers a new wait. */

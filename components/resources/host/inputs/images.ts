@@ -1,9 +1,10 @@
 /** The inputs of the resources in ../images.ts. */
 import { z } from "zod";
+import { defineInputs } from "./common.ts";
 
 const architecture = z.enum(["amd64", "arm64"]);
 
-export const pushedImagesInputs = z.object({
+export const pushedImagesInputs = defineInputs({
   /**
    * The registry's host and an optional repository prefix, for example `ghcr.io/acme/quorumkit`. The images go to the
    * repositories `<registry>/node` and `<registry>/load-balancer`.
@@ -17,7 +18,7 @@ export const pushedImagesInputs = z.object({
   architecture: architecture.default("amd64"),
 });
 
-export const imagePreflightInputs = z.object({
+export const imagePreflightInputs = defineInputs({
   /** The CPU architecture of the hosts that run the images. */
   architecture,
 });

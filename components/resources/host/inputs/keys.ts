@@ -1,7 +1,7 @@
 /** The inputs of the resources in ../keys.ts. */
 import { z } from "zod";
 import { hostPattern, parseDuration } from "@quorumkit/schema";
-import { durationInput } from "./common.ts";
+import { defineInputs, durationInput } from "./common.ts";
 
 const host = z.string().regex(hostPattern, "must be a host name or an IP address");
 
@@ -14,7 +14,7 @@ const validityInput = durationInput.refine((text) => {
   return length >= parseDuration("1d") && length <= parseDuration("1825d");
 }, "must be between 1d and 1825d");
 
-export const clusterCertificatesInputs = z.object({
+export const clusterCertificatesInputs = defineInputs({
   /** Used in the certificate names. Changing it creates a new CA. */
   clusterName: z.string().min(1).max(63),
   /** The nodes with their host names and IP addresses. A `server` certificate is not valid for client authentication. */
@@ -35,7 +35,7 @@ export const clusterCertificatesInputs = z.object({
   authorityKey: z.string().includes("PRIVATE KEY").optional(),
 });
 
-export const randomTokenInputs = z.object({
+export const randomTokenInputs = defineInputs({
   /** Number of letters and digits, from 32 to 512. Changing it generates a new token. Default: 48. */
   length: z.int().min(32).max(512).default(48),
   /** Change this number to generate a new token. Default: none. */

@@ -1,9 +1,9 @@
 /** The inputs of the resources in ../kubernetes.ts. */
 import { z } from "zod";
-import { durationInput, joinTokenInputs, wireMap } from "./common.ts";
+import { defineInputs, durationInput, joinTokenInputs, wireMap } from "./common.ts";
 
 /** As in `target.kubernetes`. */
-export const kubernetesConnectionSchema = z.object({
+export const kubernetesConnectionSchema = defineInputs({
   /** Kubeconfig file, or its content. Default: KUBECONFIG, then `~/.kube/config`. */
   kubeconfig: z.string().min(1).exactOptional(),
   /** Context of the kubeconfig. Default: its current one. */
@@ -11,7 +11,7 @@ export const kubernetesConnectionSchema = z.object({
 });
 
 /** A member of the StatefulSet. */
-export const kubernetesMemberSchema = z.object({
+export const kubernetesMemberSchema = defineInputs({
   /** The node id, which is also the pod name. */
   id: z.string().min(1),
   /** Port of its API in the pod. */
@@ -21,7 +21,7 @@ export const kubernetesMemberSchema = z.object({
 });
 
 /** A member of the same cluster in another region. */
-export const remoteMemberSchema = z.object({
+export const remoteMemberSchema = defineInputs({
   id: z.string().min(1),
   host: z.string().min(1),
   /** The ports that local members connect to. */
@@ -29,7 +29,7 @@ export const remoteMemberSchema = z.object({
 });
 
 /** An object that must already exist. */
-export const requiredObjectSchema = z.object({
+export const requiredObjectSchema = defineInputs({
   kind: z.enum([
     "StorageClass",
     "RuntimeClass",
@@ -55,7 +55,7 @@ export const requiredObjectSchema = z.object({
 });
 
 /** A CRD that must be installed. */
-export const requiredCrdSchema = z.object({
+export const requiredCrdSchema = defineInputs({
   /** Plural and group, as `kubectl get crd` shows it: `certificates.cert-manager.io`. */
   name: z.string(),
   /** The required version: `v1`. */
@@ -73,7 +73,7 @@ export const requiredCrdSchema = z.object({
 const optionValue = z.object({ name: z.string(), option: z.string() });
 
 // placeholderHosts, dnsNames and nodeSelector have no default value, because a refresh would record it as what is deployed.
-export const kubernetesPreflightInputs = z.object({
+export const kubernetesPreflightInputs = defineInputs({
   connection: kubernetesConnectionSchema,
   /** The cluster's namespace. */
   namespace: z.string().min(1),
@@ -122,7 +122,7 @@ export const kubernetesPreflightInputs = z.object({
   nodeSelector: z.record(z.string(), z.string()).optional(),
 });
 
-export const kubernetesMembersBeforeInputs = z.object({
+export const kubernetesMembersBeforeInputs = defineInputs({
   connection: kubernetesConnectionSchema,
   namespace: z.string().min(1),
   /** Name of the StatefulSet. With the namespace and the cluster name, it identifies the resource. */
@@ -141,14 +141,14 @@ export const kubernetesMembersBeforeInputs = z.object({
   config: wireMap.optional(),
 });
 
-export const kubernetesDriftRepairInputs = z.object({
+export const kubernetesDriftRepairInputs = defineInputs({
   connection: kubernetesConnectionSchema,
   /** The outputs of each object, with `metadata.managedFields`, as JSON. */
   objects: z.array(z.string()),
 });
 
 /** A volume that every member has. */
-export const kubernetesVolumeSchema = z.object({
+export const kubernetesVolumeSchema = defineInputs({
   /** Its name in the pods. A member's claim is `<name>-<id>`. */
   name: z.string().min(1),
   /** A Kubernetes quantity: `10Gi`. */
@@ -160,7 +160,7 @@ export const kubernetesVolumeSchema = z.object({
 });
 
 /** When and how far a volume grows. */
-export const kubernetesVolumeGrowthSchema = z.object({
+export const kubernetesVolumeGrowthSchema = defineInputs({
   /** The volume's name. */
   volume: z.string().min(1),
   /** The disk usage above which it grows, in percent. */
@@ -173,7 +173,7 @@ export const kubernetesVolumeGrowthSchema = z.object({
   metrics: z.object({ port: z.int(), secure: z.boolean(), free: z.string(), total: z.string() }).optional(),
 });
 
-export const kubernetesMembersReadyInputs = z.object({
+export const kubernetesMembersReadyInputs = defineInputs({
   connection: kubernetesConnectionSchema,
   namespace: z.string().min(1),
   /** Name of the StatefulSet. With the namespace and the cluster name, it identifies the resource. */
@@ -200,7 +200,7 @@ export const kubernetesMembersReadyInputs = z.object({
   readyTimeout: durationInput.default("5m"),
 });
 
-export const kubernetesAddressInputs = z.object({
+export const kubernetesAddressInputs = defineInputs({
   connection: kubernetesConnectionSchema,
   namespace: z.string().min(1),
   /** Name of a Service of type LoadBalancer. */

@@ -1,6 +1,6 @@
 /** The inputs of the resources in ../nodes.ts. */
 import { z } from "zod";
-import { absolutePathInput, copiesInput, durationInput, ownerInputs, wireMap } from "./common.ts";
+import { absolutePathInput, copiesInput, defineInputs, durationInput, ownerInputs, wireMap } from "./common.ts";
 
 /** A node config in two parts; see plan/secrets.ts. */
 export const configInputs = {
@@ -19,7 +19,7 @@ export function filesInput(reservedNames: readonly string[]) {
   return z.record(name, z.string()).optional();
 }
 
-export const nodeProcessInputs = z.object({
+export const nodeProcessInputs = defineInputs({
   /** Absolute path of the config file to write. It identifies the node. Logs are written next to it. */
   configFile: absolutePathInput,
   ...configInputs,
@@ -53,7 +53,7 @@ export const nodeProcessOutputs = [
   "owner",
 ];
 
-export const nodeUnitInputs = z.object({
+export const nodeUnitInputs = defineInputs({
   /** The host. Together with the node id it identifies the unit. */
   host: z.string().min(1),
   /** The SSH port. Default: 22. */
@@ -104,7 +104,7 @@ export const nodeUnitOutputs = [
 /** Records when the node was created. A node that was removed from its cluster before that time may rejoin. */
 export const admissionFile = "admission";
 
-export const nodeConfigFileInputs = z.object({
+export const nodeConfigFileInputs = defineInputs({
   /** Absolute host path, whose directory is mounted into the container. It identifies the resource. */
   path: absolutePathInput,
   ...configInputs,
@@ -127,7 +127,7 @@ export const nodeConfigFileInputs = z.object({
   address: z.url(),
 });
 
-export const nodeReadyInputs = z.object({
+export const nodeReadyInputs = defineInputs({
   /** Name of the container. It identifies the resource. */
   container: z.string(),
   /** Id of the container. A new id triggers a new wait. */
