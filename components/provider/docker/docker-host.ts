@@ -3,7 +3,6 @@
  * created, including in previews, and pulls the images.
  */
 import { accessSync, constants } from "node:fs";
-import { rm } from "node:fs/promises";
 import { z } from "zod";
 import { shellQuote } from "@quorumkit/schema";
 import { dockerHostInputs } from "../../resources/host/inputs/docker.ts";
