@@ -2,16 +2,16 @@
 import { setTimeout as delay } from "node:timers/promises";
 import { Mutex } from "../../../common/mutex.ts";
 import { RevisionCompactedError } from "../../../store/errors.ts";
-import { getValueRevision, parseReference } from "../../../store/offloaded-store.ts";
+import { parseReference } from "../../../store/offloaded-store.ts";
 import { pagesWithPrefix } from "../../../store/pages.ts";
-import type { Operation, WatchEvent } from "../../../store/store.ts";
-import { getEventKey, getEventRevision } from "../../../store/watcher.ts";
-import { collectionsPrefix, decodeCollection, documentKey, documentsPrefix, parseDocumentKey } from "../layout.ts";
+import type { Operation } from "../../../store/store.ts";
+import { getEventRevision } from "../../../store/watcher.ts";
+import { collectionsPrefix, decodeCollection, documentKey } from "../layout.ts";
 import type { Collection } from "../types.ts";
+import { describeWritten, isRelevant, summarize } from "./changes.ts";
 import type { WeaviateDeps } from "./deps.ts";
 import { type ObjectStore, toChunks, type VersionedValue } from "./object-store.ts";
-import type { Version } from "./objects.ts";
-import type { AppliedChanges, Offloader } from "./offloader.ts";
+import type { Offloader } from "./offloader.ts";
 import { type Reconciler, toVersionedValue } from "./reconcile.ts";
 import { type Progress, progressKey } from "./records.ts";
 import { planMarkerCleanup, planMarkers, putOrReject, type Rejections } from "./rejections.ts";
@@ -241,44 +241,4 @@ export class Applier {
       this.#saved = { progress, modRevision: revision };
     });
   }
-}
-
-function isRelevant(event: WatchEvent): boolean {
-  const key = getEventKey(event);
-  if (key.startsWith(collectionsPrefix)) return true;
-  return (
-    key.startsWith(documentsPrefix) && (event.type === "delete" || parseReference(event.entry.value) === undefined)
-  );
-}
-
-function describeWritten(documents: readonly VersionedValue[]): Pick<AppliedChanges, "written" | "bytes"> {
-  const bytes = documents.reduce((sum, { value }) => sum + value.length, 0);
-  return { written: documents.map(({ id, revision }) => ({ id, revision })), bytes };
-}
-
-/** Returns the net effect on each collection. `hasGap`: compaction has removed a previous value. */
-function summarize(
-  events: readonly WatchEvent[],
-): { changes: AppliedChanges; documents: VersionedValue[]; ids: string[]; hasGap: boolean }[] {
-  const changes = events.filter((event) => getEventKey(event).startsWith(documentsPrefix));
-  return Array.from(
-    Map.groupBy(changes, (event) => parseDocumentKey(getEventKey(event)).uid),
-    ([uid, group]) => {
-      const latest = new Map<string, VersionedValue>();
-      const obsolete: Version[] = [];
-      const ids = new Set<string>();
-      let hasGap = false;
-      for (const event of group) {
-        const { id } = parseDocumentKey(getEventKey(event));
-        ids.add(id);
-        if (event.previous !== null) obsolete.push({ id, revision: getValueRevision(event.previous) });
-        else hasGap ||= event.type === "delete" || event.entry.version > 1;
-        if (event.type === "put") latest.set(id, toVersionedValue(event.entry));
-        else latest.delete(id);
-      }
-      const documents = [...latest.values()];
-      const since = getEventRevision(group[0] as WatchEvent);
-      return { changes: { uid, since, obsolete, ...describeWritten(documents) }, documents, ids: [...ids], hasGap };
-    },
-  );
 }

@@ -1,0 +1,49 @@
+/** Converts the events of a watch to the changes that Weaviate needs. Pure. */
+import { getValueRevision, parseReference } from "../../../store/offloaded-store.ts";
+import type { WatchEvent } from "../../../store/store.ts";
+import { getEventKey, getEventRevision } from "../../../store/watcher.ts";
+import { collectionsPrefix, documentsPrefix, parseDocumentKey } from "../layout.ts";
+import type { VersionedValue } from "./object-store.ts";
+import type { Version } from "./objects.ts";
+import type { AppliedChanges } from "./offloader.ts";
+import { toVersionedValue } from "./reconcile.ts";
+
+export function isRelevant(event: WatchEvent): boolean {
+  const key = getEventKey(event);
+  if (key.startsWith(collectionsPrefix)) return true;
+  return (
+    key.startsWith(documentsPrefix) && (event.type === "delete" || parseReference(event.entry.value) === undefined)
+  );
+}
+
+export function describeWritten(documents: readonly VersionedValue[]): Pick<AppliedChanges, "written" | "bytes"> {
+  const bytes = documents.reduce((sum, { value }) => sum + value.length, 0);
+  return { written: documents.map(({ id, revision }) => ({ id, revision })), bytes };
+}
+
+/** Returns the net effect on each collection. `hasGap`: compaction has removed a previous value. */
+export function summarize(
+  events: readonly WatchEvent[],
+): { changes: AppliedChanges; documents: VersionedValue[]; ids: string[]; hasGap: boolean }[] {
+  const changes = events.filter((event) => getEventKey(event).startsWith(documentsPrefix));
+  return Array.from(
+    Map.groupBy(changes, (event) => parseDocumentKey(getEventKey(event)).uid),
+    ([uid, group]) => {
+      const latest = new Map<string, VersionedValue>();
+      const obsolete: Version[] = [];
+      const ids = new Set<string>();
+      let hasGap = false;
+      for (const event of group) {
+        const { id } = parseDocumentKey(getEventKey(event));
+        ids.add(id);
+        if (event.previous !== null) obsolete.push({ id, revision: getValueRevision(event.previous) });
+        else hasGap ||= event.type === "delete" || event.entry.version > 1;
+        if (event.type === "put") latest.set(id, toVersionedValue(event.entry));
+        else latest.delete(id);
+      }
+      const documents = [...latest.values()];
+      const since = getEventRevision(group[0] as WatchEvent);
+      return { changes: { uid, since, obsolete, ...describeWritten(documents) }, documents, ids: [...ids], hasGap };
+    },
+  );
+}
