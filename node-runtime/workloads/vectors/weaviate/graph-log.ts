@@ -7,18 +7,44 @@ import { globSync } from "node:fs";
 import { open } from "node:fs/promises";
 import { basename, dirname, join } from "node:path";
 
-const recordType = {
-  addNode: 0,
-  addLink: 2,
-  replaceLinks: 3,
-  clearLinks: 6,
-  deleteNode: 7,
-  clearLevel: 9,
-  addLinks: 10,
-};
+/** The fields are unsigned and little-endian. */
+const fieldBytes = { type: 1, id: 8, level: 2, target: 8, count: 2 };
+/** Node.js reads integers of up to 48 bits, which no ID exceeds. */
+const significantBytes = 6;
 
-/** By record type, without the list of links. The other types belong to quantizers that we do not use. */
-const headerBytes = [11, 11, 19, 13, 9, 9, 9, 9, 1, 11, 13];
+type Field = keyof typeof fieldBytes;
+
+function defineLayout<Name extends string>(name: Name, fields: readonly Field[]) {
+  const offsets: Partial<Record<Field, number>> = {};
+  let bytes = fieldBytes.type;
+  for (const field of fields) {
+    offsets[field] = bytes;
+    bytes += fieldBytes[field];
+  }
+  return { name, offsets, bytes };
+}
+
+/** By the type byte that precedes the fields. `count` targets follow them. Other types belong to quantizers that we do not use. */
+const layouts = [
+  defineLayout("addNode", ["id", "level"]),
+  defineLayout("setEntryPoint", ["id", "level"]),
+  defineLayout("addLink", ["id", "level", "target"]),
+  defineLayout("replaceLinks", ["id", "level", "count"]),
+  defineLayout("addTombstone", ["id"]),
+  defineLayout("removeTombstone", ["id"]),
+  defineLayout("clearLinks", ["id"]),
+  defineLayout("deleteNode", ["id"]),
+  defineLayout("resetIndex", []),
+  defineLayout("clearLevel", ["id", "level"]),
+  defineLayout("addLinks", ["id", "level", "count"]),
+];
+
+/** A field that the layout lacks is 0. */
+interface LogRecord extends Record<"id" | "level" | "count", number> {
+  readonly name: (typeof layouts)[number]["name"];
+  /** The offset of the next record. */
+  readonly end: number;
+}
 
 /** More than the inserts that run concurrently. */
 const recentLists = 1_000;
@@ -40,35 +66,20 @@ export async function linkDeadEnds(directory: string): Promise<void> {
 
 /** Returns the records that link all dead ends, and the end of the last complete record, where they belong. */
 export function planLinks(log: Buffer): { offset: number; records: Buffer } {
-  const readId = (at: number): number => log.readUIntLE(at, 6);
   const unlinked = new Set<number>();
-  const lists: number[] = [];
+  const lists: LogRecord[] = [];
   let offset = 0;
   while (offset < log.length) {
-    const type = log.readUInt8(offset);
-    const header = headerBytes[type];
-    if (header === undefined) return { offset, records: Buffer.alloc(0) };
-    if (offset + header > log.length) break;
-    const isList = type === recordType.replaceLinks || type === recordType.addLinks;
-    const count = isList ? log.readUInt16LE(offset + 11) : 0;
-    if (offset + header + 8 * count > log.length) break;
-    const isLevelZero = header >= 11 && log.readUInt16LE(offset + 9) === 0;
-    if (
-      type === recordType.addNode ||
-      type === recordType.clearLinks ||
-      (type === recordType.clearLevel && isLevelZero)
-    )
-      unlinked.add(readId(offset + 1));
-    else if (type === recordType.deleteNode || (isLevelZero && (type === recordType.addLink || count > 0)))
-      unlinked.delete(readId(offset + 1));
-    if (count > 0) lists.push(offset);
-    offset += header + 8 * count;
+    const record = readRecord(log, offset);
+    if (record === "unknown") return { offset, records: Buffer.alloc(0) };
+    if (record === "truncated") break;
+    if (createsDeadEnd(record)) unlinked.add(record.id);
+    else if (resolvesDeadEnd(record)) unlinked.delete(record.id);
+    if (record.count > 0 && lists.push(record) > recentLists) lists.shift();
+    offset = record.end;
   }
   // A vector and its list of links are near each other. Searches do not reach a vector that is in no list.
-  const neighborhoods = lists.slice(-recentLists).map((at) => {
-    const targets = Array.from({ length: log.readUInt16LE(at + 11) }, (_, index) => readId(at + 13 + 8 * index));
-    return [readId(at + 1), ...targets];
-  });
+  const neighborhoods = lists.map((record) => [record.id, ...readTargets(log, record)]);
   const records = [...unlinked].flatMap((id) =>
     (neighborhoods.findLast((ids) => ids.includes(id)) ?? [])
       .filter((target) => target !== id)
@@ -77,10 +88,38 @@ export function planLinks(log: Buffer): { offset: number; records: Buffer } {
   return { offset, records: Buffer.concat(records) };
 }
 
+function createsDeadEnd({ name, level }: LogRecord): boolean {
+  return name === "addNode" || name === "clearLinks" || (name === "clearLevel" && level === 0);
+}
+
+function resolvesDeadEnd({ name, level, count }: LogRecord): boolean {
+  return name === "deleteNode" || (level === 0 && (name === "addLink" || count > 0));
+}
+
+function readRecord(log: Buffer, offset: number): LogRecord | "unknown" | "truncated" {
+  const layout = layouts[log.readUInt8(offset)];
+  if (layout === undefined) return "unknown";
+  const { name, offsets, bytes } = layout;
+  if (offset + bytes > log.length) return "truncated";
+  const id = offsets.id === undefined ? 0 : log.readUIntLE(offset + offsets.id, significantBytes);
+  const level = offsets.level === undefined ? 0 : log.readUInt16LE(offset + offsets.level);
+  const count = offsets.count === undefined ? 0 : log.readUInt16LE(offset + offsets.count);
+  const end = offset + bytes + count * fieldBytes.target;
+  return end > log.length ? "truncated" : { name, id, level, count, end };
+}
+
+function readTargets(log: Buffer, { count, end }: LogRecord): number[] {
+  const start = end - count * fieldBytes.target;
+  return Array.from({ length: count }, (_, at) => log.readUIntLE(start + at * fieldBytes.target, significantBytes));
+}
+
 function encodeLink(id: number, target: number): Buffer {
-  const record = Buffer.alloc(19);
-  record.writeUInt8(recordType.addLink);
-  record.writeUIntLE(id, 1, 6);
-  record.writeUIntLE(target, 11, 6);
-  return record;
+  const type = layouts.findIndex(({ name }) => name === "addLink");
+  return Buffer.concat([encode("type", type), encode("id", id), encode("level", 0), encode("target", target)]);
+}
+
+function encode(field: Field, value: number): Buffer {
+  const bytes = Buffer.alloc(fieldBytes[field]);
+  bytes.writeUIntLE(value, 0, Math.min(bytes.length, significantBytes));
+  return bytes;
 }
