@@ -64,7 +64,7 @@ async function setUp(t: TestContext) {
     async start() {
       mirror.start();
       const deps = { store, mirror, log, objects, offloader, reconciler, signal: term.signal };
-      tasks.push(...(await new Applier(deps as never).start()));
+      tasks.push(...(await Applier.start(deps as never)));
       void Promise.allSettled(tasks);
     },
     async waitForCall(call: string) {

@@ -1,6 +1,5 @@
 /** Applies the changes of documents from etcd to Weaviate, in order. It runs on the leader, for one term. */
 import { setTimeout as delay } from "node:timers/promises";
-import { Mutex } from "../../../common/mutex.ts";
 import { RevisionCompactedError } from "../../../store/errors.ts";
 import { parseReference } from "../../../store/offloaded-store.ts";
 import { pagesWithPrefix } from "../../../store/pages.ts";
@@ -8,7 +7,8 @@ import type { Operation } from "../../../store/store.ts";
 import { getEventRevision } from "../../../store/watcher.ts";
 import { collectionsPrefix, decodeCollection, documentKey } from "../layout.ts";
 import type { Collection } from "../types.ts";
-import { describeWritten, isRelevant, summarize } from "./changes.ts";
+import { ProgressRecorder } from "./progress.ts";
+import { type CollectionChanges, describeWritten, summarize, toSteps } from "./changes.ts";
 import type { WeaviateDeps } from "./deps.ts";
 import { type ObjectStore, toChunks, type VersionedValue } from "./object-store.ts";
 import type { Offloader } from "./offloader.ts";
@@ -25,77 +25,67 @@ interface ApplierDeps extends WeaviateDeps {
   readonly signal: AbortSignal;
 }
 
-/** Writers are acknowledged after about this many changes. */
-const eventsPerStep = 200;
-
-/** Progress is also recorded after this many revisions of other keys, so that compaction does not pass it. */
-const maxIdleRevisions = 500;
+/**
+ * What a sweep knows about the documents that etcd has in full.
+ * - `unsent`: Weaviate has none of them.
+ * - `unknown`: an earlier leader may have sent them.
+ * - `sent`: they have been sent, or the running watch sends them. Another write could revive a replaced document.
+ */
+type Delivery = "unsent" | "unknown" | "sent";
 
 /** After this many failures of a write, which take 2.5 seconds, its documents are tried one by one. */
 const maxBatchFailures = 5;
 
 export class Applier {
   readonly #deps: ApplierDeps;
-  readonly #saving = new Mutex();
-  #applied = 0;
-  #isFollowing = false;
-  #failure: string | undefined;
-  /** The changes after this revision have not all been queued yet. */
-  #unqueuedAfter = Infinity;
-  /** The record as this applier has last read or written it. */
-  #saved: { progress: Progress; modRevision: number } = {
-    progress: { applied: 0, settled: 0, backlogBytes: 0 },
-    modRevision: 0,
-  };
+  readonly #progress: ProgressRecorder;
 
-  constructor(deps: ApplierDeps) {
+  private constructor(deps: ApplierDeps, progress: ProgressRecorder) {
     this.#deps = deps;
+    this.#progress = progress;
   }
 
   /** Returns the tasks of the term. They reject if another node takes over, or if the store fails. */
-  async start(): Promise<Promise<void>[]> {
-    const { store, mirror, offloader, log, signal } = this.#deps;
+  static async start(deps: ApplierDeps): Promise<Promise<void>[]> {
+    const { store, mirror, offloader, log, signal } = deps;
     const { entries, revision } = await store.range({ prefix: progressKey });
-    const [entry] = entries;
-    if (entry !== undefined)
-      this.#saved = { progress: JSON.parse(entry.value) as Progress, modRevision: entry.modRevision };
-    const { applied, settled } = this.#saved.progress;
-    this.#applied = applied;
-    this.#unqueuedAfter = settled;
+    const progress = new ProgressRecorder(store, offloader, entries[0]);
+    const applier = new Applier(deps, progress);
     await mirror.seen.reach(revision, signal);
-    await this.#saveMarkers(await planMarkerCleanup(this.#deps));
-    const offload = (): Promise<void> => offloader.run(signal, () => this.#save(false));
+    await applier.#saveMarkers(await planMarkerCleanup(deps));
+    const offload = (): Promise<void> => offloader.run(signal, () => progress.saveIfDue());
     const offloading = repeat("offload documents from etcd", offload, { log, signal });
     offloading.catch(() => undefined);
-    return [offloading, this.#catchUp(revision)];
+    return [offloading, applier.#run(revision)];
   }
 
-  async #catchUp(revision: number): Promise<void> {
-    const { applied, settled } = this.#saved.progress;
-    if (applied > 0 && (await this.#hasHistory(applied))) {
-      const requeue = async (): Promise<void> => {
-        await ((await this.#hasHistory(settled)) ? this.#requeue(settled, applied) : this.#reconcileAll());
-        this.#unqueuedAfter = Infinity;
-      };
-      await Promise.all([this.#follow(), requeue()]);
+  /** Resumes where the previous leader stopped. Without that history, it sweeps and continues after `startRevision`. */
+  async #run(startRevision: number): Promise<void> {
+    const progress = this.#progress;
+    const { applied } = progress.inherited;
+    if (await this.#hasHistory(applied)) {
+      await Promise.all([this.#follow(), this.#queueInheritedBacklog()]);
       return;
     }
-    await this.#reconcileAll();
-    [this.#applied, this.#unqueuedAfter] = [revision, Infinity];
-    await this.#save(true);
+    await this.#sweepAll(applied === 0 ? "unsent" : "unknown");
+    progress.applied = startRevision;
+    progress.inheritedBacklog = "queued";
+    await progress.save();
     await this.#follow();
   }
 
-  #watch(after: number, signal = this.#deps.signal): ReturnType<WeaviateDeps["store"]["watch"]> {
-    return this.#deps.store.watch({ prefix: "", fromRevision: after + 1, previousValue: true, joined: true, signal });
+  #watch(after: number): ReturnType<WeaviateDeps["store"]["watch"]> {
+    const { store, signal } = this.#deps;
+    return store.watch({ prefix: "", fromRevision: after + 1, previousValue: true, joined: true, signal });
   }
 
   async #hasHistory(after: number): Promise<boolean> {
+    if (after === 0) return false;
     try {
       const batches = this.#watch(after)[Symbol.asyncIterator]();
       await batches.next();
       await batches.return?.();
-      return after > 0;
+      return true;
     } catch (error) {
       if (error instanceof RevisionCompactedError) return false;
       throw error;
@@ -103,79 +93,89 @@ export class Applier {
   }
 
   async #follow(): Promise<void> {
-    const { mirror, objects, offloader, signal } = this.#deps;
-    this.#isFollowing = true;
-    for await (const batch of this.#watch(this.#applied)) {
+    const { mirror, signal } = this.#deps;
+    const progress = this.#progress;
+    for await (const batch of this.#watch(progress.applied)) {
       await mirror.seen.reach(batch.revision, signal);
-      const steps = [...toChunks(batch.events.filter(isRelevant), eventsPerStep)];
-      for (const [at, events] of steps.entries()) {
+      for (const { events, revision } of toSteps(batch.events, batch.revision)) {
         for (const event of events) {
           // A standby may receive documents before their collection.
           if (event.type === "put" && event.entry.key.startsWith(collectionsPrefix))
-            await this.#sweep(decodeCollection(event.entry), true);
+            await this.#sweep(decodeCollection(event.entry), "unsent");
         }
-        for (const { changes, documents, ids, hasGap } of summarize(events)) {
-          await this.#put(changes.uid, documents, ids);
-          await this.#retry(changes.uid, async (collection) => {
-            await objects.delete(collection, changes.obsolete);
-            if (hasGap) await this.#deps.reconciler.deleteObsolete(collection, signal);
-            offloader.add(changes);
-          });
-        }
-        const next = steps[at + 1]?.[0];
-        this.#applied = next === undefined ? batch.revision : getEventRevision(next) - 1;
-        await this.#save(true);
+        for (const changes of summarize(events)) await this.#apply(changes);
+        progress.applied = revision;
+        await progress.save();
       }
-      this.#applied = batch.revision;
-      await this.#save(false);
+      progress.applied = batch.revision;
+      await progress.saveIfDue();
     }
+  }
+
+  async #apply({ changes, documents, ids, hasGap }: CollectionChanges): Promise<void> {
+    const { objects, reconciler, offloader, signal } = this.#deps;
+    await this.#put(changes.uid, documents, ids);
+    await this.#retry(changes.uid, async (collection) => {
+      await objects.delete(collection, changes.obsolete);
+      if (hasGap) await reconciler.deleteObsolete(collection, signal);
+      offloader.add(changes);
+    });
   }
 
   /** Queues the changes that the previous leader has applied, but not offloaded. */
-  async #requeue(after: number, last: number): Promise<void> {
-    if (after >= last) return;
-    for await (const { events, revision } of this.#watch(after)) {
-      const relevant = events.filter((event) => isRelevant(event) && getEventRevision(event) <= last);
-      for (const step of toChunks(relevant, eventsPerStep)) {
-        for (const { changes, hasGap } of summarize(step)) {
-          if (hasGap) return this.#reconcileAll();
+  async #queueInheritedBacklog(): Promise<void> {
+    if (!(await this.#queueFromHistory(this.#progress.inherited))) await this.#sweepAll("sent");
+    this.#progress.inheritedBacklog = "queued";
+  }
+
+  /** @returns false if compaction has removed a part of the history */
+  async #queueFromHistory({ settled, applied }: Progress): Promise<boolean> {
+    if (!(await this.#hasHistory(settled))) return false;
+    if (settled >= applied) return true;
+    for await (const batch of this.#watch(settled)) {
+      const inherited = batch.events.filter((event) => getEventRevision(event) <= applied);
+      for (const { events } of toSteps(inherited, batch.revision)) {
+        for (const { changes, hasGap } of summarize(events)) {
+          if (hasGap) return false;
           this.#deps.offloader.add(changes);
         }
       }
-      if (revision >= last) return;
+      if (batch.revision >= applied) return true;
     }
     this.#deps.signal.throwIfAborted();
+    return true;
   }
 
   /** Needed if the history is gone, and for the documents of a release without Weaviate. */
-  async #reconcileAll(): Promise<void> {
+  async #sweepAll(delivery: Delivery): Promise<void> {
     const { mirror, reconciler, signal } = this.#deps;
     for (const collection of Array.from(mirror.collectionsByUid.values())) {
-      await this.#sweep(collection, this.#applied === 0);
+      await this.#sweep(collection, delivery);
       await this.#retry(collection.uid, () => reconciler.deleteObsolete(collection, signal));
     }
   }
 
-  /**
-   * Writes and queues the documents of a collection that etcd has in full.
-   * @param isNew Weaviate has none of them
-   */
-  async #sweep({ uid }: Collection, isNew: boolean): Promise<void> {
+  /** Writes and queues the documents of a collection that etcd has in full. */
+  async #sweep({ uid }: Collection, delivery: Delivery): Promise<void> {
     const { store, mirror, objects, offloader } = this.#deps;
     await this.#retry(uid, (collection) => objects.ensureClass(collection));
     for await (const { entries } of pagesWithPrefix(store, documentKey(uid))) {
       const documents = entries.filter(({ value }) => parseReference(value) === undefined).map(toVersionedValue);
       if (documents.length === 0) continue;
-      const sentAfter = isNew ? mirror.seen.value : 0;
-      // If another task follows the changes, this write could revive a replaced document.
-      if (!this.#isFollowing || isNew) await this.#put(uid, documents);
+      // An earlier leader may have sent them before any crash.
+      const sentAfter = delivery === "unsent" ? mirror.seen.value : 0;
+      if (delivery !== "sent") await this.#put(uid, documents);
       // The changes may be older than the history, so a new leader has to sweep again.
       offloader.add({ uid, since: 0, obsolete: [], ...describeWritten(documents) }, sentAfter);
     }
   }
 
   /** @param ids of the documents that were written or deleted */
-  async #put(uid: string, documents: readonly VersionedValue[], ids = documents.map(({ id }) => id)): Promise<void> {
+  async #put(
+    uid: string,
+    documents: readonly VersionedValue[],
+    ids: readonly string[] = documents.map(({ id }) => id),
+  ): Promise<void> {
     const { mirror, objects, log } = this.#deps;
     let rejections: Rejections | undefined;
     await this.#retry(uid, async (collection, failures) => {
@@ -190,10 +190,8 @@ export class Applier {
   }
 
   async #saveMarkers(operations: readonly Operation[]): Promise<void> {
-    for (const chunk of toChunks(operations)) {
-      await this.#save(true, chunk);
-      await this.#deps.mirror.seen.reach(this.#saved.modRevision, this.#deps.signal);
-    }
+    const { mirror, signal } = this.#deps;
+    for (const chunk of toChunks(operations)) await mirror.seen.reach(await this.#progress.save(chunk), signal);
   }
 
   /** Repeats the work until it succeeds or its collection is deleted. */
@@ -206,39 +204,18 @@ export class Applier {
       if (collection === undefined) return;
       try {
         await work(collection, failures);
-        this.#failure = undefined;
+        this.#progress.failure = undefined;
         return;
       } catch (error) {
         // Brief failures are normal while a member restarts.
         if (performance.now() >= reportAt && !signal.aborted) {
           reportAt = performance.now() + 30_000;
           log.warn({ err: error, collection: collection.name }, "cannot write to Weaviate; retrying");
-          this.#failure = (error as Error).message.slice(0, 500);
-          await this.#save(true);
+          this.#progress.failure = (error as Error).message.slice(0, 500);
+          await this.#progress.save();
         }
       }
       await delay(Math.min(1_000, 100 * 2 ** failures), undefined, { signal });
     }
-  }
-
-  /**
-   * @param isAwaited whether a writer waits for the new revision
-   * @throws if another node has recorded progress
-   */
-  #save(isAwaited: boolean, alongside: readonly Operation[] = []): Promise<void> {
-    const { store, offloader } = this.#deps;
-    return this.#saving.runExclusive(async () => {
-      const { progress: saved, modRevision } = this.#saved;
-      const applied = this.#applied;
-      if (!isAwaited && offloader.bytes === saved.backlogBytes && applied - saved.applied < maxIdleRevisions) return;
-      const settled = Math.max(0, Math.min(applied, offloader.oldest - 1, this.#unqueuedAfter));
-      const progress: Progress = { applied, settled, backlogBytes: offloader.bytes, failure: this.#failure };
-      const { succeeded, revision } = await store.txn({
-        compare: [{ key: progressKey, target: "modRevision", operator: "=", value: modRevision }],
-        then: [{ operation: "put", key: progressKey, value: JSON.stringify(progress) }, ...alongside],
-      });
-      if (!succeeded) throw new Error("another node has applied changes to Weaviate");
-      this.#saved = { progress, modRevision: revision };
-    });
   }
 }

@@ -3,12 +3,41 @@ import { getValueRevision, parseReference } from "../../../store/offloaded-store
 import type { WatchEvent } from "../../../store/store.ts";
 import { getEventKey, getEventRevision } from "../../../store/watcher.ts";
 import { collectionsPrefix, documentsPrefix, parseDocumentKey } from "../layout.ts";
-import type { VersionedValue } from "./object-store.ts";
+import { toChunks, type VersionedValue } from "./object-store.ts";
 import type { Version } from "./objects.ts";
 import type { AppliedChanges } from "./offloader.ts";
 import { toVersionedValue } from "./reconcile.ts";
 
-export function isRelevant(event: WatchEvent): boolean {
+/** Writers are acknowledged after about this many changes. */
+const eventsPerStep = 200;
+
+/** The net effect of one step on one collection. */
+export interface CollectionChanges {
+  readonly changes: AppliedChanges;
+  /** The last revision of each document that still exists. */
+  readonly documents: readonly VersionedValue[];
+  /** Of the documents that were written or deleted. */
+  readonly ids: readonly string[];
+  /** Whether compaction has removed a previous value, so that `changes.obsolete` is incomplete. */
+  readonly hasGap: boolean;
+}
+
+interface Step {
+  readonly events: readonly WatchEvent[];
+  /** The last revision that is complete after this step. A transaction can span two steps. */
+  readonly revision: number;
+}
+
+/** @param revision up to which the events are complete */
+export function toSteps(events: readonly WatchEvent[], revision: number): Step[] {
+  const chunks = [...toChunks(events.filter(isRelevant), eventsPerStep)];
+  return chunks.map((chunk, at) => {
+    const next = chunks[at + 1]?.[0];
+    return { events: chunk, revision: next === undefined ? revision : getEventRevision(next) - 1 };
+  });
+}
+
+function isRelevant(event: WatchEvent): boolean {
   const key = getEventKey(event);
   if (key.startsWith(collectionsPrefix)) return true;
   return (
@@ -21,10 +50,7 @@ export function describeWritten(documents: readonly VersionedValue[]): Pick<Appl
   return { written: documents.map(({ id, revision }) => ({ id, revision })), bytes };
 }
 
-/** Returns the net effect on each collection. `hasGap`: compaction has removed a previous value. */
-export function summarize(
-  events: readonly WatchEvent[],
-): { changes: AppliedChanges; documents: VersionedValue[]; ids: string[]; hasGap: boolean }[] {
+export function summarize(events: readonly WatchEvent[]): CollectionChanges[] {
   const changes = events.filter((event) => getEventKey(event).startsWith(documentsPrefix));
   return Array.from(
     Map.groupBy(changes, (event) => parseDocumentKey(getEventKey(event)).uid),

@@ -29,7 +29,7 @@ export async function lead(deps: LeaderDeps, stop: AbortSignal): Promise<void> {
   topology.reset();
   const offloader = new Offloader(deps, objects, (uid, level) => topology.listHolders(uid, level));
   const tasks = [
-    ...(await new Applier({ ...deps, offloader, signal }).start()),
+    ...(await Applier.start({ ...deps, offloader, signal })),
     watchLeadership(),
     repeat("place Weaviate's replicas", () => topology.reconcile(), { log, signal }),
     // Each attempt reads all documents.
