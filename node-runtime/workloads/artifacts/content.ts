@@ -1,6 +1,6 @@
 /** Reads the content of blobs, one verified block at a time. Each is valid only until the next one is requested. */
-import { totalmem } from "node:os";
 import { LRUCache } from "lru-cache";
+import { getMemoryLimit } from "../../common/memory-limit.ts";
 import { Semaphore } from "../../common/semaphore.ts";
 import { pagesWithPrefix } from "../../store/pages.ts";
 import { type BlockRef, listBlocks } from "./blocks/block.ts";
@@ -36,7 +36,7 @@ export class Content {
   readonly #memory: Semaphore;
   #readers = 0;
 
-  constructor(blocks: Blocks, memoryBytes: number = Math.min(totalmem(), process.constrainedMemory() || Infinity) / 4) {
+  constructor(blocks: Blocks, memoryBytes: number = getMemoryLimit() / 4) {
     this.#memory = new Semaphore(memoryBytes);
     this.#blocks = blocks;
   }

@@ -2,37 +2,20 @@
 import { type NodeConfig, parseDuration, parseSize } from "@quorumkit/schema";
 import { artifactDirectory } from "@quorumkit/schema/internal/workloads/artifacts/data.ts";
 
-type Options = NodeConfig["artifacts"];
+export type ArtifactSettings = ReturnType<typeof artifactSettings>;
 
-export interface ArtifactSettings extends Pick<
-  Options,
-  "storage" | "replicationFactor" | "consistencyLevel" | "publicRepositories" | "retention" | "placement"
-> {
-  readonly directory: string;
-  readonly isGateway: boolean;
-  /** Whether this node keeps the durable copies of blocks on its disk. */
-  readonly storesOriginals: boolean;
-  readonly blockSize: number;
-  readonly maxBlobSize: number;
-  readonly cacheSize: number;
-  readonly idleTimeout: number;
-  readonly collection: { enabled: boolean; interval: number; gracePeriod: number; uploadTtl: number };
-  readonly repair: { enabled: boolean; interval: number };
-  readonly failureDetection: { interval: number; lostAfter: number };
-}
-
-export function artifactSettings(config: NodeConfig): ArtifactSettings {
-  const { artifacts } = config;
-  const { garbageCollection, repair, failureDetection } = artifacts;
+export function artifactSettings(config: NodeConfig) {
+  const { garbageCollection, repair, failureDetection, maxArtifactSize, ...artifacts } = config.artifacts;
   const isGateway = config.node.role === "gateway";
   const checkInterval = parseDuration(failureDetection.interval);
   return {
     ...artifacts,
     directory: artifactDirectory(config),
     isGateway,
+    /** Whether this node keeps the durable copies of blocks on its disk. */
     storesOriginals: !isGateway && artifacts.storage.backend === "filesystem",
     blockSize: parseSize(artifacts.blockSize),
-    maxBlobSize: parseSize(artifacts.maxArtifactSize),
+    maxBlobSize: parseSize(maxArtifactSize),
     cacheSize: parseSize(artifacts.cacheSize),
     idleTimeout: parseDuration(config.api.requestTimeout),
     collection: {
@@ -43,5 +26,5 @@ export function artifactSettings(config: NodeConfig): ArtifactSettings {
     },
     repair: { enabled: repair.enabled, interval: parseDuration(repair.interval) },
     failureDetection: { interval: checkInterval, lostAfter: checkInterval * failureDetection.threshold },
-  };
+  } as const;
 }

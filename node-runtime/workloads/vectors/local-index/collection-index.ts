@@ -1,11 +1,12 @@
 /** The index of one collection: its rows, and the life cycle of its graph. Callers that change it hold the index's mutex. */
 import { isDeepStrictEqual } from "node:util";
 import { estimateVectorMemory } from "@quorumkit/schema/internal/workloads/vectors/memory.ts";
+import type { IndexSettings } from "../settings.ts";
 import type { Collection } from "../types.ts";
 import type { IndexDatabase } from "./database.ts";
 import { DocumentTable, type VectorChanges } from "./document-table.ts";
 import { Graph } from "./graph.ts";
-import type { CollectionStats, DocumentChange, IndexEvent, IndexSettings } from "./protocol.ts";
+import type { CollectionStats, DocumentChange, IndexEvent } from "./protocol.ts";
 import type { Snapshots } from "./snapshots.ts";
 import { TimeSlice } from "./time-slice.ts";
 

@@ -4,6 +4,7 @@ import { join } from "node:path";
 import type { JsonParts } from "../../../http/send-json.ts";
 import { Loop } from "../../../common/loop.ts";
 import { Mutex } from "../../../common/mutex.ts";
+import type { IndexSettings } from "../settings.ts";
 import { Pacer } from "../pacer.ts";
 import { vectorProblem } from "../problems.ts";
 import type { Collection, DocumentView } from "../types.ts";
@@ -25,11 +26,11 @@ export class LocalIndex {
   readonly #collections = new Map<string, CollectionIndex>();
   /** Held by everything that writes. Most searches do not need it. */
   readonly #mutex = new Mutex();
-  #settings: Protocol.IndexSettings;
+  #settings: IndexSettings;
   #events: Protocol.IndexEvent[] = [];
   #maintenance: Loop | undefined;
 
-  constructor(directory: string, settings: Protocol.IndexSettings) {
+  constructor(directory: string, settings: IndexSettings) {
     mkdirSync(directory, { recursive: true, mode: 0o700 });
     for (const file of readdirSync(directory)) {
       if (file.startsWith("index-v") && !file.startsWith(databaseFile)) rmSync(join(directory, file));
@@ -74,7 +75,7 @@ export class LocalIndex {
     this.#maintenance.wake();
   }
 
-  configure(settings: Protocol.IndexSettings): void {
+  configure(settings: IndexSettings): void {
     this.#settings = settings;
     this.#context.database.exec(`PRAGMA cache_size = -${Math.ceil(settings.pageCacheBytes / 1024)}`);
     this.#maintenance?.wake();

@@ -8,16 +8,6 @@ export interface GraphShape {
   readonly binary: boolean;
 }
 
-export interface IndexSettings {
-  /** Null for a flat index. */
-  readonly shape: GraphShape | null;
-  readonly rebuildThreshold: number;
-  readonly searchThreads: number;
-  /** Bytes for all graphs together. */
-  readonly memoryBudget: number;
-  readonly pageCacheBytes: number;
-}
-
 export interface DocumentChange {
   readonly id: string;
   /** The value in the store. Null if the document was deleted. */

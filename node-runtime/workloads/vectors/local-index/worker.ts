@@ -2,8 +2,8 @@
 import { workerData } from "node:worker_threads";
 import type { JsonParts } from "../../../http/send-json.ts";
 import { serve } from "../../../common/worker-rpc.ts";
+import type { IndexSettings } from "../settings.ts";
 import { LocalIndex } from "./local-index.ts";
-import type { IndexSettings } from "./protocol.ts";
 
 const { directory, settings } = workerData as { directory: string; settings: IndexSettings };
 function listMoved(method: string, result: unknown): ArrayBuffer[] {
