@@ -2,20 +2,9 @@
 import { workloadMetrics } from "@quorumkit/schema";
 import type { CounterSeries, Metrics, TypedCounter } from "../../metrics/metrics.ts";
 
-export type BlockSource = "disk" | "cache" | "peer" | "bucket";
+export type ArtifactMetrics = Readonly<ReturnType<typeof createArtifactMetrics>>;
 
-export interface ArtifactMetrics {
-  readonly transferred: Readonly<Record<"upload" | "download", CounterSeries>>;
-  readonly rejected: Readonly<Record<"size" | "digest" | "disk" | "placement", CounterSeries>>;
-  readonly blockReads: Readonly<Record<BlockSource, CounterSeries>>;
-  readonly storageErrors: Readonly<Record<"read" | "write", CounterSeries>>;
-  readonly pushes: TypedCounter<never>;
-  readonly corrupted: TypedCounter<never>;
-  readonly repaired: TypedCounter<never>;
-  readonly collectedBytes: TypedCounter<never>;
-}
-
-export function createArtifactMetrics(metrics: Metrics): ArtifactMetrics {
+export function createArtifactMetrics(metrics: Metrics) {
   const definitions = workloadMetrics.artifacts;
   return {
     transferred: byLabel(metrics.counter(definitions.transferred), "direction", ["upload", "download"]),

@@ -1,21 +1,10 @@
 /** The counters and histograms of the workload. Its gauges come from `monitor.ts`. */
 import { workloadMetrics } from "@quorumkit/schema";
-import type { CounterSeries, Metrics, TypedCounter, TypedHistogram } from "../../metrics/metrics.ts";
-import type { SearchMode } from "./types.ts";
+import type { Metrics } from "../../metrics/metrics.ts";
 
-export interface VectorMetrics {
-  readonly searchDuration: TypedHistogram<never>;
-  readonly searches: Readonly<Record<SearchMode, CounterSeries>>;
-  readonly cacheHits: TypedCounter<never>;
-  readonly written: TypedCounter<never>;
-  readonly deleted: TypedCounter<never>;
-  readonly rejected: TypedCounter<"reason">;
-  readonly rebuilds: TypedCounter<never>;
-  readonly embeddings: TypedCounter<"result">;
-  readonly embeddingDuration: TypedHistogram<never>;
-}
+export type VectorMetrics = Readonly<ReturnType<typeof createVectorMetrics>>;
 
-export function createVectorMetrics(metrics: Metrics): VectorMetrics {
+export function createVectorMetrics(metrics: Metrics) {
   const definitions = workloadMetrics.vectors;
   const searches = metrics.counter(definitions.searches);
   const rejected = metrics.counter(definitions.rejected);

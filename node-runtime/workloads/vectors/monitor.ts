@@ -151,19 +151,9 @@ export class Monitor {
   }
 }
 
-export interface CollectionDescription {
-  name: string;
-  dimension: number;
-  distance: CollectionStats["collection"]["distance"];
-  embedding_model: string | null;
-  created_at: string;
-  documents: number;
-  vectors: number;
-  size_bytes: number;
-  status: "ready" | "indexing" | "rebuilding";
-}
+export type CollectionDescription = ReturnType<typeof describeCollection>;
 
-export function describeCollection(stats: Omit<CollectionStats, "memoryBytes">): CollectionDescription {
+export function describeCollection(stats: Omit<CollectionStats, "memoryBytes">) {
   const { collection, documents, vectors, storedBytes, backlog, rebuilding } = stats;
   const { name, dimension, distance, embeddingModel, createdAt } = collection;
   return {
@@ -176,7 +166,7 @@ export function describeCollection(stats: Omit<CollectionStats, "memoryBytes">):
     vectors,
     size_bytes: storedBytes,
     status: backlog > 0 ? "indexing" : rebuilding ? "rebuilding" : "ready",
-  };
+  } as const;
 }
 
 function check(name: string, reason: string | null): HealthCheck {

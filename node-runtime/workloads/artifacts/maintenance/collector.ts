@@ -1,4 +1,5 @@
 /** Garbage collection. It changes only the store; `sweeper.ts` then deletes the blocks. */
+import { z } from "zod";
 import { Mutex } from "../../../common/mutex.ts";
 import { getPrefixEnd } from "../../../store/keys.ts";
 import type { Store } from "../../../store/store.ts";
@@ -26,17 +27,16 @@ interface CollectorDeps extends Pick<
   readonly metrics: ArtifactMetrics;
 }
 
-export interface CollectionReport {
-  expired_uploads: number;
-  deleted_manifests: number;
-  unlinked_blobs: number;
-  released_blobs: number;
-  released_bytes: number;
-  /** Deleted blobs that the grace period or a restore point still holds. */
-  waiting_blobs: number;
-  /** Deleted blobs that only the bucket's owner may release. */
-  inherited_blobs: number;
-}
+export const collectionReport = z.object({
+  expired_uploads: z.int(),
+  deleted_manifests: z.int(),
+  unlinked_blobs: z.int(),
+  released_blobs: z.int(),
+  released_bytes: z.int(),
+  waiting_blobs: z.int().describe("Deleted blobs that the grace period or a restore point still holds"),
+  inherited_blobs: z.int().describe("Deleted blobs that stay because this cluster does not own the bucket"),
+});
+type CollectionReport = z.output<typeof collectionReport>;
 
 /** A repository's lock is released after this many changes, so that pushes do not wait for long. */
 const changesPerLock = 200;

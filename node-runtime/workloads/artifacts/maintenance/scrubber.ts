@@ -1,5 +1,6 @@
 /** Keeps this member's disk in line with the store: it fetches the blocks that it should have, and drops the others. */
 import { setTimeout as delay } from "node:timers/promises";
+import { z } from "zod";
 import type { Redundancy } from "@quorumkit/schema/internal/redundancy.ts";
 import { forEachConcurrently } from "../../../common/concurrently.ts";
 import { Mutex } from "../../../common/mutex.ts";
@@ -25,14 +26,13 @@ interface ScrubberDeps extends Pick<WorkloadContext, "nodeId" | "rawStore" | "co
   readonly peers: Pick<Peers, "hasIntactCopy">;
 }
 
-export interface ScrubReport {
-  blobs: number;
-  repaired: number;
-  /** Blocks that could not be repaired. */
-  missing: number;
-  /** Digests of the blobs that they belong to. */
-  damaged: string[];
-}
+export const scrubReport = z.object({
+  blobs: z.int(),
+  repaired: z.int(),
+  missing: z.int().describe("Blocks that could not be repaired"),
+  damaged: z.array(z.string()).describe("Digests of up to 100 blobs with such blocks"),
+});
+type ScrubReport = z.output<typeof scrubReport>;
 
 /** The last copy of a new block is usually still on its way when the store lists it. */
 const settleMilliseconds = 1_000;

@@ -3,6 +3,8 @@ import type { FastifyInstance } from "fastify";
 import type { ZodTypeProvider } from "fastify-type-provider-zod";
 import { z } from "zod";
 import { ApiProblem, problemResponses } from "../../../http/problem.ts";
+import { scrubReport } from "../maintenance/scrubber.ts";
+import { collectionReport } from "../maintenance/collector.ts";
 import { idPattern, isIntact, isLive } from "../blocks/block.ts";
 import { blocksPath, collect } from "../blocks/peers.ts";
 import { recycle } from "../blocks/pool.ts";
@@ -16,15 +18,6 @@ export function adminRoutes(parent: FastifyInstance, deps: RouteDeps): void {
   const app = parent.withTypeProvider<ZodTypeProvider>();
   const { collector, scrubber, stopping } = deps;
   const config = { access: "admin", untimed: true, anyRegion: true } as const;
-  const collection = z.object({
-    expired_uploads: z.int(),
-    deleted_manifests: z.int(),
-    unlinked_blobs: z.int(),
-    released_blobs: z.int(),
-    released_bytes: z.int(),
-    waiting_blobs: z.int().describe("Deleted blobs that the grace period or a restore point still holds"),
-    inherited_blobs: z.int().describe("Deleted blobs that stay because this cluster does not own the bucket"),
-  });
   app.post(
     `${base}/-/garbage-collection`,
     {
@@ -32,7 +25,7 @@ export function adminRoutes(parent: FastifyInstance, deps: RouteDeps): void {
       schema: {
         tags,
         summary: "Collect garbage now",
-        response: { 200: collection, ...problemResponses(401, 403, 503) },
+        response: { 200: collectionReport, ...problemResponses(401, 403, 503) },
       },
     },
     async (request) => {
@@ -40,12 +33,6 @@ export function adminRoutes(parent: FastifyInstance, deps: RouteDeps): void {
       return (request.deletion = { ...(await collector.run(stopping)) });
     },
   );
-  const scrub = z.object({
-    blobs: z.int(),
-    repaired: z.int(),
-    missing: z.int().describe("Blocks that could not be repaired"),
-    damaged: z.array(z.string()).describe("Digests of up to 100 blobs with such blocks"),
-  });
   app.post(
     `${base}/-/scrub`,
     {
@@ -53,7 +40,7 @@ export function adminRoutes(parent: FastifyInstance, deps: RouteDeps): void {
       schema: {
         tags,
         summary: "Verify and repair this member's blocks",
-        response: { 200: scrub, ...problemResponses(401, 403, 409, 503) },
+        response: { 200: scrubReport, ...problemResponses(401, 403, 409, 503) },
       },
     },
     () => {

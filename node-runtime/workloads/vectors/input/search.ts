@@ -2,7 +2,7 @@
 import { z } from "zod";
 import { invalidBody } from "../problems.ts";
 import type { ConsistencyLevel } from "../read-barrier.ts";
-import type { DocumentView, Filter, SearchMode } from "../types.ts";
+import type { DocumentView } from "../types.ts";
 import * as fields from "./fields.ts";
 import { parseFilter } from "./filter.ts";
 import { parseVector } from "./vector.ts";
@@ -42,19 +42,7 @@ export const searchBodies = {
   payload: z.strictObject({ vector: fields.vectorField, ...common }),
 };
 
-export interface SearchRequest {
-  readonly collection: string | undefined;
-  readonly text: string | null;
-  readonly vector: Float32Array | null;
-  readonly mode: SearchMode | undefined;
-  readonly alpha: number;
-  readonly filter: Filter | null;
-  readonly limit: number;
-  readonly offset: number | undefined;
-  readonly ef: number | undefined;
-  readonly consistency: ConsistencyLevel | undefined;
-  readonly view: DocumentView;
-}
+export type SearchRequest = Readonly<ReturnType<typeof parseSearch>>;
 
 /**
  * @param consistency the level in the query string
@@ -64,7 +52,7 @@ export function parseSearch(
   body: Buffer,
   metadataField: DocumentView["metadataField"],
   consistency: ConsistencyLevel | undefined,
-): SearchRequest {
+) {
   const given: z.output<typeof searchBodies.metadata> = fields.parseFields(
     searchBodies[metadataField],
     fields.parseJsonBody(body),
