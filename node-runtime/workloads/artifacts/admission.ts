@@ -1,19 +1,8 @@
 /** Rejects uploads that are too large or cannot fit, as early as their size is known. */
 import { formatSize } from "../../common/format-size.ts";
 import { ApiProblem } from "../../http/problem.ts";
-import type { BlockDirectory } from "./blocks/directory.ts";
-import type { Topology } from "./blocks/topology.ts";
-import type { ArtifactMetrics } from "./metrics.ts";
+import type { ArtifactContext } from "./context.ts";
 import { diskFull } from "./problems.ts";
-import type { ArtifactSettings } from "./settings.ts";
-
-interface AdmissionDeps {
-  readonly settings: () => ArtifactSettings;
-  /** Undefined unless this node stores original blocks. */
-  readonly directory: BlockDirectory | undefined;
-  readonly topology: Topology;
-  readonly metrics: ArtifactMetrics;
-}
 
 /** Disk space for a body that is still arriving. */
 export interface Reservation extends Disposable {
@@ -22,10 +11,10 @@ export interface Reservation extends Disposable {
 }
 
 export class Admission {
-  readonly #deps: AdmissionDeps;
+  readonly #deps: ArtifactContext;
   readonly #reservations = new Set<Reservation>();
 
-  constructor(deps: AdmissionDeps) {
+  constructor(deps: ArtifactContext) {
     this.#deps = deps;
   }
 

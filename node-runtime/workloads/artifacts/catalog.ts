@@ -1,27 +1,20 @@
 /** Changes the manifests, versions and tags of repositories. No manifest ever refers to something that is missing. */
 import { createHash } from "node:crypto";
 import { ApiProblem } from "../../http/problem.ts";
-import type { Operation, Store } from "../../store/store.ts";
-import type { ReverseIndex } from "./reverse-index.ts";
+import type { Operation } from "../../store/store.ts";
+import type { ArtifactContext } from "./context.ts";
 import type { BlobRef } from "./content.ts";
 import type { ParsedManifest, Reference } from "./input/manifest.ts";
 import { algorithmOf } from "./input/names.ts";
 import { decode, keys, type ManifestRecord, put, read, type Reader, remove, removeAll } from "./layout.ts";
 import type { RetentionPolicy, TagRecord, VersionRecord } from "./layout.ts";
 import type { Links } from "./links.ts";
-import type { ArtifactMetrics } from "./metrics.ts";
 import { artifactProblem, blobNotFound, manifestNotFound, repositoryNotFound } from "./problems.ts";
-import type { RepositoryLocks } from "./transactions.ts";
 import type { Uploads } from "./uploads.ts";
 
-interface CatalogDeps {
-  readonly store: Store;
-  readonly locks: RepositoryLocks;
+interface CatalogDeps extends ArtifactContext {
   readonly links: Links;
-  readonly reverseIndex: ReverseIndex;
   readonly uploads: Uploads;
-  readonly metrics: ArtifactMetrics;
-  readonly now: () => number;
 }
 
 /** The headers of a conditional request. They apply to the version of a tag, or without one to the newest version. */

@@ -77,11 +77,25 @@ export function createArtifactsWorkload(context: WorkloadContext, BucketClass: t
   });
 
   const ownership = new BucketOwnership({ ...context, bucket });
-  const base = { ...context, ownership, settings, metrics, topology, directory, storage, replicas, blocks };
-  const [content, locks, links] = [new Content(blocks), new RepositoryLocks(store), new Links(base)];
-  const uploads = new Uploads({ ...base, content, links, admission: new Admission(base) });
+  const content = new Content(blocks);
+  const locks = new RepositoryLocks(store);
   const reverseIndex = new ReverseIndex(context.rawStore);
-  const parts = { ...base, content, locks, links, uploads, reverseIndex };
+  const base = {
+    ...context,
+    settings,
+    metrics,
+    topology,
+    directory,
+    replicas,
+    blocks,
+    content,
+    ownership,
+    locks,
+    reverseIndex,
+  };
+  const links = new Links(base);
+  const uploads = new Uploads({ ...base, links, admission: new Admission(base) });
+  const parts = { ...base, links, uploads };
   const [collector, sweeper] = [new Collector(parts), new Sweeper(base)];
   const scrubber = directory && new Scrubber({ ...base, directory, peers, repairer });
   const monitor = new Monitor({ ...base, cache, scrubber, checkBucket: bucket?.check.bind(bucket) }, context.metrics);
@@ -158,7 +172,7 @@ export function createArtifactsWorkload(context: WorkloadContext, BucketClass: t
     managedFiles: createManagedFiles(context, storage),
     beforeReplication: async (batch) => {
       await ownership.followPrimary();
-      return prepareReplica(context, blocks, batch);
+      return prepareReplica(base, batch);
     },
     health: () => monitor.health(),
     redundancy: () => monitor.redundancy(),

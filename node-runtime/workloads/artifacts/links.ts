@@ -1,23 +1,17 @@
 /** Links make a blob readable in a repository. A blob counts its links, and becomes garbage with the last one. */
-import type { Compare, Operation, Store } from "../../store/store.ts";
+import type { Compare, Operation } from "../../store/store.ts";
+import type { ArtifactContext } from "./context.ts";
 import type { BlobRef } from "./content.ts";
 import { type DataClass, keys, type LinkRecord, put, read, remove, type Stored, unchanged } from "./layout.ts";
-import type { ArtifactSettings } from "./settings.ts";
 import { type Commit, transact } from "./transactions.ts";
-
-interface LinkDeps {
-  readonly store: Store;
-  readonly settings: () => ArtifactSettings;
-  readonly now: () => number;
-}
 
 /** A link is renewed only after this share of the grace period, so that pulls rarely write. It is kept that much longer. */
 const renewalShare = 0.25;
 
 export class Links {
-  readonly #deps: LinkDeps;
+  readonly #deps: ArtifactContext;
 
-  constructor(deps: LinkDeps) {
+  constructor(deps: ArtifactContext) {
     this.#deps = deps;
   }
 

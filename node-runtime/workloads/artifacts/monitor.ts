@@ -5,17 +5,12 @@ import { workloadMetrics } from "@quorumkit/schema";
 import type { HealthCheck } from "../../common/health-check.ts";
 import { oncePerScrape, type Unlabelled } from "../../metrics/metrics.ts";
 import type { WorkloadContext } from "../workload.ts";
+import type { ArtifactContext } from "./context.ts";
 import type { BlockCache } from "./blocks/cache.ts";
-import type { BlockDirectory } from "./blocks/directory.ts";
-import type { Topology } from "./blocks/topology.ts";
 import { type DataClass, type Key, keys, put, read, readAll, type Reader, scan } from "./layout.ts";
 import type { Scrubber } from "./maintenance/scrubber.ts";
-import type { ArtifactSettings } from "./settings.ts";
 
-interface MonitorDeps extends Pick<WorkloadContext, "rawStore" | "cluster" | "log" | "now"> {
-  readonly settings: () => ArtifactSettings;
-  readonly topology: Topology;
-  readonly directory: BlockDirectory | undefined;
+interface MonitorDeps extends ArtifactContext {
   readonly cache: BlockCache | undefined;
   readonly scrubber: Scrubber | undefined;
   /** @throws if the bucket is unavailable. Undefined with the backend filesystem. */

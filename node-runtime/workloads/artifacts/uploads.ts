@@ -7,30 +7,21 @@ import { LRUCache } from "lru-cache";
 import { ApiProblem } from "../../http/problem.ts";
 import { getPrefixEnd } from "../../store/keys.ts";
 import type { Operation } from "../../store/store.ts";
-import type { WorkloadContext } from "../workload.ts";
+import type { ArtifactContext } from "./context.ts";
 import type { Admission } from "./admission.ts";
 import { classOf, encodeBlockList, idPattern, listBlocks } from "./blocks/block.ts";
-import type { Blocks } from "./blocks/blocks.ts";
 import { BlockWriter } from "./blocks/writer.ts";
-import { type BlobRef, type Content, readBlockList } from "./content.ts";
+import { type BlobRef, readBlockList } from "./content.ts";
 import { type Algorithm, algorithmOf } from "./input/names.ts";
 import { type BlobRecord, discardBlocks, keys, put, read, remove, unchanged, type UploadRecord } from "./layout.ts";
 import type { Links } from "./links.ts";
-import type { ArtifactMetrics } from "./metrics.ts";
-import type { BucketOwnership } from "./ownership.ts";
 import { acceptsClass, classOfRepository, placementDenied } from "./placement.ts";
 import { artifactProblem, hasCode } from "./problems.ts";
-import type { ArtifactSettings } from "./settings.ts";
 import { ensureRandom, transact } from "./transactions.ts";
 
-interface UploadDeps extends Pick<WorkloadContext, "store" | "config" | "cluster" | "now"> {
-  readonly settings: () => ArtifactSettings;
+interface UploadDeps extends ArtifactContext {
   readonly admission: Admission;
-  readonly blocks: Blocks;
-  readonly content: Content;
   readonly links: Links;
-  readonly ownership: BucketOwnership;
-  readonly metrics: ArtifactMetrics;
 }
 
 /** An upload as one request knows it. */

@@ -1,13 +1,10 @@
 /** Creates, reads and deletes collections in the store. */
 import { randomBytes } from "node:crypto";
 import { Mutex } from "../../common/mutex.ts";
-import type { Compare, Consistency, Store } from "../../store/store.ts";
-import type { Capacity } from "./capacity.ts";
-import type { Embedder } from "./embedder.ts";
+import type { Compare, Consistency } from "../../store/store.ts";
+import type { VectorContext } from "./context.ts";
 import { collectionKey, collectionsPrefix, decodeCollection, droppedPrefix, encodeCollection } from "./layout.ts";
 import { collectionNotFound, invalidBody, vectorProblem } from "./problems.ts";
-import type { ReadBarrier } from "./read-barrier.ts";
-import type { VectorSettings } from "./settings.ts";
 import type { Collection, Distance } from "./types.ts";
 
 /** The collection of requests that name none. The first valid write creates it. */
@@ -25,21 +22,12 @@ export interface StoredCollection extends Collection {
   readonly exists: Compare;
 }
 
-interface CollectionsDeps {
-  readonly store: Store;
-  readonly settings: () => VectorSettings;
-  readonly embedder: Embedder;
-  readonly capacity: Capacity;
-  readonly barrier: ReadBarrier;
-  readonly now: () => number;
-}
-
 export class Collections {
-  readonly #deps: CollectionsDeps;
+  readonly #deps: VectorContext;
   /** Concurrent creations must not exceed the limit together. */
   readonly #creation = new Mutex();
 
-  constructor(deps: CollectionsDeps) {
+  constructor(deps: VectorContext) {
     this.#deps = deps;
   }
 

@@ -36,11 +36,11 @@ export function createVectorsWorkload(context: WorkloadContext): Workload {
   const barrier = new ReadBarrier(localStore, engine, settings);
   const capacity = new Capacity(engine, settings, metrics);
   const embedder = new Embedder(settings, metrics, context.config().network);
-  const shared = { store, settings, metrics, engine, barrier, capacity, embedder, quotas, now };
+  const shared = { store, log, settings, metrics, engine, barrier, capacity, embedder, quotas, now };
   const collections = new Collections(shared);
   const writer = new Writer({ ...shared, collections, revisionShift: localStore.revisionShift });
   const searcher = new Searcher(shared);
-  const monitor = new Monitor(context, shared);
+  const monitor = new Monitor(shared, context.metrics);
   const parser = new WriteParser();
   let unsubscribe: (() => void) | undefined;
   return {

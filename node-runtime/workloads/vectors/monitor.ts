@@ -3,20 +3,9 @@ import { workloadMetrics } from "@quorumkit/schema";
 import type { HealthCheck } from "../../common/health-check.ts";
 import { Loop } from "../../common/loop.ts";
 import type { ShardLayout, WorkloadContext } from "../workload.ts";
-import type { Capacity, Shortage } from "./capacity.ts";
-import type { Embedder } from "./embedder.ts";
-import type { VectorEngine } from "./engine.ts";
+import type { VectorContext } from "./context.ts";
+import type { Shortage } from "./capacity.ts";
 import type { CollectionStats } from "./local-index/protocol.ts";
-import type { VectorMetrics } from "./metrics.ts";
-import type { VectorSettings } from "./settings.ts";
-
-interface MonitorDeps {
-  readonly engine: VectorEngine;
-  readonly capacity: Capacity;
-  readonly embedder: Embedder;
-  readonly metrics: VectorMetrics;
-  readonly settings: () => VectorSettings;
-}
 
 const pollMilliseconds = 1_000;
 
@@ -27,17 +16,15 @@ const normalBacklog = 2_000;
 const maxCollectionsShown = 50;
 
 export class Monitor {
-  readonly #context: Pick<WorkloadContext, "store" | "metrics" | "log">;
-  readonly #deps: MonitorDeps;
+  readonly #deps: VectorContext;
   #collections: readonly CollectionStats[] = [];
   #diskBytes = 0;
   #shortages: readonly Shortage[] = [];
   #loop: Loop | undefined;
 
-  constructor(context: Pick<WorkloadContext, "store" | "metrics" | "log">, deps: MonitorDeps) {
-    this.#context = context;
+  constructor(deps: VectorContext, registry: WorkloadContext["metrics"]) {
     this.#deps = deps;
-    this.#registerGauges();
+    this.#registerGauges(registry);
   }
 
   async start(): Promise<void> {
@@ -59,10 +46,10 @@ export class Monitor {
     const { collections, diskBytes, events } = await engine.stats(exact);
     for (const event of events) {
       if (event.type === "warning") {
-        this.#context.log.warn(event.message);
+        this.#deps.log.warn(event.message);
       } else {
         metrics.rebuilds.inc();
-        this.#context.log.info({ collection: event.collection }, "rebuilt the graph of a collection");
+        this.#deps.log.info({ collection: event.collection }, "rebuilt the graph of a collection");
       }
     }
     const sorted = collections.toSorted((left, right) => (left.collection.name < right.collection.name ? -1 : 1));
@@ -119,9 +106,8 @@ export class Monitor {
     return this.#collections.reduce((sum, stats) => sum + stats[field], 0);
   }
 
-  #registerGauges(): void {
-    const { metrics, store } = this.#context;
-    const { engine, settings } = this.#deps;
+  #registerGauges(metrics: WorkloadContext["metrics"]): void {
+    const { store, engine, settings } = this.#deps;
     const definitions = workloadMetrics.vectors;
     for (const [definition, read] of [
       [definitions.documentLimit, () => settings().maxDocuments],

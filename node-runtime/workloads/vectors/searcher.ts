@@ -2,34 +2,23 @@
 import { hash } from "node:crypto";
 import { LRUCache } from "lru-cache";
 import type { JsonParts } from "../../http/send-json.ts";
+import type { VectorContext } from "./context.ts";
 import { defaultCollection } from "./collections.ts";
-import type { Embedder } from "./embedder.ts";
-import type { VectorEngine } from "./engine.ts";
 import type { SearchRequest } from "./input/search.ts";
 import { checkVector } from "./input/vector.ts";
-import type { VectorMetrics } from "./metrics.ts";
 import { collectionNotFound, invalidBody, searchTimedOut } from "./problems.ts";
-import type { ReadBarrier } from "./read-barrier.ts";
 import type { VectorSettings } from "./settings.ts";
 import type { Collection, SearchMode } from "./types.ts";
-
-interface SearcherDeps {
-  readonly settings: () => VectorSettings;
-  readonly engine: VectorEngine;
-  readonly barrier: ReadBarrier;
-  readonly embedder: Embedder;
-  readonly metrics: VectorMetrics;
-}
 
 /** The key and the cache's own records. */
 const cacheEntryOverhead = 200;
 
 export class Searcher {
-  readonly #deps: SearcherDeps;
+  readonly #deps: VectorContext;
   /** Replaced when the config changes, because results depend on it. */
   #cache: { settings: VectorSettings; results: LRUCache<string, JsonParts> | undefined } | undefined;
 
-  constructor(deps: SearcherDeps) {
+  constructor(deps: VectorContext) {
     this.#deps = deps;
   }
 

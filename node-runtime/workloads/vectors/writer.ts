@@ -1,35 +1,21 @@
 /** Writes and deletes documents. A write is acknowledged only after the store has committed it. */
-import { type Quota, quotaExceeded, type Quotas } from "../../http/access/quotas.ts";
+import { type Quota, quotaExceeded } from "../../http/access/quotas.ts";
 import { toProblem } from "../../http/error-handlers.ts";
 import { ApiProblem } from "../../http/problem.ts";
 import { StoreFullError } from "../../store/errors.ts";
-import type { Compare, Operation, Store, TxnResult } from "../../store/store.ts";
-import type { Capacity } from "./capacity.ts";
+import type { Compare, Operation, TxnResult } from "../../store/store.ts";
+import type { VectorContext } from "./context.ts";
 import type { Collections, StoredCollection } from "./collections.ts";
-import type { Embedder } from "./embedder.ts";
-import type { VectorEngine } from "./engine.ts";
 import { type DocumentError, type DocumentInput, type ParsedWrite, rejectDocuments } from "./input/documents.ts";
 import { checkVector } from "./input/vector.ts";
 import { documentKey, encodeDocument, readContent } from "./layout.ts";
-import type { VectorMetrics } from "./metrics.ts";
 import { vectorProblem } from "./problems.ts";
-import type { ReadBarrier } from "./read-barrier.ts";
-import type { VectorSettings } from "./settings.ts";
 import type { Collection, Filter } from "./types.ts";
 
-interface WriterDeps {
-  readonly store: Store;
+interface WriterDeps extends VectorContext {
   /** Converts the revisions in the index to those of `store`. */
   readonly revisionShift: () => number;
-  readonly settings: () => VectorSettings;
   readonly collections: Collections;
-  readonly engine: VectorEngine;
-  readonly barrier: ReadBarrier;
-  readonly capacity: Capacity;
-  readonly embedder: Embedder;
-  readonly metrics: VectorMetrics;
-  readonly quotas: Quotas;
-  readonly now: () => number;
 }
 
 export interface WriteOptions {

@@ -3,28 +3,18 @@ import { z } from "zod";
 import { Mutex } from "../../../common/mutex.ts";
 import { getPrefixEnd } from "../../../store/keys.ts";
 import type { Store } from "../../../store/store.ts";
-import type { WorkloadContext } from "../../workload.ts";
+import type { ArtifactContext } from "../context.ts";
 import { removeManifest } from "../catalog.ts";
 import { discardBlocks, type GarbageRecord, type Key, keys, type LinkRecord, put, read, readAll } from "../layout.ts";
 import { remove, scan, type Stored, unchanged } from "../layout.ts";
 import type { Links } from "../links.ts";
-import type { ArtifactMetrics } from "../metrics.ts";
-import type { BucketOwnership } from "../ownership.ts";
-import type { ArtifactSettings } from "../settings.ts";
-import { type Commit, ensureRandom, type RepositoryLocks } from "../transactions.ts";
+import { type Commit, ensureRandom } from "../transactions.ts";
 import type { Uploads } from "../uploads.ts";
 import { findUnreachable } from "./reachability.ts";
 
-interface CollectorDeps extends Pick<
-  WorkloadContext,
-  "store" | "rawStore" | "restorePoints" | "outOfStep" | "log" | "now"
-> {
-  readonly settings: () => ArtifactSettings;
-  readonly locks: RepositoryLocks;
+interface CollectorDeps extends ArtifactContext {
   readonly links: Links;
-  readonly ownership: BucketOwnership;
   readonly uploads: Uploads;
-  readonly metrics: ArtifactMetrics;
 }
 
 export const collectionReport = z.object({

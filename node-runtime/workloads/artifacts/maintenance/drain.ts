@@ -1,21 +1,14 @@
 /** Moves a member's blocks to the others before it is removed. */
 import { ApiProblem } from "../../../http/problem.ts";
-import type { WorkloadContext } from "../../workload.ts";
-import type { Topology } from "../blocks/topology.ts";
+import type { ArtifactContext } from "../context.ts";
 import { decode, type DrainRecord, keys, put, read, type UploadRecord } from "../layout.ts";
-import type { ArtifactSettings } from "../settings.ts";
-
-interface DrainDeps extends Pick<WorkloadContext, "rawStore" | "now"> {
-  readonly topology: Topology;
-  readonly settings: () => ArtifactSettings;
-}
 
 /** A member stores blocks again if nobody has asked for its removal for this long. */
 const drainMilliseconds = 15 * 60_000;
 
 /** @throws ApiProblem `member-draining` until the other members have all blocks without this one; StoreError */
 export async function drainMember(
-  { rawStore: store, topology, settings, now }: DrainDeps,
+  { rawStore: store, topology, settings, now }: ArtifactContext,
   nodeId: string,
 ): Promise<void> {
   const { members } = topology;

@@ -6,23 +6,17 @@ import { forEachConcurrently } from "../../../common/concurrently.ts";
 import { Mutex } from "../../../common/mutex.ts";
 import { getPrefixEnd } from "../../../store/keys.ts";
 import { pagesBetween } from "../../../store/pages.ts";
-import type { WorkloadContext } from "../../workload.ts";
+import type { ArtifactContext } from "../context.ts";
 import { type BlockRef, classOf, decodeBlockList, isLive, pathOf } from "../blocks/block.ts";
 import type { BlockDirectory } from "../blocks/directory.ts";
 import type { Peers } from "../blocks/peers.ts";
-import type { Replicas } from "../blocks/replicas.ts";
-import type { Topology } from "../blocks/topology.ts";
 import { keys, put, read, remove, scan, type ScrubRecord } from "../layout.ts";
 import { isExpectedHere } from "../placement.ts";
-import type { ArtifactSettings } from "../settings.ts";
 import type { Repairer } from "./repairer.ts";
 
-interface ScrubberDeps extends Pick<WorkloadContext, "nodeId" | "rawStore" | "config" | "log" | "now"> {
-  readonly settings: () => ArtifactSettings;
+interface ScrubberDeps extends ArtifactContext {
   readonly directory: BlockDirectory;
-  readonly replicas: Replicas;
   readonly repairer: Repairer;
-  readonly topology: Topology;
   readonly peers: Pick<Peers, "hasIntactCopy">;
 }
 

@@ -1,18 +1,15 @@
 /** Copies blocks into a standby region before the keys that list them. */
-import type { AfterReplication, ReplicationBatch, WorkloadContext } from "../../workload.ts";
+import type { AfterReplication, ReplicationBatch } from "../../workload.ts";
+import type { ArtifactContext } from "../context.ts";
 import { type BlockRef, classOf, decodeBlockList, isIntact, isListed } from "../blocks/block.ts";
-import type { Blocks } from "../blocks/blocks.ts";
 import { regionBlockUrl } from "../blocks/peers.ts";
 import { keys, put } from "../layout.ts";
 import { isExpectedHere } from "../placement.ts";
 
-type Context = Pick<WorkloadContext, "rawStore" | "config" | "now">;
-
 const concurrentDownloads = 4;
 
 export async function prepareReplica(
-  context: Context,
-  blocks: Blocks,
+  { rawStore, config, blocks, now }: ArtifactContext,
   { changes, download }: ReplicationBatch,
 ): Promise<AfterReplication> {
   const copy = async (block: BlockRef): Promise<void> => {
@@ -29,7 +26,7 @@ export async function prepareReplica(
     .flatMap(([key, value]) =>
       key.startsWith(keys.blockLists) && value !== null ? decodeBlockList({ key, value }).blocks : [],
     )
-    .filter(({ id }) => isExpectedHere(context.config(), classOf(id)));
+    .filter(({ id }) => isExpectedHere(config(), classOf(id)));
   for (let start = 0; start < wanted.length; start += concurrentDownloads) {
     await Promise.all(wanted.slice(start, start + concurrentDownloads).map(copy));
   }
@@ -39,7 +36,6 @@ export async function prepareReplica(
   const [ended, released] = [idsUnder(keys.upload()), idsUnder(keys.garbage())];
   // Other deletions undo this region's unreplicated writes after a failover. Their blocks are kept for the operator.
   return async () => {
-    const { rawStore, now } = context;
     for (const id of [...ended, ...released]) {
       if (await isListed(rawStore, id)) continue;
       const record = released.includes(id)

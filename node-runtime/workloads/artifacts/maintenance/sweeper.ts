@@ -1,30 +1,18 @@
 /** Deletes the blocks that the store has released. Nothing else deletes the last copy of a block. */
-import type { WorkloadContext } from "../../workload.ts";
-import { type BlockStorage, isListed } from "../blocks/block.ts";
-import type { Topology } from "../blocks/topology.ts";
+import type { ArtifactContext } from "../context.ts";
+import { isListed } from "../blocks/block.ts";
 import { keys, put, read, remove, scan, unchanged } from "../layout.ts";
-import type { ArtifactMetrics } from "../metrics.ts";
-import type { BucketOwnership } from "../ownership.ts";
-import type { ArtifactSettings } from "../settings.ts";
 import { transact } from "../transactions.ts";
-
-interface SweeperDeps extends Pick<WorkloadContext, "nodeId" | "rawStore" | "cluster"> {
-  readonly settings: () => ArtifactSettings;
-  readonly storage: BlockStorage;
-  readonly ownership: BucketOwnership;
-  readonly topology: Topology;
-  readonly metrics: ArtifactMetrics;
-}
 
 /** A discarded upload's last writes can arrive after the first deletion, so there is a second one. */
 const lateWriteMilliseconds = 60_000;
 
 export class Sweeper {
-  readonly #deps: SweeperDeps;
+  readonly #deps: ArtifactContext;
   /** When each pending record's blocks were first deleted. */
   readonly #deletedAt = new Map<string, number>();
 
-  constructor(deps: SweeperDeps) {
+  constructor(deps: ArtifactContext) {
     this.#deps = deps;
   }
 
@@ -53,13 +41,13 @@ export class Sweeper {
 
   /** @returns whether this was the second deletion */
   async #delete(id: string): Promise<boolean> {
-    const { rawStore, storage, ownership, metrics } = this.#deps;
+    const { rawStore, blocks, ownership, metrics } = this.#deps;
     const first = this.#deletedAt.get(id);
     if (first !== undefined && performance.now() - first < lateWriteMilliseconds) return false;
     // After a failover, the new primary may still have a blob that this region had released.
     if (await isListed(rawStore, id)) return true;
     if (!(await ownership.mayDelete(id))) return false;
-    await storage.remove(id).catch((error: unknown) => {
+    await blocks.storage.remove(id).catch((error: unknown) => {
       metrics.storageErrors.write.inc();
       throw error;
     });

@@ -2,44 +2,27 @@
 import type { FastifyContextConfig, FastifyInstance, FastifyRequest } from "fastify";
 import { allowSlowBody } from "../../../http/error-handlers.ts";
 import { ApiProblem } from "../../../http/problem.ts";
-import type { WorkloadContext } from "../../workload.ts";
+import type { ArtifactContext } from "../context.ts";
 import { keys, type Reader, type RepositoryRecord } from "../layout.ts";
 import { list, type Listing, type ListOptions } from "../listings.ts";
-import type { ReverseIndex } from "../reverse-index.ts";
-import type { Blocks } from "../blocks/blocks.ts";
-import type { Replicas } from "../blocks/replicas.ts";
 import type { Catalog, Condition } from "../catalog.ts";
-import type { Content } from "../content.ts";
 import { matchesAny, parseName } from "../input/names.ts";
 import type { Links } from "../links.ts";
 import type { Collector } from "../maintenance/collector.ts";
 import type { Scrubber } from "../maintenance/scrubber.ts";
-import type { ArtifactMetrics } from "../metrics.ts";
 import type { Monitor } from "../monitor.ts";
-import type { BucketOwnership } from "../ownership.ts";
 import { artifactProblem } from "../problems.ts";
 import type { ReadViews } from "../read-view.ts";
-import type { ArtifactSettings } from "../settings.ts";
 import type { UrlSigner } from "../signed-urls.ts";
 import type { Body, Uploads } from "../uploads.ts";
 
-export interface RouteDeps extends Pick<
-  WorkloadContext,
-  "store" | "rawStore" | "config" | "cluster" | "permits" | "now"
-> {
-  readonly settings: () => ArtifactSettings;
-  readonly metrics: ArtifactMetrics;
+export interface RouteDeps extends ArtifactContext {
   readonly monitor: Monitor;
   readonly views: ReadViews;
-  readonly blocks: Blocks;
-  readonly replicas: Replicas;
-  readonly content: Content;
   readonly links: Links;
   readonly uploads: Uploads;
   readonly catalog: Catalog;
-  readonly reverseIndex: ReverseIndex;
   readonly signer: UrlSigner;
-  readonly ownership: BucketOwnership;
   readonly collector: Collector;
   readonly scrubber: Scrubber | undefined;
   readonly stopping: AbortSignal;

@@ -2,24 +2,17 @@
 import type { FastifyRequest, FastifySchemaCompiler } from "fastify";
 import { validatorCompiler } from "fastify-type-provider-zod";
 import { z } from "zod";
-import type { Store } from "../../../store/store.ts";
+import type { VectorContext } from "../context.ts";
 import { type Collections, defaultCollection } from "../collections.ts";
-import type { VectorEngine } from "../engine.ts";
 import { collectionField, consistencyField, objectField } from "../input/fields.ts";
 import type { WriteParser } from "../input/write-parser.ts";
 import type { Monitor } from "../monitor.ts";
 import { invalidBody } from "../problems.ts";
-import type { ReadBarrier } from "../read-barrier.ts";
 import type { Searcher } from "../searcher.ts";
-import type { VectorSettings } from "../settings.ts";
 import type { Writer } from "../writer.ts";
 
-export interface VectorRouteDeps {
-  readonly store: Store;
-  readonly settings: () => VectorSettings;
+export interface VectorRouteDeps extends VectorContext {
   readonly collections: Collections;
-  readonly engine: VectorEngine;
-  readonly barrier: ReadBarrier;
   readonly writer: Writer;
   readonly searcher: Searcher;
   readonly monitor: Monitor;

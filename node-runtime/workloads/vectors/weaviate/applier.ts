@@ -10,16 +10,14 @@ import type { Collection } from "../types.ts";
 import { ProgressRecorder } from "./progress.ts";
 import { type CollectionChanges, describeWritten, summarize, toSteps } from "./changes.ts";
 import type { WeaviateDeps } from "./deps.ts";
-import { type ObjectStore, toChunks, type VersionedValue } from "./object-store.ts";
+import { toChunks, type VersionedValue } from "./object-store.ts";
 import type { Offloader } from "./offloader.ts";
-import { type Reconciler, toVersionedValue } from "./reconcile.ts";
+import { type DocumentDeps, toVersionedValue } from "./reconcile.ts";
 import { type Progress, progressKey } from "./records.ts";
 import { planMarkerCleanup, planMarkers, putOrReject, type Rejections } from "./rejections.ts";
 import { repeat } from "./repeat.ts";
 
-interface ApplierDeps extends WeaviateDeps {
-  readonly objects: ObjectStore;
-  readonly reconciler: Reconciler;
+interface ApplierDeps extends DocumentDeps {
   readonly offloader: Offloader;
   /** Aborts at the end of the term. */
   readonly signal: AbortSignal;

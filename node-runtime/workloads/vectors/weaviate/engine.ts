@@ -25,9 +25,8 @@ import type { VectorSettings } from "../settings.ts";
 import type { DocumentView } from "../types.ts";
 import { Availability } from "./availability.ts";
 import { Counts } from "./counts.ts";
-import type { WeaviateDeps } from "./deps.ts";
 import { readEntries } from "./entries.ts";
-import { lead } from "./leader.ts";
+import { lead, type LeaderDeps } from "./leader.ts";
 import { LocalInstance } from "./local-instance.ts";
 import { Mirror } from "./mirror.ts";
 import { ObjectStore } from "./object-store.ts";
@@ -52,12 +51,9 @@ const gatherMilliseconds = 60_000;
 export class WeaviateEngine implements VectorEngine {
   readonly name = "weaviate";
   readonly offload: Offload = { read: (values) => this.#readValues(values), admit: () => this.#admit() };
-  readonly #deps: WeaviateDeps;
+  readonly #deps: LeaderDeps;
   readonly #startup: WorkloadContext["startup"];
   readonly #local: LocalInstance | undefined;
-  readonly #objects: ObjectStore;
-  readonly #reconciler: Reconciler;
-  readonly #topology: Topology;
   readonly #queries: Queries;
   readonly #counts: Counts;
   readonly #replicas: ReplicaMonitor | undefined;
@@ -74,27 +70,18 @@ export class WeaviateEngine implements VectorEngine {
   ) {
     const mirror = new Mirror(store, log, onDropped);
     const deps = { nodeId, config, cluster, log, store, settings, mirror, pool: new InstancePool(mirror, nodeId) };
-    this.#deps = deps;
+    const objects = new ObjectStore(deps);
+    const topology = new Topology(deps);
+    const availability = new Availability(deps, topology);
+    const counts = new Counts(deps);
+    const local = weaviate.settings(config()).managed ? new LocalInstance(deps) : undefined;
+    this.#deps = { ...deps, objects, topology, reconciler: new Reconciler(deps, objects) };
     this.#startup = startup;
-    this.#local = weaviate.settings(config()).managed ? new LocalInstance(deps) : undefined;
-    this.#objects = new ObjectStore(deps);
-    this.#reconciler = new Reconciler(deps, this.#objects);
-    this.#topology = new Topology(deps);
-    this.#counts = new Counts(deps);
-    const availability = new Availability(deps, this.#topology);
+    this.#local = local;
+    this.#counts = counts;
     this.#queries = new Queries(deps, availability);
     this.#replicas =
-      this.#local &&
-      new ReplicaMonitor({
-        ...deps,
-        local: this.#local,
-        objects: this.#objects,
-        reconciler: this.#reconciler,
-        topology: this.#topology,
-        availability,
-        counts: this.#counts,
-        now: () => performance.now(),
-      });
+      local && new ReplicaMonitor({ ...this.#deps, local, availability, counts, now: () => performance.now() });
   }
 
   get revision(): number {
@@ -225,21 +212,20 @@ export class WeaviateEngine implements VectorEngine {
   async repair(acceptPartialData = false): Promise<{ checked: number; repaired: number }> {
     const { revision } = this;
     if (acceptPartialData)
-      for (const uid of this.#deps.mirror.incomplete) await this.#reconciler.allowSearches(uid, revision);
-    return this.#reconciler.repairAll(this.#deps.pool.ready, this.#stop.signal);
+      for (const uid of this.#deps.mirror.incomplete) await this.#deps.reconciler.allowSearches(uid, revision);
+    return this.#deps.reconciler.repairAll(this.#deps.pool.ready, this.#stop.signal);
   }
 
   async shards(): Promise<ShardLayout> {
     await this.#counts.refresh(true).catch(rethrow);
-    return describeShards(this.#deps, await this.#topology.inspect().catch(rethrow), this.#counts.list()).catch(
-      rethrow,
-    );
+    const plan = await this.#deps.topology.inspect().catch(rethrow);
+    return describeShards(this.#deps, plan, this.#counts.list()).catch(rethrow);
   }
 
   async drain(nodeId: string): Promise<void> {
     // Without the records, the member would seem to hold nothing.
     if (!this.#isStarted) throw unavailable("this node does not know the replicas yet, because it is still starting");
-    await this.#topology.drain(nodeId);
+    await this.#deps.topology.drain(nodeId);
   }
 
   redundancy(): Redundancy {
@@ -322,7 +308,6 @@ export class WeaviateEngine implements VectorEngine {
 
   #startLoops(): void {
     const { cluster, settings, log, pool, config, mirror, store } = this.#deps;
-    const parts = { ...this.#deps, objects: this.#objects, reconciler: this.#reconciler, topology: this.#topology };
     const gatherUntil = performance.now() + gatherMilliseconds;
     const isGathered = (): boolean => {
       const members = 1 + config().cluster.peers.filter(({ role }) => role === "member").length;
@@ -336,7 +321,7 @@ export class WeaviateEngine implements VectorEngine {
       this.#loops.push(new Loop({ round: (signal) => (isGathered() ? round(signal) : Promise.resolve(100)), onError }));
     };
     startLoop("applying changes to Weaviate", async (signal) => {
-      if (cluster.isLeader()) await lead(parts, signal);
+      if (cluster.isLeader()) await lead(this.#deps, signal);
       return 100;
     });
     // A full etcd keeps the leader from recording its progress, which looks like a failure of Weaviate.
@@ -350,7 +335,7 @@ export class WeaviateEngine implements VectorEngine {
       if (!existsSync(directory)) return Infinity;
       const { importDocuments } = await import("./importer.ts");
       await importDocuments({
-        ...parts,
+        ...this.#deps,
         directory,
         signal,
         onProgress: (text) => (this.#importProgress = ` (${text})`),
@@ -382,7 +367,7 @@ export class WeaviateEngine implements VectorEngine {
     const wanted = values.map((value) => ({ ...value, ...parseDocumentKey(value.key) }));
     const found = new Map<string, string | undefined>();
     for (const [uid, group] of Map.groupBy(wanted, (each) => each.uid)) {
-      const read = await this.#objects.read(uid, group).catch((error: unknown) => {
+      const read = await this.#deps.objects.read(uid, group).catch((error: unknown) => {
         throw new StoreUnavailableError(`cannot read from Weaviate: ${(error as Error).message}`, "not-applied");
       });
       for (const [at, { key }] of group.entries()) found.set(key, read[at]);

@@ -7,15 +7,12 @@ import { formatReference, importKey } from "../../../store/offloaded-store.ts";
 import { pagesWithPrefix } from "../../../store/pages.ts";
 import { documentKey, documentsPrefix, parseDocumentKey } from "../layout.ts";
 import type { Collection } from "../types.ts";
-import type { WeaviateDeps } from "./deps.ts";
 import { readEntries } from "./entries.ts";
-import { type ObjectStore, toChunks, type VersionedValue } from "./object-store.ts";
-import type { Reconciler } from "./reconcile.ts";
+import { toChunks, type VersionedValue } from "./object-store.ts";
+import type { DocumentDeps } from "./reconcile.ts";
 import { putOrReject } from "./rejections.ts";
 
-interface ImportOptions extends WeaviateDeps {
-  readonly objects: ObjectStore;
-  readonly reconciler: Reconciler;
+interface ImportOptions extends DocumentDeps {
   /** The embedded store that has the documents. */
   readonly directory: string;
   readonly signal: AbortSignal;

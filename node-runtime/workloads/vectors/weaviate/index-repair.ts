@@ -8,10 +8,9 @@ import { existsSync } from "node:fs";
 import { rm, writeFile } from "node:fs/promises";
 import { join } from "node:path";
 import { syncDirectories } from "../../../common/files.ts";
-import type { WeaviateDeps } from "./deps.ts";
 import { linkDeadEnds } from "./graph-log.ts";
 import type { Mirror } from "./mirror.ts";
-import type { Reconciler } from "./reconcile.ts";
+import type { DocumentDeps } from "./reconcile.ts";
 import { suspectWritesKey } from "./records.ts";
 
 const markerName = "clean-shutdown";
@@ -48,7 +47,7 @@ export function recordCopy(mirror: Mirror, target: string): Promise<void> {
  * @throws if documents are lost
  */
 export async function repairIndexes(
-  { pool, mirror, log, reconciler }: WeaviateDeps & { reconciler: Reconciler },
+  { pool, mirror, log, reconciler }: DocumentDeps,
   isTransferring: boolean,
   signal: AbortSignal,
 ): Promise<void> {

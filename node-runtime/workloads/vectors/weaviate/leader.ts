@@ -2,16 +2,12 @@
 import { setTimeout as delay } from "node:timers/promises";
 import { Applier } from "./applier.ts";
 import { repairIndexes } from "./index-repair.ts";
-import type { WeaviateDeps } from "./deps.ts";
-import type { ObjectStore } from "./object-store.ts";
 import { Offloader } from "./offloader.ts";
-import type { Reconciler } from "./reconcile.ts";
+import type { DocumentDeps } from "./reconcile.ts";
 import { repeat } from "./repeat.ts";
 import type { Topology } from "./topology.ts";
 
-interface LeaderDeps extends WeaviateDeps {
-  readonly objects: ObjectStore;
-  readonly reconciler: Reconciler;
+export interface LeaderDeps extends DocumentDeps {
   readonly topology: Topology;
 }
 

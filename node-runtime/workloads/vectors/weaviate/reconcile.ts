@@ -13,6 +13,12 @@ import type { Version } from "./objects.ts";
 import { isReachable } from "./reachability.ts";
 import { incompletePrefix } from "./records.ts";
 
+/** For the parts that write and repair documents. */
+export interface DocumentDeps extends WeaviateDeps {
+  readonly objects: ObjectStore;
+  readonly reconciler: Reconciler;
+}
+
 /** `value` may be a reference. */
 export function toVersionedValue(entry: Entry): VersionedValue {
   return { id: parseDocumentKey(entry.key).id, revision: getValueRevision(entry), value: entry.value };

@@ -4,15 +4,12 @@ import { pagesWithPrefix } from "../../../store/pages.ts";
 import { documentKey } from "../layout.ts";
 import type { Collection } from "../types.ts";
 import type { WeaviateClient } from "./client.ts";
-import type { WeaviateDeps } from "./deps.ts";
 import { readEntries } from "./entries.ts";
-import { type ObjectStore, toChunks } from "./object-store.ts";
+import { toChunks } from "./object-store.ts";
 import type { Version } from "./objects.ts";
-import { type Reconciler, toVersionedValue } from "./reconcile.ts";
+import { type DocumentDeps, toVersionedValue } from "./reconcile.ts";
 
-export interface ReplicaCheckDeps extends WeaviateDeps {
-  readonly objects: ObjectStore;
-  readonly reconciler: Reconciler;
+export interface ReplicaCheckDeps extends DocumentDeps {
   readonly now: () => number;
 }
 
