@@ -1,5 +1,5 @@
 /** Removes the documents of deleted collections in small transactions. Idempotent, so every node may do it. */
-import { Loop } from "../../common/loop.ts";
+import { logFirstFailure, Loop } from "../../common/loop.ts";
 import type { WorkloadContext } from "../workload.ts";
 import { documentKey, droppedPrefix } from "./layout.ts";
 
@@ -26,9 +26,7 @@ export function startCleanup({ store, log, outOfStep }: Pick<WorkloadContext, "s
       });
       return 0;
     },
-    onError: (error, failures) => {
-      if (failures === 1) log.warn({ err: error }, "cannot remove the documents of a deleted collection; retrying");
-    },
+    onError: logFirstFailure(log, "cannot remove the documents of a deleted collection; retrying"),
     backoffMilliseconds: { first: 500, most: 30_000 },
   });
 }

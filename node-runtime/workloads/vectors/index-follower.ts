@@ -22,7 +22,7 @@ import {
   type ListQuery,
   queriesPerThread,
 } from "./local-index/protocol.ts";
-import { vectorProblem } from "./problems.ts";
+import { indexUnavailable, vectorProblem } from "./problems.ts";
 import { type ReconcileResult, Replicator } from "./replicator.ts";
 import type { VectorSettings } from "./settings.ts";
 import type { DocumentView } from "./types.ts";
@@ -238,7 +238,6 @@ export class IndexFollower implements VectorEngine {
   }
 
   #unavailable(): ApiProblem {
-    const detail = `the search index does not follow the store: ${this.failure ?? "its thread has stopped"}`;
-    return vectorProblem("index-unavailable", detail, { headers: { "retry-after": "1" } });
+    return indexUnavailable(`the search index does not follow the store: ${this.failure ?? "its thread has stopped"}`);
   }
 }

@@ -9,10 +9,29 @@ const sliceMilliseconds = 2;
 const shortSlices = 25;
 const longReads = new Semaphore(2);
 
-export class Pacer implements Disposable {
+/** Interrupts long work, so that waiting requests run in between. */
+export class TimeSlice {
+  readonly #milliseconds: number;
+  #end: number;
+
+  constructor(milliseconds = 1) {
+    this.#milliseconds = milliseconds;
+    this.#end = performance.now() + milliseconds;
+  }
+
+  get isDue(): boolean {
+    return performance.now() >= this.#end;
+  }
+
+  async pause(): Promise<void> {
+    await setImmediate();
+    this.#end = performance.now() + this.#milliseconds;
+  }
+}
+
+export class Pacer extends TimeSlice implements Disposable {
   readonly #deadline: number;
   readonly #takesTurns: boolean;
-  #sliceEnd = performance.now() + sliceMilliseconds;
   #slices = 0;
   #release: (() => void) | undefined;
 
@@ -22,21 +41,17 @@ export class Pacer implements Disposable {
    * @throws ApiProblem if the deadline has passed
    */
   constructor(deadline: number, takesTurns = true) {
+    super(sliceMilliseconds);
     this.#deadline = deadline;
     this.#takesTurns = takesTurns;
     this.#checkDeadline();
   }
 
-  get isDue(): boolean {
-    return performance.now() >= this.#sliceEnd;
-  }
-
   /** @throws ApiProblem if the deadline has passed */
-  async pause(): Promise<void> {
+  override async pause(): Promise<void> {
     if ((this.#slices += 1) === shortSlices && this.#takesTurns) this.#release = await longReads.acquire();
-    await setImmediate();
+    await super.pause();
     this.#checkDeadline();
-    this.#sliceEnd = performance.now() + sliceMilliseconds;
   }
 
   [Symbol.dispose](): void {

@@ -28,3 +28,7 @@ export function searchTimedOut(): ApiProblem {
     "the search did not finish within vectors.search.timeout (for a list: api.request_timeout)",
   );
 }
+
+export function indexUnavailable(detail: string): ApiProblem {
+  return vectorProblem("index-unavailable", detail, { headers: { "retry-after": "1" } });
+}

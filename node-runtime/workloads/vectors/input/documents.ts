@@ -1,5 +1,6 @@
 /** Parses the bodies of requests that write documents. It needs no collection, so it can run in a worker thread. */
 import { randomUUID } from "node:crypto";
+import { isMap } from "@quorumkit/schema/internal/kit/maps.ts";
 import { z } from "zod";
 import { maxErrors } from "../../../http/error-handlers.ts";
 import { checkShape } from "../../../http/json-body.ts";
@@ -127,7 +128,7 @@ function parseItems(items: readonly unknown[], first: number, options: ParseOpti
     if (errors.length === maxErrors && options.partial !== true) break;
     const index = first + at;
     const result = item === tooLarge ? tooLarge : parseDocument(item, options);
-    const given = fields.isObject(item) && typeof item["id"] === "string" ? item["id"].slice(0, 512) : null;
+    const given = isMap(item) && typeof item["id"] === "string" ? item["id"].slice(0, 512) : null;
     if ("message" in result) errors.push({ index, id: given, ...result });
     else documents.push({ index, id: given ?? randomUUID(), hasId: given !== null, ...result });
   }

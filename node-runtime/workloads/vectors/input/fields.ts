@@ -1,5 +1,6 @@
 /** Schemas and helpers that the request parsers share. */
 import { isUtf8 } from "node:buffer";
+import { isMap } from "@quorumkit/schema/internal/kit/maps.ts";
 import { z } from "zod";
 // Using `z.core` as a value would add all of zod, with every locale, to the bundle.
 import { toDotPath } from "zod/v4/core";
@@ -45,14 +46,10 @@ export const documentId = text
 export const vectorField = z.custom<unknown>().meta({ type: "array", items: { type: "number" } });
 export const objectField = z.custom<unknown>().meta({ type: "object", additionalProperties: true });
 
-export function isObject(value: unknown): value is Record<string, unknown> {
-  return typeof value === "object" && value !== null && !Array.isArray(value);
-}
-
 export function describeValue(value: unknown): string {
   if (value === undefined) return "nothing";
   if (typeof value === "string") return "a string";
-  return Array.isArray(value) ? "an array" : isObject(value) ? "an object" : JSON.stringify(value);
+  return Array.isArray(value) ? "an array" : isMap(value) ? "an object" : JSON.stringify(value);
 }
 
 /** A larger text is a single document, so it can have only the values of one vector and its metadata. */

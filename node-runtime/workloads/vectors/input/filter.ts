@@ -1,7 +1,8 @@
 /** Parses metadata filters. Anything unclear is an error, because a misread filter could delete the wrong documents. */
+import { isMap } from "@quorumkit/schema/internal/kit/maps.ts";
 import { invalidFields } from "../../../http/error-handlers.ts";
 import type { Bound, Filter, Scalar } from "../types.ts";
-import { describeValue, isObject } from "./fields.ts";
+import { describeValue } from "./fields.ts";
 import { checkScalar } from "./metadata.ts";
 
 const limits = { conditions: 100, values: 1_000, depth: 8 };
@@ -18,7 +19,7 @@ const rangeOperators = new Map<string, Bound["operator"]>([
  * @throws ApiProblem
  */
 export function parseFilter(value: unknown, part: "body" | "query"): Filter | null {
-  if (value === undefined || value === null || (isObject(value) && Object.keys(value).length === 0)) return null;
+  if (value === undefined || value === null || (isMap(value) && Object.keys(value).length === 0)) return null;
   return new FilterParser(part).parse(value, "filter", 0);
 }
 
@@ -32,7 +33,7 @@ class FilterParser {
   }
 
   parse(value: unknown, path: string, depth: number): Filter {
-    if (!isObject(value)) return this.#fail(path, `must be an object, got ${describeValue(value)}`);
+    if (!isMap(value)) return this.#fail(path, `must be an object, got ${describeValue(value)}`);
     if (depth > limits.depth) return this.#fail("filter", `must be nested at most ${limits.depth} levels deep`);
     const filters = Object.entries(value).flatMap(([name, operand]): Filter[] => {
       const at = `${path}.${name.slice(0, 64)}`;
@@ -44,7 +45,7 @@ class FilterParser {
       }
       if (name.startsWith("$")) return this.#fail(at, "is not an operator; filters are combined with $and and $or");
       const field = this.#scalar(name, path) as string;
-      return isObject(operand) ? this.#conditionsOf(field, operand, at) : [this.#condition(field, "$eq", operand, at)];
+      return isMap(operand) ? this.#conditionsOf(field, operand, at) : [this.#condition(field, "$eq", operand, at)];
     });
     return filters.length === 0 ? this.#fail(path, "must not be empty") : { operator: "and", filters };
   }

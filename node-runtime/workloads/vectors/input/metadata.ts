@@ -1,6 +1,7 @@
 /** Validates the metadata of a document, and lists its fields. */
+import { isMap } from "@quorumkit/schema/internal/kit/maps.ts";
 import type { Scalar } from "../types.ts";
-import { describeValue, type FieldFault, isObject } from "./fields.ts";
+import { describeValue, type FieldFault } from "./fields.ts";
 
 const maxBytes = 64 * 1024;
 const maxDepth = 32;
@@ -21,7 +22,7 @@ export function checkScalar(value: unknown): string | undefined {
 /** @returns JSON text, or a fault whose field is relative to the metadata */
 export function parseMetadata(metadata: unknown): string | FieldFault {
   if (metadata === undefined || metadata === null) return "{}";
-  if (!isObject(metadata)) return { field: "", message: `must be an object, got ${describeValue(metadata)}` };
+  if (!isMap(metadata)) return { field: "", message: `must be an object, got ${describeValue(metadata)}` };
   let values = 0;
   const visit = (value: unknown, field: string, depth: number): FieldFault | undefined => {
     if (typeof value !== "object" || value === null) {

@@ -3,12 +3,12 @@ import { isDeepStrictEqual } from "node:util";
 import { estimateVectorMemory } from "@quorumkit/schema/internal/workloads/vectors/memory.ts";
 import type { IndexSettings } from "../settings.ts";
 import type { Collection } from "../types.ts";
+import { TimeSlice } from "../pacer.ts";
 import type { IndexDatabase } from "./database.ts";
 import { DocumentTable, type VectorChanges } from "./document-table.ts";
 import { Graph } from "./graph.ts";
 import type { CollectionStats, DocumentChange, IndexEvent } from "./protocol.ts";
 import type { Snapshots } from "./snapshots.ts";
-import { TimeSlice } from "./time-slice.ts";
 
 export interface IndexContext {
   readonly database: IndexDatabase;
@@ -91,7 +91,7 @@ export class CollectionIndex {
       await this.#context.database.transaction(async () => {
         for (const change of changes) {
           if (this.table.apply(change, trust, vectors)) changed += 1;
-          if (slice.isOver) await slice.yield();
+          if (slice.isDue) await slice.pause();
         }
         if (changed > 0) this.table.saveCounts();
       });
@@ -192,7 +192,7 @@ export class CollectionIndex {
       if (vector !== null) graph.add(key, vector);
       added += 1;
       if (graph === this.graph) this.#noteChange();
-      if (slice.isOver) await slice.yield();
+      if (slice.isDue) await slice.pause();
       if (performance.now() >= until) break;
     }
     // During a long ingestion, saving in proportion to the size bounds both the replay time and the write amplification.

@@ -20,7 +20,7 @@ import type { Shortage } from "../capacity.ts";
 import type { IndexedCollection, VectorEngine } from "../engine.ts";
 import { parseDocumentKey } from "../layout.ts";
 import type { IndexQuery, IndexStats, IndexTotals, ListQuery } from "../local-index/protocol.ts";
-import { searchTimedOut, vectorProblem } from "../problems.ts";
+import { indexUnavailable, searchTimedOut, vectorProblem } from "../problems.ts";
 import type { VectorSettings } from "../settings.ts";
 import type { DocumentView } from "../types.ts";
 import { Availability } from "./availability.ts";
@@ -105,7 +105,7 @@ export class WeaviateEngine implements VectorEngine {
   /** @throws ApiProblem, so that writes do not pile up in etcd while Weaviate cannot take them */
   get totals(): IndexTotals {
     const { failure } = this;
-    if (failure !== null) throw unavailable(failure);
+    if (failure !== null) throw indexUnavailable(failure);
     return this.#counts.totals;
   }
 
@@ -224,7 +224,8 @@ export class WeaviateEngine implements VectorEngine {
 
   async drain(nodeId: string): Promise<void> {
     // Without the records, the member would seem to hold nothing.
-    if (!this.#isStarted) throw unavailable("this node does not know the replicas yet, because it is still starting");
+    if (!this.#isStarted)
+      throw indexUnavailable("this node does not know the replicas yet, because it is still starting");
     await this.#deps.topology.drain(nodeId);
   }
 
@@ -376,15 +377,11 @@ export class WeaviateEngine implements VectorEngine {
   }
 }
 
-function unavailable(reason: string): ApiProblem {
-  return vectorProblem("index-unavailable", reason, { headers: { "retry-after": "1" } });
-}
-
 function rethrow(error: unknown): never {
   if (error instanceof ApiProblem) throw error;
   if (error instanceof GrpcError && error.code === status.DEADLINE_EXCEEDED) throw searchTimedOut();
   if (error instanceof GrpcError && error.code === status.RESOURCE_EXHAUSTED) {
     throw new ApiProblem("invalid-request", "the response would exceed 64 MiB; request fewer documents");
   }
-  throw unavailable((error as Error).message);
+  throw indexUnavailable((error as Error).message);
 }
