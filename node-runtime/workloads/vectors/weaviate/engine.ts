@@ -25,7 +25,7 @@ import type { VectorSettings } from "../settings.ts";
 import type { DocumentView } from "../types.ts";
 import { Availability } from "./availability.ts";
 import { Counts } from "./counts.ts";
-import { readEntries } from "./entries.ts";
+import { readLatest } from "./entries.ts";
 import { lead, type LeaderDeps } from "./leader.ts";
 import { LocalInstance } from "./local-instance.ts";
 import { Mirror } from "./mirror.ts";
@@ -195,13 +195,8 @@ export class WeaviateEngine implements VectorEngine {
 
   async countExisting(uid: string, ids: readonly string[]): Promise<number> {
     await this.#counts.refresh(true).catch(rethrow);
-    return (
-      await readEntries(
-        this.#deps.store,
-        uid,
-        ids.map((id) => ({ id, revision: 0 })),
-      )
-    ).filter(Boolean).length;
+    const documents = ids.map((id) => ({ id }));
+    return (await readLatest(this.#deps.store, uid, documents)).filter(Boolean).length;
   }
 
   async stats(exact: boolean): Promise<IndexStats> {

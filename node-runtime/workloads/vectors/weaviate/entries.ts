@@ -8,25 +8,24 @@ import type { Version } from "./objects.ts";
 /** Below etcd's limit for a request, at three bytes per character. A single document always fits. */
 const maxTransactionCharacters = 300_000;
 
-/** Returns the entries in the same order, and undefined for a revision that is not the current one. A revision of 0 matches any. */
-export async function readEntries(
-  store: Store,
-  uid: string,
-  versions: readonly Version[],
-): Promise<(Entry | undefined)[]> {
-  const entries: (Entry | undefined)[] = [];
-  for (const chunk of toChunks(versions)) {
+type Entries = (Entry | undefined)[];
+
+/** Returns the entries in the same order, and undefined for a document that does not exist. */
+export async function readLatest(store: Store, uid: string, documents: readonly { id: string }[]): Promise<Entries> {
+  const entries: Entries = [];
+  for (const chunk of toChunks(documents)) {
     const { results } = await store.txn({
       then: chunk.map(({ id }) => ({ operation: "get", key: documentKey(uid, id) })),
     });
-    for (const [at, result] of results.entries()) {
-      const entry = result.operation === "get" ? result.entry : null;
-      entries.push(
-        entry !== null && [0, getValueRevision(entry)].includes(chunk[at]?.revision ?? NaN) ? entry : undefined,
-      );
-    }
+    for (const result of results) entries.push(result.operation === "get" ? (result.entry ?? undefined) : undefined);
   }
   return entries;
+}
+
+/** Like {@link readLatest}, and also returns undefined for a revision that is not the current one. */
+export async function readEntries(store: Store, uid: string, versions: readonly Version[]): Promise<Entries> {
+  const entries = await readLatest(store, uid, versions);
+  return entries.map((entry, at) => (entry && getValueRevision(entry) === versions[at]?.revision ? entry : undefined));
 }
 
 /**

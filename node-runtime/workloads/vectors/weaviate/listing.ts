@@ -88,7 +88,7 @@ export class Listing {
     const all = filter === null ? conditions : [...conditions, toFilters(filter)];
     const [first] = all;
     const filters: Filters = first !== undefined && all.length === 1 ? first : { operator: "AND", filters: all };
-    return this.#search({ properties: { non_ref_properties: ["key"] }, metadata: { uuid: true }, ...request, filters });
+    return this.#search({ ...request, filters });
   }
 }
 

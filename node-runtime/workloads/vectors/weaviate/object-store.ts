@@ -5,7 +5,7 @@ import type { Collection } from "../types.ts";
 import { RestError, type WeaviateClient } from "./client.ts";
 import type { WeaviateDeps } from "./deps.ts";
 import { containsAny } from "./filters.ts";
-import type { BatchObject, SearchRequest } from "./generated/messages.ts";
+import type { BatchObject, SearchRequest, SearchResult } from "./generated/messages.ts";
 import * as methods from "./generated/methods.ts";
 import {
   defineClass,
@@ -52,14 +52,27 @@ function* toBatches(uid: string, documents: readonly VersionedValue[]): Generato
   if (batch.length > 0) yield batch;
 }
 
-export function selectObjects(uid: string, uuids: readonly string[]): SearchRequest {
-  return {
+/** Reads one replica of each shard. By default, the results have only what `readVersion` needs. */
+export async function searchObjects(
+  client: WeaviateClient,
+  uid: string,
+  query: SearchRequest,
+  timeout = timeoutMilliseconds,
+): Promise<SearchResult[]> {
+  const request: SearchRequest = {
     collection: toClassName(uid),
     consistency_level: "ONE",
     uses_127_api: true,
-    limit: uuids.length,
-    filters: containsAny("_id", uuids),
+    // Without this list, Weaviate would return all properties.
+    properties: { non_ref_properties: ["key"] },
+    metadata: { uuid: true },
+    ...query,
   };
+  return (await client.call(methods.search, request, timeout)).results;
+}
+
+export function selectObjects(uuids: readonly string[]): SearchRequest {
+  return { limit: uuids.length, filters: containsAny("_id", uuids) };
 }
 
 export class ObjectStore {
@@ -124,12 +137,11 @@ export class ObjectStore {
     const values: (string | undefined)[] = [];
     for (const chunk of toChunks(wanted)) {
       const uuids = chunk.map(toUuid);
-      const request = {
-        ...selectObjects(uid, uuids),
+      const results = await searchObjects(client, uid, {
+        ...selectObjects(uuids),
         properties: { non_ref_properties: ["head"] },
         metadata: { uuid: true, vector: true },
-      };
-      const { results } = await client.call(methods.search, request, timeoutMilliseconds);
+      });
       const found = new Map(results.map((result) => [result.metadata.id, readValue(result)]));
       for (const [at, { digest }] of chunk.entries()) {
         const value = found.get(uuids[at] ?? "");
@@ -151,14 +163,8 @@ export class ObjectStore {
     // A search with a narrow filter compares every match that the index has, so any query vector finds them all.
     const near = { vector_bytes: toBytes(vectors.find(Boolean) ?? new Float32Array()) };
     for (const uuids of toChunks([...unindexed])) {
-      const request = {
-        ...selectObjects(uid, uuids),
-        near_vector: near,
-        properties: { non_ref_properties: ["key"] },
-        metadata: { uuid: true },
-      };
-      for (const { metadata } of (await client.call(methods.search, request, timeoutMilliseconds)).results)
-        unindexed.delete(metadata.id);
+      const results = await searchObjects(client, uid, { ...selectObjects(uuids), near_vector: near });
+      for (const { metadata } of results) unindexed.delete(metadata.id);
     }
     return wanted.map((each, at) =>
       values[at] === undefined ? undefined : { value: values[at], isIndexed: !unindexed.has(toUuid(each)) },
@@ -189,14 +195,8 @@ export class ObjectStore {
 
   /** Returns all revisions of these documents that the replicas behind one instance have. */
   async listVersions(client: WeaviateClient, uid: string, ids: readonly string[]): Promise<Version[]> {
-    const request: SearchRequest = {
-      ...selectObjects(uid, []),
-      filters: containsAny("key", ids.map(encodeId)),
-      limit: 100 + 4 * ids.length,
-      properties: { non_ref_properties: ["key"] },
-      metadata: { uuid: true },
-    };
-    return (await client.call(methods.search, request, timeoutMilliseconds)).results.map(readVersion);
+    const query = { filters: containsAny("key", ids.map(encodeId)), limit: 100 + 4 * ids.length };
+    return (await searchObjects(client, uid, query)).map(readVersion);
   }
 
   /**
@@ -204,20 +204,9 @@ export class ObjectStore {
    * @param through default: any ready instance
    */
   async *scan(uid: string, through?: WeaviateClient): AsyncGenerator<Version[], void> {
-    const request: SearchRequest = {
-      collection: toClassName(uid),
-      consistency_level: "ONE",
-      uses_127_api: true,
-      limit: objectsPerCall,
-      properties: { non_ref_properties: ["key"] },
-      metadata: { uuid: true },
-    };
     for (let after = "00000000-0000-0000-0000-000000000000"; ;) {
-      const page = { ...request, after };
-      const { results } = await this.#deps.pool.use(
-        (client) => client.call(methods.search, page, timeoutMilliseconds),
-        through && [through],
-      );
+      const page = { limit: objectsPerCall, after };
+      const results = await this.#deps.pool.use((client) => searchObjects(client, uid, page), through && [through]);
       const last = results.at(-1);
       if (last === undefined) return;
       yield results.map(readVersion);

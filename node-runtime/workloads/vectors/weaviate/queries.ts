@@ -14,13 +14,10 @@ import { Listing } from "./listing.ts";
 import type { Availability } from "./availability.ts";
 import { toFilters } from "./filters.ts";
 import type { SearchRequest, SearchResult } from "./generated/messages.ts";
-import * as methods from "./generated/methods.ts";
-import { objectsPerCall, selectObjects, toChunks } from "./object-store.ts";
-import { joinKeywords, readValue, readVersion, toClassName, type Version } from "./objects.ts";
+import { objectsPerCall, searchObjects, selectObjects, toChunks } from "./object-store.ts";
+import { joinKeywords, readValue, readVersion, type Version } from "./objects.ts";
 import type { InstancePool } from "./pool.ts";
 
-/** Without this list, Weaviate would return all properties. */
-const keyOnly = { non_ref_properties: ["key"] };
 const keyAndHead = { non_ref_properties: ["key", "head"] };
 
 export class Queries {
@@ -53,7 +50,7 @@ export class Queries {
       toHit: (result: SearchResult) => Hit<string>,
     ): Promise<Hit<string>[]> => {
       if (filter !== null) request.filters = toFilters(filter);
-      request.properties = isPage ? keyAndHead : keyOnly;
+      if (isPage) request.properties = keyAndHead;
       const results = await this.#run(uid, request, deadline - Date.now());
       for (const result of results) found.set(result.metadata.id, result);
       return results.map(toHit);
@@ -135,7 +132,7 @@ export class Queries {
     const { uid, view, deadline } = query;
     const fields = { properties: keyAndHead, metadata: { uuid: true, vector: view.includeVector } };
     const uuids = ranked.map(({ metadata }) => metadata.id);
-    const results = await this.#run(uid, { ...selectObjects(uid, uuids), ...fields }, deadline - Date.now());
+    const results = await this.#run(uid, { ...selectObjects(uuids), ...fields }, deadline - Date.now());
     const byUuid = new Map(results.map((result) => [result.metadata.id, result]));
     // A document that was replaced after the ranking has a new UUID.
     const replaced = ranked.filter(({ metadata }) => !byUuid.has(metadata.id)).map((each) => readVersion(each).id);
@@ -147,10 +144,6 @@ export class Queries {
   async #run(uid: string, request: SearchRequest, timeout: number): Promise<SearchResult[]> {
     if (timeout <= 0) throw searchTimedOut();
     await this.#availability.requireComplete(uid);
-    request.collection = toClassName(uid);
-    request.consistency_level = "ONE";
-    request.uses_127_api = true;
-    return (await this.#pool.use((client) => client.call(methods.search, request, timeout), this.#pool.searchable))
-      .results;
+    return this.#pool.use((client) => searchObjects(client, uid, request, timeout), this.#pool.searchable);
   }
 }

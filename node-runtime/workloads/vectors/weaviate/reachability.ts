@@ -1,9 +1,10 @@
 /** A crash during an insert can leave a vector in the graph without any links to it. Only a search for that vector shows this. */
 import { toBytes } from "../layout.ts";
 import type { Collection } from "../types.ts";
+import { searchObjects } from "./object-store.ts";
 import type { WeaviateClient } from "./client.ts";
 import * as methods from "./generated/methods.ts";
-import { toClassName, toUuid, type Version } from "./objects.ts";
+import { toUuid, type Version } from "./objects.ts";
 
 const limit = 5;
 
@@ -14,16 +15,12 @@ export async function isReachable(
   version: Version,
   vector: Float32Array,
 ): Promise<boolean> {
-  const request = {
-    collection: toClassName(uid),
-    consistency_level: "ONE" as const,
-    uses_127_api: true,
+  const results = await searchObjects(client, uid, {
     limit,
     near_vector: { vector_bytes: toBytes(vector) },
     properties: { non_ref_properties: ["vectors"] },
     metadata: { uuid: true, distance: true },
-  };
-  const { results } = await client.call(methods.search, request, 60_000);
+  });
   const uuid = toUuid(version);
   if (results.some(({ metadata }) => metadata.id === uuid)) return true;
   const own = distance === "dot" ? -vector.reduce((sum, value) => sum + value * value, 0) : 0;

@@ -7,7 +7,7 @@ import { decodeDocument, documentKey, parseDocumentKey } from "../layout.ts";
 import type { Collection } from "../types.ts";
 import type { WeaviateClient } from "./client.ts";
 import type { WeaviateDeps } from "./deps.ts";
-import { readEntries, replaceValues } from "./entries.ts";
+import { readEntries, readLatest, replaceValues } from "./entries.ts";
 import type { ExpectedValue, ObjectStore, VersionedValue } from "./object-store.ts";
 import type { Version } from "./objects.ts";
 import { isReachable } from "./reachability.ts";
@@ -109,11 +109,7 @@ export class Reconciler {
       result.repaired += repaired.length;
       result.lost.push(...lost);
       // A new revision may have been linked only to its unreachable predecessor, which is now deleted.
-      const rewritten = await readEntries(
-        this.#deps.store,
-        collection.uid,
-        repaired.map(({ id }) => ({ id, revision: 0 })),
-      );
+      const rewritten = await readLatest(this.#deps.store, collection.uid, repaired);
       const documents = rewritten.flatMap((entry) => (entry === undefined ? [] : toVersionedValue(entry)));
       if (documents.length > 0) await this.repairDocuments(collection, documents, signal, suspects);
     }

@@ -7,7 +7,7 @@ import { parseReference } from "../../../store/offloaded-store.ts";
 import type { Operation } from "../../../store/store.ts";
 import type { Collection } from "../types.ts";
 import type { WeaviateDeps } from "./deps.ts";
-import { readEntries } from "./entries.ts";
+import { readLatest } from "./entries.ts";
 import type { Mirror } from "./mirror.ts";
 import type { ObjectStore, VersionedValue } from "./object-store.ts";
 import { rejectedPrefix } from "./records.ts";
@@ -73,9 +73,9 @@ export function planMarkers(
 export async function planMarkerCleanup({ store, mirror }: WeaviateDeps): Promise<Operation[]> {
   const operations: Operation[] = [];
   for (const [uid, rejections] of mirror.rejected) {
-    const versions = Array.from(rejections.keys(), (id) => ({ id, revision: 0 }));
-    const entries = await readEntries(store, uid, versions);
-    const stale = versions.flatMap(({ id }, at) =>
+    const documents = Array.from(rejections.keys(), (id) => ({ id }));
+    const entries = await readLatest(store, uid, documents);
+    const stale = documents.flatMap(({ id }, at) =>
       entries[at] === undefined || parseReference(entries[at].value) !== undefined ? id : [],
     );
     operations.push(...planMarkers(mirror, uid, stale));

@@ -4,7 +4,7 @@ import { pagesWithPrefix } from "../../../store/pages.ts";
 import { documentKey } from "../layout.ts";
 import type { Collection } from "../types.ts";
 import type { WeaviateClient } from "./client.ts";
-import { readEntries } from "./entries.ts";
+import { readLatest } from "./entries.ts";
 import { toChunks } from "./object-store.ts";
 import type { Version } from "./objects.ts";
 import { type DocumentDeps, toVersionedValue } from "./reconcile.ts";
@@ -58,7 +58,7 @@ export class ReplicaCheck {
     const { objects, store } = this.#deps;
     for await (const versions of objects.scan(this.collection.uid, client)) {
       signal.throwIfAborted();
-      const entries = await readEntries(store, this.collection.uid, versions.map(toAnyRevision));
+      const entries = await readLatest(store, this.collection.uid, versions);
       await objects.delete(
         this.collection,
         versions.filter((_, at) => entries[at] === undefined),
@@ -73,11 +73,8 @@ export class ReplicaCheck {
     const { store, pool, reconciler, now } = this.#deps;
     for (const chunk of toChunks([...this.missing].filter(([, { repairAt }]) => repairAt <= now()))) {
       for (const [, state] of chunk) state.repairAt = now() + repairAfterMilliseconds;
-      const entries = await readEntries(
-        store,
-        this.collection.uid,
-        chunk.map(([id]) => toAnyRevision({ id })),
-      );
+      const due = chunk.map(([id]) => ({ id }));
+      const entries = await readLatest(store, this.collection.uid, due);
       const documents = entries.flatMap((entry) => (entry === undefined ? [] : toVersionedValue(entry)));
       const { isComplete } = pool;
       // A full backlog would block the repair, and with it the next check.
@@ -94,18 +91,12 @@ export class ReplicaCheck {
     for (const chunk of toChunks(expected, idsPerQuery)) {
       signal.throwIfAborted();
       const applied = mirror.applied.value;
-      const held = Map.groupBy(
-        await objects.listVersions(
-          client,
-          uid,
-          chunk.map(({ id }) => id),
-        ),
-        ({ id }) => id,
-      );
+      const ids = chunk.map(({ id }) => id);
+      const held = Map.groupBy(await objects.listVersions(client, uid, ids), ({ id }) => id);
       const differing = chunk.filter(
         ({ id, revision }) => held.get(id)?.some((each) => each.revision !== revision) ?? true,
       );
-      const entries = await readEntries(store, uid, differing.map(toAnyRevision));
+      const entries = await readLatest(store, uid, differing);
       const current = new Map(differing.map(({ id }, at) => [id, entries[at]]));
       const obsolete: Version[] = [];
       for (const { id } of chunk) {
@@ -128,8 +119,4 @@ export class ReplicaCheck {
       await objects.delete(this.collection, obsolete);
     }
   }
-}
-
-function toAnyRevision({ id }: Pick<Version, "id">): Version {
-  return { id, revision: 0 };
 }
