@@ -1,10 +1,9 @@
 import type { FastifyInstance } from "fastify";
 import { acceptJsonFromCurl } from "../../../http/json-body.ts";
-import { adminRoutes } from "./admin.ts";
+import { adminRoutes, ownershipRoutes } from "./admin.ts";
 import { acceptStreams, type RouteDeps } from "./common.ts";
 import { fileRoutes } from "./files.ts";
 import { nameRoutes } from "./names.ts";
-import { ownershipRoutes } from "./ownership.ts";
 import { registryRoutes } from "./registry.ts";
 import { uploadRoutes } from "./uploads.ts";
 

@@ -1,7 +1,10 @@
+import { z } from "zod";
 import type { FastifyInstance } from "fastify";
+import type { Metrics } from "../../../metrics/metrics.ts";
+import { problemResponses } from "../../../http/problem.ts";
 import { acceptJsonFromCurl, acceptRawJson } from "../../../http/json-body.ts";
 import { collectionRoutes } from "./collections.ts";
-import type { VectorRouteDeps } from "./common.ts";
+import { tags, type VectorRouteDeps } from "./common.ts";
 import { readRoutes } from "./reads.ts";
 import { searchRoutes } from "./search.ts";
 import { writeRoutes } from "./writes.ts";
@@ -19,4 +22,17 @@ export function vectorRoutes(app: FastifyInstance, deps: VectorRouteDeps): void 
     searchRoutes(scope, deps);
     done();
   });
+}
+
+/** Grape's own server had its metrics on the API port too. Prometheus scrapes the metrics port, which adds those of etcd. */
+export function metricsRoute(app: FastifyInstance, metrics: Metrics): void {
+  const text = { description: "The node's metrics", content: { "text/plain": { schema: z.string() } } };
+  app.get(
+    "/metrics",
+    {
+      config: { permission: "metrics:read", audited: false },
+      schema: { tags, summary: "Metrics in Prometheus format", response: { 200: text, ...problemResponses(401, 403) } },
+    },
+    async (_request, reply) => reply.type(metrics.contentType).send(await metrics.text()),
+  );
 }

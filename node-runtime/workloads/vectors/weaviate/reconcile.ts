@@ -3,14 +3,13 @@ import { setTimeout as delay } from "node:timers/promises";
 import { digestValue, getValueRevision, parseReference } from "../../../store/offloaded-store.ts";
 import { pagesWithPrefix } from "../../../store/pages.ts";
 import type { Entry } from "../../../store/store.ts";
-import { decodeDocument, documentKey, parseDocumentKey } from "../layout.ts";
+import { decodeDocument, documentKey, parseDocumentKey, toBytes } from "../layout.ts";
 import type { Collection } from "../types.ts";
 import type { WeaviateClient } from "./client.ts";
 import type { WeaviateDeps } from "./deps.ts";
 import { readEntries, readLatest, replaceValues } from "./entries.ts";
-import type { ExpectedValue, ObjectStore, VersionedValue } from "./object-store.ts";
-import type { Version } from "./objects.ts";
-import { isReachable } from "./reachability.ts";
+import { type ExpectedValue, type ObjectStore, searchObjects, type VersionedValue } from "./object-store.ts";
+import { toUuid, type Version } from "./objects.ts";
 import { incompletePrefix } from "./records.ts";
 
 /** For the parts that write and repair documents. */
@@ -172,4 +171,27 @@ export class Reconciler {
     const entries = await readEntries(this.#deps.store, uid, versions);
     return versions.filter((_, at) => entries[at] === undefined);
   }
+}
+
+/**
+ * A crash during an insert can leave a vector in the graph without any links to it. Only a search for that vector shows this.
+ * Also true if the results are full of vectors that are at least as near, which hides the answer.
+ */
+async function isReachable(
+  client: WeaviateClient,
+  { uid, distance }: Collection,
+  version: Version,
+  vector: Float32Array,
+): Promise<boolean> {
+  const limit = 5;
+  const results = await searchObjects(client, uid, {
+    limit,
+    near_vector: { vector_bytes: toBytes(vector) },
+    properties: { non_ref_properties: ["vectors"] },
+    metadata: { uuid: true, distance: true },
+  });
+  const uuid = toUuid(version);
+  if (results.some(({ metadata }) => metadata.id === uuid)) return true;
+  const own = distance === "dot" ? -vector.reduce((sum, value) => sum + value * value, 0) : 0;
+  return (results[limit - 1]?.metadata.distance ?? Infinity) <= own + 1e-5 * Math.max(1, -own);
 }
