@@ -110,7 +110,6 @@ export function p2pPhase(p2p: P2pView): StartPhase {
     stopLimitMilliseconds: 5_000,
     start: () => {
       if (p2p instanceof PeerToPeer) p2p.start();
-      return Promise.resolve();
     },
     stop: async () => {
       if (p2p instanceof PeerToPeer) await p2p.stop();

@@ -8,7 +8,7 @@ import { getErrorMessage, P2pError } from "../errors.ts";
 import type { FetchedBlock, FetchRequest } from "../protocol.ts";
 import type { PeerContext } from "./context.ts";
 import { digestPattern, openBlock, PartialBlock } from "./block-files.ts";
-import { bodyFrameBytes, FrameError, readFrame, readJson, StreamReader, writeBody, writeJson } from "./streams.ts";
+import { bodyFrameBytes, readFrame, readJson, StreamReader, writeBody, writeJson } from "./streams.ts";
 import { handlerForTrusted } from "./trust.ts";
 
 const blocksProtocol = "/quorumkit/blocks/1";
@@ -154,7 +154,7 @@ export class BlockExchange {
       while (block.offset < size) {
         const chunk = await readFrame(reader, bodyFrameBytes);
         if (chunk.byteLength === 0) throw new Error("it sent an incomplete block");
-        if (block.offset + chunk.byteLength > size) throw new FrameError("it sent more bytes than the block has");
+        if (block.offset + chunk.byteLength > size) throw new Error("it sent more bytes than the block has");
         await block.append(chunk);
         counter.add("blockBytesReceived", chunk.byteLength);
       }

@@ -81,7 +81,6 @@ const intervalMilliseconds = 500;
 export class CountReporter {
   readonly #send: PeerContext["send"];
   #counts: Counts = { ...zeroCounts };
-  #changed = false;
   #timer: NodeJS.Timeout | undefined;
 
   constructor(send: PeerContext["send"]) {
@@ -96,14 +95,12 @@ export class CountReporter {
 
   add(name: keyof Counts, delta: number): void {
     this.#counts[name] += delta;
-    this.#changed = true;
   }
 
   flush(): void {
-    if (!this.#changed) return;
+    if (Object.values(this.#counts).every((count) => count === 0)) return;
     this.#send({ kind: "counts", counts: this.#counts });
     this.#counts = { ...zeroCounts };
-    this.#changed = false;
   }
 
   stop(): void {

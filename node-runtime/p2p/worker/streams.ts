@@ -10,27 +10,13 @@ import { parseJson } from "@quorumkit/schema/internal/kit/json.ts";
 /** Number of bytes to read ahead before pausing the sender. */
 const readAheadBytes = 512 * 1024;
 
-/** The stream ended before the requested bytes arrived. */
-class StreamEndedError extends Error {
-  override readonly name = "StreamEndedError";
-}
-
-/** No data could be received or sent within the timeout. */
-class StreamStalledError extends Error {
-  override readonly name = "StreamStalledError";
-
-  constructor(milliseconds: number) {
-    super(`no data was transferred for ${milliseconds} ms`);
-  }
-}
-
 function nextEvent(stream: Stream, names: readonly ("drain" | "message" | "end" | "close")[], limit: number) {
   const { promise, resolve, reject } = Promise.withResolvers<undefined>();
   const onEvent = (): void => {
     resolve(undefined);
   };
   const timer = setTimeout(() => {
-    reject(new StreamStalledError(limit));
+    reject(new Error(`no data was transferred for ${limit} ms`));
   }, limit);
   for (const name of names) stream.addEventListener(name, onEvent);
   return promise.finally(() => {
@@ -41,7 +27,7 @@ function nextEvent(stream: Stream, names: readonly ("drain" | "message" | "end" 
 
 /**
  * Sends data and waits for the stream to drain.
- * @throws StreamEndedError, StreamStalledError
+ * @throws if the stream ends or stalls
  */
 async function write(stream: Stream, data: Uint8Array, stallMilliseconds: number): Promise<void> {
   requireOpen(stream);
@@ -53,7 +39,7 @@ async function write(stream: Stream, data: Uint8Array, stallMilliseconds: number
 }
 
 function requireOpen({ status }: Stream): void {
-  if (status !== "open") throw new StreamEndedError(`the stream is ${status}`);
+  if (status !== "open") throw new Error(`the stream is ${status}`);
 }
 
 /** A stream must have only one reader. */
@@ -77,7 +63,7 @@ export class StreamReader {
     });
   }
 
-  /** @throws StreamEndedError, StreamStalledError */
+  /** @throws if the stream ends or stalls */
   async readExactly(count: number): Promise<Uint8Array> {
     const parts: Uint8Array[] = [];
     let missing = count;
@@ -91,14 +77,14 @@ export class StreamReader {
 
   /**
    * Reads between one and `limit` bytes.
-   * @throws StreamEndedError, StreamStalledError
+   * @throws if the stream ends or stalls
    */
   async readSome(limit: number): Promise<Uint8Array> {
     let chunk = this.#chunks[0];
     while (chunk === undefined) {
       this.#resume();
       if (this.#chunks.length === 0) {
-        if (this.#ended) throw new StreamEndedError("the peer ended the stream early");
+        if (this.#ended) throw new Error("the peer ended the stream early");
         await nextEvent(this.#stream, ["message", "end", "close"], this.#stall);
       }
       chunk = this.#chunks[0];
@@ -141,11 +127,6 @@ export class StreamReader {
 /** Maximum payload of a body frame. */
 export const bodyFrameBytes = 128 * 1024;
 
-/** The peer violated the protocol. */
-export class FrameError extends Error {
-  override readonly name = "FrameError";
-}
-
 const noBytes = new Uint8Array(0);
 
 function writeFrame(stream: Stream, payload: Uint8Array, stallMilliseconds: number): Promise<void> {
@@ -157,12 +138,12 @@ function writeFrame(stream: Stream, payload: Uint8Array, stallMilliseconds: numb
 
 /**
  * Reads one frame.
- * @throws FrameError if it exceeds the limit
+ * @throws if it exceeds the limit
  */
 export async function readFrame(reader: StreamReader, limitBytes: number): Promise<Uint8Array> {
   const header = await reader.readExactly(4);
   const length = new DataView(header.buffer, header.byteOffset, 4).getUint32(0);
-  if (length > limitBytes) throw new FrameError(`a frame has ${length} bytes, more than the limit of ${limitBytes}`);
+  if (length > limitBytes) throw new Error(`a frame has ${length} bytes, more than the limit of ${limitBytes}`);
   return length === 0 ? noBytes : reader.readExactly(length);
 }
 
@@ -172,7 +153,7 @@ export function writeJson(stream: Stream, value: unknown, stallMilliseconds: num
 
 /**
  * Reads a JSON frame.
- * @throws FrameError if it does not match the schema
+ * @throws if it does not match the schema
  */
 export async function readJson<Value>(
   reader: StreamReader,
@@ -181,16 +162,15 @@ export async function readJson<Value>(
 ): Promise<Value> {
   const bytes = await readFrame(reader, limitBytes);
   const value = parseJson(new TextDecoder().decode(bytes));
-  if (value === undefined) throw new FrameError("a frame is not valid JSON");
+  if (value === undefined) throw new Error("a frame is not valid JSON");
   const parsed = schema.safeParse(value);
-  if (!parsed.success)
-    throw new FrameError(`a frame has an unexpected format: ${parsed.error.issues[0]?.message ?? ""}`);
+  if (!parsed.success) throw new Error(`a frame has an unexpected format: ${parsed.error.issues[0]?.message ?? ""}`);
   return parsed.data;
 }
 
 /**
  * Sends a body as frames, followed by the end marker.
- * @throws FrameError if it exceeds the limit
+ * @throws if it exceeds the limit
  */
 export async function writeBody(
   stream: Stream,
@@ -200,7 +180,7 @@ export async function writeBody(
   let sent = 0;
   for await (const chunk of body) {
     sent += chunk.byteLength;
-    if (sent > limitBytes) throw new FrameError(`the body is larger than ${limitBytes} bytes`);
+    if (sent > limitBytes) throw new Error(`the body is larger than ${limitBytes} bytes`);
     for (let start = 0; start < chunk.byteLength; start += bodyFrameBytes) {
       await writeFrame(stream, chunk.subarray(start, start + bodyFrameBytes), stallMilliseconds);
     }
