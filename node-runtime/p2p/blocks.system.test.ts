@@ -54,9 +54,9 @@ test("transfers 70 MiB even if the first provider dies midway", async (t) => {
   const data = randomBytes(70 * mebibyte);
   const digest = sha256(data);
   await Promise.all([putBlock(first, digest, data), putBlock(second, digest, data)]);
-  const begun = waitForSize(fetcher.blockDirectory, `${digest}.partial`, 4 * mebibyte);
+  const started = waitForSize(fetcher.blockDirectory, `${digest}.partial`, 4 * mebibyte);
   const fetching = fetcher.p2p.fetchBlock({ digest, size: data.byteLength, providers: ["node-1", "node-2"] });
-  await begun;
+  await started;
   await first.kill();
   const { path, sources, resumedFrom } = await fetching;
   assert.deepEqual([resumedFrom, sources], [0, ["node-1", "node-2"]]);

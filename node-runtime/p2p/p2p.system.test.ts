@@ -19,12 +19,12 @@ test("rejects a wrong token, a different cluster and a missing token", async (t)
   const bootstrap = [await getAddress(first)];
   const wrong = await runTestPeer(t, "node-2", { bootstrap, joinToken: `${testToken}-wrong` });
   const other = await runTestPeer(t, "node-3", { bootstrap, cluster: "other" });
-  const silent = await runTestPeer(t, "node-4", {
+  const withoutToken = await runTestPeer(t, "node-4", {
     bootstrap,
     joinToken: undefined,
     allowedPeers: [first.p2p.peerId ?? ""],
   });
-  for (const { p2p } of [wrong, other, silent]) {
+  for (const { p2p } of [wrong, other, withoutToken]) {
     const { reason } = await first.event("peer-refused", ({ peerId }) => peerId === p2p.peerId);
     assert.match(reason, /authenticate with the join token|proof of the join token is invalid/);
   }

@@ -34,7 +34,7 @@ const workerMemory: MemoryLimits = { maxOldGenerationSizeMb: 48, maxYoungGenerat
 const reportTimeoutMilliseconds = 2_000;
 
 /** A node's load record expires after this many gossip intervals. */
-const silentIntervals = 5;
+const expiryIntervals = 5;
 
 export type P2pEvent = Exclude<FromWorker, { kind: "refused" | "counts" }> | { kind: "worker"; status: WorkerStatus };
 
@@ -69,7 +69,7 @@ export class PeerToPeer implements P2pView {
 
   constructor(options: PeerToPeerOptions) {
     this.#options = options;
-    this.#load = new LoadTable(this.#interval * silentIntervals);
+    this.#load = new LoadTable(this.#interval * expiryIntervals);
     this.#supervisor = new WorkerSupervisor({
       file: workerFile,
       memory: options.memory ?? workerMemory,

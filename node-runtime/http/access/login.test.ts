@@ -138,8 +138,8 @@ test("rejects invalid bodies, logins without configured users, and disallowed ne
     assert.equal((await call(node.url, "/api/v1/auth/login", { method: "POST", body })).status, 400);
   }
   const body = { username: "ada", password: "correct horse" };
-  const nobody = await startTestNode(t, { security: { auth: { providers } } });
-  assert.equal((await call(nobody.url, "/api/v1/auth/login", { method: "POST", body })).status, 404);
+  const withoutUsers = await startTestNode(t, { security: { auth: { providers } } });
+  assert.equal((await call(withoutUsers.url, "/api/v1/auth/login", { method: "POST", body })).status, 404);
   const far = await startTestNode(t, { security: { ...security, client_networks: ["10.0.0.0/8"] } });
   assert.equal((await call(far.url, "/api/v1/auth/login", { method: "POST", body })).status, 403);
 });

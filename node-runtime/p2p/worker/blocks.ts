@@ -124,7 +124,7 @@ export class BlockExchange {
         await block.restart();
         sources.clear();
       }
-      throw toFetchError(digest, failures, { mismatched, begun: block.offset > 0 || sources.size > 0 });
+      throw toFetchError(digest, failures, { mismatched, hasPartialData: block.offset > 0 || sources.size > 0 });
     } finally {
       if (open) await (block.offset === 0 ? block.discard() : block.keep());
     }
@@ -188,10 +188,10 @@ export class BlockExchange {
 function toFetchError(
   digest: string,
   failures: readonly string[],
-  state: { mismatched: boolean; begun: boolean },
+  state: { mismatched: boolean; hasPartialData: boolean },
 ): P2pError {
   const details = failures.length === 0 ? "no provider is connected" : failures.join("; ");
-  if (state.begun) return new P2pError("block-incomplete", `block ${digest} is not complete yet: ${details}`);
+  if (state.hasPartialData) return new P2pError("block-incomplete", `block ${digest} is not complete yet: ${details}`);
   if (state.mismatched) {
     return new P2pError("block-corrupt", `block ${digest} was rejected and deleted: ${details}`);
   }

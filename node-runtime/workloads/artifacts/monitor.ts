@@ -82,10 +82,10 @@ export class Monitor {
     this.#lostIds = new Set(blocks.flatMap(({ id, isLost }) => (isLost ? [id] : [])));
     this.#usage = (await read(local, keys.usage))?.value ?? {};
     this.#collectedAt = (await read(local, keys.collectedAt))?.value;
-    const begin = performance.now();
-    if (cluster.isLeader() && begin >= this.#countAt) {
+    const startedAt = performance.now();
+    if (cluster.isLeader() && startedAt >= this.#countAt) {
       const usage = await this.#count();
-      this.#countAt = begin + (performance.now() - begin) / countingShare;
+      this.#countAt = startedAt + (performance.now() - startedAt) / countingShare;
       if (!isDeepStrictEqual(usage, this.#usage)) await rawStore.txn({ then: [put(keys.usage, usage)] });
       this.#usage = usage;
     }

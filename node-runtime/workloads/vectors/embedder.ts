@@ -62,7 +62,7 @@ export class Embedder {
     signal: AbortSignal | undefined,
     collection?: Collection,
   ): Promise<Float32Array[]> {
-    const began = performance.now();
+    const startedAt = performance.now();
     const timeout = AbortSignal.timeout(settings.timeout);
     try {
       const body = await this.#post(
@@ -72,7 +72,7 @@ export class Embedder {
       );
       const vectors = readVectors(body, texts.length, collection);
       this.#metrics.embeddings.inc({ result: "success" });
-      this.#metrics.embeddingDuration.observe((performance.now() - began) / 1000);
+      this.#metrics.embeddingDuration.observe((performance.now() - startedAt) / 1000);
       this.lastFailure = null;
       return vectors;
     } catch (error) {

@@ -31,25 +31,25 @@ export class TimeSlice {
 
 export class Pacer extends TimeSlice implements Disposable {
   readonly #deadline: number;
-  readonly #takesTurns: boolean;
+  readonly #queuesIfLong: boolean;
   #slices = 0;
   #release: (() => void) | undefined;
 
   /**
    * @param deadline in milliseconds since the epoch
-   * @param takesTurns false if the caller holds a lock, or mostly waits for I/O
+   * @param queuesIfLong false if the caller holds a lock, or mostly waits for I/O
    * @throws ApiProblem if the deadline has passed
    */
-  constructor(deadline: number, takesTurns = true) {
+  constructor(deadline: number, queuesIfLong = true) {
     super(sliceMilliseconds);
     this.#deadline = deadline;
-    this.#takesTurns = takesTurns;
+    this.#queuesIfLong = queuesIfLong;
     this.#checkDeadline();
   }
 
   /** @throws ApiProblem if the deadline has passed */
   override async pause(): Promise<void> {
-    if ((this.#slices += 1) === shortSlices && this.#takesTurns) this.#release = await longReads.acquire();
+    if ((this.#slices += 1) === shortSlices && this.#queuesIfLong) this.#release = await longReads.acquire();
     await super.pause();
     this.#checkDeadline();
   }

@@ -27,7 +27,7 @@ export class Searcher {
    * @returns the response body
    */
   async search(name: string, request: SearchRequest, body: Buffer): Promise<JsonParts> {
-    const began = performance.now();
+    const startedAt = performance.now();
     const { engine, barrier, embedder, metrics } = this.#deps;
     const settings = this.#deps.settings();
     const { ef, timeout, maxResults } = settings.search;
@@ -78,7 +78,7 @@ export class Searcher {
         }
       }
       metrics.searches[mode].inc();
-      metrics.searchDuration.observe((performance.now() - began) / 1000);
+      metrics.searchDuration.observe((performance.now() - startedAt) / 1000);
       return [`{"collection":"${name}","mode":"${mode}","results":`, ...results, "}"];
     } catch (error) {
       throw signal?.aborted === true ? searchTimedOut() : error;

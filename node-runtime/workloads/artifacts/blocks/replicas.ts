@@ -149,14 +149,14 @@ export class Replicas implements BlockStorage {
     const { topology, peers } = this.#deps;
     const { promise, resolve } = Promise.withResolvers<boolean>();
     let needed = topology.required;
-    const ask = async (node: ClusterNode): Promise<void> => {
+    const checkNode = async (node: ClusterNode): Promise<void> => {
       const hasCopy = topology.isSelf(node)
         ? await this.hasLocal(block)
         : await peers.hasIntactCopy(node, block).catch(() => false);
       if (hasCopy && (needed -= 1) === 0) resolve(true);
     };
     const nodes = topology.active.filter(({ isReachable }) => isReachable);
-    return Promise.race([promise, Promise.all(nodes.map(ask)).then(() => needed <= 0)]);
+    return Promise.race([promise, Promise.all(nodes.map(checkNode)).then(() => needed <= 0)]);
   }
 
   async remove(id: string): Promise<void> {

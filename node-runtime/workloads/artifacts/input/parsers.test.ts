@@ -149,7 +149,7 @@ test("every descriptor of a manifest of any type is a reference, except its subj
   );
 });
 
-test("a damaged manifest is rejected as invalid, or has only valid references", () => {
+test("a corrupted manifest is rejected as invalid, or has only valid references", () => {
   const field = fc.constantFrom(
     "config",
     "layers",
@@ -159,13 +159,13 @@ test("a damaged manifest is rejected as invalid, or has only valid references", 
     "annotations",
     "schemaVersion",
   );
-  const damaged = fc
+  const corrupted = fc
     .tuple(manifest, field, fc.jsonValue())
     .map(([document, key, value]) => Buffer.from(JSON.stringify({ ...document, [key]: value })));
   fc.assert(
     fc.property(
       fc.oneof(
-        damaged,
+        corrupted,
         fc.uint8Array().map((bytes) => Buffer.from(bytes)),
       ),
       (bytes) => {

@@ -154,7 +154,7 @@ export class Scrubber {
       this.#pending.check = 0;
       this.#checked = signature;
       if (verify) await this.#save({ finishedAt: now() });
-      Object.assign(report, { missing: this.missing, damaged: await this.#findDamagedBlobs() });
+      Object.assign(report, { missing: this.missing, damaged: await this.#findCorruptedBlobs() });
       if (report.missing > 0) log.error(report, "some blocks could not be repaired");
       else if (report.repaired > 0) log.info(report, "repaired blocks");
       return report;
@@ -266,7 +266,7 @@ export class Scrubber {
     if (copies.every(Boolean)) await directory.removeFile(pathOf(block));
   }
 
-  async #findDamagedBlobs(): Promise<string[]> {
+  async #findCorruptedBlobs(): Promise<string[]> {
     const ids = new Set([...this.#deps.repairer.missing.values()].map(({ id }) => id));
     const digests: string[] = [];
     if (ids.size === 0) return digests;

@@ -168,8 +168,9 @@ export class CollectionIndex {
     this.#replacement = undefined;
     const isRequired = this.#rebuildRequested || !isDeepStrictEqual(graph.shape, shape);
     // A mostly empty graph is slow to search and wastes memory, however few vectors were removed.
-    const isWorn = graph.tombstones >= rebuildThreshold || graph.memoryBytes > 4 * graph.size * graph.bytesPerVector;
-    if (!isRequired && !isWorn) return;
+    const isFragmented =
+      graph.tombstones >= rebuildThreshold || graph.memoryBytes > 4 * graph.size * graph.bytesPerVector;
+    if (!isRequired && !isFragmented) return;
     this.#rebuildRequested = false;
     if (this.neededMemory <= this.#context.freeMemory()) this.#replacement = new Graph(this.collection, shape);
     else if (isRequired) this.#discardGraphs();

@@ -119,7 +119,7 @@ export class Matcher {
     after: number,
     lowest: number,
   ): { hits: Hit<number>[]; last: number; isComplete: boolean } {
-    const began = performance.now();
+    const startedAt = performance.now();
     const hits: Hit<number>[] = [];
     let last = after;
     let end: number | undefined;
@@ -128,7 +128,7 @@ export class Matcher {
       last = key;
       const now = performance.now();
       // FTS5 counts all matches before it returns the first, and a step must be long enough to be worth that.
-      end ??= now + Math.max(10, 3 * (now - began));
+      end ??= now + Math.max(10, 3 * (now - startedAt));
       if (now > end) return { hits, last, isComplete: false };
     }
     return { hits, last, isComplete: true };

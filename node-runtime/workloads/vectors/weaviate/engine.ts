@@ -46,7 +46,7 @@ const maxLagMilliseconds = 60_000;
 const stalledMilliseconds = 10_000;
 
 /** How long a new cluster waits for all configured members. Copying replicas to them later would take longer. */
-const gatherMilliseconds = 60_000;
+const memberWaitMilliseconds = 60_000;
 
 export class WeaviateEngine implements VectorEngine {
   readonly name = "weaviate";
@@ -304,17 +304,19 @@ export class WeaviateEngine implements VectorEngine {
 
   #startLoops(): void {
     const { cluster, settings, log, pool, config, mirror, store } = this.#deps;
-    const gatherUntil = performance.now() + gatherMilliseconds;
-    const isGathered = (): boolean => {
+    const waitUntil = performance.now() + memberWaitMilliseconds;
+    const hasEnoughInstances = (): boolean => {
       const members = 1 + config().cluster.peers.filter(({ role }) => role === "member").length;
-      const isNew = mirror.applied.value === 0 && performance.now() < gatherUntil;
+      const isNew = mirror.applied.value === 0 && performance.now() < waitUntil;
       return pool.expected.filter(({ name }) => pool.readiness(name) === "ready").length >= (isNew ? members : 1);
     };
     const startLoop = (task: string, round: (signal: AbortSignal) => Promise<number>): void => {
       const onError = (error: unknown): void => {
         log.warn({ reason: (error as Error).message }, `${task} was interrupted, and starts again`);
       };
-      this.#loops.push(new Loop({ round: (signal) => (isGathered() ? round(signal) : Promise.resolve(100)), onError }));
+      this.#loops.push(
+        new Loop({ round: (signal) => (hasEnoughInstances() ? round(signal) : Promise.resolve(100)), onError }),
+      );
     };
     startLoop("applying changes to Weaviate", async (signal) => {
       if (cluster.isLeader()) await lead(this.#deps, signal);

@@ -132,7 +132,7 @@ export class Reconciler {
       pool.ready.map((client) => this.#objects.inspect(client, collection.uid, expected)),
     );
     if (copies.length === 0) throw new Error("no Weaviate instance is ready");
-    const [damaged, absent]: [VersionedValue[], Version[]] = [[], []];
+    const [incomplete, absent]: [VersionedValue[], Version[]] = [[], []];
     for (const [at, document] of documents.entries()) {
       // The offloader retries these.
       if (mirror.isRejected(collection.uid, document.id)) continue;
@@ -143,15 +143,15 @@ export class Reconciler {
         !found.every((each) => each?.isIndexed) ||
         !(await this.#isReachable(collection, { ...document, value }, suspects))
       )
-        damaged.push({ ...document, value });
+        incomplete.push({ ...document, value });
       signal.throwIfAborted();
     }
-    if (damaged.length > 0) {
+    if (incomplete.length > 0) {
       while (mirror.backlogBytes >= settings().weaviate.maxBacklogBytes) await delay(500, undefined, { signal });
-      await mirror.awaitApplied(await replaceValues(store, collection.uid, damaged, ({ value }) => value), signal);
+      await mirror.awaitApplied(await replaceValues(store, collection.uid, incomplete, ({ value }) => value), signal);
     }
     const replaced = await this.#selectObsolete(collection, absent);
-    return { repaired: damaged, lost: absent.filter((version) => !replaced.includes(version)) };
+    return { repaired: incomplete, lost: absent.filter((version) => !replaced.includes(version)) };
   }
 
   async #isReachable(
@@ -175,7 +175,7 @@ export class Reconciler {
 
 /**
  * A crash during an insert can leave a vector in the graph without any links to it. Only a search for that vector shows this.
- * Also true if the results are full of vectors that are at least as near, which hides the answer.
+ * Also true if the results are full of vectors that are at least as near, which hides the result.
  */
 async function isReachable(
   client: WeaviateClient,

@@ -119,30 +119,30 @@ export class Topology {
     const instance = pool.expected.find((each) => each.nodeId === nodeId);
     if (instance === undefined) return;
     const { name } = instance;
-    const refuse = (reason: string): ApiProblem =>
+    const conflict = (reason: string): ApiProblem =>
       new ApiProblem(
         "conflict",
         `${nodeId} cannot be removed: ${reason}. Start the members that are down, or set force to accept the loss of documents`,
       );
-    const refuseUnlisted = (error: unknown): never => {
-      throw refuse(`the replicas cannot be listed (${(error as Error).message})`);
+    const rejectUnlisted = (error: unknown): never => {
+      throw conflict(`the replicas cannot be listed (${(error as Error).message})`);
     };
     if (!pool.serves(name)) {
       const isLast = ({ replicas }: ShardReplicas): boolean =>
         replicas.includes(name) && !replicas.some((other) => pool.isCurrent(other));
-      const count = (await this.#readCompleteReplicas().catch(refuseUnlisted)).shards.filter(isLast).length;
+      const count = (await this.#readCompleteReplicas().catch(rejectUnlisted)).shards.filter(isLast).length;
       if (count > 0)
-        throw refuse(`it is down, and ${count} of its shards have no other replica that is up and has caught up`);
+        throw conflict(`it is down, and ${count} of its shards have no other replica that is up and has caught up`);
       return;
     }
     await mirror.updateInstance(name, ({ state }) => (state === "active" ? { state: "draining" } : undefined));
     const deadline = performance.now() + drainWaitMilliseconds;
     while (mirror.instances.has(name) && performance.now() < deadline) await delay(100);
     if (!mirror.instances.has(name)) return;
-    const { shards, blocked } = await this.inspect().catch(refuseUnlisted);
+    const { shards, blocked } = await this.inspect().catch(rejectUnlisted);
     const count = (list: readonly ShardReplicas[]): number =>
       list.filter(({ replicas }) => replicas.includes(name)).length;
-    if (count(blocked) > 0) throw refuse(`${count(blocked)} of its replicas have no member to move to`);
+    if (count(blocked) > 0) throw conflict(`${count(blocked)} of its replicas have no member to move to`);
     const progress = pool.expected.reduce((sum, { catchUp = 0 }) => sum + catchUp, 0);
     const detail = `${nodeId} still has ${count(shards)} replicas, which are moving to the other members (progress: ${progress}); repeat the request`;
     throw new ApiProblem("member-draining", detail, { headers: { "retry-after": "1" } });
