@@ -1,4 +1,5 @@
 /** Queries a node's readiness and reloads its config. */
+import { configResponse, readyResponse } from "@quorumkit/schema/internal/node-api/node.ts";
 import { requestJson } from "@quorumkit/schema/internal/node-api/transport.ts";
 import {
   createProgressPrinter,
@@ -6,8 +7,8 @@ import {
   type ProgressCounters,
 } from "@quorumkit/schema/internal/kit/progress.ts";
 import { parseRedundancy, type Redundancy } from "@quorumkit/schema/internal/redundancy.ts";
-import { configChecksum, isMap, type NodeConfig } from "@quorumkit/schema";
-
+import { configChecksum, type NodeConfig } from "@quorumkit/schema";
+import { z } from "zod";
 import { poll, nodeRequestOptions } from "../core/requests.ts";
 
 /** The response of `GET /api/v1/ready`. */
@@ -34,6 +35,19 @@ export interface ReadyResponse {
   version: string;
 }
 
+const reloadStatus = configResponse.pick({ last_reload: true });
+
+/** A running node of any release must never be taken for an absent one, so only two fields are required. */
+const readySchema = readyResponse
+  .extend({
+    engine: z.string(),
+    redundancy: z.unknown(),
+    // Earlier releases include the reload's error.
+    config: readyResponse.shape.config.extend(reloadStatus.shape).partial(),
+  })
+  .partial()
+  .required({ ready: true, node_id: true });
+
 /** Returns undefined if there is no response, or the responder is not a quorumkit node. */
 export async function fetchReadiness(
   address: string,
@@ -59,36 +73,29 @@ export async function fetchReadinessWith(
   const response = parseReadyResponse(await fetchBody("/api/v1/ready"));
   if (response?.lastReload?.ok !== false || response.lastReload.error !== undefined) return response;
   const config = await fetchBody("/api/v1/config").catch(() => undefined);
-  const reload = isMap(config) && isMap(config["last_reload"]) ? config["last_reload"] : {};
-  const error = typeof reload["error"] === "string" ? reload["error"] : undefined;
+  const error = reloadStatus.safeParse(config).data?.last_reload?.error;
   return { ...response, lastReload: { ...response.lastReload, error } };
 }
 
 /** Returns undefined if the body is not a readiness response. */
 function parseReadyResponse(body: unknown): ReadyResponse | undefined {
-  if (!isMap(body) || typeof body["ready"] !== "boolean" || typeof body["node_id"] !== "string") return undefined;
-  const config = isMap(body["config"]) ? body["config"] : {};
-  const reload = config["last_reload"];
+  const { data } = readySchema.safeParse(body);
+  if (data === undefined) return undefined;
+  const { checksum = "", generation = 0, last_reload: reload } = data.config ?? {};
   return {
-    ready: body["ready"],
-    nodeId: body["node_id"],
-    reasons: Array.isArray(body["reasons"]) ? body["reasons"].map(toText) : [],
-    waitingForMembers: body["waiting_for_members"] === true,
-    handingOver: Array.isArray(body["handing_over"]) ? body["handing_over"].map(toText) : [],
-    ...(typeof body["backup_password_id"] === "string" ? { backupPasswordId: body["backup_password_id"] } : {}),
-    ...(body["engine"] === "embedded" ? { standalone: true } : {}),
-    ...parseRedundancy(body["redundancy"]),
-    ...("progress" in body ? { progress: parseProgress(body) } : {}),
-    checksum: toText(config["checksum"]),
-    generation: typeof config["generation"] === "number" ? config["generation"] : 0,
-    lastReload: isMap(reload)
-      ? {
-          ok: reload["ok"] === true,
-          at: toText(reload["at"]),
-          error: reload["error"] === undefined ? undefined : toText(reload["error"]),
-        }
-      : undefined,
-    version: toText(body["version"]),
+    ready: data.ready,
+    nodeId: data.node_id,
+    reasons: data.reasons ?? [],
+    waitingForMembers: data.waiting_for_members === true,
+    handingOver: data.handing_over ?? [],
+    ...(data.backup_password_id !== undefined && { backupPasswordId: data.backup_password_id }),
+    ...(data.engine === "embedded" && { standalone: true }),
+    ...parseRedundancy(data.redundancy),
+    ...(data.progress && { progress: parseProgress(data) }),
+    checksum,
+    generation,
+    lastReload: reload ? { ...reload, error: reload.error } : undefined,
+    version: data.version ?? "",
   };
 }
 
@@ -122,10 +129,6 @@ export function followStartup(
     printCounters(counters);
     return counters;
   };
-}
-
-function toText(value: unknown): string {
-  return typeof value === "string" ? value : value === undefined ? "" : JSON.stringify(value);
 }
 
 /** In milliseconds. */
