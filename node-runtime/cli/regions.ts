@@ -87,7 +87,7 @@ async function fetchOverview(
 ): Promise<Pick<RegionsContext, "overview" | "url">> {
   const requests = urls.map(async (url) => ({
     url,
-    overview: await client.json({ url, path: regionsPath, token, answer: overviewSchema, timeoutMilliseconds }),
+    overview: await client.json({ url, path: regionsPath, token, schema: overviewSchema, timeoutMilliseconds }),
   }));
   return Promise.any(requests).catch((error: unknown) => {
     const errors = (error as AggregateError).errors as CallError[];
@@ -203,7 +203,7 @@ async function listUnreplicated(context: RegionsContext): Promise<void> {
   let uncertain = 0;
   for (let cursor: string | null = ""; cursor !== null;) {
     const path: string = `${regionsPath}/set-aside?cursor=${encodeURIComponent(cursor)}`;
-    const page = await client.json({ url, path, token, answer: unreplicatedWritesSchema, timeoutMilliseconds });
+    const page = await client.json({ url, path, token, schema: unreplicatedWritesSchema, timeoutMilliseconds });
     for (const { value, ...write } of page.writes) {
       // Prints the value verbatim to preserve number precision. JSON allows line breaks only between tokens.
       const text =
@@ -222,7 +222,7 @@ async function clearUnreplicated(context: RegionsContext): Promise<void> {
   const { client, token, output, options } = context;
   const { name, url } = getRegion(context, options.region);
   const call = { url, path: `${regionsPath}/set-aside?count=${options.count ?? 0}`, token, timeoutMilliseconds };
-  const response = await client.json({ ...call, method: "DELETE", answer: z.object({ cleared: z.int() }) });
+  const response = await client.json({ ...call, method: "DELETE", schema: z.object({ cleared: z.int() }) });
   printResult(output, response, `${name} has discarded ${count(response.cleared, "write")}.`);
 }
 

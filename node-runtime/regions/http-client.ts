@@ -28,7 +28,7 @@ export interface Call<Body> {
   readonly token: string | undefined;
   readonly method?: "GET" | "POST" | "PUT" | "DELETE";
   readonly body?: unknown;
-  readonly answer: z.ZodType<Body>;
+  readonly schema: z.ZodType<Body>;
   /** Total timeout for a JSON response; idle timeout for a streamed one. */
   readonly timeoutMilliseconds: number;
   readonly signal?: AbortSignal | undefined;
@@ -59,7 +59,7 @@ export class RegionHttpClient {
    * The timeout is an idle timeout.
    * @throws CallError
    */
-  async bytes(call: Omit<Call<unknown>, "answer">): Promise<Buffer> {
+  async bytes(call: Omit<Call<unknown>, "schema">): Promise<Buffer> {
     try {
       return Buffer.from(await (await this.#send(call, call.signal)).arrayBuffer());
     } catch (error) {
@@ -92,7 +92,7 @@ export class RegionHttpClient {
   }
 
   async #send(
-    { url, path, token, method = "GET", ...call }: Omit<Call<unknown>, "answer">,
+    { url, path, token, method = "GET", ...call }: Omit<Call<unknown>, "schema">,
     signal: AbortSignal | undefined,
   ) {
     const sent = request(appendPath(url, path), {
@@ -116,7 +116,7 @@ export class RegionHttpClient {
   }
 }
 
-function parseResponse<Body>({ url, answer: schema }: Call<Body>, text: string): Body {
+function parseResponse<Body>({ url, schema }: Call<Body>, text: string): Body {
   const { data, success } = schema.safeParse(parseJson(text));
   if (success) return data;
   throw new CallError(`${url}: its response is not in the format that this version expects`, { status: 200 });

@@ -46,7 +46,7 @@ export function createRemoteRegions(
     return { url, path: `${regionsPath}/${path}`, token: token() };
   };
   const status = async (region: string): Promise<RegionStatus> => {
-    const call = { ...endpoint(region, "status"), answer: regionStatusSchema, timeoutMilliseconds: settings().timeout };
+    const call = { ...endpoint(region, "status"), schema: regionStatusSchema, timeoutMilliseconds: settings().timeout };
     const response = await client.json(call);
     if (response.region !== region)
       throw new CallError(`${call.url} belongs to the region ${response.region}, not to ${region}`);
@@ -60,14 +60,14 @@ export function createRemoteRegions(
       return responses.flatMap((response) => (response.status === "fulfilled" ? [response.value] : []));
     },
     digest: (region) =>
-      client.json({ ...endpoint(region, "digest"), answer: digestSchema, timeoutMilliseconds: settings().rto }),
+      client.json({ ...endpoint(region, "digest"), schema: digestSchema, timeoutMilliseconds: settings().rto }),
     stream: (region, body, signal) =>
       client.lines({
         ...endpoint(region, "stream"),
         method: "POST",
         body,
         signal,
-        answer: streamLineSchema,
+        schema: streamLineSchema,
         timeoutMilliseconds: idleTimeoutMilliseconds,
       }),
     download: (region, path, signal) =>
@@ -91,7 +91,7 @@ export async function runProcedure(
   onStep: (step: string) => void,
 ): Promise<Outcome> {
   const timeoutMilliseconds = idleTimeoutMilliseconds;
-  for await (const lines of client.lines({ ...call, method: "POST", answer: progressSchema, timeoutMilliseconds })) {
+  for await (const lines of client.lines({ ...call, method: "POST", schema: progressSchema, timeoutMilliseconds })) {
     for (const { step, outcome, error } of lines) {
       if (step !== undefined) onStep(step);
       if (error !== undefined) throw new CallError(error);

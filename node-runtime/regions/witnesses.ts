@@ -39,8 +39,8 @@ export function createWitnesses(client: RegionHttpClient, settings: () => Region
 
   async function request<Body>(
     name: string,
-    call: { method?: "PUT"; body?: unknown; answer: z.ZodType<Body> },
-    expected: { code: string; answer: Body },
+    call: { method?: "PUT"; body?: unknown; schema: z.ZodType<Body> },
+    expected: { code: string; result: Body },
   ): Promise<Body> {
     const { cluster, witnesses: urls, witnessToken: token, timeout: timeoutMilliseconds } = settings();
     const path = keyPath(cluster, name);
@@ -51,7 +51,7 @@ export function createWitnesses(client: RegionHttpClient, settings: () => Region
       try {
         return await client.json({ ...call, url, path, token, timeoutMilliseconds });
       } catch (error) {
-        if (error instanceof CallError && error.code === expected.code) return expected.answer;
+        if (error instanceof CallError && error.code === expected.code) return expected.result;
         reasons.push((error as Error).message);
         first = (urls.indexOf(url) + 1) % urls.length;
       }
@@ -64,20 +64,20 @@ export function createWitnesses(client: RegionHttpClient, settings: () => Region
       const responseSchema = z.object({ value: schema.nullable(), mod_revision: z.int() });
       const found = await request(
         name,
-        { answer: responseSchema },
-        { code: "not-found", answer: { value: null, mod_revision: 0 } },
+        { schema: responseSchema },
+        { code: "not-found", result: { value: null, mod_revision: 0 } },
       );
       return { value: found.value, revision: found.mod_revision };
     },
     write: async (body, revision) => {
-      const call = { method: "PUT", body, answer: z.object({ mod_revision: z.int().optional() }) } as const;
+      const call = { method: "PUT", body, schema: z.object({ mod_revision: z.int().optional() }) } as const;
       const path = `${name}?compare_revision=${revision}`;
-      return (await request(path, call, { code: "compare-failed", answer: {} })).mod_revision;
+      return (await request(path, call, { code: "compare-failed", result: {} })).mod_revision;
     },
   });
   const probe: Witnesses["probe"] = () => {
     const { cluster, witnesses: urls, witnessToken: token, timeout: timeoutMilliseconds } = settings();
-    const call = { path: keyPath(cluster, "primary"), token, timeoutMilliseconds, answer: z.object({}) };
+    const call = { path: keyPath(cluster, "primary"), token, timeoutMilliseconds, schema: z.object({}) };
     return Promise.all(
       urls.map(async (url) => {
         const up = await client.json({ ...call, url }).then(
