@@ -48,3 +48,42 @@ test("trusts the local node's own certificate and the cluster's CA, and nothing 
   assert.match(await request(renewed), /unable to get local issuer certificate/);
   assert.equal(await request(renewed, { tls: { ...renewed, enabled: true } }), "trusted");
 });
+
+test("tells a hung node from one that is down", async (t) => {
+  const server = createServer((request) => {
+    if (request.url === "/crash") request.socket.destroy();
+  });
+  await once(server.listen(0, "127.0.0.1"), "listening");
+  const stop = (): void => {
+    server.close().closeAllConnections();
+  };
+  t.after(stop);
+  const url = `http://127.0.0.1:${(server.address() as AddressInfo).port}`;
+  const client = NodeApiClient.forAddresses([url]);
+  const request = async (path: string, timeoutMilliseconds = 60_000) => {
+    const outcome = await client.request({ url, self: false }, { path, timeoutMilliseconds });
+    return outcome.kind === "failure" && `${outcome.state}: ${outcome.detail}`;
+  };
+  assert.equal(await request("/", 100), "hung: connected, but no response within 0.1 s");
+  assert.equal(await request("/crash"), "down: connection closed by the server");
+  stop();
+  assert.equal(await request("/"), "down: connection refused");
+});
+
+test("closes an idle connection before the node does, but not one that waits for a response", async (t) => {
+  const server = createServer({ keepAliveTimeout: 0 }, ({ url }, response) => {
+    response.setHeader("keep-alive", "timeout=2");
+    setTimeout(() => response.end("{}"), url === "/slow" ? 1_200 : 0);
+  });
+  await once(server.listen(0, "127.0.0.1"), "listening");
+  t.after(() => {
+    server.close().closeAllConnections();
+  });
+  const closed = new Promise((resolve) => server.once("connection", (socket) => socket.once("end", resolve)));
+  const url = `http://127.0.0.1:${(server.address() as AddressInfo).port}`;
+  const client = NodeApiClient.forAddresses([url]);
+  for (const path of ["/", "/slow"]) {
+    assert.equal((await client.request({ url, self: true }, { path, timeoutMilliseconds: 60_000 })).kind, "response");
+  }
+  await closed;
+});
